@@ -1,5 +1,5 @@
 /**
- * A running store ended before and after each write to the database and each operation on MARK, by a kill and by power
+ * Crashes a running store before and after each database write and each operation on MARK, by a kill and by power
  * loss. Every copy must open and hold all acknowledged data, with or without the write in flight.
  */
 import { isDeepStrictEqual } from 'node:util';
@@ -39,13 +39,13 @@ afterAll(async () => {
   await removePaths();
 });
 
-/** Something submitted, and the report that acknowledges it. */
+/** A store operation, and the report that acknowledges it. */
 interface Operation {
   readonly submit: (store: Store) => void;
   readonly report: string;
 }
 
-/** Every kind of write, one after the other. A chunk's digest depends on the store that it comes from. */
+/** Returns a sequence with every kind of write. A chunk's digest depends on the store that it comes from. */
 async function operations(source: Store): Promise<Operation[]> {
   const reports = new Reports();
   source.listen(reports);
@@ -90,7 +90,7 @@ async function operations(source: Store): Promise<Operation[]> {
     write(3, entries(10, 11, 3), { hard: hard(3, C) }),
     cut(8, 2, { put: [finishedRecord(8)], remove: [{ type: 'domain', domain: 'x' as Domain }], keepFrom: 5 }),
     write(4, entries(9, 9, 4), { truncateFrom: 9 }),
-    // Beyond the snapshot that is installed next: uncommitted, and dropped with the rest.
+    // These entries reach beyond the snapshot that is installed next. They are uncommitted, so the install drops them.
     write(4, entries(10, 22, 4)),
     ...chunks,
     write(5, entries(21, 22, 5), { install: meta(20, 1), hard: hard(5, B) }),
@@ -102,7 +102,7 @@ async function operations(source: Store): Promise<Operation[]> {
   ];
 }
 
-/** What a start must find after each operation, from the memory twin. */
+/** Returns the state that a restart must load after each operation, according to the in-memory store. */
 async function expectedAfterEach(genesis: Loaded['genesis']): Promise<Loaded[]> {
   const disk = createMemoryDisk(genesis);
   const states = [openMemoryStore(disk).loaded];
@@ -133,7 +133,7 @@ interface Moment {
   readonly acknowledged: number;
 }
 
-/** The MARKs that this moment may leave: a kill leaves the newest, power loss any mixture of pages since the last sync. */
+/** Returns the possible MARK files. A kill leaves the newest; a power loss may mix newest and last synced pages. */
 function marksAt({ image, syncedMark }: Moment): Map<string, Buffer> {
   const newest = Buffer.concat([image.get('MARK') ?? Buffer.alloc(0)], 4096 + 256);
   const synced = Buffer.concat([syncedMark], 4096 + 256);
@@ -146,7 +146,7 @@ function marksAt({ image, syncedMark }: Moment): Map<string, Buffer> {
 }
 
 describe('a running store', () => {
-  it('ended at any moment starts again, with everything acknowledged', async () => {
+  it('restarts with all acknowledged data after a crash at any moment', async () => {
     const path = await freshPath();
     const directory = await prepareDirectory(path, EXPECTED);
     const genesis = genesisFor(directory);

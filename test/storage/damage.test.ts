@@ -13,12 +13,12 @@ import { ImageDirectory, removeImages, type Change, type Image } from './images.
 import { memberImage, type MemberImage } from './member-image.js';
 
 const isLog = (file: string) => file.startsWith('database/LOG');
-/** In MARK only the two slots are read, up to the length that each begins with. */
+/** Only the two slots of MARK are read, each up to its length prefix. */
 const isPadding = (file: string, bytes: Buffer, at: number) =>
   file === 'MARK' && at % 4096 >= 2 + bytes.readUInt16BE(at < 4096 ? 0 : 4096);
 const SPARSE = 'of LOG and of the padding in MARK, only every 64th byte';
 
-/** What a start made of it. */
+/** The outcome of a start from a damaged directory. */
 type Outcome = 'refused' | 'complete' | 'shorter';
 
 async function start(path: string): Promise<Loaded | DirectoryRefused> {
@@ -32,7 +32,7 @@ async function start(path: string): Promise<Loaded | DirectoryRefused> {
   }
 }
 
-/** What is wrong with what a start found, if anything. */
+/** Describes the first problem in the loaded data, if there is one. */
 function problemIn(member: MemberImage, loaded: Loaded): string | undefined {
   const { entries, hard, state, unacknowledged } = member;
   const found = loaded.entries;
@@ -47,7 +47,7 @@ function problemIn(member: MemberImage, loaded: Loaded): string | undefined {
   return isDeepStrictEqual({ genesis, snapshot, summary, records }, state) ? undefined : 'another state';
 }
 
-/** Starts from the damaged directory; `twice`: what was refused must not be accepted the second time. */
+/** Starts from the damaged directory. With `twice`, a second start is checked too, as the first may change files. */
 async function checkStart(
   member: MemberImage,
   directory: ImageDirectory,
@@ -63,7 +63,7 @@ async function checkStart(
       expect(loaded.message, what).toMatch(
         /\. (Do not start this member|Correct the data directory|Use a directory that is empty|Bootstrap the)/,
       );
-      // Nothing has changed, so nothing would be different.
+      // The files are unchanged, so a second start would have the same outcome.
       if (!directory.touched(change)) break;
       continue;
     }
@@ -94,14 +94,14 @@ class Tally {
   }
 }
 
-/** One change. */
+/** The damage to one file. */
 interface Case {
   readonly file: string;
   readonly what: string;
   readonly bytes: Buffer | undefined;
 }
 
-/** Judges all, several at a time: a start waits for LevelDB's thread most of the time. */
+/** Checks several cases at a time, because a start mostly waits for LevelDB's thread. */
 async function checkAllStarts(member: MemberImage, cases: Iterable<Case>): Promise<Tally> {
   const tally = new Tally();
   const iterator = cases[Symbol.iterator]();
@@ -110,7 +110,7 @@ async function checkAllStarts(member: MemberImage, cases: Iterable<Case>): Promi
     const directory = new ImageDirectory(member.image);
     for (let next = iterator.next(); next.done !== true; next = iterator.next()) {
       const { file, what, bytes } = next.value;
-      // A second start of every eighth is enough: what it can find depends on the kind of damage, not on the byte.
+      // One case in eight starts twice. The result of a second start depends on the kind of damage, not on the byte.
       const twice = checked++ % 8 === 0;
       tally.add(file, await checkStart(member, directory, `${file} ${what}`, new Map([[file, bytes]]), twice));
     }
@@ -147,7 +147,7 @@ describe('a member that was killed', () => {
     expect(await checkStart(killed, new ImageDirectory(killed.image), 'undamaged', new Map())).toBe('complete');
   });
 
-  it('with any byte changed is refused or complete', async () => {
+  it('is rejected or loads all acknowledged data when any byte is changed', async () => {
     const cases = atEachByte(killed.image, (bytes, at) => ({
       what: `with byte ${at} changed`,
       bytes: flipped(bytes, at),
@@ -155,7 +155,7 @@ describe('a member that was killed', () => {
     (await checkAllStarts(killed, cases)).print(`one bit of each byte flipped (${SPARSE})`);
   }, 180_000);
 
-  it('with any file cut at any length is refused, complete, or without what was never acknowledged', async () => {
+  it('is rejected or loads all acknowledged data when any file is truncated at any length', async () => {
     const cases = atEachByte(killed.image, (bytes, at) => ({
       what: `cut to ${at} bytes`,
       bytes: bytes.subarray(0, at),
@@ -163,7 +163,7 @@ describe('a member that was killed', () => {
     (await checkAllStarts(killed, cases)).print(`each file cut at each length (${SPARSE})`);
   }, 180_000);
 
-  it('without any one of its files is refused or complete', async () => {
+  it('is rejected when any file is missing, except for the LOG and LOCK files of LevelDB', async () => {
     for (const file of killed.image.keys()) {
       const outcome = await checkStart(
         killed,
@@ -175,7 +175,7 @@ describe('a member that was killed', () => {
     }
   });
 
-  it('names the file and what is wrong', async () => {
+  it('names the missing file in its error', async () => {
     const messageWithout = async (file: string) => {
       const directory = new ImageDirectory(killed.image);
       directory.apply(new Map([[file, undefined]]));
@@ -191,7 +191,7 @@ describe('a member that was killed', () => {
 });
 
 describe("LevelDB's own log", () => {
-  it('that tells of skipped data, of this run or the one before, stops every start until somebody has looked', async () => {
+  it('blocks every start while it reports skipped data, from the last run or the one before', async () => {
     for (const name of ['database/LOG', 'database/LOG.old']) {
       for (const line of [
         '/data/database/000009.log: dropping 117 bytes; Corruption: checksum mismatch',
@@ -214,7 +214,7 @@ describe("LevelDB's own log", () => {
     }
   });
 
-  it('may tell of a full disk: nothing is damaged by that', async () => {
+  it('does not block a start when it reports a full disk', async () => {
     const directory = new ImageDirectory(killed.image);
     directory.apply(new Map([['database/LOG', Buffer.from('Compaction error: IO error: No space left on device\n')]]));
     expect(await start(directory.path)).not.toBeInstanceOf(DirectoryRefused);
@@ -222,10 +222,10 @@ describe("LevelDB's own log", () => {
 });
 
 describe('a LevelDB record fragment that is out of sequence', () => {
-  it('is refused before LevelDB skips it', async () => {
+  it('is rejected before LevelDB skips it', async () => {
     const name = [...killed.image.keys()].find((file) => file.endsWith('.log')) ?? '';
     const log = Buffer.from(killed.image.get(name) ?? []);
-    // A middle part without a first one, with the right checksum.
+    // The record becomes a middle fragment with a valid checksum and no first fragment.
     log.writeUInt8(3, 6);
     log.writeUInt32LE(maskedCrc(log.subarray(6, 7 + log.readUInt16LE(4))), 0);
     const directory = new ImageDirectory(killed.image);
@@ -244,7 +244,7 @@ describe('a member that lost power', () => {
    * A power loss can leave MARK a second stale. The node cannot detect simultaneous damage to the writes of that
    * second, but all earlier writes must still be protected.
    */
-  it('may have lost what was written after MARK was last synced, to damage in that moment, and nothing else', async () => {
+  it('can lose only the writes since the last sync of MARK when its write-ahead log is truncated', async () => {
     const name = [...killed.image.keys()].find((file) => file.endsWith('.log')) ?? '';
     const image = new Map([...killed.image, ['MARK', killed.oldMark] as const]);
     const log = image.get(name) ?? Buffer.alloc(0);
@@ -277,7 +277,7 @@ describe('a member that lost power', () => {
     expect(lost.refused).toBeGreaterThan(0);
   }, 120_000);
 
-  it('starts when nothing is damaged, however old MARK is', async () => {
+  it('starts with a stale MARK when nothing is damaged', async () => {
     const directory = new ImageDirectory(new Map([...killed.image, ['MARK', killed.oldMark] as const]));
     const loaded = await start(directory.path);
     expect(loaded instanceof DirectoryRefused ? loaded.message : loaded.entries).toEqual([

@@ -35,7 +35,7 @@ describe('a data directory', () => {
     await expect(prepareDirectory(path, EXPECTED)).rejects.toThrow('already holds a member of cluster "test"');
   });
 
-  it('gets an id of its own each time', async () => {
+  it('gets a unique id', async () => {
     const ids = await Promise.all([1, 2].map(async () => prepareDirectory(await freshPath(), EXPECTED)));
     expect(new Set(ids).size).toBe(2);
     for (const id of ids) expect(id).toMatch(/^[0-9a-f]{32}$/);
@@ -47,7 +47,7 @@ describe('a data directory', () => {
     expect(await inspectDirectory(path, EXPECTED)).toEqual({ type: 'empty' });
   });
 
-  it('of another cluster or node is refused, with the next step', async () => {
+  it('of another cluster or node is rejected, and the error gives the next step', async () => {
     const { path } = await newMember();
     await expect(inspectDirectory(path, { ...EXPECTED, cluster: 'other' })).rejects.toThrow(
       /IDENTITY: belongs to cluster "test", and this node is configured for cluster "other"\. Correct the data directory/,
@@ -57,7 +57,7 @@ describe('a data directory', () => {
     );
   });
 
-  it("with somebody else's files is refused and left alone", async () => {
+  it('with unrelated files is rejected and left unchanged', async () => {
     const path = await freshPath();
     await mkdir(path);
     await writeFile(join(path, 'thesis.txt'), 'mine');
@@ -67,7 +67,7 @@ describe('a data directory', () => {
     expect(await readFile(join(path, 'thesis.txt'), 'utf8')).toBe('mine');
   });
 
-  it('without database or MARK is refused', async () => {
+  it('without its database or MARK is rejected', async () => {
     for (const name of ['database', 'MARK']) {
       const { path } = await newMember();
       await rm(join(path, name), { recursive: true });
@@ -76,7 +76,7 @@ describe('a data directory', () => {
     }
   });
 
-  it('accepts one Genesis in its life, also one from before it was added', async () => {
+  it('accepts only one Genesis record, which need not list this directory', async () => {
     const { path, directory } = await newMember();
     await expect(storeGenesis(path, genesisFor(directory), memberA(directory))).rejects.toThrow(
       'already holds a Genesis record',
@@ -91,7 +91,7 @@ describe('a data directory', () => {
     expect(await inspectDirectory(other, EXPECTED)).toMatchObject({ type: 'member', identity: { directory: otherId } });
   });
 
-  it('with the database of another history is refused', async () => {
+  it('with the database of another incarnation is rejected', async () => {
     const one = await newMember();
     const two = await freshPath();
     const directory = await prepareDirectory(two, EXPECTED);
@@ -104,7 +104,7 @@ describe('a data directory', () => {
     await expect(openStore(one.path, EXPECTED)).rejects.toThrow('the Genesis record: does not match IDENTITY');
   });
 
-  it('is used by one process at a time; a short overlap is waited for', async () => {
+  it('is open in one store at a time, and a second open waits briefly for the lock', async () => {
     const { path } = await newMember();
     const first = await openStore(path, EXPECTED);
     const second = openStore(path, EXPECTED);
@@ -117,7 +117,7 @@ describe('a data directory', () => {
     await holder.close();
   });
 
-  it('tells how much room there is', async () => {
+  it('reports its free space', async () => {
     const { path } = await newMember();
     expect(await diskFree(path)).toBeGreaterThan(0);
   });

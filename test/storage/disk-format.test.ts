@@ -1,4 +1,4 @@
-/** The bytes on disk, frozen: a directory written by one version is read by the next. */
+/** Pins the on-disk format, so that each version can read a directory that the previous version wrote. */
 import { describe, expect, it } from 'vitest';
 import { crc32c } from '../../src/base/digest.js';
 import type { Incarnation } from '../../src/base/ids.js';
@@ -21,7 +21,7 @@ import { A, B, C, configurationEntry, CONFIGURATION, entries, EXPECTED, GENESIS,
 
 const hex = (bytes: Uint8Array) => Buffer.from(bytes).toString('hex');
 
-/** The same record in a format that does not exist yet, with the right checksum. */
+/** Returns the same record with the next format version and a valid checksum. */
 function nextFormat(sealed: Uint8Array): Uint8Array {
   const copy = Buffer.from(sealed);
   copy.writeUInt8(copy.readUInt8(1) + 1, 1);
@@ -29,7 +29,7 @@ function nextFormat(sealed: Uint8Array): Uint8Array {
   return copy;
 }
 
-describe('bytes on disk', () => {
+describe('the on-disk format', () => {
   const hard = { write: 2 ** 40 + 3, term: 7, vote: B };
   const mark = { counter: 9, write: 12, term: 7, vote: undefined, index: 41, indexTerm: 6, chain: 0xfedcba98 };
   const identity = {
@@ -40,7 +40,7 @@ describe('bytes on disk', () => {
     incarnation: 'a'.repeat(32) as Incarnation,
   } as const;
 
-  it('are what they were', () => {
+  it('has not changed', () => {
     expect(hex(blockKey(258))).toBe('030000000000000102');
     expect(hex(metaKey(3))).toBe('05000000000000000300');
     expect(hex(tableKey(3, Uint8Array.of(0xaa)))).toBe('05000000000000000301aa');
@@ -65,7 +65,7 @@ describe('bytes on disk', () => {
     `);
   });
 
-  it('are read back', () => {
+  it('round-trips each kind of record', () => {
     expect(decodePointer(encodePointer(5))).toBe(5);
     expect(decodeHardState(encodeHardState(hard))).toEqual(hard);
     expect(decodeMarkFile(encodeMarkSlot(mark))).toEqual(mark);
@@ -94,7 +94,7 @@ describe('bytes on disk', () => {
     expect(CONFIGURATION.voters).toHaveLength(3);
   });
 
-  it('of a later format are refused by that name', () => {
+  it('rejects a newer format version and names it', () => {
     expect(() => decodeHardState(nextFormat(encodeHardState(hard)))).toThrow(
       'has format 2; this version of Fencepost reads format 1',
     );
@@ -104,7 +104,7 @@ describe('bytes on disk', () => {
     expect(() => decodeBlock(block, 'log block 1')).toThrow('log block 1: has format 2');
   });
 
-  it('cut or changed anywhere are refused', () => {
+  it('rejects a record that is truncated or changed at any byte', () => {
     const values: readonly (readonly [Uint8Array, (bytes: Uint8Array) => unknown])[] = [
       [encodePointer(5), decodePointer],
       [encodeHardState(hard), decodeHardState],
@@ -122,7 +122,7 @@ describe('bytes on disk', () => {
     }
   });
 
-  it('of keys sort by number', () => {
+  it('sorts block keys by index', () => {
     const numbers = [1, 255, 256, 65_536, 2 ** 32 - 1, 2 ** 32, 2 ** 53 - 1];
     expect(numbers.map((number) => hex(blockKey(number))).sort()).toEqual(
       numbers.map((number) => hex(blockKey(number))),
@@ -131,7 +131,7 @@ describe('bytes on disk', () => {
     expect(firstOfBlockKey(metaKey(1))).toBeUndefined();
   });
 
-  it('give each entry a chain value that depends on all before it, not on how they were divided', () => {
+  it('gives each entry a chain value that depends on earlier entries, but not on block boundaries', () => {
     const all = entries(1, 6, 1);
     const { chains } = encodeBlock(1, 7, all);
     const first = encodeBlock(1, 7, all.slice(0, 2));

@@ -1,6 +1,6 @@
 /**
- * What a start loads, with keys and values made wrong: a log comes back whole, shorter or not at all, never with another
- * entry; a table whole or not at all.
+ * Loads databases with corrupted keys and values. A log must load completely, load shorter or be rejected, and must
+ * never hold a wrong entry. A table must load completely or be rejected.
  */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -25,7 +25,7 @@ import * as any from '../wire/arbitraries.js';
 import { mutateBytes } from '../wire/mutations.js';
 
 describe('the log', () => {
-  it('with one value changed, exchanged or added is refused, or what was written', async () => {
+  it('is rejected or loads intact when one value is changed, swapped or added', async () => {
     let refused = 0;
     await fc.assert(
       fc.asyncProperty(fc.nat(2 ** 31), any.seeds, async (logSeed, list) => {
@@ -43,7 +43,7 @@ describe('the log', () => {
     expect(refused).toBeGreaterThan(300);
   });
 
-  it('without one of its values is refused, by itself or by its last chain value, or is what was written', async () => {
+  it('is rejected, loads intact or ends with a wrong chain value when one value is missing', async () => {
     const outcomes = { refused: 0, byChain: 0 };
     await fc.assert(
       fc.asyncProperty(fc.nat(2 ** 31), async (logSeed) => {
@@ -52,7 +52,7 @@ describe('the log', () => {
           const rest = new Map([...values].filter(([key]) => key !== lost));
           const got = await refusedOr(loadLog(databaseOf(rest), compactionPoint));
           if (got === undefined) outcomes.refused++;
-          // MARK holds the last entry's chain value, and a start refuses a log that has another.
+          // MARK holds the last entry's chain value, and a start rejects a log with a different one.
           else if (got.index.at(last.index)?.chain !== last.chain) outcomes.byChain++;
           else expect(got.entries).toEqual(entries);
         }
@@ -62,7 +62,7 @@ describe('the log', () => {
     for (const count of Object.values(outcomes)) expect(count).toBeGreaterThan(20);
   });
 
-  it('under any key of its length is refused or ignored', async () => {
+  it('rejects or ignores an empty block under an arbitrary key', async () => {
     const { value } = encodeBlock(5, 0, []);
     await fc.assert(
       fc.asyncProperty(fc.uint8Array({ minLength: 0, maxLength: 12 }), async (tail) => {
@@ -77,7 +77,7 @@ describe('the log', () => {
 });
 
 describe('the table', () => {
-  it('with one key or value changed, lost, exchanged or added is refused, or what was written', async () => {
+  it('is rejected or loads intact when one key or value is changed, lost, swapped or added', async () => {
     let refused = 0;
     await fc.assert(
       fc.asyncProperty(
@@ -106,7 +106,7 @@ describe('the table', () => {
 /** Values by the hex digits of their keys. */
 type Values = ReadonlyMap<string, Uint8Array>;
 
-/** As much of a database as a start reads. */
+/** Returns a fake database with only the methods that loading uses. */
 function databaseOf(values: Values): Database {
   const ordered = [...values].sort(([left], [right]) => (left < right ? -1 : 1));
   const part: Pick<Database, 'get'> & { iterator(range: { gte: Uint8Array; lt: Uint8Array }): unknown } = {
@@ -120,7 +120,7 @@ function databaseOf(values: Values): Database {
   return part as Database;
 }
 
-/** A log of several writes, some of which superseded the tail of what was there. */
+/** Builds a log from several writes, some of which replace its tail. */
 function randomLog(random: Random): {
   compactionPoint: ChainPosition;
   values: Values;

@@ -1,6 +1,6 @@
 /**
- * The readers of single records and files, fed with bytes made wrong. What a checksum covers is refused or is what was
- * written; what carries a right checksum over wrong contents is refused, or read as what can be written.
+ * Feeds corrupted bytes to the decoders of single records and files. Changed bytes must be rejected or decode to the
+ * original value. Wrong contents with a valid checksum must be rejected or decode to a value that round-trips.
  */
 import { isDeepStrictEqual } from 'node:util';
 import fc from 'fast-check';
@@ -36,9 +36,9 @@ interface Sealed<T> {
   readonly values: fc.Arbitrary<T>;
   readonly encode: (value: T) => Uint8Array;
   readonly decode: (bytes: Uint8Array) => T;
-  /** Puts the right checksum on bytes that were changed. */
+  /** Gives changed bytes a valid checksum. */
   readonly seal: (bytes: Uint8Array) => Uint8Array;
-  /** Equal contents have equally many bytes: there is no protobuf message in it, which may carry unknown fields. */
+  /** Whether equal values have equal lengths. A protobuf message may carry unknown fields, so its length varies. */
   readonly fixed: boolean;
 }
 
@@ -78,7 +78,7 @@ const records: Readonly<Record<string, Sealed<unknown>>> = {
   'hard state': sealed(hardState, encodeHardState, decodeHardState),
   Genesis: sealed(any.genesis, sealGenesis, unsealGenesis, { fixed: false }),
   pointer: sealed(any.count, encodePointer, decodePointer),
-  'meta record of a cut': sealed(any.tableMeta, encodeTableMeta, decodeTableMeta, { fixed: false }),
+  'snapshot meta record': sealed(any.tableMeta, encodeTableMeta, decodeTableMeta, { fixed: false }),
   IDENTITY: sealed(identity, encodeIdentity, decodeIdentity, { seal: checksumInLastLine }),
   'log block': sealed(
     block,
@@ -92,7 +92,7 @@ const records: Readonly<Record<string, Sealed<unknown>>> = {
 };
 
 describe.each(Object.entries(records))('%s', (_name, { values, encode, decode, seal, fixed }) => {
-  it('comes back as it went, and with any change is refused', () => {
+  it('round-trips, and is rejected after any change', () => {
     fc.assert(
       fc.property(values, values, any.seeds, (value, other, list) => {
         const bytes = encode(value);
@@ -107,7 +107,7 @@ describe.each(Object.entries(records))('%s', (_name, { values, encode, decode, s
     );
   });
 
-  it('with wrong contents under a right checksum is refused, or read as what can be written', () => {
+  it('is rejected or decodes to a valid value when wrong contents have a valid checksum', () => {
     let refused = 0;
     fc.assert(
       fc.property(values, values, any.seeds, (value, other, list) => {
@@ -135,7 +135,7 @@ describe.each(Object.entries(records))('%s', (_name, { values, encode, decode, s
 });
 
 describe('MARK', () => {
-  it('with any change holds one of its two marks, or is refused', () => {
+  it('is rejected or decodes to one of its two marks after any change', () => {
     let refused = 0;
     fc.assert(
       fc.property(mark, mark, any.seeds, (one, two, list) => {
@@ -181,7 +181,7 @@ function checksumInLastLine(bytes: Uint8Array): Uint8Array {
   );
 }
 
-/** The checksum of the entries as they can be found; what has no such form keeps its own. */
+/** Recomputes the checksum of a block. Bytes that cannot be split into entries keep their old checksum. */
 function checksumOfBlock(bytes: Uint8Array): Uint8Array {
   const copy = Buffer.from(bytes);
   const end = copy.length - 4;

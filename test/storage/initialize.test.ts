@@ -1,4 +1,4 @@
-/** A process that ends between any two file operations of its first start. */
+/** Crashes the first start between any two file operations. */
 import { cp, rm } from 'node:fs/promises';
 import { afterAll, describe, expect, it } from 'vitest';
 import { inspectDirectory, prepareDirectory } from '../../src/storage/directory.js';
@@ -20,7 +20,7 @@ import {
 
 afterAll(removePaths);
 
-/** Ends the process (throws) before the operation number `at`, or half way through it if that writes a file. */
+/** Throws to simulate a crash before operation `at`. With `half`, a file write first writes half of its bytes. */
 function dyingFiles(at: number, half: boolean): { files: Files; count: () => number } {
   let count = 0;
   const step = async <T>(operation: () => Promise<T>, torn?: () => Promise<void>): Promise<T> => {
@@ -51,7 +51,7 @@ async function firstStart(path: string, files: Files): Promise<void> {
 }
 
 describe('the first start', () => {
-  it('can be repeated wherever it ended, and keeps the directory id', async () => {
+  it('can be repeated after a crash at any step, and keeps the directory id', async () => {
     const whole = dyingFiles(Infinity, false);
     await firstStart(await freshPath(), whole.files);
     expect(whole.count()).toBeGreaterThan(10);
@@ -74,7 +74,7 @@ describe('the first start', () => {
     expect([...seen.keys()].sort()).toEqual(['empty', 'member', 'new']);
   });
 
-  it('rebuilds a database that was left half built, in any state', async () => {
+  it('rebuilds a half-built database', async () => {
     const path = await freshPath();
     const directory = await prepareDirectory(path, EXPECTED);
     const fresh = await copyOf(path);
@@ -93,7 +93,7 @@ describe('the first start', () => {
     }
   });
 
-  it('begins a history that goes on from an earlier one', async () => {
+  it('can begin an incarnation at a given start index and term', async () => {
     const path = await freshPath();
     const directory = await prepareDirectory(path, EXPECTED);
     await storeGenesis(

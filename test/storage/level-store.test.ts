@@ -24,12 +24,12 @@ import {
 } from './fixtures.js';
 import { storeSuite } from './store.suite.js';
 
-/** A batch of LevelDB's, as far as a test looks at it. */
+/** The part of a LevelDB batch that the test uses. */
 interface Batch {
   write(options: object): Promise<void>;
 }
 
-describe('store on disk', () => {
+describe('the LevelDB store', () => {
   afterAll(removePaths);
 
   storeSuite(async () => {
@@ -41,7 +41,7 @@ describe('store on disk', () => {
     return {
       genesis,
       async open() {
-        // Its opening writes too.
+        // Opening a store also writes, so the fault applies only after the store is open.
         const opened: Store[] = [];
         const files: Files = {
           ...nodeFiles,

@@ -12,7 +12,7 @@ const markAt = (write: number, index: number): Mark => ({
   chain: index,
 });
 
-/** A MARK file whose synced contents can be looked at. */
+/** Returns a fake MARK file that records its contents at each sync. */
 function markFile(bytes = new Uint8Array(2 * 4096)) {
   const synced: Uint8Array[] = [];
   const file: OpenFile = {
@@ -30,7 +30,7 @@ function markFile(bytes = new Uint8Array(2 * 4096)) {
   return { bytes, synced, ports };
 }
 
-/** `bytes` with half of the slot at `offset` overwritten. */
+/** Returns `bytes` with half of the slot at `offset` overwritten. */
 function torn(bytes: Uint8Array, offset: number): Uint8Array {
   const copy = bytes.slice();
   return copy.fill(0xff, offset, offset + MARK_SLOT_BYTES / 2);
@@ -51,7 +51,7 @@ describe('MARK', () => {
     }
   });
 
-  it('is whole in both slots once the file is open: a power loss before had torn one, the next may tear the other', async () => {
+  it('has a torn slot repaired on open, because the next power loss may tear the other slot', async () => {
     for (const offset of MARK_SLOT_OFFSETS) {
       const { ports, bytes, synced } = markFile();
       const first = await MarkFile.open(ports, '', { ...markAt(1, 1), counter: 1 }, () => undefined);
@@ -60,7 +60,7 @@ describe('MARK', () => {
       const held = decodeMarkFile(bytes);
       const again = await MarkFile.open(ports, '', held, () => undefined);
       const durable = synced.at(-1) ?? new Uint8Array(0);
-      // Two more writes, of which the power loss leaves a part of the second only.
+      // Two more writes follow. A power loss keeps only a part of the second.
       await again.write(markAt(3, 2));
       await again.write(markAt(4, 3));
       for (const other of MARK_SLOT_OFFSETS) {

@@ -3,7 +3,7 @@ import { createMemoryDisk, MemoryStore, openMemoryStore } from '../../src/testin
 import { snapshotAt, domainRecord, entries, GENESIS, hard, logWrite, B, Reports } from './fixtures.js';
 import { storeSuite } from './store.suite.js';
 
-describe('memory store', () => {
+describe('the memory store', () => {
   storeSuite(() => {
     const disk = createMemoryDisk(GENESIS);
     return Promise.resolve({
@@ -19,7 +19,7 @@ describe('memory store', () => {
     });
   }, 300);
 
-  describe('as a twin with faults', () => {
+  describe('with injected faults', () => {
     const start = (options: Parameters<typeof openMemoryStore>[1] = {}, disk = createMemoryDisk(GENESIS)) => {
       const reports = new Reports();
       const store = openMemoryStore(disk, options);
@@ -27,7 +27,7 @@ describe('memory store', () => {
       return { disk, store, reports };
     };
 
-    it('ends a write when the test says so, one at a time', () => {
+    it('completes writes one at a time, on the schedule of the test', () => {
       const steps: (() => void)[] = [];
       const { store, reports } = start({ schedule: (complete) => steps.push(complete) });
       store.write(logWrite(1, 1, entries(1, 1, 1)));
@@ -39,7 +39,7 @@ describe('memory store', () => {
       expect(reports.lines).toEqual(['written 1', 'written 2']);
     });
 
-    it('loses the write under way in a crash, or keeps it unreported', () => {
+    it('loses the write in flight in a crash, or keeps it unreported', () => {
       for (const inFlight of ['lost', 'kept'] as const) {
         const { disk, store, reports } = start({ schedule: () => undefined });
         store.write(logWrite(1, 1, entries(1, 2, 1), { hard: hard(1, B) }));
@@ -51,7 +51,7 @@ describe('memory store', () => {
       }
     });
 
-    it('without sync reports what a crash then loses', async () => {
+    it('loses acknowledged writes in a crash when sync is off', async () => {
       const { disk, store, reports } = start({ sync: false });
       store.write(logWrite(1, 1, entries(1, 2, 1), { hard: hard(1, B) }));
       await reports.until('written 1');
@@ -64,7 +64,7 @@ describe('memory store', () => {
       expect(loaded.hard).toEqual(hard(1, B));
     });
 
-    it('keeps what was written through a kill, synced or not', async () => {
+    it('keeps unsynced writes after a kill', async () => {
       const { disk, store, reports } = start({ sync: false });
       store.write(logWrite(1, 1, entries(1, 2, 1)));
       await reports.until('written 1');
@@ -83,7 +83,7 @@ describe('memory store', () => {
       expect(() => openMemoryStore(disk)).toThrow(/count or sum/);
     });
 
-    it('refuses a log with a hole', async () => {
+    it('rejects a log with a gap', async () => {
       const { disk, store, reports } = start({
         sync: () => store.loaded.entries.length > 0 || reports.lines.length > 0,
       });
@@ -95,7 +95,7 @@ describe('memory store', () => {
       expect(() => openMemoryStore(disk)).toThrow(/entries 1 to 2 are missing/);
     });
 
-    it('stalls, and goes on', async () => {
+    it('completes no write while it is stalled, and then resumes', async () => {
       const { store, reports } = start();
       store.stall();
       store.write(logWrite(1, 1, entries(1, 1, 1)));

@@ -1,4 +1,4 @@
-/** Real processes that write: killed at any moment, on a disk that fills up, at a limit for the size of files. */
+/** Runs real writer processes that are killed at any moment, fill their disk, or reach a file size limit. */
 import { execFileSync, spawn } from 'node:child_process';
 import { mkdtempSync, rmdirSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
@@ -17,7 +17,7 @@ const WRITER = join(import.meta.dirname, 'writer.mjs');
 
 afterAll(removePaths);
 
-/** What a process said, and how it ended. */
+/** The output and exit code of a process. */
 interface Run {
   readonly lines: readonly string[];
   readonly code: number | null;
@@ -49,7 +49,7 @@ const writer = (path: string, seed: number, payload: number) => [
   `${payload}`,
 ];
 
-/** What must be on the disk, by what the writers said. */
+/** The state that the disk must hold, according to the writers' output. */
 class Said {
   terms: number[] = [];
   hard = hard(0);
@@ -77,14 +77,14 @@ class Said {
     }
   }
 
-  /** Text that is equal when the disk holds exactly this, from `anchor` on. */
+  /** Returns a string for comparing states, without the entries up to `compactionPoint`. */
   text(compactionPoint: number): string {
     const records = [...this.records].sort(([a], [b]) => (a < b ? -1 : 1));
     return JSON.stringify([this.terms.slice(compactionPoint), this.hard, this.applied, records]);
   }
 }
 
-/** Takes in what a run said, then opens the directory and holds it against that. Returns what the disk turned out to hold. */
+/** Checks the directory against the output of a run, and returns the state that is on disk. */
 async function check(path: string, before: Said, lines: readonly string[], payload: number): Promise<Said> {
   const acknowledged = before.copy();
   let inFlight: string | undefined;
@@ -125,7 +125,7 @@ async function newMember(path: string): Promise<void> {
 }
 
 describe('a process that is killed in the middle of writes', () => {
-  it('finds every acknowledged one again, each time, and is never refused', async () => {
+  it('restarts each time with every acknowledged write', async () => {
     const path = await freshPath();
     await newMember(path);
     const random = createRandom(20_261_201);
@@ -140,8 +140,8 @@ describe('a process that is killed in the middle of writes', () => {
   }, 120_000);
 });
 
-describe('a process to which the disk refuses a write', () => {
-  /** Runs a writer until it fails, makes room, and looks for everything it acknowledged; then writes on. */
+describe('a process whose write fails', () => {
+  /** Runs a writer until it fails, frees space, checks all acknowledged writes, and then writes more. */
   const untilRefused = async (path: string, limit: readonly string[], payload: number, makeRoom: () => void) => {
     await newMember(path);
     const { lines, code, errors } = await run([...limit, ...writer(path, payload, payload)]);
@@ -157,7 +157,7 @@ describe('a process to which the disk refuses a write', () => {
     return lines.at(-1);
   };
 
-  /** On a disk that is still full, a start may fail, but does not call it damage. */
+  /** A start on a disk that is still full may fail, but must not report damage. */
   const mayStartFull = async (path: string) => {
     try {
       await (await openStore(path, EXPECTED)).close();
@@ -169,9 +169,9 @@ describe('a process to which the disk refuses a write', () => {
 
   const mount = whyNoMount();
   it.skipIf(mount !== undefined)(
-    `because it is full ends with code 74, and finds everything again${mount === undefined ? '' : ` (skipped: ${mount})`}`,
+    `on a full disk exits with code 74 and loses no acknowledged write${mount === undefined ? '' : ` (skipped: ${mount})`}`,
     async () => {
-      // In the write-ahead log of 3 MiB the write itself fails; with 6 MiB LevelDB's moving it into a table does.
+      // With 3 MiB, the write to the write-ahead log fails. With 6 MiB, LevelDB's flush to a table file fails.
       for (const [size, payload] of [
         ['3m', 40_000],
         ['3m', 2_999],
@@ -194,7 +194,7 @@ describe('a process to which the disk refuses a write', () => {
   );
 
   it.skipIf(process.platform === 'win32')(
-    'because of a limit to the size of files does the same',
+    'at a file size limit exits with code 74 and loses no acknowledged write',
     async () => {
       for (const blocks of [700, 1_501]) {
         await untilRefused(
@@ -209,7 +209,7 @@ describe('a process to which the disk refuses a write', () => {
   );
 });
 
-/** Why this system does not let us make a small file system; undefined when it does. */
+/** Returns the reason why this system cannot mount a small file system, or undefined if it can. */
 function whyNoMount(): string | undefined {
   if (process.platform !== 'linux') return 'only Linux has tmpfs';
   if (process.getuid?.() !== 0) return 'mounting a small file system needs root';

@@ -1,6 +1,6 @@
 /**
- * Databases in which LevelDB finds nothing wrong, but something is: a write that silently got lost, an old value that
- * came back, a record put elsewhere. Only the checks of a start stand between these and a wrong entry or a second vote.
+ * These databases pass LevelDB's own checks, but have a lost write, a restored old value or a misplaced record. Only
+ * the store's checks at startup prevent a wrong entry or a second vote.
  */
 import { join } from 'node:path';
 import { ClassicLevel } from 'classic-level';
@@ -59,13 +59,13 @@ const valueOf = async (raw: Raw, key: Uint8Array): Promise<Uint8Array> => {
 };
 
 describe('a start', () => {
-  it('accepts what was written', async () => {
+  it('accepts an untouched database', async () => {
     const { loaded } = await startAfter(() => Promise.resolve());
     expect(loaded.entries).toEqual(member.entries);
     expect(loaded.hard).toEqual(member.hard);
   });
 
-  // Blocks of the member: 1–6 (t1; 5 and 6 superseded, then dropped by a cut), 5–8 (t2), 9–10 (t3), 11–12 (t4).
+  // The blocks are 1–6 (t1; 5 and 6 superseded, then dropped by a snapshot), 5–8 (t2), 9–10 (t3) and 11–12 (t4).
   const refused: readonly (readonly [what: string, message: RegExp, tamper: (raw: Raw) => Promise<void>])[] = [
     ['a lost last block', /ends at 10, but MARK records entry 12/, (raw) => raw.del(blockKey(11))],
     ['a lost block in the middle', /entries 9 to 10 are missing/, (raw) => raw.del(blockKey(9))],
@@ -79,7 +79,7 @@ describe('a start', () => {
       },
     ],
     [
-      'other contents of the last entry, of the same index and term',
+      'a last entry with the same index and term but a different payload',
       /entry 12 differs from the one that MARK records/,
       async (raw) => {
         const { before, entries: found } = decodeBlock(await valueOf(raw, blockKey(11)), '');
@@ -88,7 +88,7 @@ describe('a start', () => {
       },
     ],
     [
-      'another last entry in the place of the one of MARK',
+      'an entry of a different term at the index that MARK records',
       /entry 12 differs from the one that MARK records/,
       async (raw) => {
         const { before } = decodeBlock(await valueOf(raw, blockKey(11)), '');
@@ -96,7 +96,7 @@ describe('a start', () => {
       },
     ],
     [
-      'terms that fall',
+      'decreasing terms',
       /entry 11 has a lower term/,
       async (raw) => {
         const { before } = decodeBlock(await valueOf(raw, blockKey(11)), '');
@@ -104,7 +104,7 @@ describe('a start', () => {
       },
     ],
     [
-      'a block under the key of another',
+      'a block under the wrong key',
       /log block 13: has first index 11 in its header/,
       async (raw) => raw.put(blockKey(13), await valueOf(raw, blockKey(11))),
     ],
@@ -114,12 +114,12 @@ describe('a start', () => {
       (raw) => rewriteHard(raw, { write: -1, term: 4, vote: undefined }),
     ],
     [
-      'another vote',
+      'a different vote',
       /disagrees with MARK on the vote in term 5/,
       (raw) => rewriteHard(raw, { write: 0, term: 5, vote: B }),
     ],
     [
-      'another vote by a later write',
+      'a different vote in a later write',
       /disagrees with MARK on the vote in term 5/,
       (raw) => rewriteHard(raw, { write: 1, term: 5, vote: B }),
     ],
@@ -129,19 +129,19 @@ describe('a start', () => {
       (raw) => rewriteHard(raw, { write: 1, term: 5, vote: undefined }),
     ],
     [
-      'a term that went back',
+      'a term lower than the one in MARK',
       /has term 4, but MARK records term 5/,
       (raw) => rewriteHard(raw, { write: 1, term: 4, vote: C }),
     ],
     [
-      'a term that moved without a write',
+      'a term that changed without a write',
       /disagrees with MARK on the term of write/,
       (raw) => rewriteHard(raw, { write: 0, term: 6, vote: C }),
     ],
-    ['no hard state', /the hard-state record: is missing/, (raw) => raw.del(HARD_KEY)],
+    ['a missing hard state', /the hard-state record: is missing/, (raw) => raw.del(HARD_KEY)],
     ['a lost record', /has 2 records instead of 3/, (raw) => raw.del(stateKey('x', 2))],
     [
-      'a record that came back',
+      'a deleted record that reappeared',
       /has 4 records instead of 3/,
       (raw) => raw.put(stateKey('y', 3), encodeStateRecord(domainRecord('y', 3)).value),
     ],
@@ -151,7 +151,7 @@ describe('a start', () => {
       (raw) => raw.put(stateKey('x', 2), encodeStateRecord(domainRecord('x', 1)).value),
     ],
     [
-      'the records of two domains exchanged',
+      'swapped records of two domains',
       /the digest sum of its records is wrong/,
       async (raw) => {
         const [x, z] = [await valueOf(raw, stateKey('x', 2)), await valueOf(raw, stateKey('z', 7))];
@@ -161,8 +161,8 @@ describe('a start', () => {
         ]);
       },
     ],
-    ['no meta record', /snapshot meta record: is missing/, (raw) => raw.del(metaKey(1))],
-    ['a pointer to nothing', /snapshot meta record: is missing/, (raw) => raw.put(POINTER_KEY, encodePointer(7))],
+    ['a missing meta record', /snapshot meta record: is missing/, (raw) => raw.del(metaKey(1))],
+    ['a dangling pointer', /snapshot meta record: is missing/, (raw) => raw.put(POINTER_KEY, encodePointer(7))],
     [
       'the meta record of another table',
       /belongs to another table/,
@@ -174,7 +174,7 @@ describe('a start', () => {
     ['a table ahead of its log', /ends at 12, before the state table, which is at 13/, (raw) => moveTable(raw, 13, 5)],
     ['a table of another log', /disagrees with the state table on the term of entry 9/, (raw) => moveTable(raw, 9, 2)],
     [
-      'a table of another history',
+      'a table of another incarnation',
       /different incarnation, base or start index than Genesis/,
       async (raw) => {
         const meta = decodeTableMeta(await valueOf(raw, metaKey(1)));
@@ -183,7 +183,7 @@ describe('a start', () => {
     ],
   ];
   for (const [what, message, tamper] of refused) {
-    it(`refuses ${what}`, async () => {
+    it(`rejects ${what}`, async () => {
       await expect(startAfter(tamper)).rejects.toThrow(message);
     });
   }
@@ -200,7 +200,7 @@ describe('a start', () => {
     await raw.close();
   });
 
-  it('leaves a refused directory as it is', async () => {
+  it('leaves a rejected directory unchanged', async () => {
     const { path } = new ImageDirectory(member.image);
     const raw = await rawOpen(path);
     await raw.del(blockKey(9));
@@ -216,7 +216,7 @@ describe('a start', () => {
 
 const stateKey = (domain: string, token: number) => tableKey(1, encodeStateRecord(domainRecord(domain, token)).key);
 
-/** `write` counts from the number that is there. */
+/** Rewrites the hard state. `hard.write` is relative to the stored write number. */
 async function rewriteHard(raw: Raw, hard: Parameters<typeof encodeHardState>[0]): Promise<void> {
   const { write } = decodeHardState(await valueOf(raw, HARD_KEY));
   await raw.put(HARD_KEY, encodeHardState({ ...hard, write: write + hard.write }));

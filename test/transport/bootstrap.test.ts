@@ -39,7 +39,7 @@ const failed = (asked: Promise<FormResponse>): Promise<FormCallError> =>
     },
   );
 
-test('a question and its answer, before either has an incarnation', async () => {
+test('two nodes exchange a bootstrap request and response before either has an incarnation', async () => {
   const asked: FormRequest[] = [];
   const [n1, n2] = await bootstrapping((request) => {
     asked.push(request);
@@ -50,28 +50,28 @@ test('a question and its answer, before either has an incarnation', async () => 
   expect(answer).toEqual({ ...question(n2), bootstrapping: true });
 });
 
-test('members that have formed still answer', async () => {
+test('a bootstrapped member still responds to a bootstrap request', async () => {
   const [n1, n2] = (await cluster(['n1', 'n2'], {
     n2: { onForm: (request) => Promise.resolve({ ...request, bootstrapping: false }) },
   })) as [TestNode, TestNode];
   expect((await n1.transport.ask(placeOf(n2), question(n1), 5_000)).bootstrapping).toBe(false);
 });
 
-test('a refusal is told with its reason', async () => {
+test('a rejection reaches the caller with its reason', async () => {
   const [n1, n2] = await bootstrapping(() => Promise.reject(new Error('clocks differ by a minute')));
   const error = await failed(n1.transport.ask(placeOf(n2), question(n1), 5_000));
   expect(error.kind).toBe('refused');
   expect(error.message).toBe(`node n2 at ${n2.bind}: rejected: clocks differ by a minute`);
 });
 
-test('a handler that throws before it returns a promise is a refusal, too', async () => {
+test('a handler that throws synchronously also rejects the request', async () => {
   const [n1, n2] = await bootstrapping(() => {
     throw new Error('at once');
   });
   expect((await failed(n1.transport.ask(placeOf(n2), question(n1), 5_000))).message).toContain('rejected: at once');
 });
 
-test('nobody listens, or nobody answers', async () => {
+test('a request fails as unreachable without a listener, and times out without a response', async () => {
   const list = await addresses('n1', 'n2');
   const n1 = track(new TestNode('n1', addressOf(list, 'n1'), list));
   const nobody = await failed(
@@ -89,7 +89,7 @@ test('nobody listens, or nobody answers', async () => {
   await until('the connection is closed', () => silent.open === 0);
 });
 
-test('a question under way ends when the node stops, and none is asked afterwards', async () => {
+test('closing the transport fails a request in flight and any later request', async () => {
   const [n1, n2] = await bootstrapping(() => new Promise<FormResponse>(() => undefined));
   const asked = failed(n1.transport.ask(placeOf(n2), question(n1), 20_000));
   const closed = n1.transport.close();

@@ -5,7 +5,7 @@ import { ForwardIds } from '../../src/transport/forward-ids.js';
 const BOOT = 'ffffffff000000000000000000000000' as BootId;
 const NEXT_BOOT = '00000001000000000000000000000000' as BootId;
 
-test('each attempt has a number of its own, and only the newest of a call counts', () => {
+test('each attempt has its own id, and only the newest attempt of a call counts', () => {
   const ids = new ForwardIds(BOOT);
   const first = ids.issue(7);
   const second = ids.issue(7);
@@ -16,7 +16,7 @@ test('each attempt has a number of its own, and only the newest of a call counts
   expect(ids.take(7)).toBeUndefined();
 });
 
-test('no attempt counts once the way broke, and numbers are not used again', () => {
+test('clearing discards all attempts, and their ids are not reused', () => {
   const ids = new ForwardIds(BOOT);
   const before = ids.issue(7);
   ids.clear();
@@ -24,7 +24,7 @@ test('no attempt counts once the way broke, and numbers are not used again', () 
   expect(ids.issue(7)).toBeGreaterThan(before);
 });
 
-test('processes of one node do not share numbers, which stay exact', () => {
+test('two processes of one node issue different ids, which are safe integers', () => {
   const numbers = [BOOT, NEXT_BOOT].map((boot) => new ForwardIds(boot).issue(1));
   expect(new Set(numbers).size).toBe(2);
   expect(numbers.every(Number.isSafeInteger)).toBe(true);

@@ -1,4 +1,4 @@
-/** A response that does not fit fails its own call, and the forward stream goes on. */
+/** An oversized response fails only its own call, and the forward stream stays open. */
 import { afterEach, expect, test } from 'vitest';
 import type { Answer, DomainView } from '../../src/base/api.js';
 import type { Domain, NodeId } from '../../src/base/ids.js';
@@ -20,7 +20,7 @@ const VIEW: DomainView = {
 const page = (count: number): Answer => ({ type: 'list', domains: Array<DomainView>(count).fill(VIEW), next: '' });
 const RENEWED: Answer = { type: 'renew', results: [{ type: 'live', ttlMs: 15_000 }] };
 
-/** Forwards one call for each response, responds to all in one turn, and names the results that come back. */
+/** Forwards one call for each response, responds to all in one turn, and summarises the results. */
 async function resultsOf(responses: readonly Answer[]): Promise<string[]> {
   const [n1, n2] = (await cluster(['n1', 'n2'])) as [TestNode, TestNode];
   const principal = { name: 'addr:127.0.0.1', authenticated: false };
@@ -49,11 +49,11 @@ async function resultsOf(responses: readonly Answer[]): Promise<string[]> {
     .map(({ result }) => (result.type === 'failure' ? `${result.failure.reason} ${result.failure.outcome}` : 'ok'));
 }
 
-test('a response that exceeds a frame', async () => {
+test('a response that exceeds a frame fails only its own call', async () => {
   expect(await resultsOf([page(1_100), RENEWED])).toEqual(['INTERNAL not-done', 'ok']);
 });
 
-test('more pages than the queue holds leave room for a renewal', async () => {
+test('list pages that overflow the queue leave room for a renewal', async () => {
   const results = await resultsOf([...Array<Answer>(60).fill(page(250)), RENEWED]);
   expect(new Set(results.slice(0, -1))).toEqual(new Set(['ok', 'OVERLOADED not-done']));
   expect(results.at(-1)).toBe('ok');

@@ -40,7 +40,7 @@ function forward(from: TestNode, id: number, call: ForwardableCall): void {
   });
 }
 
-/** The number under which the nth call came; itself for a call that never came. */
+/** Returns the wire id of the nth forwarded call, or `nth` if that call never arrived. */
 function numberOf(by: TestNode, nth: number): number {
   return by.all('forwarded')[nth - 1]?.id ?? nth;
 }
@@ -51,7 +51,7 @@ function answer(by: TestNode, nth: number, result: CallResult): void {
 
 const notLeader: CallResult = { type: 'notLeader', outcome: 'not-done' };
 
-test('a call arrives with its principal and time, and each kind of result comes back', async () => {
+test('a call arrives with its principal and timeouts, and each kind of result comes back', async () => {
   const [n1, n2] = (await cluster(['n1', 'n2'])) as [TestNode, TestNode];
   forward(n1, 7, acquire);
   const [call] = await until('the call has come', () =>
@@ -91,7 +91,7 @@ test('a call arrives with its principal and time, and each kind of result comes 
   ]);
 });
 
-test('a thousand calls of one turn come in order and are each answered once', async () => {
+test('a thousand calls from one turn arrive in order, and each gets one result', async () => {
   const [n1, n2] = (await cluster(['n1', 'n2'])) as [TestNode, TestNode];
   for (let id = 1; id <= 1_000; id += 1) forward(n1, id, get(id));
   await until('all have come', () => n2.all('forwarded').length === 1_000);
@@ -106,7 +106,7 @@ test('a thousand calls of one turn come in order and are each answered once', as
   expect(n1.all('forwardResult')).toHaveLength(1_001);
 });
 
-test('a cancelled call is told once, and its result goes nowhere', async () => {
+test('a cancellation is reported once, and the result of the cancelled call is dropped', async () => {
   const [n1, n2] = (await cluster(['n1', 'n2'])) as [TestNode, TestNode];
   forward(n1, 1, get(1));
   forward(n1, 2, get(2));
@@ -125,7 +125,7 @@ test('a cancelled call is told once, and its result goes nowhere', async () => {
   expect(n2.all('forwardCancelled')).toEqual([{ type: 'forwardCancelled', from: 'n1', id: numberOf(n2, 1) }]);
 });
 
-test('both ends are told when the stream between them ends', async () => {
+test('both nodes report the end of the forward stream', async () => {
   const [n1, n2] = (await cluster(['n1', 'n2'])) as [TestNode, TestNode];
   forward(n1, 1, get(1));
   await until('the call has come', () => n2.all('forwarded').length === 1);
@@ -134,12 +134,12 @@ test('both ends are told when the stream between them ends', async () => {
   expect(n1.all('forwardResult')).toEqual([]);
   await until('n1 knows that n2 forwards nothing more', () => n1.all('forwarderLost').length === 1);
   expect(n1.all('forwarderLost')).toEqual([{ type: 'forwarderLost', node: 'n2' }]);
-  // Nobody is there: the call waits for the next dial and is lost with it.
+  // The peer is down, so the call waits for the next dial and is lost when that dial fails.
   forward(n1, 2, get(2));
   await until('the second is lost too', () => n1.all('forwardLost').length === 2);
 });
 
-test('calls that find no room are answered as not done, after the effect', async () => {
+test('calls beyond the queue limit fail asynchronously as OVERLOADED and not done', async () => {
   const [n1, n2] = (await cluster(['n1', 'n2'])) as [TestNode, TestNode];
   const count = MAX_PARKED_CALLS + 3;
   for (let id = 1; id <= count; id += 1) forward(n1, id, get(id));
@@ -155,14 +155,14 @@ test('calls that find no room are answered as not done, after the effect', async
   expect(n1.all('forwardLost')).toEqual([]);
 });
 
-test('a leader without a configured address is named', async () => {
+test('a call to a leader without a configured address fails with NO_LEADER', async () => {
   const [n1] = (await cluster(['n1'])) as [TestNode];
   forward(n1, 1, get(1));
   const { result } = await until('the call is answered', () => n1.all('forwardResult')[0]);
   expect(result).toMatchObject({ type: 'failure', failure: { reason: 'NO_LEADER', outcome: 'not-done' } });
 });
 
-test('the result of an earlier attempt is not taken for that of a later one', async () => {
+test('the result of an earlier attempt is not mistaken for that of a later one', async () => {
   const [n1, n2] = (await cluster(['n1', 'n2'])) as [TestNode, TestNode];
   forward(n1, 7, get(1));
   forward(n1, 7, get(1));

@@ -29,7 +29,7 @@ async function single(): Promise<TestNode> {
 
 const otherIncarnation = 'b'.repeat(32) as Incarnation;
 
-describe('a hello that does not fit is refused with the field, both values and the next step', () => {
+describe('the handshake', () => {
   const cases: readonly (readonly [string, Partial<Hello>, readonly string[]])[] = [
     ['another cluster name', { cluster: 'prod' }, ['cluster name', '"prod"', '"test"', 'same cluster name']],
     [
@@ -38,9 +38,9 @@ describe('a hello that does not fit is refused with the field, both values and t
       ['incarnation', otherIncarnation, 'a'.repeat(32), 'data directory'],
     ],
     ['no incarnation', { incarnation: '' }, ['incarnation', 'n2 has none', 'must bootstrap or be added']],
-    ['the name of this node', { node: 'n1' as NodeId }, ['node id', 'n1', 'id of its own']],
+    ['the id of this node', { node: 'n1' as NodeId }, ['node id', 'n1', 'id of its own']],
   ];
-  test.each(cases)('%s', async (_name, wrong, parts) => {
+  test.each(cases)('rejects a hello with %s, and names the field and the next step', async (_name, wrong, parts) => {
     const n1 = await single();
     const raw = closeLater(openRaw(n1.bind, 'append', { ...n1.hello, ...member('n2'), ...wrong }));
     const status = await until('the stream is ended', raw.status);
@@ -53,7 +53,7 @@ describe('a hello that does not fit is refused with the field, both values and t
     expect(more).toEqual([]);
   });
 
-  test('a retry of the same refusal is not logged again', async () => {
+  test('logs a repeated rejection only once', async () => {
     const n1 = await single();
     for (let round = 0; round < 3; round += 1) {
       const raw = closeLater(openRaw(n1.bind, 'control', { ...n1.hello, ...member('n2'), cluster: 'prod' }));
@@ -62,7 +62,7 @@ describe('a hello that does not fit is refused with the field, both values and t
     expect(n1.lines).toHaveLength(1);
   });
 
-  test('a first frame without a hello, and one that cannot be read', async () => {
+  test('rejects a first frame that has no hello or cannot be decoded', async () => {
     const n1 = await single();
     const message = encodeMessage({ type: 'timeoutNow', from: member('n2'), to: n1.self, term: 1 });
     const silent = closeLater(openRaw(n1.bind, 'control', undefined));
@@ -74,7 +74,7 @@ describe('a hello that does not fit is refused with the field, both values and t
     expect(n1.events).toEqual([]);
   });
 
-  test('a stream that says nothing at all is ended', async () => {
+  test('times out on a stream that sends nothing', async () => {
     const n1 = await single();
     const raw = closeLater(openRaw(n1.bind, 'control', undefined));
     const { code, details } = await until('the stream is ended', raw.status);
@@ -83,7 +83,7 @@ describe('a hello that does not fit is refused with the field, both values and t
   });
 });
 
-test('both ends say it when clusters differ, once, and exchange nothing', async () => {
+test('nodes of different clusters both log the rejection and exchange no messages', async () => {
   const [n1, n2] = (await cluster(['n1', 'n2'], { n2: { cluster: 'prod' } })) as [TestNode, TestNode];
   const said = (node: TestNode, message: string) =>
     node.lines.filter((line) => line.message === message && String(line.fields['reason']).includes('cluster name'));
@@ -98,7 +98,7 @@ test('both ends say it when clusters differ, once, and exchange nothing', async 
   expect(said(n1, 'rejected a peer')).toHaveLength(1);
 });
 
-test('an address that another node answers is not used', async () => {
+test('an address that reaches the wrong node is not used', async () => {
   const list = await addresses('n1', 'n2', 'n3');
   const n3 = track(await new TestNode('n3', addressOf(list, 'n3'), []).start());
   const n1 = track(new TestNode('n1', addressOf(list, 'n1'), redirect(list, 'n2', addressOf(list, 'n3'))));
@@ -112,7 +112,7 @@ test('an address that another node answers is not used', async () => {
   expect(n3.messages.every(({ to }) => to.node === 'n3')).toBe(true);
 });
 
-test('before this node has an incarnation its streams are refused, and nothing is dialled', async () => {
+test('a node without an incarnation rejects streams and dials no peer', async () => {
   const list = await addresses('n1', 'n2');
   const n2 = track(await new TestNode('n2', addressOf(list, 'n2'), list).start());
   const n1 = track(new TestNode('n1', addressOf(list, 'n1'), list));
@@ -127,10 +127,10 @@ test('before this node has an incarnation its streams are refused, and nothing i
   await n2.reach(n1);
 });
 
-describe('two processes of one node', () => {
+describe('a second process of a node', () => {
   const second = (n2: TestNode): Hello => ({ ...n2.hello, boot: hex(7) as BootId });
 
-  test('while the first is alive the second is refused, and the first goes on', async () => {
+  test('is rejected while the first is alive, and the first stays connected', async () => {
     const [n1, n2] = (await cluster(['n1', 'n2'])) as [TestNode, TestNode];
     await n2.reach(n1);
     await until('all lanes are open', () => n1.all('hello').length === 3);
@@ -149,7 +149,7 @@ describe('two processes of one node', () => {
     await until('the first still speaks', () => n1.messages.length > before);
   });
 
-  test('another directory under the same node id counts as a second process', async () => {
+  test('is rejected even if it has a different directory', async () => {
     const [n1, n2] = (await cluster(['n1', 'n2'])) as [TestNode, TestNode];
     await n2.reach(n1);
     const raw = closeLater(openRaw(n1.bind, 'control', { ...second(n2), ...member('n2', 9) }));
@@ -157,7 +157,7 @@ describe('two processes of one node', () => {
     expect(status.details).toContain('two processes run with the node id n2');
   });
 
-  test('a restarted process gets in at once, and its boot id is told', async () => {
+  test('is admitted after the first has stopped, and its boot id is reported', async () => {
     const list = await addresses('n1', 'n2');
     const n1 = track(await new TestNode('n1', addressOf(list, 'n1'), list).start());
     const first = new TestNode('n2', addressOf(list, 'n2'), list);
@@ -173,7 +173,7 @@ describe('two processes of one node', () => {
     expect(new Set(told.slice(3))).toEqual(new Set([again.hello.boot]));
   });
 
-  test('a first process that fell silent without a word makes way', async () => {
+  test('replaces a first process that has stopped responding', async () => {
     const list = await addresses('n1', 'n2');
     const n1 = track(await new TestNode('n1', addressOf(list, 'n1'), list).start());
     const proxy = closeLater(await TcpProxy.start(Number(addressOf(list, 'n1').split(':')[1])));
@@ -187,7 +187,7 @@ describe('two processes of one node', () => {
     expect(n1.all('streamEnded')).toHaveLength(2);
     expect(n1.all('forwarderLost')).toHaveLength(1);
     expect(n1.all('hello').at(-1)).toEqual({ type: 'hello', ...member('n2'), boot: hex(7) });
-    // The events say it in this order: the old streams are over before the new process is announced.
+    // The old streams are reported as ended before the new process is announced.
     expect(n1.events.findLastIndex(({ type }) => type === 'streamEnded')).toBeLessThan(
       n1.events.findLastIndex(({ type }) => type === 'hello'),
     );

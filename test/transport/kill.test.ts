@@ -1,4 +1,4 @@
-/** What the other members see when a process is killed: the base of `peerDown`. */
+/** Checks the events that other members see when a process is killed. `peerDown` relies on them. */
 import { type ChildProcess, fork } from 'node:child_process';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -27,7 +27,7 @@ beforeAll(async () => {
 }, 60_000);
 afterEach(closeAll);
 
-/** Runs n2 in a process of its own. */
+/** Runs n2 in a child process. */
 function start(list: readonly MemberAddress[]): ChildProcess {
   const child = fork(join(out, 'child.mjs'), [JSON.stringify(list)], {
     stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
@@ -41,7 +41,7 @@ function start(list: readonly MemberAddress[]): ChildProcess {
   return child;
 }
 
-test('the streams of a killed process end, and then a connect is refused; a stopped one is neither', async () => {
+test('killing a process ends its streams and makes a probe report refused, but pausing it does not', async () => {
   const list = await addresses('n1', 'n2');
   const n1 = track(await new TestNode('n1', addressOf(list, 'n1'), list).start());
   const n2 = member('n2');

@@ -10,7 +10,7 @@ afterEach(closeAll);
 const sockets = (): string[] => process.getActiveResourcesInfo().filter((name) => name.startsWith('TCP'));
 const timers = (): number => process.getActiveResourcesInfo().filter((name) => name === 'Timeout').length;
 
-test('a port in use is named', async () => {
+test('listening on a port in use fails with an error that names the address', async () => {
   const [n1] = (await cluster(['n1'])) as [TestNode];
   const n2 = track(new TestNode('n2', n1.bind, []));
   await expect(n2.transport.listen()).rejects.toThrow(
@@ -18,19 +18,19 @@ test('a port in use is named', async () => {
   );
 });
 
-test('an address of another machine is named', async () => {
+test('listening on an address of another machine fails with an error that names it', async () => {
   const n1 = track(new TestNode('n1', '192.0.2.1:7201', []));
   await expect(n1.transport.listen()).rejects.toThrow('peer listener: cannot listen on 192.0.2.1:7201');
 });
 
 test.each(['n2', 'n2:', ':7201', '::1:7201', 'n2:70000', 'http://n2:7201', 'n2:7201/x'])(
-  '%s is no peer address',
+  '%s is rejected as a peer address',
   (wrong) => {
     expect(() => new TestNode('n1', wrong, [])).toThrow(`peer address "${wrong}" is not host:port`);
   },
 );
 
-test('port 0 takes a free one and says which', async () => {
+test('listening on port 0 picks a free port and returns it', async () => {
   const n1 = track(new TestNode('n1', '127.0.0.1:0', []));
   const port = await n1.transport.listen();
   n1.transport.activate(n1.hello);
@@ -38,13 +38,13 @@ test('port 0 takes a free one and says which', async () => {
   await until('it answers', () => raw.responses.length === 1);
 });
 
-test('after close no socket, no timer and no event is left, whatever was under way', async () => {
+test('closing with work in flight leaves no socket or timer, and emits no more events', async () => {
   const beforeSockets = sockets().length;
   const beforeTimers = timers();
   const list = await addresses('n1', 'n2', 'n3', 'n4');
   const silent = await TcpProxy.start(1, Number(addressOf(list, 'n4').split(':')[1]));
   silent.silence();
-  // n3 does not run, n4 accepts and stays silent, n2 is behind a proxy that swallows everything from some time on.
+  // n3 is not running, n4 accepts connections but never responds, and n2 is behind a proxy that is later partitioned.
   const proxy = await TcpProxy.start(Number(addressOf(list, 'n2').split(':')[1]));
   const n2 = await new TestNode('n2', addressOf(list, 'n2'), redirect(list, 'n1', addressOf(list, 'n1'))).start();
   const n1 = new TestNode('n1', addressOf(list, 'n1'), redirect(list, 'n2', proxy.address), {
@@ -70,7 +70,7 @@ test('after close no socket, no timer and no event is left, whatever was under w
   expect(n1.events).toHaveLength(told);
 });
 
-test('what was handed over before close still arrives', async () => {
+test('a message that is sent just before close still arrives', async () => {
   const [n1, n2] = (await cluster(['n1', 'n2'])) as [TestNode, TestNode];
   await n1.reach(n2);
   n1.send({ type: 'timeoutNow', from: n1.self, to: n2.self, term: 1 });
@@ -78,7 +78,7 @@ test('what was handed over before close still arrives', async () => {
   await until('it has come', () => n2.messages.at(-1)?.type === 'timeoutNow');
 });
 
-test('a node that is closed before it listens, or before it forms, is closed', async () => {
+test('a node can be closed before it listens or bootstraps, and its port is then free', async () => {
   const list = await addresses('n1', 'n2');
   const never = new TestNode('n1', addressOf(list, 'n1'), list);
   await never.transport.close();

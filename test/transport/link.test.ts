@@ -11,7 +11,7 @@ afterEach(closeAll);
 
 const portOf = (address: string): number => Number(address.split(':')[1]);
 
-describe('the states of a link', () => {
+describe('the state machine of a link', () => {
   const signals: readonly LinkSignal[] = ['start', 'suspend', 'accepted', 'ended', 'stuck', 'retry', 'wake', 'close'];
   const after = (phase: LinkPhase): Record<LinkSignal, LinkPhase | 'same'> =>
     Object.fromEntries(
@@ -32,7 +32,7 @@ describe('the states of a link', () => {
   const close = { type: 'closed' } as const;
   const suspend = { type: 'idle' } as const;
 
-  test('every signal in every state', () => {
+  test('handles every signal in every state', () => {
     expect(after({ type: 'idle' })).toEqual({ ...nothing, start: { type: 'connecting', failures: 0 }, close });
     expect(after({ type: 'connecting', failures: 2 })).toEqual({
       ...nothing,
@@ -54,17 +54,17 @@ describe('the states of a link', () => {
     expect(after({ type: 'closed' })).toEqual({ ...nothing, close: 'same' });
   });
 
-  test('the pause grows from 50 ms to 1 s', () => {
+  test('increases the backoff from 50 ms to 1 s', () => {
     expect([1, 2, 3, 4, 5, 6, 7, 1_000].map(backoffMs)).toEqual([50, 100, 200, 400, 800, 1_000, 1_000, 1_000]);
   });
 });
 
-test('every option is one that grpc-js reads', () => {
+test('grpc-js recognises every channel option', () => {
   for (const key of [...Object.keys(CLIENT_OPTIONS), ...Object.keys(SERVER_OPTIONS)])
     expect(recognizedOptions).toHaveProperty([key]);
 });
 
-test('a connection that is accepted and never answered is given up, and another one made', async () => {
+test('a connection that is accepted but never responds is abandoned and redialled', async () => {
   const list = await addresses('n1', 'n2');
   const n2 = track(await new TestNode('n2', addressOf(list, 'n2'), list).start());
   const proxy = closeLater(await TcpProxy.start(portOf(addressOf(list, 'n2'))));
@@ -79,7 +79,7 @@ test('a connection that is accepted and never answered is given up, and another 
   expect(proxy.accepted).toBe(6);
 });
 
-test('a stream whose hello is never answered is given up', async () => {
+test('a stream whose hello gets no response is abandoned and redialled', async () => {
   const list = await addresses('n1', 'n2');
   const mute = new grpc.Server();
   let streams = 0;
@@ -119,7 +119,7 @@ test('a stream whose hello is never answered is given up', async () => {
   expect(n1.lines.some(({ fields }) => String(fields['reason']).includes('no response within 2000 ms'))).toBe(true);
 });
 
-test('a peer that restarts is reached again, and both are told what was lost', async () => {
+test('a stopped peer is reported as lost, and is reached again after each restart', async () => {
   const list = await addresses('n1', 'n2');
   const n1 = track(await new TestNode('n1', addressOf(list, 'n1'), list).start());
   const first = new TestNode('n2', addressOf(list, 'n2'), list);
@@ -140,7 +140,7 @@ test('a peer that restarts is reached again, and both are told what was lost', a
   }
 });
 
-test('a sign of life from the peer ends the pause before the next dial', async () => {
+test('a peer that starts during the backoff is reached, and the connection is logged once', async () => {
   const list = await addresses('n1', 'n2');
   const n1 = track(await new TestNode('n1', addressOf(list, 'n1'), list).start());
   const dials = (): number => n1.lines.filter(({ message }) => message === 'connected to a peer').length;
@@ -151,7 +151,7 @@ test('a sign of life from the peer ends the pause before the next dial', async (
   expect(dials()).toBe(1);
 });
 
-test('a connection that is reset is made anew', async () => {
+test('a connection that is reset is redialled', async () => {
   const list = await addresses('n1', 'n2');
   const n2 = track(await new TestNode('n2', addressOf(list, 'n2'), list).start());
   const proxy = closeLater(await TcpProxy.start(portOf(addressOf(list, 'n2'))));
@@ -168,7 +168,7 @@ test('a connection that is reset is made anew', async () => {
   });
 });
 
-test('a network that swallows everything is noticed by both sides, and left when it heals', async () => {
+test('both sides detect a partition, and messages flow again when it heals', async () => {
   const list = await addresses('n1', 'n2');
   const n2 = track(await new TestNode('n2', addressOf(list, 'n2'), list).start());
   const proxy = closeLater(await TcpProxy.start(portOf(addressOf(list, 'n2'))));
@@ -186,8 +186,8 @@ test('a network that swallows everything is noticed by both sides, and left when
   });
 });
 
-describe('probe', () => {
-  test('refused when nobody listens, other when somebody does, whoever it is', async () => {
+describe('a probe', () => {
+  test('reports "refused" if no process listens, and "other" if any process does', async () => {
     const [n1, n2] = (await cluster(['n1', 'n2'])) as [TestNode, TestNode];
     const probe = async (): Promise<string> => {
       const before = n1.all('probed').length;
@@ -202,7 +202,7 @@ describe('probe', () => {
     expect(await probe()).toBe('other');
   });
 
-  test('a node without an address says nothing about its process', async () => {
+  test('reports "other" asynchronously for a node without an address', async () => {
     const [n1] = (await cluster(['n1'])) as [TestNode];
     n1.transport.perform({ type: 'probe', node: member('n9').node });
     expect(n1.all('probed')).toEqual([]);

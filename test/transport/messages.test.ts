@@ -35,7 +35,7 @@ function append(from: TestNode, to: TestNode, request: number, bytes: number): A
   };
 }
 
-test('messages arrive in order, whatever was sent before the connection stood', async () => {
+test('messages arrive in order, including those sent before the connection was open', async () => {
   const [n1, n2] = (await cluster(['n1', 'n2'])) as [TestNode, TestNode];
   for (const round of upTo(500)) n1.send(n1.heartbeat(n2.self, round));
   await until('500 heartbeats have come', () => n2.messages.length >= 500);
@@ -52,7 +52,7 @@ test('the hello of each new stream is reported, with the boot id', async () => {
   expect(n2.all('hello')).toEqual(Array.from({ length: 3 }, () => ({ type: 'hello', node, directory, boot })));
 });
 
-test('entries arrive whole and in order, in frames far below the limit', async () => {
+test('large entries arrive intact and in order', async () => {
   const [n1, n2] = (await cluster(['n1', 'n2'])) as [TestNode, TestNode];
   await n1.reach(n2);
   for (const request of upTo(24)) n1.send(append(n1, n2, request, 256 * 1024));
@@ -67,10 +67,10 @@ test('entries arrive whole and in order, in frames far below the limit', async (
   }
 });
 
-test('bulk on the append connection does not hold up heartbeats', async () => {
+test('a backlog on the append connection does not delay heartbeats', async () => {
   const list = await addresses('n1', 'n2');
   const proxy = closeLater(await TcpProxy.start(Number(addressOf(list, 'n2').split(':')[1])));
-  // A connection that has carried this much carries no more.
+  // The proxy stalls each connection after this many bytes.
   proxy.choke(256 * 1024);
   const n2 = track(await new TestNode('n2', addressOf(list, 'n2'), list).start());
   const n1 = track(new TestNode('n1', addressOf(list, 'n1'), redirect(list, 'n2', proxy.address)));
@@ -84,7 +84,7 @@ test('bulk on the append connection does not hold up heartbeats', async () => {
   expect(n2.messages.filter(({ type }) => type === 'append').length).toBeLessThan(64);
 });
 
-test('what finds no room is dropped, and that is told once there is room again', async () => {
+test('messages that overflow the queue are dropped, and the loss is reported when the queue drains', async () => {
   const list = await addresses('n1', 'n2');
   const proxy = closeLater(await TcpProxy.start(Number(addressOf(list, 'n2').split(':')[1])));
   const n2 = track(await new TestNode('n2', addressOf(list, 'n2'), list).start());
@@ -93,7 +93,7 @@ test('what finds no room is dropped, and that is told once there is room again',
   await n1.reach(n2);
   await until('the append lane is open', () => n2.all('hello').length >= 3);
   proxy.block('toTarget');
-  // More than waits at most (8 MiB), than gRPC takes (1 MiB) and than the sockets hold.
+  // These appends exceed the send queue (8 MiB), gRPC's buffer (1 MiB) and the socket buffers together.
   for (const request of upTo(160)) n1.send(append(n1, n2, request, 256 * 1024));
   expect(n1.all('unreachable')).toEqual([]);
   proxy.heal();
@@ -109,7 +109,7 @@ test('what finds no room is dropped, and that is told once there is room again',
   expect(n1.all('unreachable')).toHaveLength(1);
 });
 
-describe('what no member sends', () => {
+describe('invalid input from a peer', () => {
   const cases: readonly (readonly [string, (own: TestNode) => Uint8Array, RegExp])[] = [
     [
       'a message in the name of another node',
@@ -134,7 +134,7 @@ describe('what no member sends', () => {
       /a message for node n3 came to node n1/,
     ],
     [
-      'the decision on a snapshot, which each member makes for itself once all of it is staged',
+      'an installSnapshot message, which a member creates locally once all chunks are staged',
       (n1) => {
         const configuration = { voters: [member('n1'), member('n2')], outgoing: [], learners: [], addresses: [] };
         const meta = { index: 5, term: 1, configuration, configurationIndex: 0 };
@@ -144,10 +144,10 @@ describe('what no member sends', () => {
       },
       /a snapshot must arrive in chunks on its own connection/,
     ],
-    ['bytes that are no frame', () => Uint8Array.of(0x0a, 0xff), /message frame/],
-    ['a frame whose message cannot be read', () => partFrame(Uint8Array.of(1, 2, 3)), /message/],
+    ['a malformed frame', () => Uint8Array.of(0x0a, 0xff), /message frame/],
+    ['a frame with a malformed message', () => partFrame(Uint8Array.of(1, 2, 3)), /message/],
   ];
-  test.each(cases)('%s ends the stream and reaches nobody', async (_name, bytes, fault) => {
+  test.each(cases)('%s ends the stream and is not delivered', async (_name, bytes, fault) => {
     const [n1] = (await cluster(['n1'])) as [TestNode];
     const raw = closeLater(openRaw(n1.bind, 'control', { ...n1.hello, ...member('n2') }));
     await until('the hello is answered', () => raw.responses.length === 1);
@@ -161,7 +161,7 @@ describe('what no member sends', () => {
   });
 });
 
-test('a newer stream of a kind replaces the older one without an ending being told', async () => {
+test('a newer stream replaces the older one of its kind without a streamEnded event', async () => {
   const [n1] = (await cluster(['n1'])) as [TestNode];
   const n2 = { ...n1.hello, ...member('n2') };
   const older = closeLater(openRaw(n1.bind, 'control', n2));
@@ -182,7 +182,7 @@ test('a newer stream of a kind replaces the older one without an ending being to
   await until('its end is told', () => n1.all('streamEnded').length === 1);
 });
 
-test('a failed assertion of whoever takes the events is not taken for a fault of the peer', async () => {
+test('a failed assertion in the event handler is an uncaught exception, not a peer error', async () => {
   const others = process.listeners('uncaughtException');
   process.removeAllListeners('uncaughtException');
   const uncaught: unknown[] = [];

@@ -21,7 +21,7 @@ test('a short outage is logged once, without a warning, and does not count towar
   expect(lines).toEqual([WAITING, CONNECTED, WAITING, CONNECTED]);
 });
 
-test('each lasting outage is one warning', () => {
+test('each long outage logs one warning', () => {
   const { log, lines } = recorded();
   for (const start of [0, 5 * OUTAGE_GRACE_MS]) {
     for (const periods of [0, 1, 2]) log.failed('control', REFUSED, start + periods * OUTAGE_GRACE_MS);
@@ -30,7 +30,7 @@ test('each lasting outage is one warning', () => {
   expect(lines).toEqual([WAITING, WARNING, CONNECTED, WAITING, WARNING, CONNECTED]);
 });
 
-test('a lane that stays down is a warning although another lane has opened', () => {
+test('a stream that stays down logs a warning even though another stream has opened', () => {
   const { log, lines } = recorded();
   log.failed('append', REFUSED, 0);
   log.opened('control');
@@ -38,7 +38,7 @@ test('a lane that stays down is a warning although another lane has opened', () 
   expect(lines).toEqual([WAITING, CONNECTED, WARNING]);
 });
 
-test('a failure that waiting cannot fix is a warning at once', () => {
+test('a permanent failure logs a warning immediately', () => {
   const { log, lines } = recorded();
   log.failed('control', { reason: 'wrong cluster name', transient: false }, 0);
   expect(lines).toEqual([WARNING]);

@@ -1,4 +1,4 @@
-/** Peers that come, go and move while the transport runs. */
+/** Peers are added, removed and moved while the transport runs. */
 import { afterEach, describe, expect, test } from 'vitest';
 import type { Message } from '../../src/raft/types.js';
 import type { FormResponse } from '../../src/replica/types.js';
@@ -28,7 +28,7 @@ const reply = (from: TestNode, to: TestNode, round: number): Message => ({
   diskLow: false,
 });
 
-test('a peer that is added is dialled; one that is removed is left, and what was under way to it is lost', async () => {
+test('an added peer is dialled, and a removed peer is disconnected and its calls in flight are lost', async () => {
   const list = await addresses('n1', 'n2');
   const n1 = track(await new TestNode('n1', addressOf(list, 'n1'), []).start());
   const n2 = track(await new TestNode('n2', addressOf(list, 'n2'), []).start());
@@ -50,7 +50,7 @@ test('a peer that is added is dialled; one that is removed is left, and what was
   await until('a call is under way', () => n2.all('forwarded').length === 1);
   n1.dial(list);
   n1.dial([]);
-  // Never from within an effect.
+  // The transport never emits an event synchronously from within an effect.
   expect(n1.all('unreachable')).toEqual([]);
   await until('n2 knows', () => n2.all('streamEnded').length === 2 && n2.all('forwarderLost').length === 1);
   expect(n1.all('unreachable')).not.toEqual([]);
@@ -65,7 +65,7 @@ test('a peer that is added is dialled; one that is removed is left, and what was
   expect(n2.messages[before]).toMatchObject({ round: 2 });
 });
 
-test('a peer that moves is dialled at once at the other address, also out of a pause between dials', async () => {
+test('a peer that moves is dialled at its new address, whether its link is open or in backoff', async () => {
   const list = await addresses('n1', 'n2', 'old');
   const n2 = track(await new TestNode('n2', addressOf(list, 'n2'), []).start());
   const n1 = track(new TestNode('n1', addressOf(list, 'n1'), redirect(list.slice(0, 2), 'n2', addressOf(list, 'old'))));
@@ -83,9 +83,9 @@ test('a peer that moves is dialled at once at the other address, also out of a p
   });
 });
 
-test('a node that is not listed here is answered over the stream that it opened', async () => {
+test('a peer that cannot be dialled gets responses over the stream that it opened', async () => {
   const list = await addresses('n1', 'n2');
-  // n1 has never heard of n2, or knows an address at which it no longer is.
+  // n1 has no address for n2, or an outdated one.
   for (const peers of [[], redirect(list, 'n2', '127.0.0.1:1')]) {
     const n1 = track(await new TestNode('n1', addressOf(list, 'n1'), peers).start());
     const n2 = track(await new TestNode('n2', addressOf(list, 'n2'), list).start());
@@ -94,7 +94,7 @@ test('a node that is not listed here is answered over the stream that it opened'
     n1.send({ type: 'notMember', from: n1.self, to: n2.self, term: 1 });
     await until('the answers have come', () => n2.messages.length === 2);
     expect(n2.messages).toEqual([reply(n1, n2, 7), { type: 'notMember', from: n1.self, to: n2.self, term: 1 }]);
-    // What asks has to have a stream of its own: the end of that is what tells that its sender is gone.
+    // A request needs the sender's own stream, because the end of that stream shows that the sender is gone.
     n1.send(n1.heartbeat(n2.self, 1));
     n1.send(reply(n1, n2, 8));
     await until('the next answer has come', () => n2.messages.length === 3);
@@ -103,7 +103,7 @@ test('a node that is not listed here is answered over the stream that it opened'
   }
 });
 
-describe('who is there?', () => {
+describe('identifying a node', () => {
   const identify = async (n1: TestNode, peerAddress: string) => {
     n1.transport.perform({ type: 'identify', node: member('n2').node, peerAddress });
     const [event] = await until('it is known', () => n1.all('identified').length > 0 && n1.all('identified'));
@@ -111,7 +111,7 @@ describe('who is there?', () => {
     return event?.outcome;
   };
 
-  test('a process says who it is, whether it has a history or not', async () => {
+  test('returns its identity, whether or not it has an incarnation', async () => {
     for (const incarnation of ['', INCARNATION] as const) {
       const [n2] = (await cluster(['n2'], {
         n2: {
@@ -136,10 +136,10 @@ describe('who is there?', () => {
     }
   });
 
-  test('nobody is there, or the address is none', async () => {
+  test('fails if no process listens or the address is invalid', async () => {
     const [nobody] = await addresses('n2');
     const [n1] = (await cluster(['n1'])) as [TestNode];
-    // Operators read it in a sentence that has the address already.
+    // The reason omits the address, because the message that operators see already has it.
     expect(await identify(n1, nobody?.peerAddress ?? '')).toEqual({ type: 'failed', reason: 'ECONNREFUSED' });
     const [other] = (await cluster(['n1'])) as [TestNode];
     expect(await identify(other, 'http://n2/x')).toMatchObject({ type: 'failed' });

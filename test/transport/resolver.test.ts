@@ -1,4 +1,4 @@
-/** Names of peers, with a name server that answers when the test says so. */
+/** Resolves the host names of peers with a mock name server that the test controls. */
 import dns, { type LookupAddress } from 'node:dns';
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
@@ -39,7 +39,7 @@ async function listener() {
   return seen;
 }
 
-it('all who dial a name share the look-up that is under way, and a later dial asks anew', async () => {
+it('concurrent dials of a name share the lookup in flight, and a later dial resolves the name again', async () => {
   const peer = await listener();
   let answer: (found: LookupAddress[]) => void = () => undefined;
   const found = new Promise<LookupAddress[]>((resolve) => (answer = resolve));
@@ -55,7 +55,7 @@ it('all who dial a name share the look-up that is under way, and a later dial as
   expect(lookup).toHaveBeenCalledTimes(2);
 });
 
-it('a name that is not found fails the dial, is no refusal, and is found once it exists', async () => {
+it('an unknown name fails the dial, is not probed as refused, and resolves once it exists', async () => {
   const peer = await listener();
   nameServer(() => Promise.reject(new Error('getaddrinfo ENOTFOUND')));
   const channel = dial(peer.address).client.getChannel();

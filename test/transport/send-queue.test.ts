@@ -14,7 +14,7 @@ function collect(outbox: SendQueue): { readonly frames: Buffer[]; readonly flush
   return { frames, flushed };
 }
 
-test('what is pushed in one turn leaves as one frame, in order', async () => {
+test('parts that are pushed in one turn are sent in order as one frame', async () => {
   const outbox = new SendQueue({ count: 10, bytes: 1_000 });
   const { frames } = collect(outbox);
   outbox.push(part(2, 1));
@@ -27,7 +27,7 @@ test('what is pushed in one turn leaves as one frame, in order', async () => {
   expect(frames).toHaveLength(2);
 });
 
-test('a frame ends at half a megabyte, and a greater part goes alone', async () => {
+test('a frame holds at most 512 KiB, and a larger part is sent alone', async () => {
   const outbox = new SendQueue({ count: 10, bytes: 10 * 1024 * 1024 });
   const { frames, flushed } = collect(outbox);
   for (const size of [200, 200, 200, 700, 100]) outbox.push(part(size * 1024));
@@ -36,7 +36,7 @@ test('a frame ends at half a megabyte, and a greater part goes alone', async () 
   expect(frames.map((frame) => frame.byteLength / 1024)).toEqual([400, 200, 700, 100]);
 });
 
-test('no more than a megabyte, and a frame, is handed to a stream that does not take it', async () => {
+test('a backpressured stream gets at most 1 MiB plus one frame', async () => {
   const outbox = new SendQueue({ count: 100, bytes: 100 * 1024 * 1024 });
   const { frames, flushed } = collect(outbox);
   for (let at = 0; at < 10; at += 1) outbox.push(part(500 * 1024));
@@ -49,7 +49,7 @@ test('no more than a megabyte, and a frame, is handed to a stream that does not 
   expect(frames).toHaveLength(6);
 });
 
-test('what finds no room is refused, by count and by bytes; room comes back', async () => {
+test('a full queue rejects parts, by count or by bytes, and accepts them again after it drains', async () => {
   const byCount = new SendQueue({ count: 2, bytes: 1_000 });
   expect([1, 2, 3].map((size) => byCount.push(part(size)))).toEqual([true, true, false]);
   const byBytes = new SendQueue({ count: 10, bytes: 10 });
@@ -66,7 +66,7 @@ test('what finds no room is refused, by count and by bytes; room comes back', as
   expect(byBytes.push(part(10))).toBe(true);
 });
 
-test('a detached one drops what waits and hands nothing more to the old stream', async () => {
+test('a detached queue drops its parts and writes nothing more to the old stream', async () => {
   const outbox = new SendQueue({ count: 10, bytes: 10 * 1024 * 1024 });
   const old = collect(outbox);
   for (let at = 0; at < 4; at += 1) outbox.push(part(512 * 1024, at));
@@ -77,7 +77,7 @@ test('a detached one drops what waits and hands nothing more to the old stream',
   const next = collect(outbox);
   outbox.push(part(1, 9));
   await turn();
-  // A late word from the old stream counts for nothing.
+  // A late flush callback from the old stream is ignored.
   old.flushed[0]?.();
   expect(old.frames).toHaveLength(2);
   expect(next.frames.map((frame) => [...frame])).toEqual([[9]]);

@@ -40,10 +40,10 @@ class Snapshot implements SnapshotReader {
   readonly #ragged: boolean;
   read = 0;
   closed = 0;
-  /** The size that each chunk was asked for with. */
+  /** The size limit that was requested for each chunk. */
   readonly asked: number[] = [];
 
-  /** `ragged`: ends without the last chunk, as only a defect does. */
+  /** With `ragged`, the snapshot ends without its last chunk, which only a bug can cause. */
   constructor(count: number, ragged = false) {
     this.#count = count;
     this.#ragged = ragged;
@@ -120,7 +120,7 @@ const send = (n1: TestNode, request: number, to = member('n2'), paced = false): 
 const sent = (n1: TestNode) => until('the end is told', () => n1.all('snapshotSent')[0]);
 
 test.each(['TCP', 'TLS'])(
-  'several megabytes arrive over %s whole, in order, and end as the receiver says',
+  'several megabytes arrive over %s intact and in order, and the receiver confirms the end',
   async (by) => {
     const snapshot = new Snapshot(20);
     const { n1, n2, chunks } = await transfer(snapshot, staged, by === 'TLS');
@@ -146,7 +146,7 @@ test.each(['TCP', 'TLS'])(
 test.each([
   ['with small chunks if it is paced', true, PACED_CHUNK_BYTES],
   ['with full ones if not', false, SNAPSHOT_CHUNK_BYTES],
-])('a transfer begins %s, and arrives whole', async (_, paced, bytes) => {
+])('a transfer begins %s, and arrives intact', async (_, paced, bytes) => {
   const snapshot = new Snapshot(10);
   const { n1, n2, chunks } = await transfer(snapshot, staged);
   send(n1, 1, member('n2'), paced);
@@ -163,7 +163,7 @@ test('the sender does not run ahead of a receiver that stages slowly', async () 
   const { n1, n2, chunks } = await transfer(snapshot, (_node, chunk) => waiting.push(chunk));
   send(n1, 1);
   await until('a chunk has come', () => chunks().length === 1);
-  // Whatever gRPC and the sockets take ahead is taken now: until nothing moves.
+  // The loop waits until the buffers of gRPC and the sockets are full and the sender stops reading.
   let before = -1;
   while (before !== snapshot.read) {
     before = snapshot.read;
@@ -181,7 +181,7 @@ test('the sender does not run ahead of a receiver that stages slowly', async () 
   await until('the next chunk has come', () => chunks().length === 2);
 });
 
-test('an abort ends the transfer without a report; the receiver is told', async () => {
+test('an abort ends the transfer without a snapshotSent event, and notifies the receiver', async () => {
   const snapshot = new Snapshot(200);
   const { n1, n2, chunks } = await transfer(snapshot, (node, chunk) => {
     if (chunk.sequence < 3) staged(node, chunk);
@@ -195,7 +195,7 @@ test('an abort ends the transfer without a report; the receiver is told', async 
   expect(n1.all('snapshotSent')).toEqual([]);
 });
 
-test('a new transfer to a follower takes the place of the one under way', async () => {
+test('a new transfer to a follower starts after the aborted one has ended', async () => {
   const { n1, n2, chunks } = await transfer(
     () => new Snapshot(5),
     (node, chunk) => {
@@ -213,7 +213,7 @@ test('a new transfer to a follower takes the place of the one under way', async 
   expect(order.slice(0, 3)).toEqual(['chunk of 1', 'ended', 'chunk of 2']);
 });
 
-test('a refusal reaches the sender with its reason', async () => {
+test('a rejection reaches the sender with its reason', async () => {
   const snapshot = new Snapshot(50);
   const { n1, n2 } = await transfer(snapshot, (node, chunk) => {
     if (chunk.sequence < 2) staged(node, chunk);
@@ -230,8 +230,8 @@ test('a refusal reaches the sender with its reason', async () => {
   expect(n2.all('chunksEnded')).toEqual([]);
 });
 
-describe('transfers that fail', () => {
-  test('the receiver stops', async () => {
+describe('a transfer fails', () => {
+  test('when the receiver stops', async () => {
     const snapshot = new Snapshot(200);
     const { n1, n2, chunks } = await transfer(snapshot, (node, chunk) => {
       if (chunk.sequence < 3) staged(node, chunk);
@@ -243,7 +243,7 @@ describe('transfers that fail', () => {
     await until('the reader is closed', () => snapshot.closed === 1);
   });
 
-  test('the connection is reset', async () => {
+  test('when the connection is reset', async () => {
     const list = await addresses('n1', 'n2');
     const proxy = closeLater(await TcpProxy.start(Number(addressOf(list, 'n2').split(':')[1])));
     const snapshot = new Snapshot(200);
@@ -260,7 +260,7 @@ describe('transfers that fail', () => {
     await until('the reader is closed', () => snapshot.closed === 1);
   });
 
-  test('nobody listens; the follower runs with another directory; the snapshot has no end; it cannot be opened', async () => {
+  test('without a listener, with the wrong follower directory, or without a last chunk', async () => {
     const list = await addresses('n1', 'n2');
     let reader = new Snapshot(3);
     const n1 = track(new TestNode('n1', addressOf(list, 'n1'), list, { openSnapshot: () => reader }));
@@ -293,7 +293,7 @@ describe('transfers that fail', () => {
     expect(reader.closed).toBe(1);
   });
 
-  test('no address, or no incarnation yet', async () => {
+  test('when the follower has no address', async () => {
     const [n1] = (await cluster(['n1'])) as [TestNode];
     send(n1, 1);
     expect(await sent(n1)).toEqual({ type: 'snapshotSent', to: member('n2'), index: 0, ok: false });

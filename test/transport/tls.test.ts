@@ -1,4 +1,4 @@
-/** Who gets in at a peer port with TLS, and whom a member believes that it has dialled. One authority signs clients, too. */
+/** Checks how members authenticate each other over TLS. The same CA also signs client certificates. */
 import { createSecureContext } from 'node:tls';
 import { afterEach, expect, test } from 'vitest';
 import { nodeUri } from '../../src/base/ids.js';
@@ -22,13 +22,13 @@ afterEach(closeAll);
 const memberTls = async (node: string) =>
   tlsOf('peer', writeCertificateFiles(await issue(TEST_CA, asMember(node))), node);
 
-/** Dials with what no node would start with, and takes no connection. */
+/** Returns TLS settings that dial with unvalidated credentials and accept no connection. */
 const showing = (pair: Partial<CertifiedKey>): PeerTls => ({
   context: createSecureContext({ ...pair, ca: TEST_CA.cert }),
   acceptor: () => (socket) => socket.destroy(),
 });
 
-/** A proper n1, and something that calls itself n2. */
+/** Starts a valid n1, and a peer with the given TLS settings that claims to be n2. */
 async function meeting(other: PeerTls | undefined) {
   const { peer, lines } = await memberTls('n1');
   const [n1, n2] = (await cluster(['n1', 'n2'], { n1: { tls: peer }, n2: { tls: other } })) as [TestNode, TestNode];
@@ -42,7 +42,7 @@ const said = (node: TestNode, message: string, reason: string) =>
     node.lines.some((line) => line.message === message && String(line.fields['reason']).includes(reason)),
   );
 
-test('members reach each other, and a probe is no line in the log', async () => {
+test('members reach each other, and a probe is not logged as a rejection', async () => {
   const { n1, n2, refusals, ask } = await meeting((await memberTls('n2')).peer);
   n2.transport.perform({ type: 'probe', node: n1.self.node });
   await until('the probe', () => n2.all('probed').length > 0);
@@ -61,11 +61,11 @@ test.each([
     'is not a member certificate',
   ],
   ["a member's URI within another name", showing(await issue(TEST_CA, SMUGGLED)), 'is not a member certificate'],
-  ['another authority', showing(await issue(UNTRUSTED_CA, asMember('n2'))), 'not from a trusted CA'],
+  ['a certificate from an untrusted CA', showing(await issue(UNTRUSTED_CA, asMember('n2'))), 'not from a trusted CA'],
   ['an expired certificate', showing(await issuedIn(-400, asMember('n2'))), 'has expired'],
   ['no certificate', showing({}), 'presented no certificate'],
   ['no TLS', undefined, 'does not use TLS'],
-])('nobody gets in with %s, and the log says so once', async (_, tls, reason) => {
+])('a peer with %s is rejected, and the rejection is logged once', async (_, tls, reason) => {
   const { n1, n2, refusals, ask } = await meeting(tls);
   await expect(ask()).rejects.toMatchObject({ kind: 'handshake' });
   await said(n2, 'no connection to a peer', 'certificate');
@@ -76,7 +76,7 @@ test.each([
   expect(n1.all('hello')).toEqual([]);
 });
 
-test('a member cannot be another: not when it dials, asks to form, or is dialled', async () => {
+test('a member cannot pose as another when it dials, sends a bootstrap request or is dialled', async () => {
   const { n1, n2, ask } = await meeting((await memberTls('n3')).peer);
   const fault = 'its certificate identifies node n3, not node n2';
   await expect(ask()).rejects.toThrow(fault);
@@ -85,7 +85,7 @@ test('a member cannot be another: not when it dials, asks to form, or is dialled
   expect([...n1.all('hello'), ...n2.all('hello')]).toEqual([]);
 });
 
-test('a node that asks to form says once why it does not trust the other', async () => {
+test('a node that sends bootstrap requests logs once why it does not trust the peer', async () => {
   const { n2, ask } = await meeting(
     tlsOf('peer', writeCertificateFiles(await issue(UNTRUSTED_CA, asMember('n2')), UNTRUSTED_CA.cert), 'n2').peer,
   );

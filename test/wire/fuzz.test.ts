@@ -1,6 +1,6 @@
 /**
- * Every decoder of bytes from outside, fed with valid bytes made wrong: it refuses in its documented way, or gives a
- * value that its encoder writes and that comes back. Nothing else is thrown, nothing hangs, no prototype changes.
+ * Feeds corrupted bytes to every decoder of external input. A decoder must throw its documented error or return a
+ * value that round-trips. It must not throw any other error, hang, or change a prototype.
  */
 import { isDeepStrictEqual } from 'node:util';
 import fc from 'fast-check';
@@ -56,11 +56,11 @@ interface Decoder<T> {
   readonly encode: (value: T) => Uint8Array;
   readonly decode: (bytes: Uint8Array) => T;
   readonly refusal: new (...parameters: never[]) => Error;
-  /** Whether texts are part of a state, so that each must stay what it is; those of answers are only shown. */
+  /** Whether strings are part of the state and must survive unchanged. Strings in responses are only displayed. */
   readonly texts: boolean;
-  /** Where the message begins, in bytes that are more than a message. */
+  /** Returns the offset of the protobuf message, for bytes that have a prefix. */
   readonly from: (bytes: Uint8Array) => number;
-  /** Makes good again what has to fit the message, as somebody would who wrote it on purpose. */
+  /** Repairs data that must match the message, such as a checksum, so that the mutation reaches the decoder. */
   readonly mend?: (bytes: Uint8Array) => Uint8Array;
 }
 
@@ -94,7 +94,7 @@ const encodeFrame = ({ hello, parts, numbers }: Frame): Uint8Array =>
     ]),
   );
 
-/** With the checksum that the body has now. */
+/** Returns the bytes with the checksum recomputed for their body. */
 function checksummed(bytes: Uint8Array): Uint8Array {
   const copy = Uint8Array.from(bytes);
   if (copy.length >= 4) new DataView(copy.buffer).setUint32(0, crc32c(copy.subarray(4)));
@@ -150,7 +150,7 @@ const decoders: Readonly<Record<string, Decoder<unknown>>> = {
     },
     { from: () => 1, refusal: UnexpectedResponse, texts: false },
   ),
-  'message of a watch': decoder(
+  'watch message': decoder(
     watchMessage,
     (message) => WATCH_METHOD.responseSerialize(message),
     (bytes) => {
@@ -161,7 +161,7 @@ const decoders: Readonly<Record<string, Decoder<unknown>>> = {
   ),
 };
 
-/** What is decoded is what the encoder writes: nothing got in that could not go out. */
+/** Checks that the bytes are rejected, or decode to a value that round-trips. */
 function judge({ decode, encode, refusal, texts }: Decoder<unknown>, bytes: Uint8Array): 'refused' | 'read' {
   let value: unknown;
   try {
@@ -187,12 +187,12 @@ function mutated(one: Decoder<unknown>, bytes: Uint8Array, other: Uint8Array, se
   return one.mend !== undefined && nextInt(random, 0, 9) > 0 ? one.mend(wrong) : wrong;
 }
 
-/** Deeper than any stack. */
+/** Messages that are nested deeply enough to overflow the stack of a recursive decoder. */
 const NESTED = deeplyNested(100_000);
 const seeds = fc.integer({ min: 0, max: 2 ** 32 - 1 });
 
 describe.each(Object.entries(decoders))('%s', (_name, one) => {
-  it('made wrong is refused, or read as what can be written', () => {
+  it('is rejected or decodes to a valid value when corrupted', () => {
     const count = { refused: 0, read: 0 };
     fc.assert(
       fc.property(one.values, one.values, fc.array(seeds, { minLength: 10, maxLength: 10 }), (value, other, list) => {
@@ -200,12 +200,12 @@ describe.each(Object.entries(decoders))('%s', (_name, one) => {
       }),
       { numRuns: 30 },
     );
-    // Neither is everything refused before anything is looked at, nor nothing.
+    // Both outcomes must be common, or the mutations would test little.
     expect(count.refused).toBeGreaterThan(20);
     expect(count.read).toBeGreaterThan(20);
   });
 
-  it('nested deeply is refused or read', () => {
+  it('is rejected or decodes to a valid value when deeply nested', () => {
     fc.assert(
       fc.property(one.values, (value) => {
         const bytes = one.encode(value);
@@ -219,9 +219,9 @@ describe.each(Object.entries(decoders))('%s', (_name, one) => {
   });
 });
 
-/** What chance hardly meets. */
-describe('an edge', () => {
-  it('of indices: entries behind the greatest one are refused', () => {
+/** Random mutation rarely reaches these edge cases. */
+describe('a decoder', () => {
+  it('rejects an entry whose index exceeds 2^53 - 1', () => {
     const member = { nodeId: 'n1', directoryId: 'a'.repeat(32) };
     const after = (index: number): Uint8Array =>
       encodeFields(messageType('CoreMessage'), {
@@ -232,7 +232,7 @@ describe('an edge', () => {
     expect(() => decodeMessage(after(2 ** 53 - 1))).toThrow(CorruptBytes);
   });
 
-  it('of request ids: another form of the same id is refused', () => {
+  it('rejects a request id in upper case', () => {
     const command = (requestId: string): Uint8Array =>
       encodeFields(messageType('Command'), { format: 1, withdraw: { domain: 'a', requestId, owner: '' } });
     const id = '123e4567-e89b-42d3-a456-426614174000';
@@ -244,7 +244,7 @@ describe('an edge', () => {
 describe('a request', () => {
   const types = Object.keys(METHOD_OF) as (keyof typeof METHOD_OF)[];
 
-  it('made wrong has faults, or is a call within all limits', () => {
+  it('is rejected or parses to a call within all limits when corrupted', () => {
     const count = { problems: 0, read: 0 };
     fc.assert(
       fc.property(call, call, fc.array(seeds, { minLength: 10, maxLength: 10 }), (made, other, list) => {
@@ -274,7 +274,7 @@ describe('a request', () => {
     expect(count.read).toBeGreaterThan(50);
   });
 
-  it('nested deeply has faults or is a call', () => {
+  it('is rejected or parses to a call when deeply nested', () => {
     for (const type of types) {
       for (const bytes of NESTED) {
         const parsed = parseRequest(METHOD_OF[type].requestDeserialize(Buffer.from(bytes)), LIMITS);
@@ -284,11 +284,11 @@ describe('a request', () => {
   });
 });
 
-describe('metadata whose keys are names of JavaScript', () => {
+describe('metadata with keys from Object.prototype', () => {
   const names = ['__proto__', 'constructor', 'hasOwnProperty', 'toString', 'valueOf'];
   const metadata = names.toSorted().map((name) => [name, 'x'] as const);
 
-  it.each(['acquire', 'command'])('comes through as it is, and changes nothing else: %s', (kind) => {
+  it.each(['acquire', 'command'])('round-trips and pollutes no prototype: %s', (kind) => {
     fc.assert(
       fc.property(any.command, call, (command, made) => {
         if (kind === 'command' && command.type === 'acquire') {
@@ -309,7 +309,7 @@ describe('metadata whose keys are names of JavaScript', () => {
 });
 
 describe('trailers', () => {
-  it('of any texts are a failure or none', () => {
+  it('with arbitrary values decode to a valid failure or to none', () => {
     const text = fc.oneof(
       fc.string(),
       fc.constantFrom('__proto__', 'toString', '-1', '1e9', '9007199254740993', '99999999999999999999', 'not-done'),

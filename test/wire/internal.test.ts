@@ -53,7 +53,7 @@ const codecs: Readonly<Record<string, Codec<unknown>>> = {
   formResponse: codec(any.formResponse, encodeFormResponse, decodeFormResponse),
 };
 
-/** The value, or undefined for bytes that were refused in the one way in which bytes may be refused. */
+/** Returns the decoded value, or undefined if the decoder throws. The only error allowed is CorruptBytes. */
 function decoded(decode: (bytes: Uint8Array) => unknown, bytes: Uint8Array): unknown {
   try {
     return decode(bytes);
@@ -64,7 +64,7 @@ function decoded(decode: (bytes: Uint8Array) => unknown, bytes: Uint8Array): unk
 }
 
 describe.each(Object.entries(codecs))('%s', (_name, { values, encode, decode }) => {
-  it('comes back as it went', () => {
+  it('round-trips', () => {
     fc.assert(
       fc.property(values, (value) => {
         expect(decode(encode(value))).toEqual(value);
@@ -84,7 +84,7 @@ describe.each(Object.entries(codecs))('%s', (_name, { values, encode, decode }) 
     );
   });
 
-  it('is refused, or is a valid value, when cut anywhere', () => {
+  it('is rejected or decodes to a valid value when truncated anywhere', () => {
     fc.assert(
       fc.property(values, (value) => {
         const bytes = encode(value);
@@ -97,7 +97,7 @@ describe.each(Object.entries(codecs))('%s', (_name, { values, encode, decode }) 
     );
   });
 
-  it('is refused, or is a valid value, when bits are flipped', () => {
+  it('is rejected or decodes to a valid value when bits are flipped', () => {
     fc.assert(
       fc.property(
         values,
@@ -116,7 +116,7 @@ describe.each(Object.entries(codecs))('%s', (_name, { values, encode, decode }) 
     );
   });
 
-  it('is refused, or is a valid value, when it is noise', () => {
+  it('throws no error but CorruptBytes when decoded from random bytes', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
         decoded(decode, bytes);

@@ -1,4 +1,4 @@
-/** The types of the program are held to the `.proto` files: a field that one side lacks or types otherwise fails here. */
+/** Checks the TypeScript types against the `.proto` files. A missing field or a different type fails a test. */
 import { join } from 'node:path';
 import protobuf from 'protobufjs';
 import { describe, expect, it } from 'vitest';
@@ -16,7 +16,7 @@ const root = new protobuf.Root();
 root.resolvePath = (_origin, target) => join(PROTO_DIRECTORY, target);
 root.loadSync(['fencepost/v1/lease.proto', 'fencepost/v1/cluster.proto']).resolveAll();
 
-/** What the file says of each field, in the words that the tables below use. */
+/** Returns the type of each field in the `.proto` file, in the notation of the tables below. */
 function described(message: string): Record<string, string> {
   const type = root.lookupType(`fencepost.v1.${message}`);
   return Object.fromEntries(

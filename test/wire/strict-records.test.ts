@@ -1,4 +1,4 @@
-/** What strict decoders of the state table's records refuse; see strict.test.ts for everything else. */
+/** Checks the input that the state record decoders reject. strict.test.ts covers the other decoders. */
 import { describe, expect, it } from 'vitest';
 import { AssertionFailed } from '../../src/base/assert.js';
 import type { Domain, RequestId } from '../../src/base/ids.js';
@@ -32,7 +32,7 @@ const WAITS = {
   ...{ queuedAtUnixMs: 0, coolDownMs: 0, owner: '', metadata: [] },
 };
 
-/** The bytes of a message whose `fields` no encoder would write. */
+/** Encodes `fields` without validation, to build messages that the real encoders would not write. */
 const made = (name: string, fields: object): Uint8Array => encodeFields(messageType(name), { ...fields });
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
 const unhex = (text: string): Uint8Array => Uint8Array.from(Buffer.from(text, 'hex'));
@@ -49,13 +49,13 @@ describe('a state record', () => {
   });
 
   it.each(['', '64', '6423', '65ff', '66', '660000000000000000', '660020000000000000', '6600000000000000010'])(
-    'under the key %s is refused',
+    'under the key %s is rejected',
     (key) => {
       expect(() => decodeStateRecord(unhex(key), new Uint8Array(0))).toThrow(CorruptBytes);
     },
   );
 
-  it('of finished requests must end where its key says, in order', () => {
+  it('of finished requests must be in order and end at the revision in its key', () => {
     const finished = (finishedAt: number): object => ({ requestId: ID, domain: 'a', finishedAt, reason: 2 });
     const key = recordKey({ type: 'finished', lastRevision: 7 as Revision });
     const value = (...at: number[]): Uint8Array => made('FinishedRecord', { format: 1, requests: at.map(finished) });
@@ -77,33 +77,28 @@ describe('a state record', () => {
     ['waiter for a slot', { type: 'waiter', queuedAt: SINCE }, 'WaiterRecord', { ...WAITS, domain: 'a#1' }],
     ['waiter without an id', { type: 'waiter', queuedAt: SINCE }, 'WaiterRecord', { ...WAITS, requestId: '' }],
     ['waiter without a format', { type: 'waiter', queuedAt: SINCE }, 'WaiterRecord', { ...WAITS, format: 0 }],
-    ['cool-down of no time', { type: 'coolDown', domain: A }, 'CoolDownRecord', { format: 1, since: 5, ms: 0 }],
-    ['cool-down since nothing', { type: 'coolDown', domain: A }, 'CoolDownRecord', { format: 1, since: 0, ms: 5 }],
+    ['cool-down of 0 ms', { type: 'coolDown', domain: A }, 'CoolDownRecord', { format: 1, since: 5, ms: 0 }],
+    ['cool-down since revision 0', { type: 'coolDown', domain: A }, 'CoolDownRecord', { format: 1, since: 0, ms: 5 }],
     ['cool-down of a newer format', { type: 'coolDown', domain: A }, 'CoolDownRecord', { format: 2, since: 5, ms: 5 }],
     [
-      'counting name of no slots',
+      'semaphore with no slots',
       { type: 'semaphore', domain: A },
       'SemaphoreRecord',
       { format: 1, slots: 0, principal: 'p' },
     ],
     [
-      'counting name of too many',
+      'semaphore with too many slots',
       { type: 'semaphore', domain: A },
       'SemaphoreRecord',
       { format: 1, slots: 1_001, principal: 'p' },
     ],
-    ['counting name of nobody', { type: 'semaphore', domain: A }, 'SemaphoreRecord', { format: 1, slots: 2 }],
-    [
-      'counting name without a format',
-      { type: 'semaphore', domain: A },
-      'SemaphoreRecord',
-      { slots: 2, principal: 'p' },
-    ],
-  ])('of a %s is refused', (_name, key, message, fields) => {
+    ['semaphore without a principal', { type: 'semaphore', domain: A }, 'SemaphoreRecord', { format: 1, slots: 2 }],
+    ['semaphore without a format', { type: 'semaphore', domain: A }, 'SemaphoreRecord', { slots: 2, principal: 'p' }],
+  ])('of a %s is rejected', (_name, key, message, fields) => {
     expect(() => decodeStateRecord(recordKey(key), made(message, fields))).toThrow(CorruptBytes);
   });
 
-  it('of each new kind that is as it should be is read', () => {
+  it('of a valid waiter, cool-down or semaphore is decoded', () => {
     const read = (key: RecordKey, message: string, fields: object): unknown =>
       decodeStateRecord(recordKey(key), made(message, fields));
     expect(read({ type: 'waiter', queuedAt: SINCE }, 'WaiterRecord', WAITS)).toMatchObject({ waiter: { waitMs: 9 } });
@@ -121,17 +116,17 @@ describe('a state record', () => {
     });
   });
 
-  it('of a lease of a slot is read, of a counting name that is a slot is refused', () => {
+  it('may have a slot name for a lease, but not for a semaphore', () => {
     const slot = { ...lease, domain: 'a#999' as Domain };
     const { key, value } = encodeStateRecord({ type: 'domain', domain: slot.domain, lease: slot });
     expect(decodeStateRecord(key, value)).toEqual({ type: 'domain', domain: 'a#999', lease: slot });
-    // 'n', then a#1.
+    // The key is the tag 'n', followed by a#1.
     expect(() =>
       decodeStateRecord(unhex('6e612331'), made('SemaphoreRecord', { format: 1, slots: 2, principal: 'p' })),
     ).toThrow(CorruptBytes);
   });
 
-  it('has a tag of its own for each kind, so no two records share a key', () => {
+  it('has a different tag for each kind, so no two records share a key', () => {
     const keys: RecordKey[] = [
       { type: 'domain', domain: A },
       { type: 'coolDown', domain: A },
@@ -148,7 +143,7 @@ describe('a state record', () => {
     ]);
   });
 
-  it('is not written under a key that is not its own', () => {
+  it('is not encoded if its key does not match its contents', () => {
     const { requestId, holder, metadata, ttlMs, owner, principal } = lease;
     const asks = { domain: A, requestId, holder, metadata, ttlMs, owner, principal, coolDownMs: 0, slots: 1 };
     const waiter = { ...asks, queuedAt: SINCE, waitMs: 9, queuedAtUnixMs: 0 };
@@ -167,8 +162,8 @@ describe('a state record', () => {
   });
 });
 
-describe('the formats of waiters, cool-downs and counting names on disk', () => {
-  it('are what they were at the first release', () => {
+describe('the on-disk formats of waiters, cool-downs and semaphores', () => {
+  it('have not changed since the first release', () => {
     const { requestId, holder, metadata, ttlMs, owner, principal } = lease;
     const asks = { domain: A, requestId, holder, metadata, ttlMs, owner, principal, coolDownMs: 6, slots: 2 };
     const waiter = { ...asks, queuedAt: SINCE, waitMs: 9, queuedAtUnixMs: 7 };

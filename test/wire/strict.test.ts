@@ -1,4 +1,4 @@
-/** What strict decoders refuse, and the bytes that are on disks already. */
+/** Checks the input that the strict decoders reject, and pins the formats that are already on disk. */
 import { describe, expect, it } from 'vitest';
 import { AssertionFailed } from '../../src/base/assert.js';
 import type { DirectoryId, Domain, Incarnation, NodeId, RequestId } from '../../src/base/ids.js';
@@ -41,9 +41,9 @@ const lease: Lease = {
 };
 const configuration: Configuration = { voters: [member('n1', 'a')], outgoing: [], learners: [], addresses: [] };
 
-/** The bytes of a message whose `fields` no encoder would write. */
+/** Encodes `fields` without validation, to build messages that the real encoders would not write. */
 const made = (name: string, fields: object): Uint8Array => encodeFields(messageType(name), { ...fields });
-/** 64 bits that no number holds. */
+/** 64-bit values that are not safe integers. */
 const TWO_TO_53 = { high: 2 ** 21, low: 0, unsigned: true };
 const TWO_TO_53_AND_1 = { high: 2 ** 21, low: 1, unsigned: true };
 const TWO_TO_64_LESS_1 = { high: -1, low: -1, unsigned: true };
@@ -52,14 +52,14 @@ const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
 describe('a command', () => {
   const body = { domain: 'a', token: 9, owner: '' };
 
-  it('without a format, or of a newer one, is refused and says so', () => {
+  it('with a missing or newer format version is rejected with the reason', () => {
     expect(() => decodeCommand(made('Command', { release: body }))).toThrow('command: has no format version');
     expect(() => decodeCommand(made('Command', { format: 2, release: body }))).toThrow(/start a newer version/);
   });
 
-  it('of no kind, or of an unknown one, is refused', () => {
+  it('of a missing or unknown kind is rejected', () => {
     expect(() => decodeCommand(made('Command', { format: 1 }))).toThrow(/command is not set/);
-    // Field 100, length 0: what a newer version might write.
+    // A newer version might write this field, which has number 100 and length 0.
     expect(() => decodeCommand(Uint8Array.of(0x08, 1, 0xa2, 0x06, 0))).toThrow(CorruptBytes);
   });
 
@@ -75,24 +75,24 @@ describe('a command', () => {
     ['detached', { ...body, detached: [ID, 'x'] }],
     ['detached', { ...body, detached: [ID.toUpperCase()] }],
     ['atUnixMs is above 2^53', { ...body, atUnixMs: TWO_TO_53 }],
-  ])('with a wrong part is refused: %s', (fault, wrong) => {
+  ])('with an invalid field is rejected: %s', (fault, wrong) => {
     expect(() => decodeCommand(made('Command', { format: 1, release: wrong }))).toThrow(fault);
   });
 
-  it('reads the greatest number that it may hold', () => {
+  it('round-trips with the highest possible token', () => {
     const greatest = { ...release, token: Number.MAX_SAFE_INTEGER as Revision };
     expect(decodeCommand(encodeCommand(greatest))).toEqual(greatest);
   });
 
-  it.each([2 ** 53, -1, 1.5, Number.NaN, Number.POSITIVE_INFINITY])('with the number %d is not written', (token) => {
+  it.each([2 ** 53, -1, 1.5, Number.NaN, Number.POSITIVE_INFINITY])('with the token %d is not encoded', (token) => {
     expect(() => encodeCommand({ ...release, token: token as Revision })).toThrow(AssertionFailed);
   });
 
-  it('with a lone surrogate is not written', () => {
+  it('with a lone surrogate is not encoded', () => {
     expect(() => encodeCommand({ ...release, owner: '\ud800' })).toThrow(AssertionFailed);
   });
 
-  it('with a TTL, a wait, a cool-down or a number of slots that does not fit is not written', () => {
+  it('with an invalid TTL, wait, cool-down or slot count is not encoded', () => {
     const acquire: Command = {
       type: 'acquire',
       domain: A,
@@ -114,7 +114,7 @@ describe('a command', () => {
     }
   });
 
-  it('of more slots than a name may have is refused', () => {
+  it('with a slot count outside 1 to 1000 is rejected', () => {
     const acquire = { domain: 'a', requestId: ID, holder: 'h', ttlMs: 1, principal: 'p' };
     const read = (slots: number): Command =>
       decodeCommand(made('Command', { format: 1, acquire: { ...acquire, slots } }));
@@ -122,7 +122,7 @@ describe('a command', () => {
     for (const slots of [0, 1_001, 2 ** 32 - 1]) expect(() => read(slots)).toThrow(CorruptBytes);
   });
 
-  it('with metadata out of order or repeated is refused', () => {
+  it('with unsorted or repeated metadata keys is rejected', () => {
     const acquire = { domain: 'a', requestId: ID, holder: 'h', ttlMs: 1, slots: 1, principal: 'p' };
     const pair = (key: string): object => ({ key, value: '' });
     for (const metadata of [
@@ -135,7 +135,7 @@ describe('a command', () => {
 });
 
 describe('a chunk', () => {
-  it('with any byte changed, cut anywhere or followed by more is refused', () => {
+  it('with a changed byte, a missing end or a trailing byte is rejected', () => {
     const bytes = encodeChunk({
       term: 1,
       request: 2,
@@ -156,7 +156,7 @@ describe('a chunk', () => {
   });
 });
 
-describe('genesis', () => {
+describe('a Genesis record', () => {
   const genesis: Genesis = {
     incarnation: 'c'.repeat(32) as Incarnation,
     cluster: 'local',
@@ -168,13 +168,13 @@ describe('genesis', () => {
     stateDigest: '',
   };
 
-  it('with members unsorted, repeated or missing is refused', () => {
+  it('with unsorted, repeated or missing members is rejected', () => {
     for (const members of [[], [member('n2', 'b'), member('n1', 'a')], [member('n1', 'a'), member('n1', 'b')]]) {
       expect(() => decodeGenesis(encodeGenesis({ ...genesis, members }))).toThrow(CorruptBytes);
     }
   });
 
-  it('with a wrong id, an empty name or no base is refused', () => {
+  it('with an invalid id, an empty name or no base is rejected', () => {
     const wrong: readonly Partial<Genesis>[] = [
       { incarnation: 'C'.repeat(32) as Incarnation },
       { cluster: '' },
@@ -187,7 +187,7 @@ describe('genesis', () => {
     }
   });
 
-  it('is on disk in this form', () => {
+  it('keeps its on-disk format', () => {
     expect(hex(encodeGenesis(genesis))).toBe(
       '08011220' +
         '63'.repeat(32) +
@@ -209,7 +209,7 @@ describe('a message', () => {
     term: 3,
   };
 
-  it('without sender, receiver, body or a part of it is refused', () => {
+  it('with a missing sender, receiver, body or field, or with too high a term, is rejected', () => {
     const vote = { last: { index: 1, term: 1 }, attempt: 1, transfer: false };
     expect(decodeMessage(made('CoreMessage', { ...parts, vote }))).toMatchObject({ type: 'vote', term: 3 });
     for (const wrong of [
@@ -224,7 +224,7 @@ describe('a message', () => {
     }
   });
 
-  it('decodes a configuration entry and refuses one that holds none', () => {
+  it('decodes a configuration entry, and rejects an empty one or an unknown entry kind', () => {
     const payload = encodeConfiguration(configuration);
     const append = (entry: object): Uint8Array =>
       made('CoreMessage', {
@@ -239,7 +239,7 @@ describe('a message', () => {
     expect(() => decodeMessage(append({ term: 3, kind: 4, payload }))).toThrow(/kind 4 is not known/);
   });
 
-  it('with entries that do not follow is not written', () => {
+  it('with non-consecutive entries is not encoded', () => {
     const entry = (index: number): { index: number; term: number; kind: 'noop'; payload: Uint8Array } => ({
       index,
       term: 1,
@@ -261,7 +261,7 @@ describe('a message', () => {
     });
   });
 
-  it('keeps no class of its own in a payload', () => {
+  it('uses a plain Uint8Array, not a Buffer, for its bytes and payloads', () => {
     const message: Message = {
       type: 'append',
       ...envelope,
@@ -277,8 +277,8 @@ describe('a message', () => {
   });
 });
 
-describe('the formats on disk', () => {
-  it('are what they were at the first release', () => {
+describe('the on-disk formats', () => {
+  it('have not changed since the first release', () => {
     expect(hex(encodeCommand(release))).toBe('080122090a01611009' + '1a00' + '2800');
     expect(hex(encodeConfiguration(configuration))).toBe('080112260a026e311220' + '61'.repeat(32));
     const { key, value } = encodeStateRecord({ type: 'domain', domain: A, lease });

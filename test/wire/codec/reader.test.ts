@@ -3,7 +3,7 @@ import protobuf from 'protobufjs';
 import { describe, expect, it } from 'vitest';
 import { FieldReader } from '../../../src/wire/codec/reader.js';
 
-/** All texts up to the end, and what was thrown there. */
+/** Reads strings until the reader throws, and returns them followed by the error. */
 function texts(reader: protobuf.Reader): string[] {
   const read: string[] = [];
   try {
@@ -17,8 +17,8 @@ function bytesOf(all: readonly string[]): Uint8Array {
   return Uint8Array.from(all.reduce((writer, text) => writer.string(text), protobuf.Writer.create()).finish());
 }
 
-describe('the reader of fields', () => {
-  it('gives and throws what the library does, for texts, for texts cut short, and for any bytes', () => {
+describe('the field reader', () => {
+  it('returns and throws the same as protobufjs for strings, truncated strings and random bytes', () => {
     const whole = fc
       .array(fc.oneof(fc.string({ maxLength: 140, size: 'max' }), fc.string({ unit: 'binary' })))
       .map(bytesOf);
@@ -35,7 +35,7 @@ describe('the reader of fields', () => {
     fc.assert(property, { numRuns: 2_000 });
   });
 
-  it('never takes one text for another, of far more than it remembers', () => {
+  it('reads the correct strings when there are far more than its cache holds', () => {
     const all = Array.from({ length: 20_000 }, (_, at) => `orders/${at % 7_000}`);
     expect(texts(new FieldReader(bytesOf(all))).slice(0, -1)).toEqual(all);
   });

@@ -1,4 +1,4 @@
-/** Bytes that are written by hand are those that protobufjs writes for the same fields. */
+/** The field writer must produce the same bytes as protobufjs. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Command } from '../../../src/lease/commands.js';
@@ -9,15 +9,15 @@ import { encodeCommand } from '../../../src/wire/record/command.js';
 import { encodeStateRecord } from '../../../src/wire/record/state.js';
 import * as any from '../arbitraries.js';
 
-/** What protobufjs writes for the parts that it reads in `bytes`, and for those that are 0 or empty where they are not there. */
+/** Decodes `bytes` and encodes them again with protobufjs, with default values for absent fields. */
 function again(name: string, bytes: Uint8Array): number[] {
   const type = messageType(name);
   const parts = type.toObject(type.decode(bytes), { defaults: true });
   return [...type.encode(type.fromObject(parts)).finish()];
 }
 
-describe('written by hand', () => {
-  it('commands', () => {
+describe('the field writer', () => {
+  it('matches protobufjs for commands', () => {
     fc.assert(
       fc.property(any.command, (command) => {
         const bytes = encodeCommand(command);
@@ -27,7 +27,7 @@ describe('written by hand', () => {
     );
   });
 
-  it('messages of the core', () => {
+  it('matches protobufjs for Raft messages', () => {
     fc.assert(
       fc.property(any.message, (message) => {
         const bytes = encodeMessage(message);
@@ -37,7 +37,7 @@ describe('written by hand', () => {
     );
   });
 
-  it('records of the table', () => {
+  it('matches protobufjs for state records', () => {
     const names = {
       domain: 'DomainRecord',
       waiter: 'WaiterRecord',
@@ -54,7 +54,7 @@ describe('written by hand', () => {
     );
   });
 
-  it('text, metadata and messages of any length', () => {
+  it('matches protobufjs for strings, metadata and nested messages of any length', () => {
     const lengths = [0, 1, 126, 127, 128, 129, 16_250, 16_383, 16_384, 70_000];
     const command: Command = {
       type: 'acquire',
@@ -81,7 +81,7 @@ describe('written by hand', () => {
     }
   });
 
-  it('integers up to 2^53 - 1', () => {
+  it('matches protobufjs for integers up to 2^53 - 1', () => {
     fc.assert(
       fc.property(any.count, (value) => {
         const writer = new FieldWriter();
@@ -93,7 +93,7 @@ describe('written by hand', () => {
     );
   });
 
-  it('nothing of a message that failed is in the next', () => {
+  it('leaks no bytes of a failed message into the next one', () => {
     const release = {
       type: 'release',
       domain: 'd',

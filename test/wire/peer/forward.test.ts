@@ -20,7 +20,7 @@ function damaged(bytes: Uint8Array, at: number, mask: number, length: number): U
 }
 
 describe('a forwarded call', () => {
-  it('comes back as it went', () => {
+  it('round-trips', () => {
     fc.assert(
       fc.property(forwardedCall, (forwarded) => {
         expect(decodeForwardedCall(encodeForwardedCall(forwarded))).toEqual(forwarded);
@@ -28,7 +28,7 @@ describe('a forwarded call', () => {
     );
   });
 
-  it('keeps what is left of its time, rounded up, and of its hold, rounded down', () => {
+  it('rounds its remaining timeout up and its remaining hold time down', () => {
     const base = { id: 1, term: 3, principal: { name: 'addr:::1', authenticated: false } };
     const get = { type: 'get', domain: 'a', freshness: 'local' } as ForwardableCall;
     const carried = (timeoutMs: number, holdMs: number): object =>
@@ -37,7 +37,7 @@ describe('a forwarded call', () => {
     expect(carried(-3, -0.5)).toMatchObject({ timeoutMs: 0, holdMs: 0 });
   });
 
-  it('is refused when the node before should have refused it', () => {
+  it('is rejected if the forwarding node should have rejected it', () => {
     const type = messageType('ForwardedCall');
     const bytes = (fields: object): Uint8Array =>
       encodeFields(type, { id: 1, principal: 'addr:x', authenticated: false, timeoutMs: 5, holdMs: 0, ...fields });
@@ -61,7 +61,7 @@ describe('a forwarded call', () => {
     expect(() => decodeForwardedCall(bytes({ method: 1, request: acquire }))).toThrow(/request_id is missing/);
   });
 
-  it('damaged is refused or another call, and nothing else', () => {
+  it('is rejected or decodes to a valid call when corrupted', () => {
     fc.assert(
       fc.property(forwardedCall, fc.nat(), fc.integer({ min: 0, max: 255 }), fc.nat(), (value, at, mask, length) => {
         try {
@@ -77,7 +77,7 @@ describe('a forwarded call', () => {
 });
 
 describe('a forwarded result', () => {
-  it('comes back as it went', () => {
+  it('round-trips', () => {
     fc.assert(
       fc.property(forwardedResult, (forwarded) => {
         expect(decodeForwardedResult(encodeForwardedResult(forwarded))).toEqual(forwarded);
@@ -85,7 +85,7 @@ describe('a forwarded result', () => {
     );
   });
 
-  it('damaged is refused or another result, and nothing else', () => {
+  it('is rejected or decodes to a result when corrupted', () => {
     fc.assert(
       fc.property(forwardedResult, fc.nat(), fc.integer({ min: 0, max: 255 }), fc.nat(), (value, at, mask, length) => {
         try {

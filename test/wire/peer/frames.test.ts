@@ -1,4 +1,4 @@
-/** The frames, taken apart by hand, are the messages that `peer.proto` says. */
+/** The frame codec does not use the schema, but must match the messages in `peer.proto`. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { FORMAT as HELLO_FORMAT } from '../../../src/bootstrap/machine.js';
@@ -20,7 +20,7 @@ import * as any from '../arbitraries.js';
 const asType = (name: string, bytes: Uint8Array): Fields => decodeFields(messageType(name), bytes, name);
 
 describe('a frame', () => {
-  it.each(['ControlRequest', 'AppendRequest'])('of parts is a %s', (name) => {
+  it.each(['ControlRequest', 'AppendRequest'])('of parts decodes as a %s', (name) => {
     fc.assert(
       fc.property(any.hello, fc.array(any.message, { maxLength: 4 }), (hello, messages) => {
         const frames = [
@@ -35,7 +35,7 @@ describe('a frame', () => {
     );
   });
 
-  it('written by any implementation is read', () => {
+  it('that protobufjs writes is decoded', () => {
     const frame = encodeFields(messageType('ForwardRequest'), {
       calls: [{ id: 1 }, { id: 2 }],
       cancelled: [3, 2 ** 40],
@@ -47,7 +47,7 @@ describe('a frame', () => {
     expect(asType('ForwardRequest', numberFrame(7))['cancelled']).toHaveLength(1);
   });
 
-  it('of a snapshot carries the chunk, and its answer the request', () => {
+  it('of a snapshot carries the chunk, and its response carries the request number', () => {
     fc.assert(
       fc.property(any.chunk, any.count, (chunk, request) => {
         const bytes = encodeChunk(chunk);
@@ -62,7 +62,7 @@ describe('a frame', () => {
     );
   });
 
-  it('of noise is read or refused', () => {
+  it('of random bytes is decoded or rejected as corrupt', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
         for (const decode of [decodeFrame, decodeDone]) {
@@ -77,7 +77,7 @@ describe('a frame', () => {
     );
   });
 
-  it('and a hello are of one format', () => {
+  it('has the same format version as a hello', () => {
     expect(HELLO_FORMAT).toBe(FORMAT);
   });
 });

@@ -21,7 +21,7 @@ const times = (count: number, bytes: Buffer): Buffer => Buffer.alloc(count * byt
 const empty = (number: number, count = 500_000): Buffer => times(count, field(number));
 const operation = (id: number, body: Buffer): Buffer => field(1, Buffer.of(8, id), body);
 
-/** Counts what the decoder reads. It reads a tag and a length for each element that it builds. */
+/** Counts the decoder's reads. The decoder reads a tag and a length for each element that it builds. */
 function decoderReads(): () => number {
   let reads = 0;
   Object.defineProperty(StrictReader.prototype, 'uint32', {

@@ -24,7 +24,7 @@ const ACQUIRE: RequestMessages['acquire'] = {
   seenRevision: 0n,
 };
 
-/** The request as it is after the wire. */
+/** Returns the request after it has been serialised and deserialised. */
 function carried(request: WireRequest): WireRequest {
   const method = METHOD_OF[request.type];
   return method.requestDeserialize(method.requestSerialize(request));
@@ -39,7 +39,7 @@ const acquireFaults = (fields: Partial<RequestMessages['acquire']>): readonly st
   problems({ type: 'acquire', message: { ...ACQUIRE, ...fields } });
 
 describe('requests', () => {
-  it('come back as the call that was made', () => {
+  it('round-trip to the original call', () => {
     fc.assert(
       fc.property(call, (made: Call) => {
         expect(parseRequest(METHOD_OF[made.type].requestDeserialize(encodeCall(made)), LIMITS)).toEqual({ ok: made });
@@ -48,7 +48,7 @@ describe('requests', () => {
     );
   });
 
-  it('of every kind are read from noise without an exception', () => {
+  it('of every kind are parsed from random bytes without an exception', () => {
     const methods = Object.values(METHOD_OF);
     fc.assert(
       fc.property(fc.constantFrom(...methods), fc.uint8Array({ maxLength: 100 }), (method, bytes) => {
@@ -59,13 +59,13 @@ describe('requests', () => {
     );
   });
 
-  it('that are no message are one fault', () => {
+  it('that cannot be decoded have a single error', () => {
     expect(parseRequest(METHOD_OF.acquire.requestDeserialize(Buffer.from([0xff])), LIMITS)).toEqual({
       problems: ['the bytes are not a valid acquire request'],
     });
   });
 
-  it('list every fault at once, each with its field and limit', () => {
+  it('list every error at once, each with its field and limit', () => {
     expect(
       acquireFaults({
         domain: 'a//b',
@@ -91,7 +91,7 @@ describe('requests', () => {
     ]);
   });
 
-  it('take the limits themselves', () => {
+  it('accept values at the limits and reject values beyond them', () => {
     const longest = 'h'.repeat(255);
     for (const fields of [
       { ttlMs: 3_000 },
@@ -126,12 +126,12 @@ describe('requests', () => {
       LIMITS,
     );
     expect(parsed).toMatchObject({ ok: { ttlMs: 15_000, requestId: undefined, slots: 1 } });
-    // 0 is what a client of an earlier version says.
+    // An older client sends 0 for slots.
     const unsaid = parseRequest(carried({ type: 'acquire', message: ACQUIRE }), LIMITS);
     expect(unsaid).toMatchObject({ ok: { slots: 1, waitMs: 0, coolDownMs: 0 } });
   });
 
-  it('have one form of an id, and metadata sorted by key', () => {
+  it('get a lower-case id and metadata sorted by key', () => {
     const metadata = { b: '1', a: '2', B: '3', ['__proto__']: '4' };
     const message = { ...ACQUIRE, requestId: ID.toUpperCase(), metadata };
     const expected = [
@@ -145,11 +145,11 @@ describe('requests', () => {
     });
   });
 
-  it('refuse text that would not stay the text it was', () => {
+  it('reject strings that are not well-formed UTF-8 or contain U+FFFD', () => {
     expect(acquireFaults({ holder: 'a\ufffd' })).toEqual(['holder is not well-formed UTF-8, or contains U+FFFD']);
     expect(acquireFaults({ metadata: { '\ufffd': '' } })).toHaveLength(1);
     expect(acquireFaults({ metadata: { key: '\ufffd' } })).toHaveLength(1);
-    // The byte 0xff is no UTF-8, and ED A0 80 is a lone surrogate: field 3 is the holder.
+    // The byte 0xff is not UTF-8, and ED A0 80 is a lone surrogate. Field 3 is the holder.
     for (const bytes of [[0xff], [0xed, 0xa0, 0x80]]) {
       const good = encodeRequest('acquire', { ...ACQUIRE, holder: '' });
       const request = METHOD_OF.acquire.requestDeserialize(
@@ -161,7 +161,7 @@ describe('requests', () => {
     }
   });
 
-  it('name each bad lease of a renewal and bound their number', () => {
+  it('name each invalid lease of a renewal, and limit the number of leases', () => {
     const good = { domain: 'a', token: 1n };
     const renew = (leases: readonly { domain: string; token: bigint }[]): readonly string[] =>
       problems({ type: 'renew', message: { leases } });
@@ -180,7 +180,7 @@ describe('requests', () => {
     expect(many.at(-1)).toBe('leases: 10 more errors');
   });
 
-  it('refuse what is missing or unknown in the others', () => {
+  it('of the other methods reject missing, unknown and invalid values', () => {
     expect(problems({ type: 'release', message: { lease: null } })).toEqual(['lease is missing']);
     expect(problems({ type: 'withdraw', message: { domain: 'a', requestId: '' } })).toHaveLength(1);
     expect(problems({ type: 'verify', message: { lease: { domain: '#', token: 0n }, freshness: 0 } })).toHaveLength(2);
@@ -193,7 +193,7 @@ describe('requests', () => {
     expect(problems({ type: 'forceRelease', message: { domain: 'a', token: 1n, note: 'n'.repeat(501) } })).toHaveLength(
       1,
     );
-    // A change of limits names each that is out of its range, and must name one.
+    // A change of limits must set at least one limit. Each value that is out of range is reported.
     const none = { prefixQuotas: null };
     expect(problems({ type: 'changeLimits', message: { ...none, queueLimit: 0 } })).toEqual([]);
     expect(problems({ type: 'changeLimits', message: { prefixQuotas: { quotas: [] } } })).toEqual([]);
@@ -215,7 +215,7 @@ describe('requests', () => {
       'prefix_quotas.quotas[0].waiters is 4294967295; it must be from 0 to 1000000000',
       'prefix_quotas.quotas names b twice',
     ]);
-    // A change of members names a member, and where it is when that is the point.
+    // A change of members needs a node id, and an address if the change sets one.
     const force = false;
     expect(problems({ type: 'changeMembers', message: { force } })).toEqual([
       'no change is given: set one of add, promote, remove, replace, set_address',
@@ -237,12 +237,12 @@ describe('requests', () => {
     expect(problems({ type: 'changeLimits', message: { prefixQuotas: { quotas: many(101) } } })).toEqual([
       'prefix_quotas.quotas must have at most 100 prefixes (every lease is checked against each), not 101',
     ]);
-    // A slot is leased, asked for and ended by its own name; its number has one form.
+    // Release, get and force-release take the name of a slot. A slot number has one canonical form.
     for (const name of ['gpu#0', 'gpu#999']) {
       expect(problems({ type: 'release', message: { lease: { domain: name, token: 1n } } })).toEqual([]);
       expect(problems({ type: 'get', message: { domain: name, freshness: 0 } })).toEqual([]);
       expect(problems({ type: 'forceRelease', message: { domain: name, token: 1n, note: 'n' } })).toEqual([]);
-      // Acquires and withdrawals are of the name.
+      // Acquires and withdrawals take the name of the semaphore.
       expect(problems({ type: 'withdraw', message: { domain: name, requestId: ID } })).toHaveLength(1);
     }
     for (const name of ['gpu#', 'gpu#01', 'gpu#1000', 'gpu#-1', '#1', 'gpu#1#1', `${'h'.repeat(248)}#1`]) {
@@ -270,8 +270,8 @@ describe('requests', () => {
   });
 });
 
-describe('answers', () => {
-  it('come back as they were given', () => {
+describe('responses', () => {
+  it('round-trip', () => {
     fc.assert(
       fc.property(answer, header, (given, around) => {
         const method = METHOD_OF[given.type];
@@ -295,7 +295,7 @@ describe('answers', () => {
     );
   });
 
-  it('cut or damaged are an answer or UnexpectedResponse', () => {
+  it('decode or throw UnexpectedResponse when truncated or corrupted', () => {
     fc.assert(
       fc.property(answer, fc.nat(), fc.integer({ min: 0, max: 255 }), fc.nat(), (given, at, mask, length) => {
         const method = METHOD_OF[given.type];
@@ -318,7 +318,7 @@ describe('answers', () => {
     LEASE_SERVICE.Acquire.responseDeserialize(encodeResponse('acquire', { header: wireHeader, requestId: ID, ...more }))
       .answer;
 
-  it('of a newer server count as not granted', () => {
+  it('with an unknown acquire outcome count as not granted', () => {
     const held = {
       type: 'acquire',
       requestId: ID,
@@ -329,7 +329,7 @@ describe('answers', () => {
     expect(acquired({ notGranted: unknown })).toEqual(held);
   });
 
-  it('of a newer server count as not live', () => {
+  it('with an unknown lease state or end reason count as ended', () => {
     const over = {
       type: 'ended',
       ended: { lease: undefined, reason: 'unspecified', by: '', note: '', currentToken: 0 },
@@ -342,7 +342,7 @@ describe('answers', () => {
     expect(acquired({ ended })).toMatchObject({ outcome: { type: 'ended', ended: { reason: 'unspecified' } } });
   });
 
-  it('above 2^53 are refused', () => {
+  it('with a token outside 1 to 2^53 - 1 are rejected', () => {
     const lease = { domain: 'a', token: 2n ** 53n, holder: 'h', metadata: {}, ttlMs: 1, grantedAtUnixMs: 1n };
     expect(() => acquired({ granted: lease })).toThrow(UnexpectedResponse);
     expect(() => acquired({ granted: { ...lease, token: 0n } })).toThrow(UnexpectedResponse);
@@ -353,7 +353,7 @@ describe('answers', () => {
 });
 
 describe('methods', () => {
-  it('have the paths of the files and are exactly those of this version', () => {
+  it('have exactly the expected paths', () => {
     const paths = [...Object.values(LEASE_SERVICE), ...Object.values(CLUSTER_SERVICE)].map(({ path }) => path);
     expect(paths).toEqual([
       '/fencepost.v1.LeaseService/Acquire',
@@ -374,7 +374,7 @@ describe('methods', () => {
     expect([...Object.values(METHOD_OF), LEASE_SERVICE.Watch].map(({ path }) => path).sort()).toEqual(paths.sort());
   });
 
-  it('write what any other implementation reads', () => {
+  it('encode requests as standard protobuf', () => {
     const bytes = encodeCall({ type: 'get', domain: 'a' as Domain, freshness: 'local' });
     expect([...bytes]).toEqual([0x0a, 1, 0x61, 0x10, 2]);
     expect(decodeRequest('get', bytes)).toEqual({ domain: 'a', freshness: 'FRESHNESS_LOCAL' });

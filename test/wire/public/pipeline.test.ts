@@ -51,7 +51,7 @@ function written(write: (to: protobuf.Writer) => void): Buffer {
   return Buffer.from(writer.finish());
 }
 
-/** Fields by hand: number and bytes of each length-delimited one, number and value of each varint. */
+/** Encodes pairs of field number and value. A number becomes a varint, and bytes become a length-delimited field. */
 function raw(fields: readonly (readonly [number, number | Uint8Array])[]): Buffer {
   return written((to) => {
     for (const [id, value] of fields) {
@@ -62,7 +62,7 @@ function raw(fields: readonly (readonly [number, number | Uint8Array])[]): Buffe
 }
 
 describe('operations', () => {
-  it('come back as the calls that were made, in their order', () => {
+  it('round-trip in order', () => {
     const operation = fc.record({ id: any.uint32, timeoutMs: any.uint32, call: pipelineCall });
     fc.assert(
       fc.property(fc.array(operation, { maxLength: 5 }), (operations) => {
@@ -82,7 +82,7 @@ describe('operations', () => {
     );
   });
 
-  it('are written as the plain calls are', () => {
+  it('are encoded like unary calls', () => {
     fc.assert(
       fc.property(pipelineCall, (made) => {
         const bytes = written((to) => {
@@ -94,7 +94,7 @@ describe('operations', () => {
     );
   });
 
-  it('are read as the plain calls are, also outside the limits', () => {
+  it('are parsed like unary calls, even outside the limits', () => {
     const int64 = fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n });
     fc.assert(
       fc.property(int64, any.text, any.uint32, (number, text, small) => {
@@ -144,7 +144,7 @@ describe('operations', () => {
         [OPERATION_FIELDS.withdraw, raw([])],
       ]),
     ],
-  ])('%s have no request, and spoil no other', (_, operation) => {
+  ])('%s have no request, and do not affect other operations', (_, operation) => {
     const good = raw([
       [1, 8],
       [OPERATION_FIELDS.release, raw([])],
@@ -161,7 +161,7 @@ describe('operations', () => {
     ]);
   });
 
-  it('are full at 1 000, or at 256 KiB', () => {
+  it('fill a batch at a count of 1 000 or at 256 KiB', () => {
     const release = { type: 'release', lease: { domain: 'd' as never, token: 1 as Revision } } as const;
     const many = new RequestBatch();
     for (let n = 1; n < 1_000; n++) many.add(n, 1, release);
@@ -174,7 +174,7 @@ describe('operations', () => {
     expect([big.count, big.full]).toEqual([1, true]);
   });
 
-  it('in noise are refused, and in no other way', () => {
+  it('throw no error but UnreadablePipeline when read from random bytes', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
         try {
@@ -190,7 +190,7 @@ describe('operations', () => {
 });
 
 describe('results', () => {
-  it('come back as they were answered, with their header', () => {
+  it('round-trip with their header', () => {
     fc.assert(
       fc.property(fc.array(fc.record({ id: any.uint32, outcome }), { maxLength: 5 }), header, (results, of) => {
         const batch = new ResponseBatch();
@@ -208,7 +208,7 @@ describe('results', () => {
     );
   });
 
-  it('are written as the plain answers are', () => {
+  it('are encoded like unary responses', () => {
     fc.assert(
       fc.property(pipelineAnswer, (made) => {
         const bytes = written((to) => {
@@ -220,7 +220,7 @@ describe('results', () => {
     );
   });
 
-  it('from a newer server are read as its plain answers are: a reason for an end, an error', () => {
+  it('with an unknown end reason or error reason are read like unary responses', () => {
     const headerBytes = raw([[4, Buffer.from('n1')]]);
     const ended = raw([
       [6, raw([[2, 99]])],
@@ -295,13 +295,13 @@ describe('results', () => {
         ],
       ]),
     ],
-    ['a node without a name', raw([[1, raw([])]])],
-    ['no message', Buffer.from([0xff])],
-  ])('with %s are no word of a node', (_, bytes) => {
+    ['an empty node id', raw([[1, raw([])]])],
+    ['malformed bytes', Buffer.from([0xff])],
+  ])('with %s throw UnexpectedResponse', (_, bytes) => {
     expect(() => readResults(bytes)).toThrow(UnexpectedResponse);
   });
 
-  it('in noise are refused, and in no other way', () => {
+  it('throw no error but UnexpectedResponse when read from random bytes', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
         try {
@@ -315,7 +315,7 @@ describe('results', () => {
   });
 });
 
-it('the method and the numbers are those of the file', () => {
+it('the method and its field numbers match the proto file', () => {
   const service = PIPELINE_OPERATION.root.lookupService('fencepost.v1.LeaseService');
   const method = service.methods['Pipeline'];
   expect([method?.requestStream, method?.responseStream]).toEqual([true, true]);

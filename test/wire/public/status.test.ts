@@ -10,12 +10,12 @@ import {
 } from '../../../src/wire/public/status.js';
 import { failure } from '../arbitrary-answers.js';
 
-/** As grpc-js hands trailers out. */
+/** Returns trailers in the form that grpc-js provides. */
 function trailers(pairs: readonly (readonly [string, string | Uint8Array])[]): Trailers {
   return { get: (key) => pairs.filter(([name]) => name === key).map(([, value]) => value) };
 }
 
-/** The public definitions of google.rpc, as a stranger's client has them. */
+/** The public definitions of google.rpc, as a third-party client has them. */
 const google = protobuf.parse(`
   syntax = "proto3";
   package google;
@@ -31,7 +31,7 @@ const read = (name: string, bytes: Uint8Array): Record<string, unknown> => {
 };
 
 describe('a failure', () => {
-  it('comes back from the trailers as it went', () => {
+  it('round-trips through the trailers', () => {
     fc.assert(
       fc.property(failure, (given) => {
         const status = failureToStatus(given);
@@ -53,7 +53,7 @@ describe('a failure', () => {
     expect(old).toContainEqual(['fencepost-revision', '12']);
   });
 
-  it('has details that a reader of google.rpc understands', () => {
+  it('has details in the google.rpc format', () => {
     const { trailers: pairs } = failureToStatus(failureOf('DISK_FULL', 'no room'));
     const details = pairs.find(([key]) => key === TRAILER_DETAILS)?.[1];
     expect(details).toBeInstanceOf(Uint8Array);
@@ -83,12 +83,12 @@ describe('a failure', () => {
 });
 
 describe('trailers', () => {
-  it('of somebody else are no failure', () => {
+  it('without a Fencepost reason decode to no failure', () => {
     expect(failureFromTrailers('m', trailers([]))).toBeUndefined();
     expect(failureFromTrailers('m', trailers([['fencepost-outcome', 'not-done']]))).toBeUndefined();
   });
 
-  it('of a newer node keep what can be kept', () => {
+  it('with an unknown reason keep the outcome, the retry delay and the text of the reason', () => {
     const newer = (more: [string, string][]): unknown =>
       failureFromTrailers('m', trailers([['fencepost-reason', 'QUEUE_TOO_LONG'], ...more]));
     expect(newer([['fencepost-outcome', 'not-done']])).toEqual({
@@ -101,7 +101,7 @@ describe('trailers', () => {
     });
   });
 
-  it('that make no sense count as the cautious case', () => {
+  it('with invalid values decode to an internal error with an unknown outcome', () => {
     const odd = trailers([
       ['fencepost-reason', 'toString'],
       ['fencepost-outcome', 'maybe'],

@@ -14,8 +14,8 @@ function carried(message: WireWatchRequest): ReturnType<typeof parseWatch> {
   return parseWatch(WATCH_METHOD.requestDeserialize(encodeRequest(message)));
 }
 
-describe('a watch', () => {
-  it('comes as it was made', () => {
+describe('a watch request', () => {
+  it('round-trips', () => {
     fc.assert(
       fc.property(watchCall, (call) => {
         expect(parseWatch(WATCH_METHOD.requestDeserialize(WATCH_METHOD.requestSerialize(call)))).toEqual({ ok: call });
@@ -23,7 +23,7 @@ describe('a watch', () => {
     );
   });
 
-  it('has every fault told at once', () => {
+  it('reports all of its errors at once', () => {
     expect(carried({ prefix: '\ufffd', startRevision: -1n })).toEqual({
       problems: [
         'prefix is not well-formed UTF-8, or contains U+FFFD',
@@ -41,7 +41,7 @@ describe('a watch', () => {
     });
   });
 
-  it('made wrong has faults, or is a watch within all limits', () => {
+  it('is rejected or parses to a watch within all limits when corrupted', () => {
     const count = { problems: 0, read: 0 };
     fc.assert(
       fc.property(watchCall, watchCall, fc.nat(), (call, other, seed) => {
@@ -70,12 +70,12 @@ describe('a watch', () => {
   });
 });
 
-describe('a message of a watch', () => {
+describe('a watch message', () => {
   const HEADER: WireHeader = { cluster: 'c', incarnation: '', revision: 7n, nodeId: 'n1', leaderId: '' };
   const read = (message: Omit<WireWatchResponse, 'header'>, header: WireHeader | null = HEADER): unknown =>
     WATCH_METHOD.responseDeserialize(encodeResponse({ header, ...message })).update;
 
-  it('comes as it was given', () => {
+  it('round-trips', () => {
     fc.assert(
       fc.property(watchMessage, (message) => {
         expect(WATCH_METHOD.responseDeserialize(WATCH_METHOD.responseSerialize(message))).toEqual(message);
@@ -83,7 +83,7 @@ describe('a message of a watch', () => {
     );
   });
 
-  it('cut or damaged is a message or UnexpectedResponse', () => {
+  it('decodes or throws UnexpectedResponse when truncated or corrupted', () => {
     fc.assert(
       fc.property(watchMessage, fc.nat(), fc.integer({ min: 0, max: 255 }), fc.nat(), (message, at, mask, length) => {
         const bytes = Buffer.from(WATCH_METHOD.responseSerialize(message));
@@ -98,7 +98,7 @@ describe('a message of a watch', () => {
     );
   });
 
-  it('of a newer server has no news, or leaves out what is not known', () => {
+  it('from a newer server is decoded without its unknown updates and events', () => {
     expect(read({})).toBeUndefined();
     const queueChanged = { domain: 'd', queueLength: 3 };
     expect(read({ events: { events: [{ revision: 5n }, { revision: 6n, queueChanged }] } })).toEqual({
@@ -107,7 +107,7 @@ describe('a message of a watch', () => {
     });
   });
 
-  it('without a header, or with numbers that are none, is refused', () => {
+  it('without a header or a lease, or with an invalid revision, is rejected', () => {
     expect(() => read({ progress: {} }, null)).toThrow(UnexpectedResponse);
     expect(() => read({ compacted: { oldestRevision: 0n } })).toThrow(UnexpectedResponse);
     expect(() => read({ compacted: { oldestRevision: 2n ** 53n } })).toThrow(UnexpectedResponse);
