@@ -80,7 +80,7 @@ class LevelStore implements GuardedStore {
     await this.restart();
   }
 
-  /** The batch is there, and then the call fails: all that can be lost of an answer within a process. */
+  /** Writes the batch and then fails the call. This is the in-process equivalent of a lost response. */
   async writeLosingResponse(...[lease, item, value]: Parameters<NonNullable<GuardedStore['writeLosingResponse']>>) {
     const losing = levelFence<string, string>({
       get: (key: string, ...rest: []) => this.#db.get(key, ...rest),
@@ -101,7 +101,7 @@ class LevelStore implements GuardedStore {
     this.#fence = levelFence(this.#db);
   }
 
-  /** LevelDB drops what may go when it compacts. */
+  /** Compacts the database, which is when LevelDB drops obsolete data. */
   age(): Promise<void> {
     return this.#db.compactRange('', '\u{10ffff}');
   }

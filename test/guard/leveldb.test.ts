@@ -42,8 +42,8 @@ const put = (of: FencedLease, value: string, key = 'x') =>
     data.put(key, value);
   });
 
-describe('order', () => {
-  test('the first write of a domain sets the fence, and survives a reopening', async () => {
+describe('token order', () => {
+  test('the first write of a domain sets the fence, which survives a reopen', async () => {
     expect(await put(lease(5), 'first')).toEqual({
       status: 'applied',
       value: undefined,
@@ -58,14 +58,14 @@ describe('order', () => {
     });
   });
 
-  test('the equal token passes again and again, the greater one too', async () => {
+  test('an equal token is accepted repeatedly, and so is a higher one', async () => {
     for (const value of ['a', 'b', 'c']) expect((await put(lease(5), value)).status).toBe('applied');
     expect((await put(lease(6), 'd')).status).toBe('applied');
     expect(await db.get('x')).toBe('d');
     expect((await fence.fence('orders/eu'))?.token).toBe(6n);
   });
 
-  test('a lower token is stale: its work is not even called, and nothing changes', async () => {
+  test('a lower token is stale: its work is not called, and nothing changes', async () => {
     await put(lease(6), 'mine');
     let called = false;
     const outcome = await fence.run(lease(5), () => {
@@ -77,7 +77,7 @@ describe('order', () => {
     expect((await fence.fence('orders/eu'))?.token).toBe(6n);
   });
 
-  test('stale after the data was deleted, and after it was created anew', async () => {
+  test('a lower token stays stale after the data is deleted and recreated', async () => {
     await put(lease(6), 'mine');
     await fence.run(lease(6), (data) => {
       data.del('x');
@@ -99,7 +99,7 @@ describe('order', () => {
   test.each([
     ['2^53', 2n ** 53n],
     ['2^63', 2n ** 63n - 2n],
-  ])('all bits count: around %s', async (_name, token) => {
+  ])('tokens are compared exactly around %s', async (_name, token) => {
     await put(lease(token + 1n), 'greater');
     expect(await put(lease(token), 'lower')).toEqual({ status: 'stale', fence: token + 1n });
     await reopen();
@@ -109,7 +109,7 @@ describe('order', () => {
 });
 
 describe('a tenure', () => {
-  test('raises the fence before it reads: a predecessor cannot write any more', async () => {
+  test('raises the fence before it reads, so a predecessor can no longer write', async () => {
     await put(lease(5), 'old');
     const opened = await fence.open(lease(6));
     if (opened.status !== 'applied') throw new Error(opened.status);
@@ -121,7 +121,7 @@ describe('a tenure', () => {
     expect(await db.get('x')).toBe('old and new');
   });
 
-  test('ends when a greater one has opened', async () => {
+  test('ends when a tenure with a higher token opens', async () => {
     const opened = await fence.open(lease(5));
     if (opened.status !== 'applied') throw new Error(opened.status);
     await fence.open(lease(6));
@@ -136,7 +136,7 @@ describe('a tenure', () => {
 });
 
 describe('issuer and incarnation', () => {
-  test('a greater token of another incarnation is accepted and reported, once', async () => {
+  test('a higher token of another incarnation is accepted, and the change is reported once', async () => {
     await put(lease(5), 'a');
     expect(await put(lease(6, RESTORED), 'b')).toMatchObject({
       status: 'applied',
@@ -146,14 +146,14 @@ describe('issuer and incarnation', () => {
     expect((await put(lease(5), 'late')).status).toBe('stale');
   });
 
-  test('the equal token of another incarnation is refused', async () => {
+  test('an equal token of another incarnation is rejected', async () => {
     await put(lease(5), 'a');
     expect(await put(lease(5, RESTORED), 'b')).toMatchObject({ status: 'rejected', reason: 'incarnation' });
     expect(await db.get('x')).toBe('a');
     expect((await put(lease(5), 'c')).status).toBe('applied');
   });
 
-  test('another issuer is refused, whatever its token, until an operator allows it', async () => {
+  test('another issuer is rejected, whatever its token, until an operator allows it', async () => {
     await put(lease(5), 'a');
     const staging = { cluster: 'staging', incarnation: 'c'.repeat(32) };
     expect(await put(lease(9, staging), 'b')).toMatchObject({ status: 'rejected', reason: 'issuer' });
@@ -167,7 +167,7 @@ describe('issuer and incarnation', () => {
   });
 });
 
-describe('one step or none', () => {
+describe('atomicity', () => {
   test('work that fails writes nothing and raises nothing', async () => {
     await put(lease(5), 'a');
     const failing = fence.run(lease(6), (data) => {
@@ -219,7 +219,7 @@ describe('one step or none', () => {
     expect((await put(lease(5), 'c')).status).toBe('applied');
   });
 
-  test('a process killed between check and commit: neither fence nor data', async () => {
+  test('a process killed between check and commit changes neither fence nor data', async () => {
     await put(lease(5), 'a');
     await db.close();
     const script = `
@@ -239,8 +239,8 @@ describe('one step or none', () => {
     expect((await fence.fence('orders/eu'))?.token).toBe(5n);
   });
 
-  test('two holders that race, many times: nothing of the lower token lands after the greater one', async () => {
-    // One history of values, appended under the fence; read back, tokens must never go down.
+  test('when two holders race, no write of the lower token lands after one of the higher', async () => {
+    // Each run appends its token to one log under the fence. The tokens in the log must never decrease.
     const append = (token: number) =>
       fence.run(lease(token), async (data) => {
         const before = (await data.get('log')) ?? '';
@@ -260,7 +260,7 @@ describe('one step or none', () => {
     expect(tokens).toEqual([...tokens].sort((a, b) => a - b));
   });
 
-  test('two guards over one database, and over one sublevel opened twice, share the order', async () => {
+  test('two guards over the same database or sublevel serialize their runs', async () => {
     for (const [first, second] of [
       [levelFence(db), levelFence(db)],
       [levelFence(db.sublevel('s')), levelFence(db.sublevel('s'))],
@@ -297,7 +297,7 @@ describe('several domains in one operation', () => {
     expect([await db.get('eu'), await db.get('us')]).toEqual(['a', 'a']);
   });
 
-  test('needs leases of different domains, one at least', async () => {
+  test('the operation needs at least one lease, and at most one per domain', async () => {
     await expect(fence.run([], () => undefined)).rejects.toThrow('at least one lease');
     await expect(fence.run([lease(5), lease(6)], () => undefined)).rejects.toThrow('only one lease per domain');
     await expect(fence.run([lease(5), lease(0, { domain: 'b' })], () => undefined)).rejects.toThrow('(lease 2 of 2)');
@@ -305,7 +305,7 @@ describe('several domains in one operation', () => {
 });
 
 describe('a token that was never granted', () => {
-  test('is rejected when it is too far from the fence; a nearer one shuts the domain until an operator resets its fence to the last lease that was', async () => {
+  test('is rejected if far above the fence, and otherwise blocks the domain until an operator resets it', async () => {
     await put(lease(5), 'a');
     const step = 631_152_000_000_000n;
     const far = await put(lease(6n + step, { incarnation: 'made up' }), 'poison');
@@ -322,7 +322,7 @@ describe('a token that was never granted', () => {
 });
 
 describe('the handle', () => {
-  test('is of no use after its run', async () => {
+  test('throws after its run has ended', async () => {
     let kept: { put(key: string, value: string): void; get(key: string): Promise<string | undefined> } | undefined;
     await fence.run(lease(5), (data) => {
       kept = data;
@@ -331,7 +331,7 @@ describe('the handle', () => {
     await expect(kept?.get('x')).rejects.toThrow('has ended');
   });
 
-  test('work that hangs is given up, and does not keep a successor out', async () => {
+  test('of hanging work times out and does not block a successor', async () => {
     const impatient = levelFence(db, { workTimeoutMs: 20 });
     let late: (() => void) | undefined;
     const hanging = impatient.run(lease(5), async (data) => {
@@ -351,7 +351,7 @@ describe('the handle', () => {
     expect(() => levelFence(db, { workTimeoutMs: 0 })).toThrow('workTimeoutMs');
   });
 
-  test('cannot touch the fences', async () => {
+  test('cannot write to the fence keys', async () => {
     await expect(put(lease(5), 'x', '!fencepost!orders/eu')).rejects.toThrow('keys that begin with');
     const encodings = { keyEncoding: 'view', valueEncoding: 'view' };
     const bytes = new ClassicLevel<Uint8Array, Uint8Array>(join(directory, 'bytes'), encodings);
@@ -372,15 +372,15 @@ describe('the handle', () => {
   });
 });
 
-describe('what is not a lease, or not a fence', () => {
-  test('every fault of a lease at once', async () => {
+describe('validation', () => {
+  test('an invalid lease is rejected with every problem listed', async () => {
     const bad = { domain: 'a//b', token: 5, cluster: '', incarnation: 7 } as unknown as FencedLease;
     await expect(fence.run(bad, () => undefined)).rejects.toThrow(/domain.*token.*cluster.*incarnation/);
     await expect(fence.open(lease(0))).rejects.toThrow('token');
     await expect(fence.open(lease(2n ** 63n))).rejects.toThrow('token');
   });
 
-  test('the lease of a slot is one, with a fence of its own', async () => {
+  test('the lease of a semaphore slot is valid and has its own fence', async () => {
     expect((await put(lease(6, { domain: 'gpu#0' }), 'a')).status).toBe('applied');
     expect((await put(lease(5, { domain: 'gpu#1' }), 'b')).status).toBe('applied');
     expect((await put(lease(5, { domain: 'gpu#0' }), 'c')).status).toBe('stale');
@@ -392,7 +392,7 @@ describe('what is not a lease, or not a fence', () => {
     '{}',
     '{"token":"x","issuer":"fencepost:prod","incarnation":""}',
     '{"token":5,"issuer":"a","incarnation":"b"}',
-  ])('a damaged fence lets nothing pass: %s', async (text) => {
+  ])('a damaged fence rejects the write: %s', async (text) => {
     await db.put('!fencepost!orders/eu', text);
     await expect(put(lease(5), 'a')).rejects.toThrow('damaged');
     expect(await db.get('x')).toBeUndefined();

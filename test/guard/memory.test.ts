@@ -9,7 +9,7 @@ const lease = (token: number | bigint, more: Partial<FencedLease> = {}): FencedL
   ...more,
 });
 
-/** A device that notes what it is told. */
+/** A device that records its commands. */
 class Device {
   readonly done: string[] = [];
 }
@@ -50,11 +50,11 @@ const draw = (of: FencedLease | readonly FencedLease[], what: string) =>
   );
 
 describe('the fence', () => {
-  it('of a bare token asks for the lease', async () => {
+  it('rejects a bare token and asks for the lease', async () => {
     await expect(fence.open(5n as unknown as FencedLease)).rejects.toThrow('Pass the lease, not its token');
   });
 
-  it.each([undefined, null, 'plotter'])('of what is no lease: %s', async (none) => {
+  it.each([undefined, null, 'plotter'])('rejects a value that is not a lease: %s', async (none) => {
     const error = `not a lease: ${String(none)}. Note that tryAcquire returns undefined when no lease was granted`;
     const given = none as unknown as FencedLease;
     await expect(draw(given, 'a')).rejects.toThrow(error);
@@ -67,7 +67,7 @@ describe('the fence', () => {
     expect(fence.fence('plotter')).toBeUndefined();
   });
 
-  it('takes what is not lower, and raises', async () => {
+  it('accepts an equal or higher token, and rises to it', async () => {
     expect(await draw(lease(5), 'a')).toEqual({ status: 'applied', value: undefined, earlierIncarnation: undefined });
     expect((await draw(lease(5), 'b')).status).toBe('applied');
     expect((await draw(lease(6), 'c')).status).toBe('applied');
@@ -85,7 +85,7 @@ describe('the fence', () => {
     expect(await called).toEqual({ status: 'stale', fence: 6n });
   });
 
-  it('stands raised also when the work throws, because what it did is not undone', async () => {
+  it('stays raised when the work throws, because its effects are not undone', async () => {
     const failing = fence.run(lease(6), async (act) => {
       await act(({ done }) => {
         done.push('half');
@@ -98,7 +98,7 @@ describe('the fence', () => {
     expect((await draw(lease(6), 'again')).status).toBe('applied');
   });
 
-  it('is one for each domain, and an operation on two raises both or none', async () => {
+  it('is separate for each domain, and an operation on two domains raises both or neither', async () => {
     const both = (a: number, b: number) => [lease(b, { domain: 'b' }), lease(a, { domain: 'a' })];
     expect((await draw(both(5, 7), 'first')).status).toBe('applied');
     expect(await draw(both(6, 6), 'late')).toEqual({ status: 'stale', fence: 7n });
@@ -107,13 +107,13 @@ describe('the fence', () => {
     expect(device.done).toEqual(['first']);
   });
 
-  it('is the same for every guard in front of one resource', async () => {
+  it('is shared by all guards of one resource', async () => {
     await memoryFence(device).open(lease(6));
     expect((await draw(lease(5), 'late')).status).toBe('stale');
     expect((await memoryFence(new Device()).open(lease(5))).status).toBe('applied');
   });
 
-  it('belongs to one cluster until an operator says otherwise, and is set back by hand alone', async () => {
+  it('belongs to one cluster until an operator allows another, and can be lowered by a reset', async () => {
     await draw(lease(5), 'a');
     expect(await draw(lease(9, { cluster: 'staging' }), 'b')).toMatchObject({ status: 'rejected', reason: 'issuer' });
     expect(fence.allowIssuer('nobody', 'staging')).toBe(false);
@@ -130,7 +130,7 @@ describe('the fence', () => {
 });
 
 describe('a tenure', () => {
-  it('acts until a greater one has opened', async () => {
+  it('can act until a tenure with a higher token opens', async () => {
     const opened = await fence.open(lease(5));
     if (opened.status !== 'applied') throw new Error(opened.status);
     const { value: tenure } = opened;
@@ -142,8 +142,8 @@ describe('a tenure', () => {
   });
 });
 
-describe('one after another', () => {
-  it('is of the lease as it was when it was asked for', async () => {
+describe('serialization', () => {
+  it('a queued call uses the lease as it was at the time of the call', async () => {
     const effect = new Effect();
     const first = fence.run(lease(5), (act) => act(() => effect.run()));
     await effect.begun;
@@ -155,7 +155,7 @@ describe('one after another', () => {
     expect(await opened).toMatchObject({ status: 'applied', value: { token: 5n } });
   });
 
-  it('runs of a domain wait for each other: what was admitted before the raise is done before it', async () => {
+  it('a run that was admitted before a raise finishes before the raise', async () => {
     const effect = new Effect();
     const order: string[] = [];
     const slow = fence.run(lease(5), (act) => act(() => effect.run())).then(() => order.push('slow'));
@@ -169,14 +169,14 @@ describe('one after another', () => {
     expect(order).toEqual(['slow', 'next']);
   });
 
-  it('operations on the same domains, named in any order, do not wait for one another for ever', async () => {
+  it('operations that name the same domains in different orders do not deadlock', async () => {
     const [a, b] = [lease(5, { domain: 'a' }), lease(5, { domain: 'b' })];
     const outcomes = await Promise.all([draw([a, b], '1'), draw([b, a], '2'), draw(b, '3'), draw([a, b], '4')]);
     expect(outcomes.map(({ status }) => status)).toEqual(Array.from({ length: 4 }, () => 'applied'));
     expect(device.done).toHaveLength(4);
   });
 
-  it('an effect that nobody waited for is over before the next run begins', async () => {
+  it('an effect that was not awaited ends before the next run begins', async () => {
     const effect = new Effect();
     let over = false;
     const forgotten: Promise<unknown>[] = [];
@@ -184,7 +184,7 @@ describe('one after another', () => {
       forgotten.push(act(() => effect.run().then(() => (over = true))));
     });
     const next = fence.run(lease(6), () => over);
-    // Time enough to begin too early.
+    // This gives the next run a chance to begin too early.
     await new Promise((resolve) => setImmediate(resolve));
     effect.end();
     await Promise.all(forgotten);
@@ -195,7 +195,7 @@ describe('one after another', () => {
 describe('work that takes too long', () => {
   const impatient = (): MemoryFence<Device> => memoryFence(device, { workTimeoutMs: 20 });
 
-  it('is given up, begins nothing more, and does not keep its successor out', async () => {
+  it('times out, starts no further effects, and does not block its successor', async () => {
     let wake: () => void = () => undefined;
     let late: Promise<unknown> = Promise.resolve();
     const hanging = impatient().run(lease(5), async (act) => {
@@ -214,7 +214,7 @@ describe('work that takes too long', () => {
     expect(device.done).toEqual(['next']);
   });
 
-  it('with an effect that has begun is told, and its successor waits for the end of that effect', async () => {
+  it('has its running effect signalled to abort, and its successor waits for that effect', async () => {
     const effect = new Effect();
     let told: unknown;
     const hanging = impatient().run(lease(5), (act) =>
@@ -235,14 +235,14 @@ describe('work that takes too long', () => {
     expect(device.done).toEqual(['slow', 'next']);
   });
 
-  it('has a limit in milliseconds', () => {
+  it('is limited by workTimeoutMs, which must be an integer within range', () => {
     for (const workTimeoutMs of [0, 1.5, 3_600_001])
       expect(() => memoryFence(device, { workTimeoutMs })).toThrow('workTimeoutMs must be an integer');
   });
 });
 
 describe('the handle', () => {
-  it('is of no use after its run', async () => {
+  it('throws after its run has ended', async () => {
     let kept: Parameters<Parameters<typeof fence.run>[1]>[0] | undefined;
     await fence.run(lease(5), (act) => {
       kept = act;
@@ -251,7 +251,7 @@ describe('the handle', () => {
     expect(device.done).toEqual([]);
   });
 
-  it('passes on what an effect throws, and a lease has to be one', async () => {
+  it('propagates an error from an effect, and needs a valid lease', async () => {
     const failing = fence.run(lease(5), (act) =>
       act(() => {
         throw new Error('jam');

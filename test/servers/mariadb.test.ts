@@ -5,7 +5,7 @@ import { MARIADB, MariadbServer } from './mariadb.js';
 
 describe.each(MARIADB)('$name', (kind) => {
   it.skipIf(kind.program === undefined)(
-    'starts on a port of its own, keeps its data when it is killed, and leaves nothing behind',
+    'starts on its own port, keeps its data when it is killed, and leaves nothing behind',
     async () => {
       const server = await MariadbServer.start(kind);
       const one = async (sql: string) => {

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { POSTGRES, PostgresServer } from './postgres.js';
 
 describe.each(POSTGRES)('$name', (kind) => {
-  it.skipIf(kind.bin === undefined)('starts on a port of its own, answers, and leaves nothing behind', async () => {
+  it.skipIf(kind.bin === undefined)('starts on its own port, responds, and leaves nothing behind', async () => {
     const server = await PostgresServer.start(kind);
     const pool = server.pool();
     const { rows } = await pool.query<{ folder: string; sum: string }>(

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { S3Fake } from './s3-fake.js';
 import { fakePlace, openS3, type S3 } from './s3.js';
 
-describe.skipIf(openS3 === undefined)('the fake of S3 (npm ci --prefix test/servers)', () => {
+describe.skipIf(openS3 === undefined)('the S3 fake (npm ci --prefix test/servers)', () => {
   let fake: S3Fake;
   let s3: S3;
   const at = (Key: string) => ({ Bucket: S3Fake.BUCKET, Key });
@@ -31,7 +31,7 @@ describe.skipIf(openS3 === undefined)('the fake of S3 (npm ci --prefix test/serv
     await fake[Symbol.asyncDispose]();
   });
 
-  it('keeps objects by their keys, with an ETag of the content', async () => {
+  it('stores objects by key, with an ETag derived from the content', async () => {
     const first = await put('a/b #+.json', 'one');
     expect(await get('a/b #+.json')).toBe('one');
     expect((await s3.headObject(at('a/b #+.json'))).ETag).toBe(first);
@@ -45,7 +45,7 @@ describe.skipIf(openS3 === undefined)('the fake of S3 (npm ci --prefix test/serv
     await expect(s3.getObject({ Bucket: 'none', Key: 'a' })).rejects.toMatchObject(refused('NoSuchBucket', 404));
   });
 
-  it('If-None-Match: * puts where there is nothing; otherwise 412', async () => {
+  it('puts with If-None-Match: * only if the key is absent, and otherwise returns 412', async () => {
     await put('key', 'one', { IfNoneMatch: '*' });
     await expect(put('key', 'two', { IfNoneMatch: '*' })).rejects.toMatchObject(refused('PreconditionFailed', 412));
     expect(await get('key')).toBe('one');
@@ -53,7 +53,7 @@ describe.skipIf(openS3 === undefined)('the fake of S3 (npm ci --prefix test/serv
     await put('key', 'three', { IfNoneMatch: '*' });
   });
 
-  it('If-Match puts over this very content; 412 over another, 404 over none', async () => {
+  it('puts with If-Match only on a matching ETag, and returns 412 on a mismatch or 404 if absent', async () => {
     const one = await put('key', 'one');
     const two = await put('key', 'two', { IfMatch: one });
     await expect(put('key', 'three', { IfMatch: one })).rejects.toMatchObject(refused('PreconditionFailed', 412));
@@ -63,7 +63,7 @@ describe.skipIf(openS3 === undefined)('the fake of S3 (npm ci --prefix test/serv
     expect(fake.keys).toEqual([]);
   });
 
-  it('If-Match deletes this very content only, and reads it only', async () => {
+  it('rejects a delete or get whose If-Match does not match', async () => {
     const one = await put('key', 'one');
     await put('key', 'two');
     await expect(s3.deleteObject({ ...at('key'), IfMatch: one })).rejects.toMatchObject({ name: 'PreconditionFailed' });
@@ -71,7 +71,7 @@ describe.skipIf(openS3 === undefined)('the fake of S3 (npm ci --prefix test/serv
     expect(await get('key')).toBe('two');
   });
 
-  it('makes a conflict of two requests: 409, the effect there or not', async () => {
+  it('injects a 409 conflict before or after the write', async () => {
     for (const fate of ['conflict', 'conflict after'] as const) {
       fake.onRequest = () => fate;
       const conflict = refused('ConditionalRequestConflict', 409);
@@ -80,7 +80,7 @@ describe.skipIf(openS3 === undefined)('the fake of S3 (npm ci --prefix test/serv
     expect(fake.keys).toEqual(['conflict after']);
   });
 
-  it('loses an answer before or after the effect: the client repeats the request, and may meet itself', async () => {
+  it('drops a response before or after the write, so a retry may conflict with its first attempt', async () => {
     for (const fate of ['lose before', 'lose after'] as const) {
       const fates = [fate];
       fake.onRequest = () => fates.pop();

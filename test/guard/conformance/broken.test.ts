@@ -1,12 +1,12 @@
-/** The kit itself: a right guard passes all of it, and each broken one is caught by the cases that are about its fault. */
+/** Tests the conformance kit: a correct guard passes every case, and each broken guard fails the expected cases. */
 import { describe, expect, it } from 'vitest';
 import { CASE_NAMES, checkConformance } from '../../../src/guard/conformance/index.js';
 import { BROKEN } from './broken.js';
 import { Reference, subjectOf } from './reference.js';
 
-/** A case that hangs, as one does here, is given up after this time; the others take a tenth of it. */
+/** The timeout for a case that hangs, as one does here. The other cases take a tenth of this time. */
 const LIMIT_MS = 5_000;
-/** So that the whole table takes seconds: a fault that shows in an interleaving shows in most rounds. */
+/** Keeps the table fast. A bug that depends on an interleaving shows in most rounds. */
 const ROUNDS = 100;
 
 describe('the reference guard', () => {

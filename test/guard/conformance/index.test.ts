@@ -1,4 +1,4 @@
-/** What the kit does with a subject, whatever its guard: skips, names, limits, messages. */
+/** Tests how the kit treats any subject: skips, names, limits and messages. */
 import { describe, expect, it } from 'vitest';
 import {
   CASE_NAMES,
@@ -31,14 +31,14 @@ function bare(): GuardedStore {
 }
 
 describe('the cases', () => {
-  it('are all there, each under its own name', () => {
+  it('are all listed, with unique names', () => {
     const cases = conformanceCases(subjectOf('mine', bare));
     expect(cases.map(({ name }) => name)).toEqual(CASE_NAMES);
     expect(new Set(CASE_NAMES).size).toBe(CASE_NAMES.length);
     expect(cases.every(({ skipped }) => skipped === undefined)).toBe(true);
   });
 
-  it('that are skipped are reported with the reason, and do not pass when they are run all the same', async () => {
+  it('that are skipped report the reason, and fail if they are run anyway', async () => {
     const skips = { 'lost response': 'nothing is sent', restart: 'it has one life' } as const;
     const subject = { ...subjectOf('mine', () => new Reference()), skips };
     const results = await checkConformance(subject, FEW);
@@ -52,7 +52,7 @@ describe('the cases', () => {
     await expect(restart?.run()).rejects.toThrow('conformance of mine, restart: skipped, because it has one life');
   });
 
-  it('that need what the store lacks fail, and say what to do', async () => {
+  it('fail if the store lacks a method that they need, and say what to do', async () => {
     const results = await checkConformance(subjectOf('mine', bare), FEW);
     const failed = results.filter(({ status }) => status === 'failed');
     expect(Object.fromEntries(failed.map(({ name, reason }) => [name, /`(\w+)`/.exec(reason ?? '')?.[1]]))).toEqual({
@@ -86,7 +86,7 @@ describe('the cases', () => {
 });
 
 describe('a run', () => {
-  it('says which guard, which case, what happened, and what had to', async () => {
+  it('that fails names the guard, the case and what happened', async () => {
     await expect(run('raise during the first write', () => new CheckThenWrite())).rejects.toThrow(
       'conformance of mine, raise during the first write: a write under token 5 that was checked before the fence was ' +
         'raised to 6, and committed after it, ended as applied',
@@ -98,7 +98,7 @@ describe('a run', () => {
     await expect(failing).rejects.toThrow(/two holders racing: round \d+ of 1000, seed 7: /);
   });
 
-  it('that hangs is given up', async () => {
+  it('that hangs times out', async () => {
     class Hangs extends Reference {
       override read(): Promise<string | undefined> {
         return new Promise(() => undefined);
@@ -108,7 +108,7 @@ describe('a run', () => {
     await expect(hanging).rejects.toThrow('timed out after 50 ms: the guard or its store hangs');
   });
 
-  it('takes `retry` for an answer for a while, and not for ever', async () => {
+  it('repeats an operation that returns `retry`, but not forever', async () => {
     class Busy extends Reference {
       #left: number;
       constructor(times: number) {
@@ -124,7 +124,7 @@ describe('a run', () => {
     await expect(run('first write', () => new Busy(Infinity))).rejects.toThrow('"status":"retry"');
   });
 
-  it('has a store of its own, which is closed whatever happens', async () => {
+  it('has its own store, which is closed even after a failure', async () => {
     let [created, closed] = [0, 0];
     class Counted extends CheckThenWrite {
       override close(): Promise<void> {
@@ -144,8 +144,8 @@ describe('a run', () => {
   });
 });
 
-describe('what cannot be', () => {
-  it('is refused with every fault', () => {
+describe('invalid skips and options', () => {
+  it('are rejected with every problem listed', () => {
     const skips: Record<string, string> = { restart: ' ', 'no such case': 'x' };
     const wrong = () =>
       conformanceCases({ ...subjectOf('mine', bare), skips }, { rounds: 0, seed: 0.5, limitMs: 2 ** 31 });

@@ -1,4 +1,4 @@
-/** On DynamoDB Local, through the real client. */
+/** Runs the conformance kit on DynamoDB Local, through the real client. */
 import { afterAll, beforeAll, describe } from 'vitest';
 import type { Between, GuardedStore, GuardSubject } from '../../../src/guard/conformance/index.js';
 import type { DynamoFence, FencedLease, FencedWrites } from '../../../src/guard/dynamodb/index.js';
@@ -7,7 +7,7 @@ import { builtModule, killMidOperation } from '../killed.js';
 import { describeConformance } from '../suite.js';
 import { FencedTables } from './tables.js';
 
-/** Each is some twenty requests, which DynamoDB Local answers slowly: all of the kit's rounds in CI only. */
+/** A round takes about twenty requests and DynamoDB Local is slow, so only CI runs all of the kit's rounds. */
 const OPTIONS = process.env['CI'] === 'true' ? {} : { rounds: 200 };
 
 async function create(server: DynamoServer): Promise<GuardedStore> {
@@ -21,7 +21,7 @@ async function create(server: DynamoServer): Promise<GuardedStore> {
       await between?.();
       for (const { domain } of leases) data.write(tables.put(domain, item, value));
     };
-  /** The transaction is carried out, and its answer does not arrive. */
+  /** Returns a guard whose transactions are applied but whose responses are lost. */
   const losing = (): DynamoFence<TransactWriteItem> => {
     const transactWriteItems = async (input: Parameters<DynamoDB['transactWriteItems']>[0]): Promise<never> => {
       await db.transactWriteItems(input);
@@ -65,7 +65,7 @@ async function create(server: DynamoServer): Promise<GuardedStore> {
       const write = JSON.stringify(tables.put(lease.domain, item, value));
       await killMidOperation(script, server.url, tables.fences, text, write);
     },
-    // The fence is raised before, so that the answer that is lost is the one of the write.
+    // The fence is raised first, so that the lost response is that of the write.
     async writeLosingResponse(lease, item, value) {
       await fence.open(lease);
       return losing().run(lease, put([lease], item, value));

@@ -1,4 +1,4 @@
-/** What is particular to DynamoDB: conditions of the user's own, conflicts, repeated requests, large numbers, the statement for others. */
+/** Tests what is specific to DynamoDB: user conditions, conflicts, retries, large numbers and the documented update. */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -24,7 +24,7 @@ describe.skipIf(!DYNAMODB.isHere)(DYNAMODB.name, () => {
     by.run(lease, (data) => {
       data.write(tables.put(lease.domain, item, value));
     });
-  /** As an update of the one item of a domain. */
+  /** Builds an update of the domain's item `one`. */
   const update = ({ domain }: FencedLease, expression: string, condition?: string): TransactWriteItem => ({
     Update: {
       TableName: tables.items,
@@ -39,7 +39,7 @@ describe.skipIf(!DYNAMODB.isHere)(DYNAMODB.name, () => {
     const key = { domain: { S: domain }, item: { S: 'one' } };
     return (await tables.db.getItem({ TableName: tables.items, Key: key })).Item?.['value']?.N;
   };
-  /** The client, with another way to send transactions. */
+  /** Returns a guard that sends its transactions through `send`. */
   const sending = (send: (input: Parameters<DynamoDB['transactWriteItems']>[0]) => Promise<unknown>) =>
     tables.fence({
       getItem: tables.db.getItem.bind(tables.db),
@@ -57,7 +57,7 @@ describe.skipIf(!DYNAMODB.isHere)(DYNAMODB.name, () => {
     await server[Symbol.asyncDispose]();
   });
 
-  it('says missing when a condition of the work does not hold, and nothing is written, or raised', async () => {
+  it('returns missing when a condition of the work fails, and neither writes nor raises the fence', async () => {
     const lease = fresh(5);
     const both = (by: FencedLease) =>
       fence.run(by, (data) => {
@@ -72,7 +72,7 @@ describe.skipIf(!DYNAMODB.isHere)(DYNAMODB.name, () => {
       { token: '5' },
     ]);
     expect(await both(lease)).toEqual({ status: 'missing' });
-    // Stale comes first.
+    // `stale` takes precedence over `missing`.
     expect(await both({ ...lease, token: 4n })).toEqual({ status: 'stale', fence: 5n });
     await fence.run(lease, (data) => {
       data.write(update(lease, 'SET #v = :one'));
@@ -81,7 +81,7 @@ describe.skipIf(!DYNAMODB.isHere)(DYNAMODB.name, () => {
     expect([await numberOf(lease), await tables.read(lease.domain, 'two')]).toEqual(['2', 'there']);
   });
 
-  it('carries a transaction out once that the client sends twice, and the second answer is the one that counts', async () => {
+  it('applies a transaction once when the client sends it twice', async () => {
     const lease = fresh(5);
     const twice = sending(async (input) => {
       await tables.db.transactWriteItems(input);
@@ -95,7 +95,7 @@ describe.skipIf(!DYNAMODB.isHere)(DYNAMODB.name, () => {
     expect(await numberOf(lease)).toBe('2');
   });
 
-  it('sends anew what met other transactions, five times at most; other cancellations and errors it throws', async () => {
+  it('retries a transaction conflict for at most five attempts, and throws other errors', async () => {
     const lease = fresh(5);
     await fence.open(lease);
     const cancelled = (...codes: string[]) =>
@@ -116,7 +116,7 @@ describe.skipIf(!DYNAMODB.isHere)(DYNAMODB.name, () => {
     const cause = expect.objectContaining({ name: 'TransactionCanceledException' }) as unknown;
     expect(await put(lease, 'one', 'y', met)).toEqual({ status: 'retry', attempts: 5, cause });
     expect(await tables.read(lease.domain, 'one')).toBe('x');
-    // The third: nobody has looked at the fence, so nobody can say that it lets the operation pass.
+    // In the third error the fence was not checked, so the guard cannot report `missing`.
     const unjudged = cancelled('ThrottlingError', 'ConditionalCheckFailed');
     for (const error of [cancelled('None', 'ThrottlingError'), new Error('read ECONNRESET'), unjudged])
       await expect(
@@ -129,12 +129,12 @@ describe.skipIf(!DYNAMODB.isHere)(DYNAMODB.name, () => {
       ).rejects.toBe(error);
   });
 
-  it.each([undefined, 4n])('raises a fence over the very one that it saw, %s: over no later one', async (before) => {
+  it.each([undefined, 4n])('does not overwrite a fence that was raised after it saw %s', async (before) => {
     const lease = fresh(5);
     if (before !== undefined) await fence.open({ ...lease, token: before });
     let sent = 0;
     const overtaken = sending(async (input) => {
-      // The first says where the fence is; the second would raise it.
+      // The first transaction reveals the fence. The second would raise it.
       if (++sent === 2) await fence.open({ ...lease, token: 6n });
       return tables.db.transactWriteItems(input);
     });
@@ -142,7 +142,7 @@ describe.skipIf(!DYNAMODB.isHere)(DYNAMODB.name, () => {
     expect([sent, await tables.read(lease.domain, 'one')]).toEqual([2, undefined]);
   });
 
-  it('raises no fence of several when one lease is stale, and each when none is', async () => {
+  it('raises no fence when one of several leases is stale, and all fences otherwise', async () => {
     const [a, b] = [fresh(5), fresh(7)];
     await fence.open(b);
     const both = (...leases: FencedLease[]) =>
@@ -155,7 +155,7 @@ describe.skipIf(!DYNAMODB.isHere)(DYNAMODB.name, () => {
     expect((await fence.fence(a.domain))?.token).toBe(5n);
   });
 
-  it('keeps tokens exact that have many zeros, or all their bits', async () => {
+  it('keeps tokens exact that have many zeros or need all 63 bits', async () => {
     for (const token of [10n ** 18n, 9_007_199_254_740_993n, 2n ** 63n - 1n]) {
       const lease = fresh(token);
       await put(lease, 'one', 'x');
@@ -164,7 +164,7 @@ describe.skipIf(!DYNAMODB.isHere)(DYNAMODB.name, () => {
     }
   });
 
-  it('keeps its hands on the table of the fences, and off what the work adds too late', async () => {
+  it('rejects writes to the fence table, writes after the run, and invalid arguments', async () => {
     const lease = fresh(5);
     for (const name of [tables.fences, `arn:aws:dynamodb:local:000000000000:table/${tables.fences}`]) {
       const attempt = fence.run(lease, (data) => {
@@ -184,7 +184,7 @@ describe.skipIf(!DYNAMODB.isHere)(DYNAMODB.name, () => {
     await expect(nowhere.open(lease)).rejects.toMatchObject({ name: 'ResourceNotFoundException' });
   });
 
-  it('knows the table of the fences by its name where it was given as an ARN', async () => {
+  it('recognizes the fence table by name when it was configured as an ARN', async () => {
     const arn = dynamoFence(tables.db, { table: `arn:aws:dynamodb:local:000000000000:table/${tables.fences}` });
     const attempt = arn.run(fresh(5), (data) => {
       data.write({ Delete: { TableName: tables.fences, Key: { domain: { S: 'other' } } } });
@@ -192,7 +192,7 @@ describe.skipIf(!DYNAMODB.isHere)(DYNAMODB.name, () => {
     await expect(attempt).rejects.toThrow('is the fence table');
   });
 
-  it('refuses an item without a token that came between, and leaves it alone', async () => {
+  it('rejects a concurrently written item without a token, and leaves it unchanged', async () => {
     const lease = fresh(5);
     const item = { domain: { S: lease.domain }, issuer: { S: 'fencepost:other' } };
     let sent = 0;
@@ -210,7 +210,7 @@ describe.skipIf(!DYNAMODB.isHere)(DYNAMODB.name, () => {
     [{ token: { N: '0.5' } }, 'token is not a number from 1 to 2^63 - 1'],
     [{ token: { N: '9223372036854775808' } }, 'token is not a number from 1 to 2^63 - 1'],
     [{ issuer: { S: '' }, incarnation: { N: '1' } }, 'issuer is not a non-empty string; incarnation is not a string'],
-  ])('refuses an item that is no fence, and leaves it alone: %j', async (damage, message) => {
+  ])('rejects an item that is not a valid fence, and leaves it unchanged: %j', async (damage, message) => {
     const lease = fresh(5);
     const domain = { S: lease.domain };
     const item = { domain, token: { N: '5' }, issuer: { S: 'fencepost:test' }, incarnation: { S: 'a' }, ...damage };
@@ -221,7 +221,7 @@ describe.skipIf(!DYNAMODB.isHere)(DYNAMODB.name, () => {
     expect(after).toEqual(item);
   });
 
-  it('shows operators the fence, and that there is none', async () => {
+  it('lets an operator read a fence, allow another issuer and reset the fence', async () => {
     const lease = fresh(5);
     const { domain } = lease;
     expect([await fence.fence(domain), await fence.allowIssuer(domain, 'other')]).toEqual([undefined, false]);
@@ -232,7 +232,7 @@ describe.skipIf(!DYNAMODB.isHere)(DYNAMODB.name, () => {
     expect(await fence.fence(domain)).toEqual({ token: 4n, issuer: 'fencepost:test', incarnation: INCARNATION });
   });
 
-  it('has a statement for other languages in its documentation, which decides as the guard does', async () => {
+  it('decides like the update expression that is documented for other languages', async () => {
     const [, set = '', condition = ''] =
       /\n```text\n(SET #token[^\n]+)\n\n([^`]+)\n```/.exec(readFileSync('docs/guards/dynamodb.md', 'utf8')) ?? [];
     const fenceOf = fresh(1_000_000_000_000_000n);
@@ -274,7 +274,7 @@ describe.skipIf(!DYNAMODB.isHere)(DYNAMODB.name, () => {
     expect(ends).toEqual(['applied', refused, refused, refused, refused, 'applied']);
   });
 
-  it('outlives the server, with the data', { timeout: 120_000 }, async () => {
+  it('keeps fence and data across a server restart', { timeout: 120_000 }, async () => {
     const folder = await mkdtemp(join(tmpdir(), 'fencepost-dynamodb-'));
     try {
       const lease = leaseOf(6);

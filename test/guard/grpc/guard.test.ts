@@ -1,4 +1,4 @@
-/** What clients and services see of each other; that stale writes are refused shows the kit. */
+/** Tests the protocol between clients and services. The conformance kit checks that stale writes are rejected. */
 import { Metadata, status } from '@grpc/grpc-js';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import {
@@ -15,7 +15,7 @@ import { GrpcCaller, startGrpc } from './service.js';
 const LEASE: FencedLease = { domain: 'a', token: 5n, cluster: 'prod', incarnation: 'one' };
 const DONE: Outcome<unknown> = { status: 'applied', value: undefined, earlierIncarnation: undefined };
 
-/** What gRPC itself may do with a call that failed: as a careless configuration of a client has it. */
+/** A careless client configuration, under which gRPC itself retries failed calls. */
 const REPEATS = {
   'grpc.service_config': JSON.stringify({
     loadBalancingConfig: [],
@@ -59,8 +59,8 @@ afterEach(async () => {
   await service[Symbol.asyncDispose]();
 });
 
-describe('a service ends a call', () => {
-  it('as INVALID_ARGUMENT without a lease that it needs', async () => {
+describe('a service', () => {
+  it('returns INVALID_ARGUMENT when a required lease is missing', async () => {
     const { error } = await caller.rawCall('/?domain=a', new Metadata());
     expect(error).toMatchObject({
       code: status.INVALID_ARGUMENT,
@@ -70,7 +70,7 @@ describe('a service ends a call', () => {
     expect(handled).toEqual([]);
   });
 
-  it('as INVALID_ARGUMENT with a lease of another domain', async () => {
+  it('returns INVALID_ARGUMENT for a lease of another domain', async () => {
     const called = caller.call(LEASE, '/?domain=b&domain=c');
     await expect(called).rejects.toMatchObject({
       code: status.INVALID_ARGUMENT,
@@ -79,7 +79,7 @@ describe('a service ends a call', () => {
     expect(handled).toEqual([]);
   });
 
-  it('as INVALID_ARGUMENT with metadata that cannot be read, and every fault', async () => {
+  it('returns INVALID_ARGUMENT for malformed metadata, and lists every problem', async () => {
     const metadata = new Metadata();
     metadata.set('fencing-domain', 'a,a b');
     metadata.add('fencing-domain', 'a');
@@ -99,7 +99,7 @@ describe('a service ends a call', () => {
     expect(handled).toEqual([]);
   });
 
-  it('as INVALID_ARGUMENT with a lease that the call does not take', async () => {
+  it('returns INVALID_ARGUMENT for a lease that the call does not take', async () => {
     await expect(caller.call([LEASE, { ...LEASE, domain: 'b' }], '/?domain=a')).rejects.toMatchObject({
       code: status.INVALID_ARGUMENT,
       details: 'fencing-domain names b, but this request takes only a',
@@ -114,7 +114,7 @@ describe('a service ends a call', () => {
     ['jump', { status: 'rejected', reason: 'jump', message: 'far' }, status.FAILED_PRECONDITION],
     ['missing', { status: 'missing' }, status.NOT_FOUND],
     ['retry', { status: 'retry', attempts: 5, cause: new Error('secret') }, status.ABORTED],
-  ])('%s as its guard said it, and the client reads it', async (_, said, code) => {
+  ])('reports the outcome %s of its guard, and the client decodes it', async (_, said, code) => {
     handle = () => Promise.resolve(said);
     const { error } = await caller.rawCall('/?domain=a', fencingMetadata(LEASE));
     expect(error?.code).toBe(code);
@@ -127,7 +127,7 @@ describe('a service ends a call', () => {
     expect(handled).toEqual([[LEASE], [LEASE]]);
   });
 
-  it('with a mark when it was applied, and with the incarnation before', async () => {
+  it('marks an applied call, and reports the earlier incarnation', async () => {
     handle = () => Promise.resolve({ ...DONE, value: 'text', earlierIncarnation: 'zé"ro, 1' });
     expect(await caller.call(LEASE, '/?domain=a')).toEqual({
       status: 'applied',
@@ -140,20 +140,20 @@ describe('a service ends a call', () => {
     expect(trailers.get('fencing-earlier-incarnation-bin')).toEqual([]);
   });
 
-  it('under several leases, in the order of their domains', async () => {
+  it('passes several leases to the handler, sorted by domain', async () => {
     const other = { ...LEASE, domain: 'b', token: 2n ** 53n + 1n, cluster: 'a; "b"', incarnation: '' };
     expect((await caller.call([other, LEASE], '/?domain=b&domain=a')).status).toBe('applied');
     expect(handled).toEqual([[LEASE, other]]);
   });
 
-  it('that needs no lease, whatever its metadata say', async () => {
+  it('ignores the fencing metadata of a call that needs no lease', async () => {
     const metadata = new Metadata();
     metadata.set('fencing-token', 'nonsense');
     expect(await caller.rawCall('/', metadata)).toMatchObject({ error: null, value: 'done' });
     expect(handled).toEqual([[]]);
   });
 
-  it('early when it is given the fence, and leaves to the guard what that does not refuse', async () => {
+  it('rejects early if it can read the fence, and leaves the other calls to the guard', async () => {
     fences = () => ({ token: 5n, issuer: 'fencepost:prod', incarnation: 'one' });
     expect(await caller.call({ ...LEASE, token: 4n }, '/?domain=a')).toEqual({ status: 'stale', fence: 5n });
     expect(await caller.call({ ...LEASE, cluster: 'elsewhere' }, '/?domain=a')).toMatchObject({ reason: 'issuer' });
@@ -163,7 +163,7 @@ describe('a service ends a call', () => {
     expect(handled).toEqual([[LEASE]]);
   });
 
-  it('as it would without a guard when the fence cannot be read, or the handler fails', async () => {
+  it('returns an ordinary gRPC error when the fence cannot be read or the handler fails', async () => {
     fences = () => {
       throw new Error('no fences today');
     };
@@ -173,14 +173,14 @@ describe('a service ends a call', () => {
     fences = () => undefined;
     handle = () => Promise.reject(Object.assign(new Error('full'), { code: status.RESOURCE_EXHAUSTED }));
     await expect(caller.call(LEASE, '/?domain=a')).rejects.toMatchObject({ code: status.RESOURCE_EXHAUSTED });
-    // eslint-disable-next-line @typescript-eslint/prefer-promise-reject-errors -- what JavaScript may throw
+    // eslint-disable-next-line @typescript-eslint/prefer-promise-reject-errors -- JavaScript can throw any value
     handle = () => Promise.reject('no error');
     await expect(caller.call(LEASE, '/?domain=a')).rejects.toMatchObject(unknown('no error'));
   });
 });
 
 describe('the client', () => {
-  it('sends each call once, also when gRPC repeats by itself what is unavailable', async () => {
+  it('sends a rejected call only once, even if gRPC is configured to retry UNAVAILABLE', async () => {
     for (const said of [
       { status: 'stale', fence: 6n },
       { status: 'rejected', reason: 'jump', message: 'far' },
@@ -198,7 +198,7 @@ describe('the client', () => {
     expect(handled, 'or this test would see no repetition').toHaveLength(3);
   });
 
-  it('throws when the answer was lost, and does not call again', async () => {
+  it('throws when the response is lost, and does not retry', async () => {
     caller.close();
     caller = new GrpcCaller(service.url, fencedCall);
     const error: unknown = await caller.call(LEASE, '/?domain=a&lose').catch((thrown: unknown) => thrown);
@@ -207,7 +207,7 @@ describe('the client', () => {
     expect(handled).toEqual([[LEASE]]);
   });
 
-  it('throws when a call succeeds that no guard is behind', async () => {
+  it('throws when a call succeeds without passing a guard', async () => {
     const plainly = fencedCall<string>(LEASE, (_, callback) => {
       callback(null, 'done');
       return {
@@ -219,7 +219,7 @@ describe('the client', () => {
     await expect(plainly).rejects.toThrow('the call succeeded without fencing-outcome');
   });
 
-  it('throws, before it calls, for what is no lease', () => {
+  it('throws for an invalid lease before it calls', () => {
     const call = () => fencedCall({ ...LEASE, token: 0n }, () => expect.unreachable());
     expect(call).toThrow('not a lease: token must be');
   });

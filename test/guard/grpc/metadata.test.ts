@@ -6,7 +6,7 @@ import { fieldsOf } from '../../../src/guard/grpc/metadata.js';
 const LEASE = { domain: 'orders/eu', token: 9_007_199_254_740_993n, cluster: 'prod', incarnation: 'a1' };
 
 describe('the metadata of a lease', () => {
-  it('are plain text, and hold all bits of the token', () => {
+  it('is plain text and keeps all bits of the token', () => {
     expect(fencingMetadata(LEASE).getMap()).toEqual({
       'fencing-domain': 'orders/eu',
       'fencing-token': '9007199254740993',
@@ -15,7 +15,7 @@ describe('the metadata of a lease', () => {
     });
   });
 
-  it('are lists for several leases, all in one order', () => {
+  it('lists several leases in the same order in every key', () => {
     const other = { domain: 'orders/au', token: 2n ** 63n - 1n, cluster: 'a "b" \\', incarnation: '' };
     const metadata = fencingMetadata([LEASE, other]);
     expect(metadata.getMap()).toEqual({
@@ -31,21 +31,21 @@ describe('the metadata of a lease', () => {
     });
   });
 
-  it('may come as several values of one key, and with blanks behind the commas', () => {
+  it('may arrive as several values of one key, and with spaces after the commas', () => {
     const metadata = new Metadata();
     for (const value of ['a', 'b, c']) metadata.add('fencing-domain', value);
     expect(fieldsOf(metadata).domain.values).toEqual(['a', 'b', 'c']);
     expect(fieldsOf(metadata).token).toEqual({ name: 'fencing-token', values: undefined, fault: undefined });
   });
 
-  it('are refused, with every fault, for what is no lease', () => {
+  it('is not built for an invalid lease, and the error lists every problem', () => {
     expect(() => fencingMetadata({ ...LEASE, domain: '', token: 0n })).toThrow(
       /domain must not be empty; token must be/,
     );
     expect(() => fencingMetadata([])).toThrow('an operation needs at least one lease');
   });
 
-  it.each(['é', '\n', 'a,b', ' a', 'a ', ' '])('are refused for %j, which would not arrive as it is', (text) => {
+  it.each(['é', '\n', 'a,b', ' a', 'a ', ' '])('is not built for %j, which would not arrive intact', (text) => {
     expect(() => fencingMetadata({ ...LEASE, cluster: text, incarnation: text })).toThrow(
       'invalid lease for gRPC: cluster and incarnation must be printable ASCII without commas',
     );

@@ -6,7 +6,7 @@ import { type GrpcRefusal, refusalError } from '../../../src/guard/grpc/status.j
 
 const LEASE = { domain: 'orders/eu', token: 9_007_199_254_740_993n, cluster: 'prod', incarnation: 'a1' };
 
-/** As `google/rpc/status.proto`, `google/rpc/error_details.proto` and `google/protobuf/any.proto` have them. */
+/** Copied from `google/rpc/status.proto`, `google/rpc/error_details.proto` and `google/protobuf/any.proto`. */
 const { root } = protobuf.parse(
   `syntax = "proto3";
   package google;
@@ -29,7 +29,7 @@ function decoded(error: GrpcRefusalError): unknown {
   };
 }
 
-/** An error of a call with these details. */
+/** Builds a call error with these details. */
 function received(info: object, type = 'google.rpc.ErrorInfo') {
   const value = ErrorInfo?.encode(info).finish();
   const details = [{ type_url: 'type.googleapis.com/google.rpc.Help', value: Buffer.from([1]) }];
@@ -43,7 +43,7 @@ function errorWith(bytes: Uint8Array | undefined) {
   return { details: 'm', metadata };
 }
 
-describe('a refusal as the status of a call', () => {
+describe('a rejection as a gRPC status', () => {
   it.each<[string, GrpcRefusal, number, string, Readonly<Record<string, string>>, string]>([
     [
       'a missing lease',
@@ -109,7 +109,7 @@ describe('a refusal as the status of a call', () => {
       { attempts: '5' },
       'aborted 5 times by conflicts with concurrent operations; call again after a pause',
     ],
-  ])('%s', (_, refusal, code, reason, more, message) => {
+  ])('is encoded and decoded: %s', (_, refusal, code, reason, more, message) => {
     const error = refusalError(refusal, [LEASE, { ...LEASE, domain: 'b', token: 7n }]);
     const metadata = { domain: 'orders/eu,b', presented: '9007199254740993,7', ...more };
     expect(decoded(error)).toEqual({
@@ -140,11 +140,11 @@ describe('a refusal as the status of a call', () => {
       received({ reason: 'STALE_FENCING_TOKEN', domain: 'fencepost', metadata: { fence: '0x6' } }),
     ],
     ['that is given up without a number', received({ reason: 'FENCED_OPERATION_GIVEN_UP', domain: 'fencepost' })],
-  ])('is none of ours in an error %s', (_, error) => {
+  ])('is not found in an error %s', (_, error) => {
     expect(outcomeFrom(error)).toBeUndefined();
   });
 
-  it('is found beside other details', () => {
+  it('is found among other details', () => {
     const error = received({ reason: 'STALE_FENCING_TOKEN', domain: 'fencepost', metadata: { fence: '6' } });
     expect(outcomeFrom(error)).toEqual({ status: 'stale', fence: 6n });
   });

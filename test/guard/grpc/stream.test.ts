@@ -1,4 +1,4 @@
-/** Streams: judged at their start, and each of their messages by the guard. */
+/** Tests streams. The lease is checked when a stream starts, and the guard checks it again for each message. */
 import {
   Client,
   credentials,
@@ -83,7 +83,7 @@ function open(metadata: Metadata, leases: readonly FencedLease[] = []) {
 }
 
 describe('a stream', () => {
-  it('goes on until a message comes too late', async () => {
+  it('continues until a message arrives under a stale token', async () => {
     const { stream, failure, ask } = open(fencingMetadata(LEASE));
     expect(await ask('first')).toBe('1');
     expect(await ask('second')).toBe('2');
@@ -96,7 +96,7 @@ describe('a stream', () => {
     expect(texts).toEqual(['first', 'second']);
   });
 
-  it('is refused at its start', async () => {
+  it('is rejected at its start if the lease is stale or missing', async () => {
     guard.reset({ ...LEASE, token: 6n });
     expect(outcomeFrom(await open(fencingMetadata(LEASE)).failure)).toEqual({ status: 'stale', fence: 6n });
     const plain = await open(new Metadata()).failure;
@@ -106,7 +106,7 @@ describe('a stream', () => {
 });
 
 describe('the interceptor', () => {
-  it('presents its leases, in place of others, and leaves other metadata alone', async () => {
+  it('replaces the fencing metadata with its own leases, and keeps other metadata', async () => {
     const metadata = fencingMetadata({ ...LEASE, token: 1n });
     metadata.set('mine', 'yes');
     const { ask, stream } = open(metadata, [LEASE]);
@@ -116,7 +116,7 @@ describe('the interceptor', () => {
     expect(metadata.get('fencing-token')).toEqual(['1']);
   });
 
-  it('is refused for what is no lease', () => {
+  it('rejects an invalid lease and an empty list', () => {
     expect(() => fencingInterceptor({ ...LEASE, token: 0n })).toThrow('not a lease: token must be');
     expect(() => fencingInterceptor([])).toThrow('an operation needs at least one lease');
   });

@@ -1,4 +1,4 @@
-/** What clients and services see of each other, over each framework; that stale writes are refused shows the kit. */
+/** Tests the protocol on each framework. The conformance kit checks that stale writes are rejected. */
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -17,8 +17,8 @@ import { HTTP, type Listening } from './frameworks.js';
 const LEASE: FencedLease = { domain: 'a', token: 5n, cluster: 'prod', incarnation: 'one' };
 const POST = { method: 'POST' };
 
-describe.each(HTTP)('a service of $name', ({ start }) => {
-  describe('answers', () => {
+describe.each(HTTP)('a service on $name', ({ start }) => {
+  describe('responds', () => {
     const guard = memoryFence({});
     let service: Listening;
     let handled: readonly FencedLease[][];
@@ -50,7 +50,7 @@ describe.each(HTTP)('a service of $name', ({ start }) => {
     };
     const presented = [{ domain: 'a', token: '5', cluster: 'prod', incarnation: 'one' }];
 
-    it('428 to a request without a lease that needs one', async () => {
+    it('with 428 when a required lease is missing', async () => {
       expect(await ask('/?domain=a', {})).toMatchObject({
         status: 428,
         cache: 'no-store',
@@ -66,7 +66,7 @@ describe.each(HTTP)('a service of $name', ({ start }) => {
       expect(handled).toEqual([]);
     });
 
-    it('428 to a request with a lease of another domain', async () => {
+    it('with 428 to a lease of another domain', async () => {
       expect(await ask('/?domain=b&domain=c', fencingHeaders(LEASE))).toMatchObject({
         status: 428,
         body: { type: 'urn:fencepost:problem:required', required: ['b', 'c'], presented },
@@ -74,7 +74,7 @@ describe.each(HTTP)('a service of $name', ({ start }) => {
       expect(handled).toEqual([]);
     });
 
-    it('400 to fields that cannot be read, with every fault', async () => {
+    it('with 400 to malformed fields, and lists every problem', async () => {
       const answer = await ask('/?domain=a', {
         'Fencing-Domain': '"a", "a b", "a"',
         'Fencing-Token': '"05", "9223372036854775808"',
@@ -98,7 +98,7 @@ describe.each(HTTP)('a service of $name', ({ start }) => {
       expect(handled).toEqual([]);
     });
 
-    it('400 to a lease that the request does not take', async () => {
+    it('with 400 to a lease that the request does not take', async () => {
       const both = fencingHeaders([LEASE, { ...LEASE, domain: 'b' }]);
       expect(await ask('/?domain=a', both)).toMatchObject({
         status: 400,
@@ -114,7 +114,7 @@ describe.each(HTTP)('a service of $name', ({ start }) => {
       ['jump', { status: 'rejected', reason: 'jump', message: 'far' }, 412, { detail: 'far' }],
       ['missing', { status: 'missing' }, 404, {}],
       ['retry', { status: 'retry', attempts: 5, cause: new Error('secret') }, 409, { attempts: 5 }],
-    ])('%s as the guard said it, and the client reads it', async (name, said, status, members) => {
+    ])('with the outcome %s of its guard, and the client decodes it', async (name, said, status, members) => {
       outcome = said;
       const answer = await ask('/?domain=a', fencingHeaders(LEASE));
       expect(answer).toMatchObject({
@@ -129,7 +129,7 @@ describe.each(HTTP)('a service of $name', ({ start }) => {
       expect(handled).toEqual([[LEASE], [LEASE]]);
     });
 
-    it('what was applied, marked so, with the incarnation before', async () => {
+    it('to an applied request with a marker and the earlier incarnation', async () => {
       outcome = { status: 'applied', value: undefined, earlierIncarnation: 'ze"ro' };
       const done = await fencedFetch(LEASE)(`${service.url}/?domain=a`, POST);
       expect(done).toMatchObject({ status: 'applied', earlierIncarnation: 'ze"ro' });
@@ -139,25 +139,25 @@ describe.each(HTTP)('a service of $name', ({ start }) => {
       expect(headers.has('fencing-earlier-incarnation')).toBe(false);
     });
 
-    it('what was applied, also over a fence whose incarnation no field can hold', async () => {
+    it('to an applied request even if the earlier incarnation is not ASCII', async () => {
       outcome = { status: 'applied', value: undefined, earlierIncarnation: 'Łódź' };
       const done = await fencedFetch(LEASE)(`${service.url}/?domain=a`, POST);
       expect(done).toMatchObject({ status: 'applied', earlierIncarnation: '??d?' });
     });
 
-    it('several leases, in the order of their domains', async () => {
+    it('to a request with several leases, which the handler gets sorted by domain', async () => {
       const other = { ...LEASE, domain: 'b', token: 2n ** 53n + 1n, cluster: 'a, "b"' };
       const done = await fencedFetch([other, LEASE])(`${service.url}/?domain=b&domain=a`, POST);
       expect(done.status).toBe('applied');
       expect(handled).toEqual([[LEASE, other]]);
     });
 
-    it('a request that needs no lease, whatever its fields say', async () => {
+    it('to a request that needs no lease, and ignores its fencing fields', async () => {
       expect(await ask('/', { 'Fencing-Token': 'nonsense' })).toMatchObject({ status: 200, body: 'done' });
       expect(handled).toEqual([[]]);
     });
 
-    it('early when it is given the fence, and leaves to the guard what that does not refuse', async () => {
+    it('with an early rejection if it can read the fence, and leaves other requests to the guard', async () => {
       early = true;
       const old = { ...LEASE, token: 4n };
       expect(await fencedFetch(old)(`${service.url}/?domain=a`, POST)).toEqual({ status: 'stale', fence: 5n });
@@ -169,7 +169,7 @@ describe.each(HTTP)('a service of $name', ({ start }) => {
       expect(handled).toEqual([[LEASE]]);
     });
 
-    it('500 when the fence cannot be read', async () => {
+    it('with 500 when the fence cannot be read', async () => {
       guard.fence = () => {
         throw new Error('no fences today');
       };
@@ -180,7 +180,7 @@ describe.each(HTTP)('a service of $name', ({ start }) => {
     });
   });
 
-  it('answers a repetition before the fence is looked at, and a new key after it', async () => {
+  it('replays the response for a known idempotency key before the fence check, and checks a new key', async () => {
     const counter = { value: 0 };
     const guard = memoryFence(counter);
     const answers = new Map<unknown, string>();
@@ -229,7 +229,7 @@ describe('the client', () => {
     await new Promise((done) => server.close(done));
   });
 
-  it('sends each request once, whatever the answer: stale, retry, none', async () => {
+  it('sends each request once, whether the response is stale, retry or lost', async () => {
     const send = fencedFetch(LEASE);
     const problem = (status: number, type: string, more: object): void => {
       answer = (_, response) => {
@@ -248,7 +248,7 @@ describe('the client', () => {
     expect(requests).toEqual(['POST /', 'POST /', 'POST /']);
   });
 
-  it('keeps what the request has, and sets the fields', async () => {
+  it('keeps the headers of the request, and sets the fencing fields', async () => {
     let seen: IncomingMessage['headers'] = {};
     answer = ({ headers }, response) => {
       seen = headers;
@@ -279,7 +279,7 @@ describe('the client', () => {
       /428: say a$/,
     ],
     ['bad fields', 400, problemType(), '{"type":"urn:fencepost:problem:malformed","detail":"b"}', /returned 400: b$/],
-  ])('throws for %s, with the answer', async (_, status, headers, body, message) => {
+  ])('throws for %s, and attaches the response', async (_, status, headers, body, message) => {
     answer = (_request, response) => {
       response.writeHead(status, headers).end(body);
     };
@@ -299,11 +299,11 @@ function problemType(): Record<string, string> {
   return { 'Content-Type': 'application/problem+json' };
 }
 
-describe('a handler that forgot to have its request admitted', () => {
+describe('the framework adapter', () => {
   const request = { headers: fencingHeaders(LEASE) };
   const response = { statusCode: 0, setHeader: () => undefined, end: () => undefined };
 
-  it('gets no leases, and cannot answer', async () => {
+  it('throws from `leases` and `applied` for a request that it has not admitted', async () => {
     const fencing = nodeFencing({ domains: () => 'a' });
     expect(() => fencing.leases(request)).toThrow('has not passed `admit`');
     const outcome = { status: 'applied', value: 1, earlierIncarnation: undefined } as const;
@@ -314,11 +314,11 @@ describe('a handler that forgot to have its request admitted', () => {
     const admitted = { headers: lowered };
     await fencing.admit(admitted, response);
     expect(fencing.leases(admitted)).toEqual([LEASE]);
-    // Of other fences, about another domain.
+    // Another adapter, for another domain, has not admitted this request.
     expect(() => nodeFencing({ domains: () => 'b' }).leases(admitted)).toThrow('has not passed `admit`');
   });
 
-  it('hands failures of `domains` to Express', async () => {
+  it('forwards an error from `domains` to Express', async () => {
     const fencing = expressFencing({
       domains: () => {
         throw new Error('no such order');

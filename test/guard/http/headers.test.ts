@@ -5,7 +5,7 @@ import { fencingHeaders } from '../../../src/guard/http/index.js';
 const LEASE = { domain: 'orders/eu', token: 9_007_199_254_740_993n, cluster: 'prod', incarnation: 'a1' };
 
 describe('the header fields of a lease', () => {
-  it('are structured-field strings, and hold all bits of the token', () => {
+  it('are structured-field strings and keep all bits of the token', () => {
     expect(fencingHeaders(LEASE)).toEqual({
       'Fencing-Domain': '"orders/eu"',
       'Fencing-Token': '"9007199254740993"',
@@ -14,7 +14,7 @@ describe('the header fields of a lease', () => {
     });
   });
 
-  it('are lists for several leases, all in one order', () => {
+  it('list several leases in the same order in every field', () => {
     const other = { domain: 'orders/au', token: 2n ** 63n - 1n, cluster: 'a "b" \\', incarnation: '' };
     const headers = fencingHeaders([LEASE, other]);
     expect(headers).toEqual({
@@ -26,7 +26,7 @@ describe('the header fields of a lease', () => {
     expect(parseStringList(headers['Fencing-Cluster'])).toEqual(['a "b" \\', 'prod']);
   });
 
-  it('are refused, with every fault, for what is no lease or does not fit into them', () => {
+  it('are not built for an invalid or non-ASCII lease, and the error lists every problem', () => {
     expect(() => fencingHeaders({ ...LEASE, domain: '', token: 0n })).toThrow(
       /domain must not be empty; token must be/,
     );
@@ -45,7 +45,7 @@ describe('a list of structured-field strings', () => {
     ['"a" \t,\t "b, c"', ['a', 'b, c']],
     ['""', ['']],
     [String.raw`"\"\\"`, ['"\\']],
-  ])('is read: %s', (text, values) => {
+  ])('is parsed: %s', (text, values) => {
     expect(parseStringList(text)).toEqual(values);
   });
 
@@ -63,15 +63,15 @@ describe('a list of structured-field strings', () => {
     '"\u0001"',
     '("a")',
     "'a'",
-  ])('is refused: %s', (text) => {
+  ])('is rejected: %s', (text) => {
     expect(parseStringList(text)).toBeUndefined();
   });
 
-  it('takes no longer than its length asks for, whatever it is', () => {
+  it('is parsed without stalling on very long input', () => {
     const long = '"'.padEnd(1_000_000, '\\');
     expect(parseStringList(long)).toBeUndefined();
     expect(parseStringList(fieldString(long.slice(0, 100)))).toEqual([long.slice(0, 100)]);
-    // As many steps as characters, not their square.
+    // A quadratic parser would time out on these inputs.
     expect(parseStringList(`"a"${' '.repeat(100_000)}x`)).toBeUndefined();
     expect(parseStringList(`${' '.repeat(100_000)}"a"${' '.repeat(100_000)}`)).toEqual(['a']);
   });

@@ -1,4 +1,4 @@
-/** The guard of MariaDB when others are at work at the same time: what it runs again, and what it gives up. */
+/** Tests the MariaDB guard under concurrency: which conflicts it retries, and when it gives up. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { type FencedTransaction, mysqlFence, type MysqlFence } from '../../../src/guard/mysql/index.js';
 import { until } from '../../process/cluster.js';
@@ -6,7 +6,7 @@ import { MARIADB, type Pool } from '../../servers/mariadb.js';
 import { D, FencedDatabase, lease } from './database.js';
 
 describe.each(MARIADB)('$name', (kind) => {
-  describe.skipIf(kind.program === undefined)('mysqlFence, among others', () => {
+  describe.skipIf(kind.program === undefined)('mysqlFence under concurrency', () => {
     let db: FencedDatabase;
     let pool: Pool;
     let fence: MysqlFence;
@@ -22,8 +22,8 @@ describe.each(MARIADB)('$name', (kind) => {
     const qty = (id = 1) => db.one('select qty from stock where id = ?', [id]);
     const add = (id: number) => `update stock set qty = qty + 1 where id = ${id}`;
 
-    it('a deadlock: both are applied in the end, once each', async () => {
-      // The first run of a token raises, and has the fence for itself.
+    it('applies both transactions of a deadlock, once each', async () => {
+      // The first run of a token raises the fence and locks it exclusively.
       await fence.open(lease(5));
       let arrived = 0;
       let calls = 0;
@@ -39,11 +39,11 @@ describe.each(MARIADB)('$name', (kind) => {
       expect([calls, await qty(1), await qty(2)]).toEqual([3, 12, 22]);
     });
 
-    it('a deadlock that the work hides: what comes after it is refused, and nothing is committed behind no fence', async () => {
+    it('rejects statements after a deadlock that the work swallows, and commits nothing unfenced', async () => {
       await fence.open(lease(5));
       const other = await pool.getConnection();
       await other.query('start transaction');
-      // The heavier one, so that the server gives up the other.
+      // This makes the transaction heavier, so the server picks the guarded one as the deadlock victim.
       await other.query('insert into stock select seq, null, 0 from seq_100_to_400');
       await other.query(add(2));
       let calls = 0;
@@ -65,7 +65,7 @@ describe.each(MARIADB)('$name', (kind) => {
       expect([calls, await qty()]).toEqual([2, 10]);
     });
 
-    it('a row changed since the snapshot (1020): the whole again, guard included, so that it finds out that it is stale', async () => {
+    it('checks the fence again when it retries after a snapshot conflict (1020), and returns stale', async () => {
       const strict = db.server.pool({ connectionLimit: 1 });
       await strict.query('set innodb_snapshot_isolation = 1');
       await fence.open(lease(5));
@@ -75,14 +75,14 @@ describe.each(MARIADB)('$name', (kind) => {
         await tx.query('select * from stock');
         await pool.query('update stock set qty = 77 where id = 1');
         await tx.query(add(1)).finally(async () => {
-          // Once the transaction is gone its successor has the fence.
+          // Once the transaction is rolled back, its successor can raise the fence.
           await fence.open(lease(6));
         });
       });
       expect([outcome, calls, await qty()]).toEqual([{ status: 'stale', fence: 6n }, 1, 77]);
     });
 
-    it('a lock of the work that is not granted in time: again, a bounded number of times, then retry', async () => {
+    it('makes five attempts when a lock wait of the work times out, then returns retry', async () => {
       const hasty = db.server.pool({ connectionLimit: 1 });
       await hasty.query('set innodb_lock_wait_timeout = 0');
       const other = await pool.getConnection();
@@ -99,7 +99,7 @@ describe.each(MARIADB)('$name', (kind) => {
       expect([calls, await fence.fence(D)]).toEqual([5, undefined]);
     });
 
-    it('a predecessor that keeps its fence for longer than the limit: retry, at once', async () => {
+    it('returns retry after one attempt when a predecessor locks the fence beyond the limit', async () => {
       const holder = await pool.getConnection();
       await holder.query('start transaction');
       await holder.query('call fencing_advance(?, 5, null, null)', [D]);
@@ -109,7 +109,7 @@ describe.each(MARIADB)('$name', (kind) => {
       holder.release();
     });
 
-    it('several domains: the time of a fence that stands runs while another is waited for', async () => {
+    it('counts the wait for a second fence against the time limit of the first', async () => {
       const us = lease(6, { domain: 'orders/us' });
       await fence.open({ ...us, token: 5n });
       const holder = await pool.getConnection();
@@ -123,11 +123,11 @@ describe.each(MARIADB)('$name', (kind) => {
       holder.release();
       const done = await outcome;
       if (done.status !== 'applied') throw new Error(done.status);
-      // All of limitMs, when nothing was waited for.
+      // Without a wait, the value would be all of limitMs.
       expect(done.value).toBeLessThan(60);
     });
 
-    it('a raise that is taken back makes nobody stale, also where the session reads what is not committed', async () => {
+    it('ignores a raise that is rolled back, even in a session that reads uncommitted data', async () => {
       await fence.open(lease(5));
       const other = await pool.getConnection();
       await other.query('start transaction');
@@ -144,7 +144,7 @@ describe.each(MARIADB)('$name', (kind) => {
       expect(await qty()).toBe(11);
     });
 
-    it('a raise goes before the holders of the lower token that come after it', async () => {
+    it('serves a waiting raise before later runs with the lower token', async () => {
       await fence.open(lease(5));
       const order: string[] = [];
       let release: (() => void) | undefined;
@@ -163,7 +163,7 @@ describe.each(MARIADB)('$name', (kind) => {
       expect(order).toEqual(['raise']);
     });
 
-    it('holders that race: no lower token is ever written after a greater one', async () => {
+    it('never writes a lower token after a higher one when holders race', async () => {
       await pool.query('create or replace table parts (at int auto_increment primary key, token int)');
       const append = (token: number) =>
         fence.run(lease(token), (tx) => tx.query('insert into parts (token) values (?)', [token]));
@@ -172,14 +172,14 @@ describe.each(MARIADB)('$name', (kind) => {
         const outcomes = await Promise.all([append(low), append(low), append(high), append(low), append(high)]);
         expect(outcomes.filter(({ status }) => status !== 'applied' && status !== 'stale')).toEqual([]);
       }
-      // The number is taken under the fence, so it has the order of the transactions of different tokens.
+      // The number is assigned under the fence, so it orders the transactions of different tokens.
       const [found] = await pool.query('select token from parts order by at');
       const tokens = (found as { token: number }[]).map(({ token }) => token);
       expect(tokens.length).toBeGreaterThan(59);
       expect(tokens).toEqual([...tokens].sort((a, b) => a - b));
     });
 
-    it('first writers of many domains do not get into each other’s way', async () => {
+    it('handles concurrent first writes to several domains without returning retry', async () => {
       const firsts = Array.from({ length: 60 }, (_, at) => lease(60 - at, { domain: `new/${at % 6}` }));
       const outcomes = await Promise.all(firsts.map((each) => fence.run(each, (tx) => tx.query(add(1)))));
       expect(new Set(outcomes.map(({ status }) => status))).toEqual(new Set(['applied', 'stale']));

@@ -1,6 +1,6 @@
 /**
- * Each operation on a connection of its own, of a table that the database itself protects too; the server is killed and started
- * again with the same data.
+ * Runs the conformance kit on a table that the database also protects. Each operation has its own connection.
+ * A restart kills the server and starts it again with the same data.
  */
 import { afterAll, beforeAll, describe } from 'vitest';
 import type { Between, GuardedStore, GuardSubject } from '../../../src/guard/conformance/index.js';
@@ -15,10 +15,10 @@ import { MARIADB } from '../../servers/mariadb.js';
 import { describeConformance } from '../suite.js';
 import { FencedDatabase } from './database.js';
 
-/** Beyond the pauses of the kit. */
+/** Longer than the kit's pauses. */
 const LIMIT_MS = 30_000;
 
-/** A pool whose next commit is carried out, and whose answer does not arrive. */
+/** A pool whose commits are applied but whose responses to them are lost. */
 class LosingPool implements MysqlPool {
   readonly #pool: MysqlPool;
   constructor(pool: MysqlPool) {
@@ -49,7 +49,7 @@ class LosingPool implements MysqlPool {
 function put(leases: readonly FencedLease[], item: string, value: string, between?: Between): MysqlWork<void> {
   return async (tx) => {
     await between?.();
-    // In one order: rows that two transactions lock crosswise are theirs to avoid, as they are without a guard.
+    // A fixed order avoids deadlocks on the rows. That is the application's job, with or without a guard.
     for (const domain of leases.map((lease) => lease.domain).sort()) {
       const sql = 'insert into item values (?, ?, ?) on duplicate key update value = values(value)';
       await tx.query(sql, [domain, item, value]);

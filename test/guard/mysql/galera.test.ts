@@ -1,4 +1,4 @@
-/** The guard of MariaDB on a server that may have others beside it which take writes too (Galera). */
+/** Tests the MariaDB guard on Galera, where other servers may also accept writes. */
 import { existsSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { mysqlFence } from '../../../src/guard/mysql/index.js';
@@ -29,7 +29,7 @@ describe.each(MARIADB)(`$name with Galera${here ? '' : ' (missing: apt-get insta
     }, 120_000);
     afterAll(() => db[Symbol.asyncDispose]());
 
-    it('writes the row of its fence under the equal token too: a lock alone would be of one server', async () => {
+    it('writes the fence row even for an equal token, because a lock is local to one server', async () => {
       expect(
         await db.one("select variable_value from information_schema.global_status where variable_name = 'WSREP_READY'"),
       ).toBe('ON');
@@ -44,8 +44,8 @@ describe.each(MARIADB)(`$name with Galera${here ? '' : ' (missing: apt-get insta
     });
   });
 
-  describe.skipIf(kind.program === undefined)('mysqlFence, where there is none', () => {
-    it('writes nothing under the equal token', async () => {
+  describe.skipIf(kind.program === undefined)('mysqlFence with Galera turned off', () => {
+    it('does not write the fence row for an equal token', async () => {
       await using db = await FencedDatabase.start(kind);
       const fence = mysqlFence(db.pool, { limitMs: 60_000 });
       const writes = () => db.one('select writes from fencing_fence where domain = ?', [D]);

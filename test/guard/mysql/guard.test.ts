@@ -1,4 +1,4 @@
-/** The guard of MariaDB with one fence for each domain: what is MariaDB's own. The rules of every guard are the kit's. */
+/** Tests what is specific to the MariaDB guard with one fence per domain. The conformance kit tests the rest. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import {
   type FencedTransaction,
@@ -16,14 +16,14 @@ const set = (qty: number, id = 1) => `update stock set qty = ${qty} where id = $
 const put = (qty: number) => (tx: FencedTransaction) => tx.query(set(qty)).then(() => undefined);
 const applied = { status: 'applied', value: undefined, earlierIncarnation: undefined };
 
-describe('options', () => {
+describe('validation', () => {
   const pool = undefined as unknown as Pool;
-  it('are refused with every fault', () => {
+  it('rejects invalid options and lists every problem', () => {
     const wrong = { limitMs: 1_999, isolation: 'read uncommitted' as 'serializable' };
     expect(() => mysqlFence(pool, wrong)).toThrow(/limitMs must be .* not 1999; isolation must be one of/);
     expect(() => mysqlFence(pool, { limitMs: 3_600_001 })).toThrow(TypeError);
   });
-  it('and a lease that is none never reaches the database', async () => {
+  it('rejects an invalid lease before it reaches the database', async () => {
     const fence = mysqlFence(pool);
     await expect(fence.run({ ...lease(1), token: 0n, cluster: '' }, () => 1)).rejects.toThrow(
       /token must .* cluster must/,
@@ -47,10 +47,10 @@ describe.each(MARIADB)('$name', (kind) => {
     beforeEach(() => db.clear());
 
     const qty = (id = 1) => db.one('select qty from stock where id = ?', [id]);
-    /** One whose work does not run out of its time when the machine is slow. */
+    /** Returns a guard whose work does not time out on a slow machine. */
     const patient = (more: MysqlFenceOptions = {}, through = pool) => mysqlFence(through, { limitMs: 60_000, ...more });
 
-    describe('whatever the options of the pool', () => {
+    describe('with any pool options', () => {
       const options: [string, PoolOptions][] = [
         ['the default', {}],
         ['not found rows', { flags: ['-FOUND_ROWS'] }],
@@ -60,7 +60,7 @@ describe.each(MARIADB)('$name', (kind) => {
         ['values by its own rule', { typeCast: () => 'something' }],
         ['latin1', { charset: 'LATIN1_SWEDISH_CI' }],
       ];
-      it.each(options)('%s: the equal token passes, one that differs in its last bit does not', async (_, more) => {
+      it.each(options)('%s: accepts an equal token and rejects one that is lower by 1', async (_, more) => {
         const one = mysqlFence(db.server.pool(more));
         const token = 2n ** 53n + 1n;
         const strange = { cluster: `o'ne \\ "zwö" 鎖`, incarnation: "'; drop table stock; -- " };
@@ -68,13 +68,13 @@ describe.each(MARIADB)('$name', (kind) => {
         expect(await one.run(lease(token - 1n, strange), put(8))).toEqual({ status: 'stale', fence: token });
         const issuer = `fencepost:${strange.cluster}`;
         expect(await one.fence(D)).toEqual({ token, issuer, incarnation: strange.incarnation });
-        // Met, and nothing changed.
+        // The statement matches a row but changes nothing.
         expect(await one.run(lease(token, strange), (tx) => tx.change(set(7)).then(() => undefined))).toEqual(applied);
         expect(await one.run(lease(token, strange), (tx) => tx.change(set(7, 99)))).toEqual({ status: 'missing' });
         expect(await qty()).toBe(7);
       });
 
-      it('a connection without autocommit, or with a transaction that somebody left behind, comes back as it was', async () => {
+      it('restores the session settings, and discards a transaction that was left open', async () => {
         const one = db.server.pool({ connectionLimit: 1 });
         await one.query('set autocommit = 0, innodb_lock_wait_timeout = 7, max_statement_time = 0.5');
         await one.query(set(99));
@@ -89,8 +89,8 @@ describe.each(MARIADB)('$name', (kind) => {
       });
     });
 
-    describe('one transaction or none', () => {
-      it('work that throws, and a statement that fails: neither data nor fence; a failure that is caught takes back itself', async () => {
+    describe('atomicity', () => {
+      it('failed work changes neither data nor fence, and a caught error undoes only its statement', async () => {
         await fence.run(lease(5), put(5));
         const failing = fence.run(lease(6), async (tx) => {
           await tx.query(set(6));
@@ -108,7 +108,7 @@ describe.each(MARIADB)('$name', (kind) => {
         expect([await caught, await qty()]).toEqual([applied, 66]);
       });
 
-      it('change that meets no row is missing, also when the work hides it, and for an insert that was ignored', async () => {
+      it('a change that matches no row or is ignored returns missing, even if the work catches it', async () => {
         const both = async (tx: FencedTransaction): Promise<void> => {
           await tx.query(set(1));
           await tx.change(set(1, 99));
@@ -120,7 +120,7 @@ describe.each(MARIADB)('$name', (kind) => {
         expect([await qty(), await fence.fence(D)]).toEqual([10, undefined]);
       });
 
-      it('statements give rows, counts and identities; procedures their first rows', async () => {
+      it('statements return rows, counts and insert ids, and procedures their first result set', async () => {
         await pool.query('create or replace table parts (id int auto_increment primary key, qty int)');
         await pool.query("create or replace procedure two() begin select 1 as a; select 'b' as b; end");
         const work = async (tx: FencedTransaction) => [
@@ -139,7 +139,7 @@ describe.each(MARIADB)('$name', (kind) => {
         });
       });
 
-      it('refuses what would end the transaction; savepoints and temporary tables are the work’s own', async () => {
+      it('the work may use savepoints and temporary tables, but may not end the transaction', async () => {
         const words =
           'commit; COMMIT work;begin;rollback;start transaction;xa commit "x";/* a */ commit;-- a\ncommit;#a\n  commit;--\ncommit;' +
           '/*! commit */;/*M!100100 commit */;create table x (i int);drop table stock;alter table stock add x int;' +
@@ -162,7 +162,7 @@ describe.each(MARIADB)('$name', (kind) => {
         expect([done.status, await qty()]).toEqual(['applied', 5]);
       });
 
-      it('a commit that gets past it, in a procedure: thrown, and nothing behind it is kept', async () => {
+      it('a commit inside a procedure throws, and no later write is kept', async () => {
         await pool.query('create or replace procedure sly() commit');
         const done = patient().run(lease(5), async (tx) => {
           await tx.query(set(5));
@@ -173,7 +173,7 @@ describe.each(MARIADB)('$name', (kind) => {
         expect([await qty(), (await fence.fence(D))?.token]).toEqual([5, 5n]);
       });
 
-      it('several statements in one text: thrown, and nothing is kept', async () => {
+      it('a multi-statement query throws, and nothing is kept', async () => {
         const several = mysqlFence(db.server.pool({ multipleStatements: true }));
         await expect(several.run(lease(5), (tx) => tx.query(`${set(5)}; ${set(6)}`))).rejects.toThrow(
           /one statement at a time/,
@@ -183,7 +183,7 @@ describe.each(MARIADB)('$name', (kind) => {
         expect(await qty()).toBe(10);
       });
 
-      it('a handle is of no use after its run, and is no pool', async () => {
+      it('a handle throws after its run, and a pool is not accepted as a handle', async () => {
         let kept: FencedTransaction | undefined;
         await fence.run(lease(5), (tx) => {
           kept = tx;
@@ -196,7 +196,7 @@ describe.each(MARIADB)('$name', (kind) => {
     });
 
     it.each(['read committed', 'repeatable read', 'serializable'] as const)(
-      'what the work reads is not older than its fence, %s: a successor that had to wait sees what it waited for',
+      'in %s, a successor that had to wait reads what its predecessor committed',
       async (isolation) => {
         const guard = patient({ isolation });
         await guard.run(lease(5), put(5));
@@ -223,7 +223,7 @@ describe.each(MARIADB)('$name', (kind) => {
       ]);
     });
 
-    it('holders of the equal token go side by side', async () => {
+    it('runs with an equal token proceed concurrently', async () => {
       await fence.open(lease(5));
       let inside = 0;
       const both = async () => {
@@ -235,7 +235,7 @@ describe.each(MARIADB)('$name', (kind) => {
     });
 
     describe('limits', () => {
-      it('work that takes too long is given up, and its successor is let in', async () => {
+      it('work that takes too long times out, and its successor is admitted', async () => {
         const short = mysqlFence(pool, { limitMs: 2_000 });
         let release: (() => void) | undefined;
         const slow = short.run(lease(5), async (tx) => {
@@ -249,7 +249,7 @@ describe.each(MARIADB)('$name', (kind) => {
         expect(await qty()).toBe(6);
       });
 
-      it('a statement that takes too long is ended by the server, and its transaction with the run', async () => {
+      it('the server ends a statement that takes too long, and the transaction is rolled back', async () => {
         const slow = patient({ limitMs: 2_000 }).run(lease(5), async (tx) => {
           await tx.query(set(5));
           await tx.query('select sleep(60)');
@@ -263,7 +263,7 @@ describe.each(MARIADB)('$name', (kind) => {
         expect([await qty(), await fence.fence(D)]).toEqual([10, undefined]);
       });
 
-      it('a network that is silent in the middle: given up in time, and the server ends what it knows of', async () => {
+      it('a run times out when responses stop arriving, and its successor is admitted', async () => {
         const proxy = await TcpProxy.start(db.server.connection.port);
         const cut = mysqlFence(db.server.pool({ port: proxy.port }), { limitMs: 2_000 }).run(lease(5), async (tx) => {
           await tx.query(set(5));
@@ -276,7 +276,7 @@ describe.each(MARIADB)('$name', (kind) => {
         await proxy.close();
       });
 
-      it('are parts of limitMs inside of a run, by whatever rule the server counts idleness; lower ones stay', async () => {
+      it('the session timeouts in a run are derived from limitMs, and lower ones are kept', async () => {
         const shown =
           'select @@idle_transaction_timeout i, @@idle_write_transaction_timeout w, @@idle_readonly_transaction_timeout r, ' +
           '@@max_statement_time s, @@innodb_lock_wait_timeout l';
@@ -291,7 +291,7 @@ describe.each(MARIADB)('$name', (kind) => {
         expect(await inside(lower)).toMatchObject({ value: { i: 2, w: 1, r: 3, s: 0.5, l: 1 } });
       });
 
-      it('a connection that the server ends in the middle: thrown, nothing written, the process lives', async () => {
+      it('a run whose connection is killed throws, writes nothing and does not crash the process', async () => {
         const ended = fence.run(lease(5), async (tx) => {
           await tx.query(set(5));
           const id = Number((await tx.query('select connection_id() as id')).rows[0]?.['id']);
@@ -305,7 +305,7 @@ describe.each(MARIADB)('$name', (kind) => {
       });
     });
 
-    it('says what to do where the procedures, or the right to them, are missing', async () => {
+    it('says what to do when the procedures or their grants are missing', async () => {
       db.server.apply(
         'drop database if exists bare; create database bare; create or replace user stranger; grant select on app.stock to stranger',
       );

@@ -1,4 +1,4 @@
-/** The guard of MariaDB that keeps the fence in the row. */
+/** Tests the MariaDB guard that keeps the fence in the row. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { type FencedLease, mysqlRows, type MysqlRows } from '../../../src/guard/mysql/index.js';
 import { until } from '../../process/cluster.js';
@@ -45,7 +45,7 @@ describe.each(MARIADB)('$name', (kind) => {
       ['latin1', { charset: 'LATIN1_SWEDISH_CI' }],
     ];
     it.each(options)(
-      '%s: the equal token passes, also when it changes nothing; a lower one is stale',
+      '%s: accepts an equal token even if nothing changes, and returns stale for a lower one',
       async (_, more) => {
         const through = mysqlRows(db.server.pool(more), TABLE);
         const token = 2n ** 53n + 1n;
@@ -61,7 +61,7 @@ describe.each(MARIADB)('$name', (kind) => {
       },
     );
 
-    it('is missing where there is no row, or the condition does not hold; stale goes before that', async () => {
+    it('returns missing if the row is absent or the condition fails, but stale takes precedence', async () => {
       expect(await add(5, 1, 99)).toEqual({ status: 'missing' });
       expect(await add(5, -101)).toEqual({ status: 'missing' });
       await add(5, 1);
@@ -70,7 +70,7 @@ describe.each(MARIADB)('$name', (kind) => {
       expect(await balance()).toBe(101);
     });
 
-    it('refuses a stored token that is none, with nothing changed', async () => {
+    it('throws for an invalid stored token, and changes nothing', async () => {
       await pool.query('update `Account ``x``` set fence_token = -5 where Id = 1');
       await expect(add(5, 1)).rejects.toThrow(/fence_token of row 1 in .* is -5, which is not a valid fence/);
       expect(await balance()).toBe(100);
@@ -87,7 +87,7 @@ describe.each(MARIADB)('$name', (kind) => {
       expect(await add(631_152_000_000_005n, 1)).toEqual(applied);
     });
 
-    it('a tenure raises before it reads', async () => {
+    it('raises the fence before a tenure reads the row', async () => {
       const opened = await rows.open(lease(6), 1);
       expect(viaJson(opened)).toMatchObject({ value: { token: '6' } });
       if (opened.status !== 'applied') throw new Error(opened.status);
@@ -105,7 +105,7 @@ describe.each(MARIADB)('$name', (kind) => {
       expect(await rows.open(lease(6), 99)).toEqual({ status: 'missing' });
     });
 
-    it('a tenure whose row a greater token has raised before it was read is stale', async () => {
+    it('returns stale if a higher token raises the fence before the tenure reads the row', async () => {
       const raced = mysqlRows(
         {
           getConnection: () => pool.getConnection(),
@@ -120,7 +120,7 @@ describe.each(MARIADB)('$name', (kind) => {
     });
 
     it.each(['read committed', 'repeatable read', 'serializable'])(
-      'a stale update that waits for a raise loses, %s',
+      'returns stale for an update that waited behind a raise, in %s',
       async (level) => {
         const strict = db.server.pool({ connectionLimit: 1 });
         await strict.query(`set session transaction isolation level ${level}`);
@@ -135,7 +135,7 @@ describe.each(MARIADB)('$name', (kind) => {
       },
     );
 
-    it('a lock that is not granted in time: run again, a bounded number of times, then retry', async () => {
+    it('makes five attempts when a lock wait times out, then returns retry', async () => {
       const hasty = db.server.pool({ connectionLimit: 1 });
       await hasty.query('set innodb_lock_wait_timeout = 0');
       const other = await pool.getConnection();
@@ -148,7 +148,7 @@ describe.each(MARIADB)('$name', (kind) => {
       expect(await mysqlRows(hasty, TABLE).change(lease(5), 1, { set: 'balance = 0' })).toEqual(applied);
     });
 
-    it('refuses what is no lease, and throws what the database says', async () => {
+    it('rejects an invalid lease, and propagates database errors', async () => {
       await expect(add(0, 1)).rejects.toThrow(/token must be/);
       await expect(rows.change(lease(5), 1, { set: 'balance = nothing' })).rejects.toMatchObject({
         code: 'ER_BAD_FIELD_ERROR',

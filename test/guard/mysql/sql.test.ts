@@ -1,10 +1,10 @@
-/** Fencing in MariaDB as a client in any language uses it: the procedures, and tables that refuse what was not advanced. */
+/** Tests the MariaDB procedures and protected tables through plain SQL, as a client in any language uses them. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { mysqlFence } from '../../../src/guard/mysql/index.js';
 import { MARIADB, type Pool, type PoolConnection } from '../../servers/mariadb.js';
 import { D, FencedDatabase, lease, MIGRATION, MIGRATIONS } from './database.js';
 
-/** The code of what it throws. */
+/** Returns the SQLSTATE of the error, or `passed`. */
 const stateOf = (work: Promise<unknown>): Promise<unknown> =>
   work.then(
     () => 'passed',
@@ -15,7 +15,7 @@ describe.each(MARIADB)('$name', (kind) => {
   describe.skipIf(kind.program === undefined)('fencing.sql', () => {
     let db: FencedDatabase;
     let pool: Pool;
-    /** One, as a pool hands it from client to client. */
+    /** A single connection, which a pool would hand from client to client. */
     let connection: PoolConnection;
 
     beforeAll(async () => {
@@ -33,7 +33,7 @@ describe.each(MARIADB)('$name', (kind) => {
 
     const advance = (token: number | bigint, domain = D, issuer?: string, incarnation?: string) =>
       connection.query('call fencing_advance(?, ?, ?, ?)', [domain, token.toString(), issuer, incarnation]);
-    /** In a transaction of its own. */
+    /** Advances the fence in its own transaction. */
     const advanced = async (...args: Parameters<typeof advance>) => {
       await connection.query('start transaction');
       try {
@@ -45,7 +45,7 @@ describe.each(MARIADB)('$name', (kind) => {
     const highest = (domain: string = D) => db.one('select token from fencing_fences where domain = ?', [domain]);
     const qty = () => db.one('select qty from stock where id = 1');
 
-    it('is applied as often as one likes, and not over a newer version', async () => {
+    it('can be applied repeatedly, but not over a newer version', async () => {
       await advanced(5);
       db.server.apply(MIGRATION);
       expect(await highest()).toBe(5);
@@ -57,7 +57,7 @@ describe.each(MARIADB)('$name', (kind) => {
       expect(await db.one('select max_jump from fencing_settings')).toBe(631_152_000_000_000);
     });
 
-    it('protect.sql is applied only behind fencing.sql of its version, and may be left out', async () => {
+    it('is required by protect.sql in the same version, and works without protect.sql', async () => {
       const [first, second] = MIGRATIONS;
       const refused = /apply fencing.sql of the same package first/;
       await pool.query('create database plain');
@@ -74,7 +74,7 @@ describe.each(MARIADB)('$name', (kind) => {
       expect((await mysqlFence(plain).open(lease(5))).status).toBe('applied');
     });
 
-    it('advance: first, equal and greater pass; the others fail with a code each, and raise nothing', async () => {
+    it('accepts a first, equal or higher token, and fails with a distinct code for each rejection', async () => {
       for (const token of [5, 5, 6]) await advanced(token, D, 'fencepost:prod', 'a');
       expect(await stateOf(advanced(5, D, 'fencepost:prod', 'a'))).toBe('FT001');
       expect(await stateOf(advanced(7, D, 'fencepost:dev', 'a'))).toBe('FT003');
@@ -82,24 +82,24 @@ describe.each(MARIADB)('$name', (kind) => {
       expect(await stateOf(advanced(631_152_000_000_007n, D, 'fencepost:prod', 'a'))).toBe('FT005');
       expect(await stateOf(advanced(0))).toBe('22023');
       expect(await highest()).toBe(6);
-      // What is not given is not compared.
+      // An omitted issuer or incarnation is not compared.
       expect(await stateOf(advanced(6))).toBe('passed');
       expect(await stateOf(advanced(6, D, 'fencepost:prod', 'a'))).toBe('passed');
     });
 
-    it('advance outside of a transaction would be over at once: refused', async () => {
+    it('rejects an advance outside a transaction, which would end at once', async () => {
       expect(await stateOf(advance(5))).toBe('FT006');
       await connection.query('set autocommit = 0');
       expect(await stateOf(advance(5))).toBe('passed');
     });
 
-    it('names differ by case, and by blanks at their end', async () => {
+    it('distinguishes domains by case, accents and trailing spaces', async () => {
       await advanced(9, 'a');
       for (const name of ['A', 'a ', 'á']) expect(await stateOf(advanced(1, name))).toBe('passed');
       expect(await highest('a')).toBe(9);
     });
 
-    it('without its settings nothing is raised: there would be no cap', async () => {
+    it('raises no fence without its settings row, because jumps would be uncapped', async () => {
       await advanced(5);
       await pool.query('delete from fencing_settings');
       expect(await stateOf(advanced(2n ** 62n))).toBe('45000');
@@ -108,14 +108,14 @@ describe.each(MARIADB)('$name', (kind) => {
       expect(await highest()).toBe(5);
     });
 
-    it('a raise is rolled back with its transaction', async () => {
+    it('rolls back a raise with its transaction', async () => {
       await connection.query('start transaction');
       await advance(5);
       await connection.query('rollback');
       expect(await highest()).toBeUndefined();
     });
 
-    it('reset and allow_issuer say why, and who', async () => {
+    it('records the reason and the account for reset and allow_issuer', async () => {
       await advanced(9, D, 'fencepost:prod', 'a');
       expect(await stateOf(pool.query("call fencing_reset(?, 5, ' ', null, null)", [D]))).toBe('22023');
       await pool.query("call fencing_reset(?, 5, 'wrong client', null, null)", [D]);
@@ -135,7 +135,7 @@ describe.each(MARIADB)('$name', (kind) => {
       beforeEach(() => pool.query("call fencing_protect('stock', ?)", [D]));
       const write = () => stateOf(connection.query('update stock set qty = qty + 1 where id = 1'));
 
-      it('refuses every kind of write to a row without advance, also one that ignores errors', async () => {
+      it('rejects every kind of row write without an advance, even with IGNORE', async () => {
         for (const sql of [
           "insert into stock values (3, 'orders/eu', 1)",
           "insert ignore into stock values (3, 'orders/eu', 1)",
@@ -153,7 +153,7 @@ describe.each(MARIADB)('$name', (kind) => {
         expect(await write()).toBe('passed');
       });
 
-      it('takes writes after advance, of many rows and several statements, and of this domain only', async () => {
+      it('accepts many rows and statements after an advance of its own domain only', async () => {
         await connection.query('start transaction');
         await advance(5, 'orders/us');
         expect(await write()).toBe('FT002');
@@ -169,7 +169,7 @@ describe.each(MARIADB)('$name', (kind) => {
         ['rollback', ['rollback']],
         ['a transaction that begins', ['start transaction']],
         ['autocommit that is set', ['set autocommit = 0', 'commit', 'set autocommit = 1']],
-      ])('what was advanced does not leak to the next client of the connection: after %s', async (_, ends) => {
+      ])('does not leak an advance to the next client of the connection after %s', async (_, ends) => {
         await connection.query('start transaction');
         await advance(5);
         expect(await write()).toBe('passed');
@@ -179,7 +179,7 @@ describe.each(MARIADB)('$name', (kind) => {
         expect(await write()).toBe('FT002');
       });
 
-      it('autocommit that ends the transaction ends what was advanced', async () => {
+      it('rejects writes once enabling autocommit has ended the transaction', async () => {
         await connection.query('set autocommit = 0');
         await advance(5);
         expect(await write()).toBe('passed');
@@ -187,10 +187,10 @@ describe.each(MARIADB)('$name', (kind) => {
         expect(await write()).toBe('FT002');
       });
 
-      it('a variable by itself lets no stale token pass: the fence is compared at each statement', async () => {
+      it('checks the fence at each statement, so a leftover variable admits no stale token', async () => {
         await connection.query('start transaction');
         await advance(5);
-        // Ends the transaction unseen.
+        // This statement commits the transaction implicitly.
         await connection.query('create or replace table other (i int)');
         expect(await write()).toBe('passed');
         await mysqlFence(pool).open(lease(6));
@@ -198,7 +198,7 @@ describe.each(MARIADB)('$name', (kind) => {
         expect(await qty()).toBe(11);
       });
 
-      it('the guard of this package leaves nothing behind in the connection', async () => {
+      it('rejects writes on a connection after a mysqlFence run has ended', async () => {
         const one = db.server.pool({ connectionLimit: 1 });
         const sql = 'update stock set qty = qty + 1 where id = 1';
         for (let times = 0; times < 2; times++)
@@ -209,7 +209,7 @@ describe.each(MARIADB)('$name', (kind) => {
         expect(await qty()).toBe(12);
       });
 
-      it('by column: the domain of each row, before and after', async () => {
+      it('with a domain column requires an advance of the old and new domain of each row', async () => {
         await pool.query("call fencing_protect_by_column('stock', 'domain')");
         await connection.query('start transaction');
         await advance(5);
@@ -222,7 +222,7 @@ describe.each(MARIADB)('$name', (kind) => {
         expect(await stateOf(connection.query(move))).toBe('passed');
       });
 
-      it('by column: names that differ by case, or by blanks, are others within one statement too', async () => {
+      it('with a domain column distinguishes case, accents and spaces within one statement', async () => {
         await pool.query("call fencing_protect_by_column('stock', 'domain')");
         await connection.query('start transaction');
         await advance(5);
@@ -234,7 +234,7 @@ describe.each(MARIADB)('$name', (kind) => {
             expect(await stateOf(connection.query(sql, [other])), `${sql} ${other}`).toBe('FT002');
       });
 
-      it('a session whose clock stands still: the fence is compared all the same', async () => {
+      it('checks the fence even if the session clock is frozen', async () => {
         await connection.query('set timestamp = 1700000000');
         await connection.query('start transaction');
         await advance(5);
@@ -245,7 +245,7 @@ describe.each(MARIADB)('$name', (kind) => {
         expect(await qty()).toBe(11);
       });
 
-      it('does not see truncate, nor the cascades of foreign keys, as the documentation says', async () => {
+      it('does not cover TRUNCATE or foreign key cascades, as documented', async () => {
         await pool.query(
           'create or replace table child (id int, foreign key (id) references stock (id) on delete cascade)',
         );

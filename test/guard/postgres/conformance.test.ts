@@ -1,4 +1,4 @@
-/** Each operation on a connection of its own, of a table that the database itself protects too. */
+/** Runs the conformance kit on a table that the database also protects. Each operation has its own connection. */
 import { afterAll, beforeAll, describe } from 'vitest';
 import type { Between, GuardedStore, GuardSubject } from '../../../src/guard/conformance/index.js';
 import {
@@ -12,10 +12,10 @@ import { POSTGRES } from '../../servers/postgres.js';
 import { describeConformance } from '../suite.js';
 import { FencedDatabase } from './database.js';
 
-/** Beyond the pauses of the kit. */
+/** Longer than the kit's pauses. */
 const LIMIT_MS = 30_000;
 
-/** A pool whose next commit is carried out, and whose answer does not arrive. */
+/** A pool whose commits are applied but whose responses to them are lost. */
 class LosingPool implements PostgresPool {
   readonly #pool: PostgresPool;
   constructor(pool: PostgresPool) {
@@ -44,7 +44,7 @@ class LosingPool implements PostgresPool {
 function put(leases: readonly FencedLease[], item: string, value: string, between?: Between): PostgresWork<void> {
   return async (tx) => {
     await between?.();
-    // In one order: rows that two transactions lock crosswise are theirs to avoid, as they are without a guard.
+    // A fixed order avoids deadlocks on the rows. That is the application's job, with or without a guard.
     for (const domain of leases.map((lease) => lease.domain).sort()) {
       await tx.query(
         'insert into item values ($1, $2, $3) on conflict (domain, name) do update set value = excluded.value',
@@ -76,7 +76,7 @@ async function create(db: FencedDatabase): Promise<GuardedStore> {
       );
       return rows[0]?.value;
     },
-    // Its connections end with the server.
+    // The pool's connections close when the server stops.
     close: () => Promise.resolve(),
     remove: (lease, item) =>
       fence.run(lease, (tx) => tx.query('delete from item where domain = $1 and name = $2', [lease.domain, item])),

@@ -1,4 +1,4 @@
-/** The guard of PostgreSQL with one fence for each domain. */
+/** Tests the PostgreSQL guard with one fence per domain. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import {
   type FencedLease,
@@ -21,14 +21,14 @@ const lease = (token: number | bigint, more: Partial<FencedLease> = {}): FencedL
 const set = (qty: number, id = 1) => `update stock set qty = ${qty} where id = ${id}`;
 const put = (qty: number) => (tx: FencedTransaction) => tx.query(set(qty)).then(() => undefined);
 
-describe('options', () => {
+describe('validation', () => {
   const pool = undefined as unknown as Pool;
-  it('are refused with every fault', () => {
+  it('rejects invalid options and lists every problem', () => {
     const wrong = { limitMs: 99, isolation: 'read uncommitted' as 'serializable' };
     expect(() => postgresFence(pool, wrong)).toThrow(/limitMs must be .* not 99; isolation must be one of/);
     expect(() => postgresFence(pool, { limitMs: 3_600_001 })).toThrow(TypeError);
   });
-  it('and a lease that is none never reaches the database', async () => {
+  it('rejects an invalid lease before it reaches the database', async () => {
     const fence = postgresFence(pool);
     await expect(fence.run({ ...lease(1), token: 0n, cluster: '' }, () => 1)).rejects.toThrow(
       /token must .* cluster must/,
@@ -56,7 +56,7 @@ describe.each(POSTGRES)('$name', (kind) => {
 
     const qty = (id = 1) => db.one('select qty from stock where id = $1', [id]);
 
-    it('applies the first, the equal and a greater token; of a lower one not even the work is called', async () => {
+    it('applies a first, equal or higher token, and does not call the work of a lower one', async () => {
       expect(await fence.fence(D)).toBeUndefined();
       const applied = { status: 'applied', value: undefined, earlierIncarnation: undefined };
       for (const token of [5, 5, 6]) expect(await fence.run(lease(token), put(token))).toEqual(applied);
@@ -75,7 +75,7 @@ describe.each(POSTGRES)('$name', (kind) => {
       expect((await fence.run(lease(token + 1n), put(3))).status).toBe('applied');
     });
 
-    it('a tenure raises before it reads, and ends when a greater one has opened', async () => {
+    it('raises the fence when a tenure opens, which ends the tenure of a lower token', async () => {
       const first = await fence.open(lease(5));
       const second = await fence.open(lease(6));
       expect(viaJson([second, await fence.fence(lease(6).domain)])).toMatchObject([
@@ -108,7 +108,7 @@ describe.each(POSTGRES)('$name', (kind) => {
       expect(await fence.run(lease(6), put(7))).toMatchObject({ status: 'applied', earlierIncarnation: undefined });
     });
 
-    it('rejects a jump, and an operator resets a poisoned fence', async () => {
+    it('rejects a jump, and lets an operator reset a poisoned fence', async () => {
       await fence.run(lease(2n ** 62n), put(1));
       await fence.reset(lease(5), 'wrong client');
       expect(await fence.run(lease(2n ** 62n), put(2))).toMatchObject({ status: 'rejected', reason: 'jump' });
@@ -116,7 +116,7 @@ describe.each(POSTGRES)('$name', (kind) => {
       expect((await fence.run(lease(6), put(6))).status).toBe('applied');
     });
 
-    it('several domains: all or none', async () => {
+    it('raises the fences of several domains all or not at all', async () => {
       const us = (token: number) => lease(token, { domain: 'orders/us' });
       await fence.run(us(7), put(7));
       expect(await fence.run([us(6), lease(5)], put(1))).toEqual({ status: 'stale', fence: 7n });
@@ -125,7 +125,7 @@ describe.each(POSTGRES)('$name', (kind) => {
       expect([(await fence.fence(D))?.token, (await fence.fence('orders/us'))?.token]).toEqual([5n, 8n]);
     });
 
-    it('several domains: the time of a fence that stands runs while another is waited for', async () => {
+    it('counts the wait for a second fence against the time limit of the first', async () => {
       const leases = [lease(6), lease(6, { domain: 'orders/us' })];
       const holder = await pool.connect();
       await holder.query('begin');
@@ -150,7 +150,7 @@ describe.each(POSTGRES)('$name', (kind) => {
       expect(done.value).toBeLessThan(rows[0]?.whole === true ? 60_000 : 20_000);
     });
 
-    it('several domains are entered in one order, whoever gives them how, so that no two wait for each other', async () => {
+    it('locks several domains in a fixed order, whatever the order of the leases', async () => {
       const asked: string[] = [];
       const connection = {
         query: (text: string) => Promise.reject(new Error(String(asked.push(text)))),
@@ -167,8 +167,8 @@ describe.each(POSTGRES)('$name', (kind) => {
       expect(begins[1]).toBe(begins[0]);
     });
 
-    describe('one transaction or none', () => {
-      it('work that throws, a statement that fails, and one whose failure is swallowed: neither data nor fence', async () => {
+    describe('atomicity', () => {
+      it('work that throws or has a failed statement, even a caught one, changes neither data nor fence', async () => {
         await fence.run(lease(5), put(5));
         const failing = fence.run(lease(6), async (tx) => {
           await tx.query(set(6));
@@ -184,7 +184,7 @@ describe.each(POSTGRES)('$name', (kind) => {
         expect([await qty(), (await fence.fence(D))?.token]).toEqual([5, 5n]);
       });
 
-      it('change that meets no row is missing, also when the work hides it', async () => {
+      it('a change that matches no row returns missing, even if the work catches it', async () => {
         const both = async (tx: FencedTransaction): Promise<void> => {
           await tx.query(set(1));
           await tx.change(set(1, 99));
@@ -195,7 +195,7 @@ describe.each(POSTGRES)('$name', (kind) => {
         expect((await fence.run(lease(5), (tx) => tx.change(set(1)).then(() => undefined))).status).toBe('applied');
       });
 
-      it('savepoints are the work’s own; the transaction is not', async () => {
+      it('the work may use savepoints, but may not end the transaction', async () => {
         const done = await fence.run(lease(5), async (tx) => {
           await tx.query('savepoint s');
           await tx.query('select 1/0').catch(() => undefined);
@@ -220,7 +220,7 @@ describe.each(POSTGRES)('$name', (kind) => {
         expect([done.status, await qty()]).toEqual(['applied', 5]);
       });
 
-      it('an end of the transaction among several statements: thrown, and nothing comes behind it unguarded', async () => {
+      it('a multi-statement query that ends the transaction throws, and no later write is kept', async () => {
         for (const words of ['commit', 'rollback']) {
           const done = fence.run(lease(5), async (tx) => {
             await tx.query(`select 1; ${words}`).catch(() => undefined);
@@ -231,7 +231,7 @@ describe.each(POSTGRES)('$name', (kind) => {
         expect(await qty()).toBe(10);
       });
 
-      it('a handle is of no use after its run, and is no pool', async () => {
+      it('a handle throws after its run, and a pool is not accepted as a handle', async () => {
         let kept: FencedTransaction | undefined;
         await fence.run(lease(5), (tx) => {
           kept = tx;
@@ -242,7 +242,7 @@ describe.each(POSTGRES)('$name', (kind) => {
         expect(() => deduct(undefined as unknown as Pool)).toThrow();
       });
 
-      it('a connection that the server ends in the middle: thrown, nothing written, the process lives', async () => {
+      it('a run whose connection is killed throws, writes nothing and does not crash the process', async () => {
         const ended = fence.run(lease(5), async (tx) => {
           await tx.query(set(5));
           const { rows } = await tx.query('select pg_backend_pid() as pid');
@@ -258,8 +258,8 @@ describe.each(POSTGRES)('$name', (kind) => {
       });
     });
 
-    describe('run again', () => {
-      /** Two that have each changed a row before they change the other's. */
+    describe('retries', () => {
+      /** Runs two transactions that each change one row and then the other's row, so they deadlock. */
       const crossing = async (guard: PostgresFence, count: (times: number) => void) => {
         let arrived = 0;
         let calls = 0;
@@ -273,8 +273,8 @@ describe.each(POSTGRES)('$name', (kind) => {
         return Promise.all([guard.run(lease(5), both(1, 2)), guard.run(lease(5), both(2, 1))]);
       };
 
-      it('a deadlock: both are applied in the end, once each', async () => {
-        // The first run of a token raises, and has the fence for itself.
+      it('both transactions of a deadlock are applied, once each', async () => {
+        // The first run of a token raises the fence and locks it exclusively.
         await fence.open(lease(5));
         let calls = 0;
         const patient = postgresFence(pool, { limitMs: 60_000 });
@@ -284,7 +284,7 @@ describe.each(POSTGRES)('$name', (kind) => {
         expect([await qty(1), await qty(2)]).toEqual([12, 22]);
       });
 
-      it('a serialization failure: the whole, guard included, so that it finds out that it is stale by now', async () => {
+      it('a retry after a serialization failure checks the fence again, and returns stale', async () => {
         const strict = postgresFence(pool, { isolation: 'repeatable read', limitMs: 60_000 });
         await fence.run(lease(5), put(5));
         let calls = 0;
@@ -293,7 +293,7 @@ describe.each(POSTGRES)('$name', (kind) => {
           if (calls === 1) await db.pool.query('update stock set qty = 77 where id = 1');
           if (calls === 2) throw new Error('must not be called: the lease is stale');
           const failed = tx.query(set(1));
-          // From another transaction that does not wait for the fence: a newer holder on another way.
+          // Another transaction raises the fence without waiting for its lock, to stand in for a newer holder.
           await failed.catch(() =>
             db.pool.query("update fencing.fence set token = 6 where domain = 'orders/eu'").catch(() => 0),
           );
@@ -320,7 +320,7 @@ describe.each(POSTGRES)('$name', (kind) => {
         },
       );
 
-      it('a bounded number of times, then retry', async () => {
+      it('a run returns retry after five failed attempts', async () => {
         const strict = postgresFence(pool, { isolation: 'repeatable read', limitMs: 60_000 });
         let calls = 0;
         const outcome = await strict.run(lease(5), async (tx) => {
@@ -333,7 +333,7 @@ describe.each(POSTGRES)('$name', (kind) => {
       });
     });
 
-    it('holders that race: no lower token is ever written after a greater one', async () => {
+    it('never writes a lower token after a higher one when holders race', async () => {
       await db.pool.query('create table if not exists parts (at serial, token int)');
       const append = (token: number) =>
         fence.run(lease(token), (tx) => tx.query('insert into parts (token) values ($1)', [token]));
@@ -342,7 +342,7 @@ describe.each(POSTGRES)('$name', (kind) => {
         const outcomes = await Promise.all([append(low), append(low), append(high), append(low), append(high)]);
         expect(outcomes.filter(({ status }) => status !== 'applied' && status !== 'stale')).toEqual([]);
       }
-      // The serial number is taken under the fence, so it has the order of the transactions of different tokens.
+      // The serial number is assigned under the fence, so it orders the transactions of different tokens.
       const tokens = (await db.pool.query<{ token: number }>('select token from parts order by at')).rows.map(
         (row) => row.token,
       );
@@ -350,7 +350,7 @@ describe.each(POSTGRES)('$name', (kind) => {
       expect(tokens).toEqual([...tokens].sort((a, b) => a - b));
     });
 
-    it('says what to do where the schema, or the right to it, is missing', async () => {
+    it('says what to do when the schema or its grants are missing', async () => {
       await db.pool.query('drop role if exists nobody_yet; create role nobody_yet login');
       const stranger = postgresFence(db.server.pool({ user: 'nobody_yet' }));
       await expect(stranger.open(lease(5))).rejects.toThrow(/see the grants at the end of fencing.sql/);

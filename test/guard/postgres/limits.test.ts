@@ -1,4 +1,4 @@
-/** The guard of PostgreSQL: how long anything may last. */
+/** Tests the time limits of the PostgreSQL guard. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import {
   type FencedLease,
@@ -36,7 +36,7 @@ describe.each(POSTGRES)('$name', (kind) => {
 
     const qty = () => db.one('select qty from stock where id = 1');
 
-    it('work that takes too long is given up, and its successor is let in', async () => {
+    it('work that takes too long times out, and its successor is admitted', async () => {
       const short = postgresFence(pool, { limitMs: 300 });
       let release: (() => void) | undefined;
       const slow = short.run(lease(5), async (tx) => {
@@ -61,7 +61,7 @@ describe.each(POSTGRES)('$name', (kind) => {
       expect(await fence.fence(D)).toBeUndefined();
     });
 
-    it('a network that is silent in the middle: given up in time, and the server ends what it knows of', async () => {
+    it('a run times out when responses stop arriving, and its successor is admitted', async () => {
       const proxy = await TcpProxy.start(db.server.connection.port);
       const far = db.server.pool({ port: proxy.port });
       const cut = postgresFence(far, { limitMs: 300 }).run(lease(5), async (tx) => {
@@ -75,7 +75,7 @@ describe.each(POSTGRES)('$name', (kind) => {
       await proxy.close();
     });
 
-    it('limits of the role that are lower stay, and nothing stays behind in the pool', async () => {
+    it('lower session limits are kept, and the limits of a run do not leak into the pool', async () => {
       const one = db.server.pool({ max: 1, options: '-c statement_timeout=250ms' });
       const shown =
         "select current_setting('statement_timeout') as s, current_setting('idle_in_transaction_session_timeout') as i, " +
@@ -92,7 +92,7 @@ describe.each(POSTGRES)('$name', (kind) => {
       expect((await one.query(shown)).rows[0]).toEqual({ s: '250ms', i: '0', t: whole ? '0' : null });
     });
 
-    it('a predecessor that keeps its fence for longer than the limit: retry', async () => {
+    it('a run returns retry when a predecessor locks the fence beyond the limit', async () => {
       const holder = await pool.connect();
       await holder.query('begin');
       await holder.query('select fencing.advance($1, 5)', [D]);

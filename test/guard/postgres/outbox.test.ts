@@ -1,4 +1,4 @@
-/** Effects that are written down with the data that they are about, and what their dispatcher makes of them. */
+/** Tests the outbox: messages that are written in the same transaction as their data, and their dispatcher. */
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import {
@@ -30,7 +30,7 @@ const lease = (token: number, domain: string): FencedLease => ({
 });
 const mailer = (token: number): FencedLease => lease(token, outboxDomain('mail'));
 
-/** A receiver that takes each id once, and what reached it. */
+/** A receiver that accepts each id once and records every arrival. */
 class Receiver {
   readonly arrived: OutboxMessage[] = [];
   readonly taken = new Map<string, unknown>();
@@ -45,7 +45,7 @@ class Receiver {
   }
 }
 
-describe('what is refused before the database is asked', () => {
+describe('validation before any query', () => {
   const pool = undefined as unknown as PostgresPool;
   const deliver = () => Promise.resolve();
   it.each([
@@ -53,14 +53,14 @@ describe('what is refused before the database is asked', () => {
     [{ queue: 'x'.repeat(201), deliver }, /queue has 201 bytes; at most 200/],
     [{ queue: 'mail', deliver, maxAttempts: 0 }, /maxAttempts must be an integer from 1 to 1000, not 0/],
     [{ queue: 'mail', deliver, workTimeoutMs: 0 }, /workTimeoutMs must be/],
-  ])('options %#', (options, message) => {
+  ])('rejects invalid options %#', (options, message) => {
     expect(() => outboxDispatcher(pool, options)).toThrow(message);
   });
-  it('a lease of another domain', async () => {
+  it('rejects a lease of another domain', async () => {
     const mail = outboxDispatcher(pool, { queue: 'mail', deliver });
     await expect(mail.deliverDue(lease(5, D))).rejects.toThrow(/must be on outbox\/mail, not on orders\/eu/);
   });
-  it('an entry, with every fault', async () => {
+  it('rejects an invalid entry and lists every problem', async () => {
     const wrong = enqueue(undefined as unknown as FencedTransaction, { queue: '', domain: D, payload: undefined });
     await expect(wrong).rejects.toThrow(/queue must not be empty; payload must be JSON/);
   });
@@ -82,7 +82,7 @@ describe.each(POSTGRES)('$name', (kind) => {
       await db.pool.query('truncate fencing.outbox');
     });
 
-    /** One transition of a producer, with its effect. */
+    /** Changes the data and enqueues a message in one run, as a producer does. */
     const put = (token: number, payload: unknown, more: Partial<OutboxEntry> = {}) => {
       const { domain = D } = more;
       return fence.run(lease(token, domain), async (tx) => {
@@ -98,7 +98,7 @@ describe.each(POSTGRES)('$name', (kind) => {
       (await db.pool.query<object>('select payload, state, error from fencing.outbox_set_aside')).rows;
     const applied = (value: number) => ({ status: 'applied', value, earlierIncarnation: undefined });
 
-    it('is applied again without a loss, and only behind fencing.sql', async () => {
+    it('can be applied again without data loss, and requires the matching fencing.sql', async () => {
       await put(5, 'kept');
       await db.pool.query(OUTBOX);
       expect(await waiting()).toBe(1);
@@ -108,7 +108,7 @@ describe.each(POSTGRES)('$name', (kind) => {
     });
 
     describe('the producer', () => {
-      it('writes data and message, or neither: work that throws, a stale lease, a lease of another domain', async () => {
+      it('writes neither data nor message if the work throws or the lease is stale or of another domain', async () => {
         expect(await put(6, 'first')).toMatchObject({ status: 'applied' });
         const failed = fence.run(lease(6, D), async (tx) => {
           await enqueue(tx, { queue: 'mail', domain: D, payload: 'never' });
@@ -125,7 +125,7 @@ describe.each(POSTGRES)('$name', (kind) => {
         expect(await db.one('select sum(qty)::int from stock')).toBe(29);
       });
 
-      it('is not looked at again: its message is delivered although its tenure has ended since', async () => {
+      it('has its message delivered even after its tenure has ended', async () => {
         const receiver = new Receiver();
         const done = await put(5, { to: 'ann', cents: 2 ** 53 - 1 });
         await fence.open(lease(6, D));
@@ -137,7 +137,7 @@ describe.each(POSTGRES)('$name', (kind) => {
         expect(await waiting()).toBe(0);
       });
 
-      it('may ask for no delivery after its tenure, looked at while claiming; an operator can send it all the same', async () => {
+      it('may have a message cancelled if its tenure ends before the claim; an operator can resend it', async () => {
         const receiver = new Receiver();
         await put(5, 'too late', { cancelIfSuperseded: true });
         await put(5, 'in time', { cancelIfSuperseded: true, domain: US });
@@ -153,7 +153,7 @@ describe.each(POSTGRES)('$name', (kind) => {
       });
     });
 
-    it('a failed delivery is kept with its message, whatever was thrown', async () => {
+    it('records the error of a failed delivery, whatever was thrown', async () => {
       const thrown = [new Error('bad \0 byte'), Object.create(null)];
       await put(5, 'x');
       const mail = dispatcher(() => {
@@ -167,7 +167,7 @@ describe.each(POSTGRES)('$name', (kind) => {
       expect(await error()).toBe('failed with something that has no text');
     });
 
-    it('what is cancelled after an attempt says so: it may have arrived', async () => {
+    it('notes earlier attempts on a cancelled message, because it may have arrived', async () => {
       await put(5, 'tried', { cancelIfSuperseded: true });
       const mail = dispatcher(() => Promise.reject(new Error('timed out')));
       await mail.deliverDue(mailer(1));
@@ -177,8 +177,8 @@ describe.each(POSTGRES)('$name', (kind) => {
       expect(await setAside()).toEqual([{ payload: 'tried', state: 'cancelled', error }]);
     });
 
-    describe('the order', () => {
-      it('is that of the transactions in each domain, also while one has to be tried again; other domains go on', async () => {
+    describe('delivery', () => {
+      it('keeps the transaction order in each domain across retries, while other domains continue', async () => {
         const receiver = new Receiver();
         let broken = true;
         const mail = dispatcher((message) => {
@@ -199,7 +199,7 @@ describe.each(POSTGRES)('$name', (kind) => {
         expect(receiver.payloads.slice(3)).toEqual(['eu 1', 'eu 2', 'eu 3']);
       });
 
-      it('the pause doubles with each attempt; after the last one the message is parked, and those behind it go on', async () => {
+      it('doubles the delay with each attempt, then parks the message and continues with the next', async () => {
         const receiver = new Receiver();
         const mail = dispatcher(
           (message) =>
@@ -226,7 +226,7 @@ describe.each(POSTGRES)('$name', (kind) => {
         expect(receiver.payloads).toEqual(['good']);
       });
 
-      it('a message that no dispatcher survives is parked too', async () => {
+      it('parks a message that used up its attempts without being marked', async () => {
         await put(5, 'poison');
         await db.pool.query('update fencing.outbox set attempts = 3');
         expect(await dispatcher(() => Promise.resolve(), 3).deliverDue(mailer(1))).toEqual(applied(0));
@@ -236,7 +236,7 @@ describe.each(POSTGRES)('$name', (kind) => {
     });
 
     describe('the dispatcher', () => {
-      it('that ends between sending and marking: its successor sends again under the same id, and the receiver takes it once', async () => {
+      it('resends under the same id if its predecessor died between sending and marking', async () => {
         const receiver = new Receiver();
         await put(5, 'once');
         let sent = false;
@@ -259,28 +259,25 @@ describe.each(POSTGRES)('$name', (kind) => {
         expect(await waiting()).toBe(0);
       });
 
-      it.each(['delivered', 'failed'])(
-        'that was paused past its lease: its mark (%s) is refused, before and after its successor’s',
-        async (how) => {
-          await put(5, 'once');
-          const held: (() => void)[] = [];
-          const pausing = dispatcher(async () => {
-            await new Promise<void>((done) => held.push(done));
-            if (how === 'failed') throw new Error('no answer');
-          });
-          const first = pausing.deliverDue(mailer(1));
-          await until('the first to send', () => held.length === 1);
-          const second = pausing.deliverDue(mailer(2));
-          await until('the second to send', () => held.length === 2);
-          held[0]?.();
-          expect(await first).toEqual({ status: 'stale', fence: 2n });
-          const row = 'select json_build_array(claimed_by, attempts, error, state) from fencing.outbox';
-          expect(await db.one(row)).toEqual([2, 2, null, 'pending']);
-          held[1]?.();
-          expect(await second).toEqual(applied(1));
-          expect(await waiting()).toBe(how === 'failed' ? 1 : 0);
-        },
-      );
+      it.each(['delivered', 'failed'])('that was paused past its lease cannot mark a message as %s', async (how) => {
+        await put(5, 'once');
+        const held: (() => void)[] = [];
+        const pausing = dispatcher(async () => {
+          await new Promise<void>((done) => held.push(done));
+          if (how === 'failed') throw new Error('no answer');
+        });
+        const first = pausing.deliverDue(mailer(1));
+        await until('the first to send', () => held.length === 1);
+        const second = pausing.deliverDue(mailer(2));
+        await until('the second to send', () => held.length === 2);
+        held[0]?.();
+        expect(await first).toEqual({ status: 'stale', fence: 2n });
+        const row = 'select json_build_array(claimed_by, attempts, error, state) from fencing.outbox';
+        expect(await db.one(row)).toEqual([2, 2, null, 'pending']);
+        held[1]?.();
+        expect(await second).toEqual(applied(1));
+        expect(await waiting()).toBe(how === 'failed' ? 1 : 0);
+      });
 
       it('may mark only what it has claimed itself', async () => {
         await put(5, 'mine');
@@ -295,13 +292,13 @@ describe.each(POSTGRES)('$name', (kind) => {
           `fencing.outbox_mark('mail', '${rows[0]?.id ?? ''}')`,
         ]) {
           await refused(db.pool.query(`select ${sql}`), 'FT002');
-          // Under the lease of another queue.
+          // A lease of another queue is rejected too.
           const other = fence.run(lease(9, 'outbox/sms'), (tx) => tx.query(`select ${sql}`));
           await refused(other, 'FT002');
         }
       });
 
-      it('gives up a delivery that takes too long, and tells it', async () => {
+      it('times out a slow delivery and aborts its signal', async () => {
         await put(5, 'slow');
         let told: unknown;
         const mail = outboxDispatcher(db.pool, {
@@ -319,7 +316,7 @@ describe.each(POSTGRES)('$name', (kind) => {
         expect(await db.one('select error from fencing.outbox')).toBe('Error: not delivered within 30 ms');
       });
 
-      it('runs until it is told to stop, or its lease is refused', async () => {
+      it('runs until it is aborted or its lease is rejected', async () => {
         const receiver = new Receiver();
         const mail = dispatcher(receiver.deliver);
         const stop = new AbortController();
@@ -335,7 +332,7 @@ describe.each(POSTGRES)('$name', (kind) => {
         expect(await second).toEqual({ status: 'stale', fence: 3n });
       });
 
-      it('needs no more than the rights that are named, and has no others', async () => {
+      it('needs only the documented grants, which allow no other access', async () => {
         await db.pool.query(`
           drop role if exists producer, dispatcher; create role producer login; create role dispatcher login;
           grant usage on schema fencing to producer, dispatcher;
@@ -357,7 +354,7 @@ describe.each(POSTGRES)('$name', (kind) => {
       });
     });
 
-    it('says what to do where outbox.sql is missing', async () => {
+    it('says what to do when outbox.sql is missing', async () => {
       await db.pool.query('drop function fencing.outbox_put');
       await expect(put(5, 'nowhere')).rejects.toThrow(/apply fencing.sql, and outbox.sql/);
       await db.pool.query(OUTBOX);

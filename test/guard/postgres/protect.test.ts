@@ -1,4 +1,4 @@
-/** Tables that refuse what was not advanced, whoever writes. */
+/** Tests protected tables, which reject any client's write unless its transaction has advanced the fence. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { POSTGRES } from '../../servers/postgres.js';
 import { D, FencedDatabase, refused } from './database.js';
@@ -23,7 +23,7 @@ describe.each(POSTGRES)('$name', (kind) => {
     ];
     const rows = () => db.one('select json_agg(s order by id) from stock s');
 
-    it.each(DML)('enforce refuses without advance, takes the domain advanced, and no other: %s', async (sql) => {
+    it.each(DML)('in enforce mode requires an advance of the protected domain: %s', async (sql) => {
       const before = await rows();
       await db.pool.query("select fencing.protect('stock', domain => 'orders/eu', mode => 'enforce')");
       await refused(db.pool.query(sql), 'FT002');
@@ -37,7 +37,7 @@ describe.each(POSTGRES)('$name', (kind) => {
       await db.pool.query(sql);
     });
 
-    it('enforce outlives the rows: stale after all were deleted, and after they were created anew', async () => {
+    it('in enforce mode rejects a stale token after all rows are deleted and recreated', async () => {
       await db.pool.query("select fencing.protect('stock', domain => 'orders/eu', mode => 'enforce')");
       await db.write('delete from stock', 6);
       await refused(db.write("insert into stock values (1, 'orders/eu', 1)", 5), 'FT001');
@@ -46,7 +46,7 @@ describe.each(POSTGRES)('$name', (kind) => {
       expect(await db.one('select qty from stock')).toBe(6);
     });
 
-    it('an advance counts only in its own transaction: not the next one, not through a setting of the session', async () => {
+    it('counts an advance only in its own transaction, even if it is copied to a session setting', async () => {
       await db.pool.query("select fencing.protect('stock', domain => 'orders/eu', mode => 'enforce')");
       const client = await db.pool.connect();
       const set = 'update stock set qty = 1';
@@ -69,7 +69,7 @@ describe.each(POSTGRES)('$name', (kind) => {
       client.release(true);
     });
 
-    it('a domain for each row: old and new one, several in one transaction, never TRUNCATE', async () => {
+    it('with a domain column requires the old and new domain of each row, and rejects TRUNCATE', async () => {
       await db.pool.query("select fencing.protect('stock', domain_column => 'domain', mode => 'enforce')");
       const both = "update stock set qty = 0 where domain in ('orders/eu', 'orders/us')";
       await refused(db.write(both, 5), 'FT002');
@@ -86,7 +86,7 @@ describe.each(POSTGRES)('$name', (kind) => {
       expect(await db.write('delete from stock where id = 1', 5)).toBe(1);
     });
 
-    it.each(['domain', 'domain_column'])('a slot is a domain like others, by %s', async (by) => {
+    it.each(['domain', 'domain_column'])('treats a semaphore slot like any domain, by %s', async (by) => {
       await db.pool.query("update stock set domain = 'gpu#0' where id = 1");
       await db.pool.query(`select fencing.protect('stock', ${by} => $1, mode => 'enforce')`, [
         by === 'domain' ? 'gpu#0' : 'domain',
@@ -99,7 +99,7 @@ describe.each(POSTGRES)('$name', (kind) => {
     });
 
     it.each(['domain', 'domain_column'])(
-      'partitions, through the parent and directly, also later ones, by %s',
+      'covers existing and later partitions, directly and through the parent, by %s',
       async (by) => {
         const value = by === 'domain' ? D : 'domain';
         await db.pool.query('create table parts (domain text, id int) partition by list (id)');
@@ -123,7 +123,7 @@ describe.each(POSTGRES)('$name', (kind) => {
       },
     );
 
-    it('observe lets everything pass, and counts and records what enforce would refuse', async () => {
+    it('in observe mode allows every write, and records those that enforce mode would reject', async () => {
       await db.pool.query("select fencing.protect('stock', domain => 'orders/eu', mode => 'observe')");
       await db.advance(6);
       for (const sql of DML.slice(0, 4)) await db.pool.query(sql);
@@ -154,7 +154,7 @@ describe.each(POSTGRES)('$name', (kind) => {
       await db.pool.query('rollback');
     });
 
-    it('observing never fails a write, nor lets one wait for another', async () => {
+    it('in observe mode never fails or blocks a write', async () => {
       await db.pool.query("select fencing.protect('stock', domain => 'orders/eu', mode => 'observe')");
       const [a, b] = [await db.pool.connect(), await db.pool.connect()];
       for (const each of [a, b]) await each.query("begin; set local lock_timeout = '2s'");
@@ -170,7 +170,7 @@ describe.each(POSTGRES)('$name', (kind) => {
       expect(await db.one('select max(qty) from stock')).toBe(3);
     });
 
-    it('fires for replicas too, and shows who switched it off', async () => {
+    it('also applies in the replica role, and reports a disabled trigger', async () => {
       await db.pool.query("select fencing.protect('stock', domain => 'orders/eu', mode => 'enforce')");
       const replica = 'begin; set local session_replication_role = replica; update stock set qty = 1; commit';
       await refused(db.pool.query(replica), 'FT002');
@@ -192,7 +192,7 @@ describe.each(POSTGRES)('$name', (kind) => {
       await expect(db.pool.query(`select fencing.protect(${args})`)).rejects.toThrow(message);
     });
 
-    it('gives an application what it was granted and nothing else; look-alikes in its own schemas change nothing', async () => {
+    it('gives an application only its grants, and ignores lookalike functions on its search path', async () => {
       await db.pool.query(`
         drop role if exists app; create role app login; grant all on stock to app; grant create on schema public to app;
         grant usage on schema fencing to app;

@@ -1,4 +1,4 @@
-/** The guard of PostgreSQL that keeps the fence in the row. */
+/** Tests the PostgreSQL guard that keeps the fence in the row. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { type FencedLease, postgresRows, type PostgresRows } from '../../../src/guard/postgres/index.js';
 import { until } from '../../process/cluster.js';
@@ -42,7 +42,7 @@ describe.each(POSTGRES)('$name', (kind) => {
       return found[0]?.balance;
     };
 
-    it('applies the first, the equal and a greater token, and gives what is asked of the row; a lower one is stale', async () => {
+    it('applies a first, equal or higher token with the requested columns, and rejects a lower one', async () => {
       for (const token of [5, 5, 6]) expect(await add(token, 1)).toMatchObject({ status: 'applied' });
       const applied = { status: 'applied', earlierIncarnation: undefined };
       expect(await rows.change(lease(6), 1, { set: 'balance = balance + 1', returning: '*' })).toEqual({
@@ -61,7 +61,7 @@ describe.each(POSTGRES)('$name', (kind) => {
       expect((await add(token + 1n, 1)).status).toBe('applied');
     });
 
-    it('is missing where there is no row, or the condition does not hold; stale goes before that', async () => {
+    it('returns missing if the row is absent or the condition fails, but stale takes precedence', async () => {
       expect(await add(5, 1, 99)).toEqual({ status: 'missing' });
       expect(await add(5, -101)).toEqual({ status: 'missing' });
       await add(5, 1);
@@ -70,7 +70,7 @@ describe.each(POSTGRES)('$name', (kind) => {
       expect(await balance()).toBe(101);
     });
 
-    it('refuses a stored token that is none, with nothing changed', async () => {
+    it('throws for an invalid stored token, and changes nothing', async () => {
       await pool.query('update public."Account ""x""" set fence_token = -5 where "Id" = 1');
       await expect(add(5, 1)).rejects.toThrow(/fence_token of row 1 in .* is -5, which is not a valid fence/);
       expect(await balance()).toBe(100);
@@ -84,7 +84,7 @@ describe.each(POSTGRES)('$name', (kind) => {
       expect((await add(631_152_000_000_005n, 1)).status).toBe('applied');
     });
 
-    it('a tenure raises before it reads', async () => {
+    it('raises the fence before a tenure reads the row', async () => {
       const opened = await rows.open(lease(6), 1);
       expect(viaJson(opened)).toMatchObject({ value: { token: '6' } });
       if (opened.status !== 'applied') throw new Error(opened.status);
@@ -95,7 +95,7 @@ describe.each(POSTGRES)('$name', (kind) => {
       expect(await rows.open(lease(6), 99)).toEqual({ status: 'missing' });
     });
 
-    it.each(['read committed', 'serializable'])('a stale update that waits for a raise loses, %s', async (level) => {
+    it.each(['read committed', 'serializable'])('rejects an update queued behind a raise, in %s', async (level) => {
       const strict = postgresRows(
         server.pool({ options: `-c default_transaction_isolation=${level.replace(' ', '\\ ')}` }),
         {
@@ -117,7 +117,7 @@ describe.each(POSTGRES)('$name', (kind) => {
       expect(await balance()).toBe(100);
     });
 
-    it('refuses what is no lease, and throws what the database says', async () => {
+    it('rejects an invalid lease, and propagates database errors', async () => {
       await expect(add(0, 1)).rejects.toThrow(/token must be/);
       await expect(rows.change(lease(5), 1, { set: 'balance = 1 / 0' })).rejects.toMatchObject({ code: '22012' });
       expect(await balance()).toBe(100);

@@ -1,4 +1,4 @@
-/** Advancing a fence in SQL, as a client in any language does it. */
+/** Tests advancing a fence through plain SQL, as a client in any language does. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
@@ -16,7 +16,7 @@ describe.each(POSTGRES)('$name', (kind) => {
     afterAll(() => db[Symbol.asyncDispose]());
     beforeEach(() => db.clear());
 
-    it('is applied again without a loss, and refuses to replace a newer version', async () => {
+    it('can be applied again without data loss, but not over a newer version', async () => {
       await db.advance(7);
       await Promise.all([db.pool.query(MIGRATION), db.pool.query(MIGRATION)]);
       expect(await db.one('select fencing.highest($1)', [D])).toBe('7');
@@ -25,7 +25,7 @@ describe.each(POSTGRES)('$name', (kind) => {
       await db.pool.query('update fencing.settings set version = 2');
     });
 
-    it('takes over a database of version 1: its fences, its notes and its protected tables', async () => {
+    it('upgrades a version 1 database and keeps its fences, notes and protected tables', async () => {
       await db.pool.query('create database old');
       const old = db.server.pool({ database: 'old', max: 1 });
       await old.query(readFileSync(join(import.meta.dirname, 'fencing-1.sql'), 'utf8'));
@@ -47,7 +47,7 @@ describe.each(POSTGRES)('$name', (kind) => {
     });
 
     describe('advance', () => {
-      it('takes a slot for a domain of its own', async () => {
+      it('treats a semaphore slot as a separate domain', async () => {
         await db.advance(5, 'gpu#0');
         await db.advance(4, 'gpu#1');
         await refused(db.advance(4, 'gpu#0'), 'FT001');
@@ -57,7 +57,7 @@ describe.each(POSTGRES)('$name', (kind) => {
         expect(await db.one("select fencing.highest('gpu')")).toBeNull();
       });
 
-      it('takes the first, the equal and a greater token; a lower one is FT001 with the facts in DETAIL', async () => {
+      it('accepts a first, equal or higher token, and fails with FT001 and a DETAIL for a lower one', async () => {
         expect(await db.one('select fencing.highest($1)', [D])).toBeNull();
         for (const token of [5, 5, 6, 6]) expect(await db.advance(token)).toBe(String(token));
         expect(await refused(db.advance(5), 'FT001')).toEqual({ domain: D, presented: 5, highest: 6 });
@@ -71,7 +71,7 @@ describe.each(POSTGRES)('$name', (kind) => {
         expect(await db.advance(token + 1n)).toBe(String(token + 1n));
       });
 
-      it('refuses what is no lease, in every argument', async () => {
+      it('rejects an invalid domain or token', async () => {
         for (const [domain, token] of [
           ['', '1'],
           ['x'.repeat(256), '1'],
@@ -83,7 +83,7 @@ describe.each(POSTGRES)('$name', (kind) => {
         }
       });
 
-      it('does not take another issuer until an operator allows it, and keeps the order then', async () => {
+      it('rejects another issuer until an operator allows it, and then keeps the token order', async () => {
         await db.tryAdvance(5, 'fencepost:prod', 'a');
         expect(await db.tryAdvance(9, 'fencepost:staging', 'c')).toMatchObject({ status: 'issuer', fence: '5' });
         expect(await db.tryAdvance(1, 'fencepost:staging', 'c')).toMatchObject({ status: 'issuer' });
@@ -95,7 +95,7 @@ describe.each(POSTGRES)('$name', (kind) => {
         expect(await db.tryAdvance(10, 'fencepost:prod', 'a')).toMatchObject({ status: 'issuer' });
       });
 
-      it('reports a greater token of another incarnation once, and refuses the equal one', async () => {
+      it('reports a higher token of another incarnation once, and rejects an equal one', async () => {
         await db.tryAdvance(5, 'fencepost:prod', 'a');
         expect(await db.tryAdvance(5, 'fencepost:prod', 'b')).toMatchObject({ status: 'incarnation' });
         await refused(db.one("select fencing.advance($1, 5, 'fencepost:prod', 'b')", [D]), 'FT004');
@@ -104,7 +104,7 @@ describe.each(POSTGRES)('$name', (kind) => {
         expect(await db.tryAdvance(5, 'fencepost:prod', 'a')).toMatchObject({ status: 'stale' });
       });
 
-      it('compares only what is given: an issuer and an incarnation said later are kept from then on', async () => {
+      it('compares issuer and incarnation only if given, and stores them once they are', async () => {
         await db.advance(5);
         expect(await db.tryAdvance(5, 'fencepost:prod', 'a')).toMatchObject({ status: 'applied' });
         await db.advance(5);
@@ -113,7 +113,7 @@ describe.each(POSTGRES)('$name', (kind) => {
         expect(await db.tryAdvance(7, 'fencepost:staging')).toMatchObject({ status: 'issuer' });
       });
 
-      it('raises nothing without its settings: there would be no cap', async () => {
+      it('raises no fence without its settings row, because jumps would be uncapped', async () => {
         await db.advance(5);
         await db.pool.query('delete from fencing.settings');
         await refused(db.advance(2n ** 62n), 'P0001');
@@ -122,7 +122,7 @@ describe.each(POSTGRES)('$name', (kind) => {
         expect(await db.advance(5)).toBe('5');
       });
 
-      it('refuses a poison token, and reset heals a fence that took one', async () => {
+      it('rejects a poison token, and reset repairs a fence that accepted one', async () => {
         await db.advance(1_796_000_000_000_041n);
         await refused(db.advance(2n ** 62n), 'FT005');
         await db.advance(1_796_000_000_000_041n + 631_152_000_000_000n);
@@ -152,7 +152,7 @@ describe.each(POSTGRES)('$name', (kind) => {
       };
       const claim = (client: PoolClient, token: number) => client.query('select fencing.advance($1, $2)', [D, token]);
 
-      it('holders of one token do not wait for each other, a raise waits for them, a stale one waits for nobody', async () => {
+      it('is shared by holders of one token, blocks a raise, and does not block a stale token', async () => {
         await db.advance(5);
         await using(4, async (a = none(), b = none(), raiser = none(), late = none()) => {
           for (const each of [a, b, raiser]) await each.query('begin');
@@ -169,7 +169,7 @@ describe.each(POSTGRES)('$name', (kind) => {
         });
       });
 
-      it('a raise that waits goes before holders who come later, so a stream of stale ones cannot keep it out', async () => {
+      it('serves a waiting raise before later holders, so they cannot starve it', async () => {
         await db.advance(5);
         await using(3, async (holder = none(), raiser = none(), late = none()) => {
           await holder.query('begin');
@@ -185,7 +185,7 @@ describe.each(POSTGRES)('$name', (kind) => {
       });
 
       it.each(['repeatable read', 'serializable'])(
-        'a snapshot from before a raise is not enough in %s',
+        'fails a transaction whose snapshot predates a raise, in %s',
         async (level) => {
           await db.advance(5);
           await using(1, async (old = none()) => {
@@ -204,7 +204,7 @@ describe.each(POSTGRES)('$name', (kind) => {
         },
       );
 
-      it('a raise that is rolled back was never there', async () => {
+      it('admits a waiting holder when a raise is rolled back', async () => {
         await db.advance(5);
         await using(2, async (raiser = none(), holder = none()) => {
           await raiser.query('begin');
@@ -217,7 +217,7 @@ describe.each(POSTGRES)('$name', (kind) => {
       });
     });
 
-    it('limits what a client that stops can hold up, in every part', async () => {
+    it('limits how long a stalled client can block its successor', async () => {
       const { rows } = await db.pool.query<{ version: string; part: number }>(
         "select current_setting('server_version_num') as version, fencing.limit_transaction(3000) as part",
       );
@@ -227,7 +227,7 @@ describe.each(POSTGRES)('$name', (kind) => {
       await client.query('begin');
       await client.query('select fencing.advance($1, 5)', [D]);
       await client.query('select fencing.limit_transaction(30)').catch(() => undefined);
-      // The client says nothing any more; the server ends its transaction, and the successor is let in.
+      // The client stalls. The server ends its transaction and admits the successor.
       expect(await db.advance(6)).toBe('6');
       await expect(client.query('commit')).rejects.toThrow();
       client.release(true);

@@ -1,4 +1,4 @@
-/** Redis Cluster, of one server that has all slots: what lies in another slot is refused there as with many. */
+/** Tests a Redis Cluster of one server with all slots. It rejects cross-slot keys just as a larger cluster does. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import {
   type FencedLease,
@@ -43,7 +43,7 @@ else
       await server[Symbol.asyncDispose]();
     });
 
-    it('keeps the fence where the keys with the domain in braces are', async () => {
+    it('keeps the fence in the slot of keys that have the domain as their hash tag', async () => {
       const opened = await fence.open(lease(6));
       if (opened.status !== 'applied') throw new Error(opened.status);
       const commands = [
@@ -57,7 +57,7 @@ else
       expect((await fence.open(lease(3, 'gpu#0'))).status).toBe('applied');
     });
 
-    it('throws for keys of another slot: before anything is done when they are named, else where it comes to them', async () => {
+    it('throws for a key in another slot: up front if it is declared, otherwise at its command', async () => {
       await expect(fence.run(lease(7), SET(['elsewhere'], ['x']))).rejects.toThrow(/CROSSSLOT|same slot/i);
       await expect(fence.run([lease(7), lease(7, 'parts')], [])).rejects.toThrow(/CROSSSLOT|same slot/i);
       expect((await fence.fence('orders/eu'))?.token).toBe(6n);
@@ -67,8 +67,8 @@ else
     });
   });
 
-describe('redisFence of a cluster client', () => {
-  it('refuses one of ioredis that would send a lost operation again', () => {
+describe('redisFence with a cluster client', () => {
+  it('rejects an ioredis client that would resend an operation', () => {
     const client = {
       isCluster: true,
       options: { retryDelayOnFailover: 100 },

@@ -1,4 +1,4 @@
-/** Against Debian's server with every write synced, through both drivers. */
+/** Runs the conformance kit through both drivers, against Debian's server with every write synced. */
 import { afterAll, beforeAll, describe, it } from 'vitest';
 import type { GuardedStore, GuardSubject } from '../../../src/guard/conformance/index.js';
 import { type FencedLease, fencedScript, type RedisCommand, redisFence } from '../../../src/guard/redis/index.js';
@@ -21,7 +21,7 @@ function put(leases: readonly FencedLease[], item: string, value: string): reado
   return leases.map(({ domain }) => ['SET', keyOf(domain, item), value]);
 }
 
-/** Writes, and has no end. */
+/** Writes and then loops forever. */
 const HANG = fencedScript("redis.call('SET', KEYS[1], ARGV[1]) while true do end");
 
 async function create(server: RedisServer, driver: RedisDriver): Promise<GuardedStore> {
@@ -61,7 +61,7 @@ async function create(server: RedisServer, driver: RedisDriver): Promise<Guarded
     remove: (lease, item) => fence.run(lease, [['DEL', keyOf(lease.domain, item)]]),
     writeAll: (leases, item, value) => fence.run(leases, put(leases, item, value)),
     async writeAndCrash(lease, item, value) {
-      // Before: a server that is busy takes no new connection.
+      // This connection is opened first, because a busy server accepts no new ones.
       await using other = await driver.connect(server.port);
       const hanging = fence.run(lease, HANG([keyOf(lease.domain, item)], [value])).then(
         () => 'came through',
@@ -78,7 +78,7 @@ async function create(server: RedisServer, driver: RedisDriver): Promise<Guarded
       const lossy = await driver.connect(proxy.port);
       try {
         const through = redisFence(lossy.client);
-        // The server knows the script then.
+        // This run loads the script into the server.
         await through.run(lease, []);
         proxy.block('toClient');
         const writing = through.run(lease, put([lease], item, value));
@@ -106,7 +106,7 @@ async function create(server: RedisServer, driver: RedisDriver): Promise<Guarded
   };
 }
 
-/** Until a script keeps the server from everything else: it says BUSY after `busy-reply-threshold`. */
+/** Waits until a script blocks the server, which responds with BUSY after `busy-reply-threshold`. */
 async function untilBusy(other: RedisConnection): Promise<void> {
   await until('the script to run', () =>
     other.send('PING').then(
@@ -116,7 +116,7 @@ async function untilBusy(other: RedisConnection): Promise<void> {
   );
 }
 
-/** Until the server has thrown something out for want of memory; what has no time to live is not for it to throw out. */
+/** Fills the memory until the server evicts a key. The policy evicts only keys that have a TTL. */
 async function evictWhatMayGo(connection: RedisConnection): Promise<void> {
   await connection.send('CONFIG', 'SET', 'maxmemory-policy', 'volatile-random');
   await connection.send('CONFIG', 'SET', 'maxmemory', '4mb');

@@ -50,8 +50,8 @@ else
     const set = (value: string | number, key = KEY): RedisCommand => ['SET', key, value];
     const stored = (key = KEY) => redis.send('GET', key);
 
-    describe('commands', () => {
-      it('gives the replies to all, in their order, behind the raise', async () => {
+    describe('with commands', () => {
+      it('raises the fence and returns all replies in order', async () => {
         const commands: RedisCommand[] = [set(9), ['INCRBY', KEY, 2], ['GET', 'nothing'], ['LRANGE', 'none', 0, -1]];
         expect(await fence.run(lease(5), commands)).toEqual({
           status: 'applied',
@@ -62,7 +62,7 @@ else
         expect(await redis.send('PTTL', FENCE)).toBe(-1);
       });
 
-      it('carries bytes and long texts as they are', async () => {
+      it('passes bytes and long strings through unchanged', async () => {
         const bytes = Buffer.from([0, 255, 13, 10, 128]);
         const long = 'ä€'.repeat(100_000);
         await fence.run(lease(5), [
@@ -73,7 +73,7 @@ else
         expect(await stored('long')).toBe(long);
       });
 
-      it('tells the first that fails; those before it stay, those after it are not tried, and the fence stands', async () => {
+      it('stops at the first failure and reports it, keeping the earlier writes and the raised fence', async () => {
         const commands: RedisCommand[] = [set('text'), ['INCR', KEY], ['SET', 'other', 'x']];
         const error: unknown = await fence.run(lease(6), commands).catch((cause: unknown) => cause);
         expect(error).toBeInstanceOf(RedisCommandError);
@@ -84,7 +84,7 @@ else
         await expect(fence.run(lease(6), [['NOSUCH', KEY]])).rejects.toThrow(/command 1 of 1 \(NOSUCH\)/);
       });
 
-      it('sends nothing, and says all that is wrong, when one is none', async () => {
+      it('sends nothing if a command is invalid, and lists every problem', async () => {
         const wrong = [
           [''],
           ['SET', KEY, undefined],
@@ -104,7 +104,7 @@ else
         expect(await fence.fence(D)).toBeUndefined();
       });
 
-      it('takes as many parts as it says, and an operation of many commands', async () => {
+      it('accepts commands and operations up to the size limits, and rejects a larger operation', async () => {
         const keys = Array.from({ length: 6_999 }, (_, at) => `k${at}`);
         const many = Array.from({ length: 7_500 }, (_, at) => set(at));
         expect((await fence.run(lease(5), [['DEL', ...keys]])).status).toBe('applied');
@@ -124,7 +124,7 @@ else
         redis.call('SET', KEYS[1], left)
         return {left, KEYS[2] or 'no second key', #ARGV}`);
 
-      it('has its own keys and arguments, and gives what it returns', async () => {
+      it('gets its own keys and arguments, and returns its result', async () => {
         await fence.run(lease(5), [set(10)]);
         const opened = await fence.open(lease(6));
         expect(viaJson([opened, await fence.fence(D)])).toMatchObject([{ value: { token: '6' } }, { token: '6' }]);
@@ -138,7 +138,7 @@ else
         expect(await stored()).toBe('4');
       });
 
-      it('that fails throws what the server says, and what it had written stays', async () => {
+      it('that fails throws the server error, and its earlier writes remain', async () => {
         const failing = fencedScript("redis.call('SET', KEYS[1], 'half') redis.call('INCR', KEYS[1])");
         await expect(fence.run(lease(6), failing([KEY]))).rejects.toThrow(/value is not an integer/);
         expect(await stored()).toBe('half');
@@ -150,7 +150,7 @@ else
         await expect(fence.run(lease(6), fencedScript('this is no Lua')([]))).rejects.toThrow(/compiling script/);
       });
 
-      it('says all that is wrong with a call', async () => {
+      it('call that is invalid is rejected with every problem listed', async () => {
         const call = take([7 as unknown as string], [Infinity, {} as string]);
         await expect(fence.run(lease(5), call)).rejects.toThrow(
           'invalid script call: ARGV: value 1 must be a string, a finite number or a Buffer, not Infinity; ' +
@@ -158,7 +158,7 @@ else
         );
       });
 
-      it('is sent whole again when the server has forgotten it', async () => {
+      it('is sent again in full after the server flushes its script cache', async () => {
         await fence.run(lease(5), [set(1)]);
         await redis.send('SCRIPT', 'FLUSH');
         expect((await fence.run(lease(5), [set(2)])).status).toBe('applied');
@@ -166,7 +166,7 @@ else
       });
     });
 
-    it('compares at the server as `admit` does, to the last digit', async () => {
+    it('decides on the server exactly as `admit` does', async () => {
       const random = createRandom(7);
       const edges = [1n, 9n, 10n, 10n ** 10n, 2n ** 53n, MAX_JUMP, 10n ** 18n, 2n ** 62n, 2n ** 63n - 3n];
       const seen = new Set<string>();
@@ -201,7 +201,7 @@ else
       expect([...seen].sort()).toEqual(['admitted', 'incarnation', 'issuer', 'jump', 'stale']);
     });
 
-    it('checks all domains of an operation before it raises one', async () => {
+    it('checks all domains of an operation before it raises any fence', async () => {
       const other = (token: number, more: Partial<FencedLease> = {}) => lease(token, { domain: 'parts', ...more });
       await fence.run([lease(5), other(7)], [set(1)]);
       expect(await fence.run([lease(9), other(6)], [set(2)])).toEqual({ status: 'stale', fence: 7n });
@@ -235,11 +235,11 @@ else
         ],
         /it has a time to live/,
       ],
-    ])('refuses a stored fence with %s, until it is reset', async (_, commands, message) => {
+    ])('rejects a stored fence with %s until it is reset', async (_, commands, message) => {
       for (const [name = '', ...args] of commands) await redis.send(name, ...args);
       await expect(fence.run(lease(6), [set('x')])).rejects.toThrow(message);
       await expect(fence.open(lease(6))).rejects.toThrow(`the fence of ${D}, in ${FENCE}, is damaged`);
-      // Nor is it shown as if it were one, or mended by the way.
+      // `fence` does not report it as valid, and `allowIssuer` does not repair it.
       await expect(fence.fence(D)).rejects.toThrow(message);
       await expect(fence.allowIssuer(D, 'next')).rejects.toThrow(message);
       expect(await stored()).toBeNull();
@@ -248,7 +248,7 @@ else
       expect(await fence.run(lease(5), [])).toEqual({ status: 'stale', fence: 6n });
     });
 
-    it('gives a domain to another cluster, where there is a fence', async () => {
+    it('allows another issuer only for a domain that has a fence', async () => {
       expect(await fence.allowIssuer(D, 'next')).toBe(false);
       await fence.run(lease(5), []);
       expect(await fence.allowIssuer(D, 'next')).toBe(true);
@@ -256,7 +256,7 @@ else
       expect((await fence.run(lease(6, { cluster: 'next', incarnation: B }), [])).status).toBe('applied');
     });
 
-    it('throws when the answer is lost, and carries the operation out once', async () => {
+    it('throws when the response is lost, and applies the operation once', async () => {
       const proxy = await TcpProxy.start(server.port);
       const lossy = await driver.connect(proxy.port);
       try {
@@ -268,7 +268,7 @@ else
         proxy.reset();
         proxy.heal();
         await lost;
-        // Whatever the driver still has to send comes before this.
+        // Any command that the driver resends arrives before this one.
         await until('a new connection', () =>
           lossy.send('SET', 'marker', '1').then(
             () => true,
@@ -282,25 +282,25 @@ else
       }
     });
 
-    it('refuses a connection that writes a prefix before keys', async () => {
+    it('rejects a connection that adds a key prefix', async () => {
       await using prefixed = await driver.connect(server.port, 'app:');
       const through = redisFence(prefixed.client);
       await expect(through.run(lease(5), [set('x')])).rejects.toThrow(
         /writes app:fencepost:fence:.*without a keyPrefix/,
       );
-      // An operator would look at, and reset, what no run ever compares with.
+      // Otherwise an operator would read and reset a key that no run checks.
       for (const act of [through.fence(D), through.allowIssuer(D, 'next'), through.reset(lease(5))])
         await expect(act).rejects.toThrow(/without a keyPrefix/);
       expect(await redis.send('DBSIZE')).toBe(0);
     });
   });
 
-describe('redisFence of a client', () => {
-  it('refuses what is none', () => {
+describe('the client check of redisFence', () => {
+  it('rejects an object that is not a Redis client', () => {
     expect(() => redisFence({} as RedisClient)).toThrow(/not a Redis client/);
   });
 
-  it.skipIf(REDIS_MISSING !== undefined)('refuses one of ioredis that would send a lost operation again', () => {
+  it.skipIf(REDIS_MISSING !== undefined)('rejects an ioredis client that would resend an operation', () => {
     expect(() => redisFence(newIoredis(1, { maxRetriesPerRequest: 20 }))).toThrow(
       'maxRetriesPerRequest of this client is 20: the client would resend an operation whose response was lost, which may ' +
         'apply it twice. Set it to 0: client.duplicate({ maxRetriesPerRequest: 0 })',
@@ -308,7 +308,7 @@ describe('redisFence of a client', () => {
   });
 
   it.skipIf(REDIS_MISSING !== undefined)(
-    '… because it does: an increment whose answer was lost counts twice',
+    'is needed, because such a client applies an increment twice if the response is lost',
     async () => {
       await using server = await RedisServer.start();
       const proxy = await TcpProxy.start(server.port);

@@ -1,4 +1,4 @@
-/** What the settings of a server cost, and that the guard's own look at them finds it. */
+/** Tests how unsafe server settings lose fences, and that `fenceFaults` reports those settings. */
 import { describe, expect, it } from 'vitest';
 import {
   type FencedLease,
@@ -22,7 +22,7 @@ else
   describe.each(REDIS_DRIVERS)('fenceFaults over $name', (driver) => {
     const asked = (redis: RedisConnection) => fenceFaults(redis.client as unknown as Asked);
 
-    it('finds nothing at a server that keeps everything', async () => {
+    it('finds no problem on a server that never loses a fence', async () => {
       await using server = await RedisServer.start();
       await using redis = await driver.connect(server.port);
       expect(await asked(redis)).toEqual([]);
@@ -30,7 +30,7 @@ else
       expect(await asked(redis)).toEqual([]);
     });
 
-    it('names each setting, what it may cost, and what to set', async () => {
+    it('names each unsafe setting, its risk and the value to set', async () => {
       const settings = ['--appendfsync', 'everysec', '--maxmemory-policy', 'allkeys-lru'];
       await using server = await RedisServer.start([...settings, '--no-appendfsync-on-rewrite', 'yes']);
       await using redis = await driver.connect(server.port);
@@ -41,13 +41,13 @@ else
       ]);
     });
 
-    it('throws what a server says that hides its settings', async () => {
+    it('throws the error of a server that hides its settings', async () => {
       await using server = await RedisServer.start(['--rename-command', 'CONFIG', '']);
       await using redis = await driver.connect(server.port);
       await expect(asked(redis)).rejects.toThrow(/unknown command 'CONFIG'/i);
     });
 
-    it('without an append-only file: a restart forgets the fence, and the stale write passes', async () => {
+    it('reports a missing append-only file, without which a restart lets a stale write pass', async () => {
       await using server = await RedisServer.start(['--appendonly', 'no']);
       {
         await using redis = await driver.connect(server.port);
@@ -62,7 +62,7 @@ else
       expect((await redisFence(redis.client).run(lease(5), [['SET', KEY, 'late']])).status).toBe('applied');
     });
 
-    it('with allkeys-random: the fence is evicted, and the stale write passes', async () => {
+    it('with allkeys-random, the fence is evicted and a stale write passes', async () => {
       await using server = await RedisServer.start(['--maxmemory', '4mb', '--maxmemory-policy', 'allkeys-random']);
       await using redis = await driver.connect(server.port);
       const fence = redisFence(redis.client);
@@ -74,7 +74,7 @@ else
     });
 
     it.each(['noeviction', 'volatile-lru'])(
-      'with %s: a full server refuses an operation whole, also one that would need no memory, and keeps the fence',
+      'with %s, a full server rejects the whole operation and keeps the fence',
       async (policy) => {
         await using server = await RedisServer.start(['--maxmemory-policy', policy]);
         await using redis = await driver.connect(server.port);
@@ -90,7 +90,7 @@ else
       },
     );
 
-    it('with a replica: says so at both ends; the replica refuses an operation whole', async () => {
+    it('reports replication on both servers, and the replica rejects operations', async () => {
       await using primary = await RedisServer.start();
       await using replica = await RedisServer.start(['--replicaof', `127.0.0.1 ${primary.port}`]);
       await using upper = await driver.connect(primary.port);
@@ -108,7 +108,7 @@ else
       expect(await asked(lower)).toEqual([
         'this server is a replica: it may lag and rejects writes. Connect the guard to the primary',
       ]);
-      // Not even what would only read: it may be behind.
+      // Even a read-only operation is rejected, because the replica may lag.
       const fence = redisFence(lower.client);
       await expect(fence.run(lease(5), [['GET', KEY]])).rejects.toThrow(/read.?only|read-?only replica|READONLY/i);
     });

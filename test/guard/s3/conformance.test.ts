@@ -1,4 +1,4 @@
-/** Through the real client, on each store of `test/servers/s3.ts`. */
+/** Runs the conformance kit through the real client, on each store of `test/servers/s3.ts`. */
 import { afterAll, beforeAll, describe } from 'vitest';
 import type { Between, GuardedStore, GuardSubject } from '../../../src/guard/conformance/index.js';
 import { type FencedLease, type S3Client, s3Fence, type S3Outcome, type S3Work } from '../../../src/guard/s3/index.js';
@@ -6,7 +6,7 @@ import { openS3, type S3, S3_STORES, type S3Location } from '../../servers/s3.js
 import { builtModule, killMidOperation } from '../killed.js';
 import { describeConformance } from '../suite.js';
 
-/** Each is a hundred requests, of a client that signs and checks every one. */
+/** A round takes about a hundred requests, and the client signs and checks each one. */
 const ROUNDS = 200;
 
 function put(item: string, value: string, between?: Between): S3Work<void> {
@@ -16,7 +16,7 @@ function put(item: string, value: string, between?: Between): S3Work<void> {
   };
 }
 
-/** The next object that is put over another one is put, and the answer does not arrive. */
+/** Returns a client that applies the next conditional overwrite but loses its response. */
 function losing(s3: S3): S3Client {
   let isLost = false;
   return {

@@ -1,4 +1,4 @@
-/** What is particular to S3: what lies in the bucket, answers that are lost, requests that meet, stores that cannot be guarded. */
+/** Tests what is specific to S3: the bucket layout, lost responses, conflicts and stores that cannot be guarded. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { type FencedLease, s3Fence, type S3Fence } from '../../../src/guard/s3/index.js';
 import { S3Fake, type S3Fault, type S3Request } from '../../servers/s3-fake.js';
@@ -23,9 +23,9 @@ describe.skipIf(openS3 === undefined)('s3Fence (npm ci --prefix test/servers)', 
     const body = await fence.read(domain, name);
     return body && new TextDecoder().decode(body);
   };
-  /** All keys but that of the probe. */
+  /** Returns all keys except the probe's. */
   const keys = () => fake.keys.filter((key) => key !== 'x/fencepost-probe');
-  /** The next replacements of a manifest meet these, one after another. */
+  /** Applies these faults or actions to the next manifest writes, one per write. */
   const fates = (...next: (S3Fault | (() => Promise<unknown>) | undefined)[]): void => {
     fake.onRequest = async ({ method, key }: S3Request) => {
       if (method !== 'PUT' || key !== MANIFEST) return undefined;
@@ -54,8 +54,8 @@ describe.skipIf(openS3 === undefined)('s3Fence (npm ci --prefix test/servers)', 
     await fake[Symbol.asyncDispose]();
   });
 
-  describe('in the bucket', () => {
-    it('is one manifest for each domain, and each object under a key of its own with the token', async () => {
+  describe('stored state', () => {
+    it('is one manifest per domain, and each object under its own key that contains the token', async () => {
       await put(5, 'stock', 'one');
       await fence.run(leaseOf(6, '..'), (data) => data.put('stock', 'two'));
       expect(keys()).toEqual([
@@ -67,7 +67,7 @@ describe.skipIf(openS3 === undefined)('s3Fence (npm ci --prefix test/servers)', 
       expect([await text('stock'), await text('stock', '..')]).toEqual(['one', 'two']);
     });
 
-    it('is nothing that is named no more: what was replaced, deleted, or put by a run that failed or was stale', async () => {
+    it('keeps no object that was replaced, deleted, or put by a failed or stale run', async () => {
       await put(6, 'a', '1');
       await put(6, 'a', '2');
       await fence.run(leaseOf(6), async (data) => {
@@ -97,7 +97,7 @@ describe.skipIf(openS3 === undefined)('s3Fence (npm ci --prefix test/servers)', 
       ]);
     });
 
-    it('is nothing new after a run that only read', async () => {
+    it('is not written by a run that only reads', async () => {
       await put(5, '__proto__', 'kept');
       fake.onRequest = ({ method }) => (method === 'GET' ? undefined : 'deny');
       const read = await fence.run(leaseOf(5), async (data) => [data.names(), await data.get('__proto__')]);
@@ -106,7 +106,7 @@ describe.skipIf(openS3 === undefined)('s3Fence (npm ci --prefix test/servers)', 
   });
 
   describe('a run', () => {
-    it('sees what it has put, and is waited for by what it did not wait for', async () => {
+    it('reads its own writes, and waits for puts that the work did not await', async () => {
       const seen = await fence.run(leaseOf(5), (data) => {
         data.put('a', 'one').catch(() => undefined);
         return data.get('a');
@@ -119,14 +119,14 @@ describe.skipIf(openS3 === undefined)('s3Fence (npm ci --prefix test/servers)', 
       await expect(forgotten).rejects.toMatchObject({ name: 'AccessDenied' });
     });
 
-    it('of two first ones at once, one is run again', async () => {
+    it('is retried if another run creates the manifest first', async () => {
       fake.set(MANIFEST, undefined);
       fates(() => put(5, 'other', 'first'));
       expect(await put(5, 'mine', 'second')).toMatchObject({ status: 'applied' });
       expect([await text('mine'), await text('other')]).toEqual(['second', 'first']);
     });
 
-    it('leaves nothing behind of what it put and took back', async () => {
+    it('leaves no object behind that it put and then deleted', async () => {
       await put(5, 'a', 'kept');
       const before = keys();
       const back = await fence.run(leaseOf(5), async (data) => {
@@ -136,7 +136,7 @@ describe.skipIf(openS3 === undefined)('s3Fence (npm ci --prefix test/servers)', 
       expect([back.status, keys()]).toEqual(['applied', before]);
     });
 
-    it('is over when it is over', async () => {
+    it('invalidates its handle when it ends', async () => {
       const out = await fence.run(leaseOf(5), (data) => ({ data }));
       if (out.status !== 'applied') throw new Error(out.status);
       const { data } = out.value;
@@ -148,7 +148,7 @@ describe.skipIf(openS3 === undefined)('s3Fence (npm ci --prefix test/servers)', 
       }).toThrow('has ended');
     });
 
-    it('is run again when another under its token was first, five times at most', async () => {
+    it('is retried for at most five attempts when another run with its token commits first', async () => {
       let other = 0;
       let calls = 0;
       const first = () => put(5, 'other', String(++other));
@@ -168,7 +168,7 @@ describe.skipIf(openS3 === undefined)('s3Fence (npm ci --prefix test/servers)', 
     });
   });
 
-  describe('an answer', () => {
+  describe('a response', () => {
     let calls: string[] = [];
     const once = (name: string) =>
       fence.run(leaseOf(5), (data) => {
@@ -180,26 +180,26 @@ describe.skipIf(openS3 === undefined)('s3Fence (npm ci --prefix test/servers)', 
       calls = [];
     });
 
-    it('that is lost after the effect: the client repeats the request, is refused, and the guard finds its own write', async () => {
+    it('that is lost after the write makes the client retry, and the guard finds its own write', async () => {
       fates('lose after');
       expect(await once('a')).toMatchObject({ status: 'applied' });
       expect([calls.length, await text('a')]).toEqual([1, 'done']);
     });
 
-    it('that is lost, of the first write of all', async () => {
+    it('that is lost for the very first write still ends as applied', async () => {
       fake.set(MANIFEST, undefined);
       fates('lose after');
       expect(await once('a')).toMatchObject({ status: 'applied' });
       expect([calls.length, await text('a')]).toEqual([1, 'done']);
     });
 
-    it('that is lost, and another write came on top before the request was repeated', async () => {
+    it('that is lost still ends as applied if another write precedes the retry', async () => {
       fates('lose after', () => put(5, 'other', 'on top'));
       expect(await once('a')).toMatchObject({ status: 'applied' });
       expect([calls.length, await text('a'), await text('other')]).toEqual([1, 'done', 'on top']);
     });
 
-    it('that is lost, and so many came on top that nobody can tell: throws, and says so', async () => {
+    it('that is lost throws an unknown result if too many writes precede the retry', async () => {
       fates('lose after', async () => {
         for (let at = 0; at < 16; at++) await put(6, 'other', String(at));
       });
@@ -207,13 +207,13 @@ describe.skipIf(openS3 === undefined)('s3Fence (npm ci --prefix test/servers)', 
       expect(await text('a')).toBe('done');
     });
 
-    it('that is lost each time, without an effect: throws, and says that it does not know', async () => {
+    it('that is lost on every attempt throws an unknown result', async () => {
       fates('lose before', 'lose before', 'lose before');
       await expect(once('a')).rejects.toThrow('the result of replacing the manifest of orders/eu is unknown');
       expect(await text('a')).toBeUndefined();
     });
 
-    it('409: the same request is sent again, and takes effect once', async () => {
+    it('of 409 makes the guard resend the request, which takes effect once', async () => {
       fates('conflict', 'conflict');
       expect(await once('a')).toMatchObject({ status: 'applied' });
       fates('conflict after');
@@ -224,10 +224,10 @@ describe.skipIf(openS3 === undefined)('s3Fence (npm ci --prefix test/servers)', 
       expect(calls).toEqual(['a', 'b', 'c']);
     });
 
-    it('403 to the repetition of a request whose answer was lost says nothing of the first: throws, and says so', async () => {
+    it('of 403 to the retry after a lost response throws an unknown result', async () => {
       await put(5, 'a', 'b');
       fates('lose after', 'deny');
-      // Else the manifest would tell.
+      // Reads are denied too, because the manifest would otherwise reveal the result.
       const [replaced] = [fake.onRequest];
       let sent = 0;
       fake.onRequest = async (request) => {
@@ -241,20 +241,20 @@ describe.skipIf(openS3 === undefined)('s3Fence (npm ci --prefix test/servers)', 
       expect(await text('a')).toBe('c');
     });
 
-    it('403 is thrown as it is', async () => {
+    it('of 403 is thrown unchanged', async () => {
       fates('deny');
       await expect(once('a')).rejects.toMatchObject({ name: 'AccessDenied' });
     });
   });
 
-  describe('refuses', () => {
+  describe('rejects', () => {
     it('a store that ignores conditions, before it writes a manifest', async () => {
       fake.ignoresConditions = true;
       await expect(put(5, 'a', 'b')).rejects.toThrow(
         'ignores If-None-Match: * and If-Match on PutObject, so it cannot be guarded',
       );
       expect(fake.keys).not.toContain(MANIFEST);
-      // Asked again: it may have been set right.
+      // The guard probes again, because the store may have been fixed.
       fake.ignoresConditions = false;
       expect(await put(5, 'a', 'b')).toMatchObject({ status: 'applied' });
     });
@@ -270,7 +270,7 @@ describe.skipIf(openS3 === undefined)('s3Fence (npm ci --prefix test/servers)', 
       ['no writes', { writes: [] }, /it has no list of writes/],
       ['objects without keys', { objects: [['a']] }, /it has no list of objects/],
       ['an object twice', { objects: [['a', 'b'], ['a', 'c']] }, /it names an object twice/], // prettier-ignore
-    ])('a manifest that is corrupt, and leaves it alone: %s', async (_, damage, message) => {
+    ])('a corrupt manifest, and leaves it unchanged: %s', async (_, damage, message) => {
       await put(5, 'a', 'b');
       const manifest = Buffer.from(
         (await (await s3.getObject({ Bucket: S3Fake.BUCKET, Key: MANIFEST })).Body?.transformToByteArray()) ?? [],
@@ -284,7 +284,7 @@ describe.skipIf(openS3 === undefined)('s3Fence (npm ci --prefix test/servers)', 
       expect(keys()).toEqual(before);
     });
 
-    it('to write where the manifest was deleted under its eyes', async () => {
+    it('a write if the manifest is deleted during the run', async () => {
       await put(5, 'a', 'b');
       fates(() => {
         fake.set(MANIFEST, undefined);
@@ -294,7 +294,7 @@ describe.skipIf(openS3 === undefined)('s3Fence (npm ci --prefix test/servers)', 
       expect(fake.keys).not.toContain(MANIFEST);
     });
 
-    it('to read an object that was deleted past it; one that was replaced meanwhile it reads anew', async () => {
+    it('a read of an object deleted outside the guard, but rereads one that was replaced', async () => {
       await put(5, 'a', 'one');
       let replaced = false;
       fake.onRequest = async ({ method, key }) => {
@@ -324,7 +324,7 @@ describe.skipIf(openS3 === undefined)('s3Fence (npm ci --prefix test/servers)', 
       await expect(fence.run(leaseOf(5), (data) => data.get('a'))).rejects.toThrow('does not exist');
     });
 
-    it('what would make a manifest that it could not read: a name that is no text, and contents that are no bytes', async () => {
+    it('a name that is not a string and a body that is not a string or bytes', async () => {
       await put(5, 'a', 'b');
       for (const [name, body] of [
         [7, 'x'],
@@ -340,13 +340,13 @@ describe.skipIf(openS3 === undefined)('s3Fence (npm ci --prefix test/servers)', 
       expect(await text('a')).toBe('b');
     });
 
-    it('leases of two domains: it would check one of them only', async () => {
+    it('leases of two domains, because it could check only one', async () => {
       await fence.open(leaseOf(6, 'orders/us'));
       const two = [leaseOf(5), leaseOf(5, 'orders/us')] as unknown as FencedLease;
       await expect(fence.run(two, (data) => data.put('a', 'b'))).rejects.toThrow('one lease only');
     });
 
-    it('what is no bucket, no prefix, no lease, no domain, and a bucket that is not there', async () => {
+    it('an invalid bucket, prefix, lease or domain, and a bucket that does not exist', async () => {
       expect(() => s3Fence(s3, { bucket: '', prefix: '/x' })).toThrow(
         'bucket must be the name of a bucket; prefix must be a string that does not start with a slash',
       );
@@ -358,7 +358,7 @@ describe.skipIf(openS3 === undefined)('s3Fence (npm ci --prefix test/servers)', 
     });
   });
 
-  it('shows operators the fence, and that there is none', async () => {
+  it('lets an operator read a fence, allow another issuer and reset the fence', async () => {
     expect([await fence.fence('orders/eu'), await fence.allowIssuer('orders/eu', 'other')]).toEqual([undefined, false]);
     expect(fake.keys).toEqual([]);
     await put(5, 'a', 'kept');

@@ -1,4 +1,4 @@
-/** Each operation in a thread with a connection of its own, as several processes would have. */
+/** Runs the conformance kit. Each operation has a thread with its own connection, to mimic several processes. */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
@@ -30,10 +30,10 @@ type News =
   | { readonly type: 'ended'; readonly outcome: Outcome<undefined> }
   | { readonly type: 'failed'; readonly error: Error };
 
-/** `thread.js`. */
+/** A worker thread that runs `thread.js`. */
 class Thread {
   readonly #worker: Worker;
-  /** A tenure has to wait when another operation has been given its thread. */
+  /** Makes a tenure wait while another operation uses its thread. */
   readonly #mutex = new Mutex();
   #waiting = 0;
 
@@ -73,7 +73,7 @@ class Thread {
         }
         this.#worker.off('message', hear);
         this.#worker.off('error', fail);
-        // The copy between threads drops `toJSON`; `sqlite.test.ts` checks the guard's own outcome.
+        // The copy between threads drops `toJSON`. `guard.test.ts` checks the guard's own outcome.
         if (update.type === 'ended') done(serializable(update.outcome));
         else fail(update.error);
       };
@@ -168,7 +168,7 @@ class SqliteStore implements GuardedStore {
     await killMidOperation(script, this.#driver, this.#file, text, item, value);
   }
 
-  /** The transaction is committed, and then the call fails: all that can be lost of an answer without a network. */
+  /** Commits the transaction and then fails the call. This is the in-process equivalent of a lost response. */
   writeLosingResponse(lease: FencedLease, item: string, value: string): Promise<Outcome<undefined>> {
     const db = this.#db;
     const losing = {
@@ -193,7 +193,7 @@ class SqliteStore implements GuardedStore {
     this.#db = this.#connect();
   }
 
-  /** What SQLite drops, it drops here. */
+  /** Vacuums the database, which is when SQLite drops obsolete data. */
   age(): Promise<void> {
     this.#db.exec('vacuum');
     return Promise.resolve();
@@ -229,7 +229,7 @@ function subjectOf(driver: string, open: (file: string) => SqliteConnection): Gu
   };
 }
 
-/** What `require` takes, from anywhere. */
+/** Returns a specifier that `require` resolves from any directory. */
 function pathOf({ name }: SqliteDriver): string {
   return name === 'node:sqlite' ? name : createRequire(resolve('test/servers/package.json')).resolve(name);
 }

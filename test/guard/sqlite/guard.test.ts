@@ -16,7 +16,7 @@ const lease = (token: number | bigint, more: Partial<FencedLease> = {}): FencedL
 });
 
 describe.each(SQLITE)('$name', ({ open }) => {
-  describe.skipIf(open === undefined)('a guard over it', () => {
+  describe.skipIf(open === undefined)('sqliteFence', () => {
     let directory: string;
     let file: string;
     let db: SqliteConnection;
@@ -51,7 +51,7 @@ describe.each(SQLITE)('$name', ({ open }) => {
       });
     const stock = () => (db.prepare('select qty from stock').get() as { qty: string } | undefined)?.qty;
 
-    it('takes what is not lower and raises; the fence and the data are in one transaction', () => {
+    it('accepts an equal or higher token, and commits fence and data in one transaction', () => {
       expect(put(lease(5), '1')).toEqual({ status: 'applied', value: '1', earlierIncarnation: undefined });
       expect(put(lease(5), '2').status).toBe('applied');
       expect(put(lease(6), '3').status).toBe('applied');
@@ -68,7 +68,7 @@ describe.each(SQLITE)('$name', ({ open }) => {
       expect(put(lease(6), '4').status).toBe('applied');
     });
 
-    it('outlives the data, and the connection', () => {
+    it('keeps the fence after the data is deleted, and on a new connection', () => {
       put(lease(6), '1');
       fence.run(lease(6), (tx) => {
         tx.exec('delete from stock');
@@ -79,7 +79,7 @@ describe.each(SQLITE)('$name', ({ open }) => {
       expect(stock()).toBeUndefined();
     });
 
-    it('gives a tenure that ends when a greater one has opened', () => {
+    it('opens a tenure that ends when a higher token opens one', () => {
       const opened = fence.open(lease(5));
       expect(viaJson([opened, fence.fence('orders/eu')])).toMatchObject([{ value: { token: '5' } }, { token: '5' }]);
       if (opened.status !== 'applied') throw new Error(opened.status);
@@ -90,7 +90,7 @@ describe.each(SQLITE)('$name', ({ open }) => {
       expect(viaJson(fence.open(lease(5)))).toEqual({ status: 'stale', fence: '6' });
     });
 
-    it('has one fence for all connections, and says retry when another keeps the write lock', () => {
+    it('shares one fence among connections, and returns retry when another holds the write lock', () => {
       const other = connect();
       other.exec('pragma busy_timeout = 0');
       db.exec('pragma busy_timeout = 0');
@@ -103,7 +103,7 @@ describe.each(SQLITE)('$name', ({ open }) => {
       expect(put(lease(7), '1').status).toBe('applied');
     });
 
-    it('says retry, and rolls back, when a reader keeps the commit from its end', () => {
+    it('rolls back and returns retry when a reader blocks the commit', () => {
       db.exec('pragma journal_mode = delete');
       db.exec('pragma busy_timeout = 0');
       put(lease(5), '1');
@@ -117,7 +117,7 @@ describe.each(SQLITE)('$name', ({ open }) => {
       expect(put(lease(6), '2').status).toBe('applied');
     });
 
-    it('leaves a transaction of its user alone', () => {
+    it('throws inside a transaction of the caller, and leaves that transaction intact', () => {
       db.exec('begin');
       db.exec("insert into stock values ('mine', '1')");
       expect(() => put(lease(5), '1')).toThrow('within a transaction');
@@ -133,20 +133,20 @@ describe.each(SQLITE)('$name', ({ open }) => {
           try {
             tx.exec("insert or rollback into stock values ('pen', '2')");
           } catch {
-            // As work should not.
+            // The work swallows the error, which real work should not do.
           }
         });
       expect(work).toThrow('no transaction is active');
       expect(fence.fence('orders/eu')?.token).toBe(5n);
     });
 
-    it('takes no work that goes on later', () => {
+    it('rejects asynchronous work', () => {
       const later = () => Promise.reject(new Error('nobody hears this'));
       expect(() => fence.run(lease(5), later)).toThrow('must be synchronous');
       expect(fence.fence('orders/eu')).toBeUndefined();
     });
 
-    it('keeps to one cluster until an operator says otherwise; a reset by hand alone', () => {
+    it('rejects another cluster until an operator allows it, and lowers the fence on a reset', () => {
       put(lease(5), '1');
       expect(put(lease(9, { cluster: 'staging' }), '2')).toMatchObject({ status: 'rejected', reason: 'issuer' });
       expect(fence.allowIssuer('nobody', 'staging')).toBe(false);
@@ -165,22 +165,22 @@ describe.each(SQLITE)('$name', ({ open }) => {
       ['synchronous = normal', 'PRAGMA synchronous = FULL'],
       ['synchronous = off', 'PRAGMA synchronous = FULL'],
       ['journal_mode = memory', 'journal_mode is memory'],
-    ])('is not made over a connection with %s', (setting, says) => {
+    ])('rejects a connection with %s', (setting, says) => {
       db.exec('pragma journal_mode = delete');
       db.exec(`pragma ${setting}`);
       expect(() => sqliteFence(db)).toThrow(says);
     });
 
-    it('is not made over a connection without a journal', () => {
-      // Drivers refuse to set it.
+    it('rejects a connection without a journal', () => {
+      // The drivers do not allow this setting, so the test fakes it.
       const off = { get: () => ({ journal_mode: 'off' }), run: () => ({ changes: 0 }) };
       const prepare = (sql: string) => (sql === 'pragma journal_mode' ? off : db.prepare(sql));
       expect(() => sqliteFence({ exec: (sql: string) => db.exec(sql), prepare })).toThrow('journal_mode is off');
     });
 
-    it('keeps its commits when somebody switches the file to a write-ahead log later', () => {
+    it('keeps synchronous = FULL when another connection later switches the file to WAL', () => {
       db.exec('pragma journal_mode = delete');
-      // As a program opens it that sets nothing: FULL, which some drivers lower with a write-ahead log.
+      // A connection without settings defaults to FULL, which some drivers lower in WAL mode.
       const bare = open?.(file);
       if (bare === undefined) throw new Error('no driver');
       others.push(bare);
@@ -197,8 +197,8 @@ describe.each(SQLITE)('$name', ({ open }) => {
       ['a token that is missing', 'null', 'token is not an integer'],
       ['no issuer', "5, ''", 'issuer is not a non-empty string'],
       ['no incarnation', "5, 'fencepost:prod', null", 'incarnation is not a string'],
-    ])('refuses a row that is no fence, and leaves it alone: %s', (_, values, message) => {
-      // A table that a person made, without the types.
+    ])('rejects a row that is not a valid fence, and leaves it unchanged: %s', (_, values, message) => {
+      // This table has no column types, as if it had been created manually.
       db.exec('drop table fencepost_fence');
       db.exec('create table fencepost_fence (domain text primary key, token, issuer, incarnation)');
       const columns = ['domain', 'token', 'issuer', 'incarnation'].slice(0, values.split(',').length + 1).join();
@@ -211,14 +211,14 @@ describe.each(SQLITE)('$name', ({ open }) => {
       expect(row()).toEqual(before);
     });
 
-    it('does not ask that of a database in memory', () => {
+    it('does not require durability settings of an in-memory database', () => {
       const memory = open?.(':memory:');
       if (memory === undefined) throw new Error('no driver');
       others.push(memory);
       expect(sqliteFence(memory).open(lease(5)).status).toBe('applied');
     });
 
-    it('goes by the same rules as the statement that its documentation gives to other languages', () => {
+    it('decides like the statement that is documented for other languages', () => {
       const sql = /```sql\n(.*?)```/s.exec(readFileSync('docs/guards/sqlite.md', 'utf8'))?.[1] ?? '';
       const statement = (of: FencedLease) => {
         const values = { domain: of.domain, token: of.token.toString(), incarnation: of.incarnation };
@@ -249,7 +249,7 @@ describe.each(SQLITE)('$name', ({ open }) => {
       expect(fence.fence('there')?.token).toBe(BigInt(6 + far));
     });
 
-    it('marks the connection within a run, so that a function can ask for it', () => {
+    it('brands the connection type within a run, so that a function can require it', () => {
       const guarded = (tx: Fenced<SqliteConnection>): unknown => tx.prepare('select 1 as one').get();
       expect(fence.run(lease(5), guarded)).toMatchObject({ status: 'applied', value: { one: 1 } });
       expectTypeOf<SqliteConnection>().not.toExtend<Fenced<SqliteConnection>>();
