@@ -22,7 +22,7 @@ describe('parseAddress', () => {
     '[host]:1',
     'host:1x',
     'http://h:1',
-  ])('refuses %j', (text) => {
+  ])('rejects %j', (text) => {
     expect(parseAddress(text)).toBeUndefined();
   });
 });

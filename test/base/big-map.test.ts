@@ -9,7 +9,7 @@ function filled(count: number, nameOf = (at: number): string => `orders/${at}`):
 }
 
 describe('a big map', () => {
-  it('holds what a Map holds, on both sides of its split', () => {
+  it('behaves like a Map, before and after it splits', () => {
     const key = fc.integer({ min: 0, max: 40 }).map((at) => `k${at}`);
     const act = fc.oneof(
       fc.record({ type: fc.constant('set' as const), key, value: fc.integer() }),
@@ -39,20 +39,20 @@ describe('a big map', () => {
     fc.assert(property, { numRuns: 30 });
   }, 60_000);
 
-  it('is one map while it is small', () => {
+  it('uses one Map while it is small', () => {
     expect(filled(SPLIT_ABOVE).partSizes).toEqual([SPLIT_ABOVE]);
   });
 
   it.each([
     ['names with a number', (at: number) => `orders/${at}`],
     ['names of one length', (at: number) => `orders/${String(at).padStart(9, '0')}`],
-    ['a number in front', (at: number) => `${at}/orders/eu`],
+    ['names that start with a number', (at: number) => `${at}/orders/eu`],
     ['request ids', (at: number) => `${(at * 2_654_435_761).toString(16).padStart(12, '0')}-4e5f-8a9b-0c1d2e3f4a5b`],
     [
-      'keys of records, as bytes',
+      'binary record keys',
       (at: number) => `\u0001\u0000\u0000${String.fromCharCode(at & 255, (at >> 8) & 255, at >> 16)}`,
     ],
-  ])('spreads %s evenly over many maps: none moves more than a small part at once', (_, nameOf) => {
+  ])('spreads %s evenly over its parts', (_, nameOf) => {
     const count = 200_000;
     const sizes = filled(count, nameOf).partSizes;
     expect(sizes).toHaveLength(PARTS);
@@ -60,14 +60,14 @@ describe('a big map', () => {
     expect(sizes.reduce((sum, size) => sum + size, 0)).toBe(count);
   });
 
-  it('shows all that stay to whoever walks it while it grows, splits and shrinks, and nothing that is gone', () => {
+  it('yields every surviving key and no deleted key when it grows, splits and shrinks during iteration', () => {
     const map = filled(SPLIT_ABOVE - 10);
     const seen = new Set<string>();
     let added = 0;
     for (const [key] of map) {
       expect(map.has(key)).toBe(true);
       seen.add(key);
-      // Each step adds one, far past the split, and takes one away that may have been seen or not.
+      // The loop adds keys until far past the split. It also deletes keys, whether or not they have been visited.
       if (added < 2_000) map.set(`new/${added++}`, 0);
       if (added % 3 === 0) map.delete(`orders/${SPLIT_ABOVE - added}`);
     }

@@ -35,7 +35,7 @@ function fullPort() {
 }
 
 describe('a full port', () => {
-  it('rejects a new connection while all others work, and accepts one after a close', () => {
+  it('rejects a new connection while no other is evictable, and accepts one after a close', () => {
     const { pool, connect, at, dropped, destroyed } = fullPort();
     pool.callClosed(at(0));
     expect(connect().destroyed).toBe(true);
@@ -53,7 +53,7 @@ describe('a full port', () => {
     expect([dropped, destroyed(), pool.size]).toEqual([['evicted'], [3], 16]);
   });
 
-  it('evicts a connection with an open call only when no message has moved for long', () => {
+  it('evicts a connection with an open call only after a long time without messages', () => {
     const { pool, clock, connect, at, destroyed } = fullPort();
     clock.nowMs = 29_999;
     expect(connect().destroyed).toBe(true);
@@ -63,7 +63,7 @@ describe('a full port', () => {
     expect(destroyed()).toEqual([1]);
   });
 
-  it('lets a few new connections finish their handshake, and lets a flood of them evict only itself', () => {
+  it('gives a few new connections time for their handshake, and lets a flood evict only its own connections', () => {
     const { pool, clock, connect, at, destroyed } = fullPort();
     for (let index = 0; index < 16; index++) pool.callClosed(at(index));
     clock.nowMs = 5_000;
@@ -72,7 +72,7 @@ describe('a full port', () => {
     expect(destroyed()).toEqual([0, 1, 2]);
   });
 
-  it('ignores late news of a connection that it has closed', () => {
+  it('ignores late events of a connection that it has closed', () => {
     const { pool, at, dropped } = fullPort();
     pool.shed(at(0));
     pool.callClosed(at(0));

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { digestHex, digestValue } from '../../src/base/digest.js';
 
 describe('the digest of a value', () => {
-  it('tells apart what only looks alike', () => {
+  it('differs between similar values', () => {
     const token = 1_796_000_000_000_041;
     const values = [
       ...[null, false, true, 0, 1, '', '1', 49, [], {}, [[]], [null], ['']],

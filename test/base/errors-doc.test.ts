@@ -30,7 +30,7 @@ function errorTable(): string {
 describe('docs/errors.md', () => {
   const text = readFileSync(PAGE, 'utf8');
 
-  it('has the table of errors that the code has (UPDATE_DOCS=1 writes it)', () => {
+  it('has the same error table as the code (UPDATE_DOCS=1 writes it)', () => {
     if (process.env['UPDATE_DOCS'] === '1') writeFileSync(PAGE, text.replace(BETWEEN, `$1${errorTable()}$3`));
     else expect(BETWEEN.exec(text)?.[2]).toBe(errorTable());
   });

@@ -10,8 +10,8 @@ function records(fixture: BootstrapFixture): (string | undefined)[] {
   return [...fixture.members.values()].map(({ formed }) => formed?.incarnation);
 }
 
-describe('forming', () => {
-  it('makes one record that all accept; its base is the greatest clock in microseconds', () => {
+describe('bootstrap', () => {
+  it('creates one record that all members accept, with the highest clock in microseconds as its base', () => {
     const fixture = new BootstrapFixture();
     fixture.member('n3').wallAheadMs = 4_000;
     fixture.run(2_000);
@@ -24,7 +24,7 @@ describe('forming', () => {
     expect(genesis?.members.map(({ node }) => node)).toEqual(['n1', 'n2', 'n3']);
   });
 
-  it('waits until every member is there', () => {
+  it('waits until every member responds', () => {
     const fixture = new BootstrapFixture();
     fixture.stop('n3');
     fixture.run(30_000);
@@ -35,7 +35,7 @@ describe('forming', () => {
     expect(new Set(records(fixture)).size).toBe(1);
   });
 
-  it('without --form a node waits to be added, and the others wait for it', () => {
+  it('does not include a node without --form, which waits to be added', () => {
     const fixture = new BootstrapFixture(['n1', 'n2']);
     const third = fixture.add('n3', ['n1', 'n2', 'n3'], { form: false });
     fixture.run(5_000);
@@ -49,7 +49,7 @@ describe('forming', () => {
     expect([third.refused, alone.refused]).toEqual([undefined, undefined]);
   });
 
-  it('refuses members whose clocks differ by a minute, on all that can see it', () => {
+  it('fails when the clocks of two members differ by a minute, on both members', () => {
     const fixture = new BootstrapFixture();
     fixture.member('n2').wallAheadMs = -60_000;
     fixture.run(5_000);
@@ -58,7 +58,7 @@ describe('forming', () => {
     expect(fixture.member('n2').refused).toMatch(/60 s apart/);
   });
 
-  it('refuses a clock from before the release, and a floor that no clock has', () => {
+  it('rejects a clock from before the release date, and a floor far ahead of the clock', () => {
     const early = new BootstrapFixture(['n1']);
     early.member('n1').wallAheadMs = -400 * 86_400_000;
     early.run(3_000);
@@ -69,14 +69,14 @@ describe('forming', () => {
     expect(far.member('n1').refused).toContain('more than 10 years ahead');
   });
 
-  it('begins at the floor when that is ahead of the clock', () => {
+  it('uses the floor as the base when the floor is ahead of the clock', () => {
     const floor = ((START_UNIX_MS + 86_400_000) * 1_000) as Revision;
     const fixture = new BootstrapFixture(['n1'], { floor });
     fixture.run(1_000);
     expect(fixture.member('n1').formed?.history.base).toBe(floor);
   });
 
-  it('refuses another cluster name, and different list of members', () => {
+  it('rejects a different cluster name and a different member list', () => {
     const names = new BootstrapFixture(['n1']);
     names.stop('n1');
     names.add('n1', ['n1', 'n2']);
@@ -90,7 +90,7 @@ describe('forming', () => {
     expect(lists.member('n1').refused).toContain('different list of members');
   });
 
-  it('a member that crashed before it stored the record gets it from the others', () => {
+  it('completes on a member that was partitioned and then restarted', () => {
     const fixture = new BootstrapFixture();
     fixture.down.add('n1>n3').add('n3>n1').add('n3>n2').add('n2>n3');
     fixture.run(500);
@@ -102,13 +102,13 @@ describe('forming', () => {
     expect(records(fixture)).toEqual([first, first, first]);
   });
 
-  it('a member that takes the record while another is out of reach does not ask to be replaced', () => {
+  it('does not tell a member to be replaced when it gets the record while another member is down', () => {
     const fixture = new BootstrapFixture();
     fixture.storing = (name) => name === 'n1';
     fixture.run(1_000);
     fixture.storing = () => true;
     fixture.stop('n2');
-    // It learns of the record by asking, not by an offer.
+    // n3 learns of the record from a response, not from a request of n1.
     fixture.down.add('n1>n3');
     fixture.start('n3');
     fixture.run(1_000);
@@ -116,9 +116,9 @@ describe('forming', () => {
     expect(fixture.member('n3').logs.join()).not.toContain('member replace');
   });
 
-  it('a former that crashed after storing goes on with the record that it has', () => {
+  it('resumes with the stored record after the member that wrote it crashes', () => {
     const fixture = new BootstrapFixture();
-    // The others accept its record and crash before theirs is stored.
+    // n2 and n3 accept the record of n1, but crash before they store it.
     fixture.storing = (name) => name === 'n1';
     fixture.run(1_000);
     const written = fixture.member('n1').genesis;
@@ -131,7 +131,7 @@ describe('forming', () => {
     expect(new Set(records(fixture))).toEqual(new Set([written?.incarnation]));
   });
 
-  it('a wiped member waits, names the next step, and joins once its new directory is listed', () => {
+  it('makes a wiped member wait, log the next step, and join once its new directory is listed', () => {
     const fixture = new BootstrapFixture();
     fixture.run(2_000);
     const before = records(fixture)[0];
@@ -145,17 +145,17 @@ describe('forming', () => {
       /the disk was wiped or replaced.*run "fencepost member replace n2" against any running member/s,
     );
     const { self } = fixture.member('n2').options;
-    // The old directory is a voter still, while the new one learns.
+    // The old directory is still a voter while the new one catches up.
     fixture.configure(['n1', 'n3'], [...(fixture.member('n1').formed?.members ?? []), self]);
     fixture.run(1_000);
     expect(fixture.member('n2').formed?.incarnation).toBe(before);
     expect(fixture.member('n2').formed?.members).not.toContainEqual(self);
   });
 
-  it('says that all may be emptied only while fewer than a majority hold the record', () => {
+  it('reports that nothing may have been granted when only a minority holds the record', () => {
     const fixture = new BootstrapFixture();
     fixture.run(2_000);
-    // Only n1 keeps its record: n2 and n3 lost theirs before anything could be granted.
+    // Only n1 keeps its record. n2 and n3 lose theirs before any grant.
     for (const name of ['n2', 'n3']) {
       fixture.stop(name);
       fixture.wipe(name);
@@ -168,7 +168,7 @@ describe('forming', () => {
     );
   });
 
-  it('a whole cluster that was wiped forms again with a greater base and another incarnation', () => {
+  it('gives a fully wiped cluster a higher base and a new incarnation', () => {
     const fixture = new BootstrapFixture();
     fixture.run(2_000);
     const before = fixture.member('n1').formed;
@@ -183,7 +183,7 @@ describe('forming', () => {
     expect(after?.history.base ?? 0).toBeGreaterThan(before?.history.base ?? Infinity);
   });
 
-  it('does not form beside a living cluster of that name', () => {
+  it('does not proceed beside a running cluster of the same name', () => {
     const fixture = new BootstrapFixture();
     fixture.run(2_000);
     const stranger = fixture.add('n0', ['n0', 'n1', 'n2', 'n3']);
@@ -192,10 +192,10 @@ describe('forming', () => {
     expect(stranger.logs.join()).toContain('already exists');
   });
 
-  it('does not form when a member of a living cluster of that name asks, whom the list does not name', () => {
+  it('does not proceed when an unlisted member of a running cluster of the same name makes contact', () => {
     const fixture = new BootstrapFixture(['n1', 'n2', 'n3', 'n4', 'n5']);
     fixture.run(2_000);
-    // Three lose their disks and are started with an old list; of the other two one is restarted and asks everybody.
+    // Three nodes lose their disks and start with an old member list. Then n4 restarts and contacts every member.
     for (const name of ['n1', 'n2', 'n3']) {
       fixture.stop(name);
       fixture.wipe(name);
@@ -216,7 +216,7 @@ describe('forming', () => {
     }
   });
 
-  it.each([true, false])('a directory that is added later gets the record, started with --form: %s', (form) => {
+  it.each([true, false])('gives the record to a directory that is added later (--form: %s)', (form) => {
     const fixture = new BootstrapFixture();
     fixture.run(2_000);
     const members = fixture.member('n1').formed?.members ?? [];
@@ -224,14 +224,14 @@ describe('forming', () => {
     const listed = { node: fourth.options.self.node, directory: 'f'.repeat(32) as DirectoryId };
     fixture.configure(['n1', 'n2', 'n3'], [...members, listed]);
     fixture.run(2_000);
-    // Another directory of that node is listed: this one is none of the cluster's.
+    // The configuration lists another directory of this node, so this directory is not a member.
     expect([fourth.formed, fourth.refused]).toEqual([undefined, undefined]);
     fixture.configure(['n1', 'n2', 'n3'], [...members, fourth.options.self]);
     fixture.run(500);
     expect(fourth.formed).toEqual(fixture.member('n1').formed);
   });
 
-  it('nobody joins a cluster of another name, or a second one', () => {
+  it('does not let a node join a cluster of another name, or a second cluster', () => {
     const fixture = new BootstrapFixture();
     fixture.run(2_000);
     const fourth = fixture.add('n4', ['n4'], { form: false, cluster: 'other' });
@@ -246,7 +246,7 @@ describe('forming', () => {
     expect(own?.incarnation).not.toBe(fixture.member('n1').formed?.incarnation);
   });
 
-  it('what a process answers at an address where the node was is not taken for the answer of the new one', () => {
+  it('does not count a response from the old address of a node for its new address', () => {
     const fixture = new BootstrapFixture(['n1']);
     fixture.run(500);
     const { bootstrap: bootstrapping, formed } = fixture.member('n1');
@@ -290,12 +290,12 @@ describe('forming', () => {
     expect(asked([answered('new:1'), { type: 'tick' }])).toEqual([]);
   });
 
-  it.each(['n1', 'n3'])('does not form when a living cluster asks only %s', (heard) => {
+  it.each(['n1', 'n3'])('does not proceed when a running cluster contacts only %s', (heard) => {
     const fixture = new BootstrapFixture(['n1', 'n2', 'n3', 'n4', 'n5']);
     fixture.run(2_000);
     for (const name of ['n1', 'n2', 'n3']) fixture.stop(name);
     for (const name of ['n1', 'n2', 'n3']) if (name !== heard) fixture.down.add(`n4>${name}`).add(`n5>${name}`);
-    // A member that is started asks everybody.
+    // A member that starts contacts every other member.
     for (const name of ['n4', 'n5']) {
       fixture.stop(name);
       fixture.start(name);
@@ -314,7 +314,7 @@ describe('forming', () => {
   });
 
   it.each([false, true])(
-    'takes no part in a history when it hears of another one before it has the record: %s',
+    'accepts a record unless the node has already heard of another incarnation (heard: %s)',
     (hears) => {
       const fixture = new BootstrapFixture(['n1', 'n2']);
       fixture.stop('n1');
@@ -349,11 +349,11 @@ describe('forming', () => {
     },
   );
 
-  it('refuses when any two clocks are too far apart, not only from the one that writes', () => {
+  it('fails when any two clocks are too far apart, even if each is close to the clock of the record writer', () => {
     const fixture = new BootstrapFixture();
     fixture.member('n2').wallAheadMs = -6_000;
     fixture.member('n3').wallAheadMs = 6_000;
-    // The two do not see each other.
+    // n2 and n3 cannot reach each other.
     fixture.down.add('n2>n3').add('n3>n2');
     fixture.run(5_000);
     expect(records(fixture)).toEqual([undefined, undefined, undefined]);

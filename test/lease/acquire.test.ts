@@ -20,7 +20,7 @@ import {
 } from './kit.js';
 
 describe('acquire of a free domain', () => {
-  it('grants it with the revision of the entry as token', () => {
+  it('grants it with the revision of the entry as the token', () => {
     const state = emptyState();
     next(state, undefined);
     const command = acquire(state, 'orders/eu', 1, { metadata: [['pod', 'a']], owner: 'CN=a' });
@@ -46,7 +46,7 @@ describe('acquire of a free domain', () => {
     expect(findRequest(state, id(1))).toEqual({ type: 'live', lease });
   });
 
-  it('grants a later request a greater token, whatever ended the lease before', () => {
+  it('grants each later request a higher token, however the previous lease ended', () => {
     const state = emptyState();
     const first = granted(state, 'a', 1);
     next(state, release(first));
@@ -60,7 +60,7 @@ describe('acquire of a free domain', () => {
 });
 
 describe('acquire of a held domain', () => {
-  it('says who holds it, and remembers nothing', () => {
+  it('returns the current lease, and does not record the request', () => {
     const state = emptyState();
     const lease = granted(state, 'a', 1);
     const command = acquire(state, 'a', 2);
@@ -75,7 +75,7 @@ describe('acquire of a held domain', () => {
 });
 
 describe('acquire with a known id', () => {
-  it('answers a live lease as it is now, checkpoint and all', () => {
+  it('returns the current state of a live lease, including its checkpoint', () => {
     const state = emptyState();
     const { token } = granted(state, 'a', 1);
     next(state, { type: 'checkpoint', leases: [{ domain: domain('a'), token, leftMs: 7_000 }] });
@@ -84,7 +84,7 @@ describe('acquire with a known id', () => {
     expect(next(state, again)).toMatchObject({ result: { type: 'granted', lease: expected }, ...NOTHING });
   });
 
-  it('answers a lease that is over with its end, and with who holds the domain now', () => {
+  it('reports how an ended lease ended, and the current token of the domain', () => {
     const state = emptyState();
     const first = granted(state, 'a', 1);
     next(state, forceRelease(first));
@@ -101,7 +101,7 @@ describe('acquire with a known id', () => {
     });
   });
 
-  it('answers a request that was withdrawn before it came, without a lease', () => {
+  it('grants no lease if the request was withdrawn before it arrived', () => {
     const state = emptyState();
     next(state, withdraw('a', 1));
     const ended = { lease: undefined, reason: 'withdrawn', by: '', note: '', currentToken: ZERO_REVISION };
@@ -116,7 +116,7 @@ describe('acquire with a known id', () => {
     ['slots', { slots: 2 }],
     ['owner', { owner: 'CN=b' }],
     ['owner', { owner: '' }],
-  ])('refuses other contents and names %s, whether the lease lives or is over', (difference, more) => {
+  ])('rejects a different %s, whether the lease is live or has ended', (difference, more) => {
     const state = emptyState();
     const lease = granted(state, 'a', 1, { owner: 'CN=a' });
     const other = acquire(state, 'a', 1, { owner: 'CN=a', ...more });
@@ -125,7 +125,7 @@ describe('acquire with a known id', () => {
     expect(next(state, other)).toEqual({ result: { type: 'reused', difference }, ...NOTHING });
   });
 
-  it('compares the owner and the domain, no more, where only a withdrawal is known', () => {
+  it('compares only the owner and the domain if only a withdrawal is recorded', () => {
     const state = emptyState();
     next(state, withdraw('a', 1, 'CN=a'));
     const mine = { owner: 'CN=a', holder: 'x', ttlMs: 3_000 };
@@ -134,15 +134,15 @@ describe('acquire with a known id', () => {
     expect(resultOf(state, acquire(state, 'a', 1))).toEqual({ type: 'reused', difference: 'owner' });
   });
 
-  it('lets anybody use an id that is bound to nobody', () => {
+  it('is allowed for any caller if the id has no owner', () => {
     const state = emptyState();
     const lease = granted(state, 'a', 1);
     expect(resultOf(state, acquire(state, 'a', 1, { owner: 'CN=a' }))).toEqual({ type: 'granted', lease });
   });
 });
 
-describe('acquire that is held back', () => {
-  it('is answered recovering while the state is holding, before anything else about the domain', () => {
+describe('an acquire', () => {
+  it('gets recovering during a grant freeze, and is granted afterwards', () => {
     const state = emptyState({ holding: true });
     expect(resultOf(state, acquire(state, 'a', 1))).toEqual({
       type: 'notGranted',
@@ -154,17 +154,17 @@ describe('acquire that is held back', () => {
     expect(resultOf(state, acquire(state, 'a', 1)).type).toBe('granted');
   });
 
-  it('is too old when it has seen less than what is forgotten, and not when it has seen just that', () => {
+  it('is too old if its seen revision is below the evicted revision, but not if it is equal', () => {
     const state = emptyState({ keep: 3 });
     others(state, 4, 100);
-    // Four finished at 2, 4, 6, 8; three are kept.
+    // Four requests finished, at revisions 2, 4, 6 and 8. The table keeps three.
     expect(state.requests.forgotten).toBe(rev(2));
     const old = acquire(state, 'a', 1, { seenRevision: rev(1) });
     expect(next(state, old)).toEqual({ result: { type: 'tooOld', forgotten: rev(2) }, ...NOTHING });
     expect(resultOf(state, acquire(state, 'a', 1, { seenRevision: rev(2) })).type).toBe('granted');
   });
 
-  it('is too old rather than recovering or held', () => {
+  it('gets tooOld in preference to recovering or held', () => {
     const state = emptyState({ holding: true, forgotten: rev(0) });
     const old = acquire(state, 'a', 1, { seenRevision: ZERO_REVISION });
     expect(resultOf(state, old)).toEqual({ type: 'tooOld', forgotten: rev(0) });

@@ -19,7 +19,7 @@ function tableOf(...requests: readonly FinishedRequest[]): ByLease {
 }
 
 describe('finished requests by lease', () => {
-  it('are found by token and domain, never by one of them', () => {
+  it('are found only when both token and domain match', () => {
     const [a, next] = [finished(A), finished(A, NEXT)];
     const table = tableOf(a, next);
     expect(findByLease(table, A, TOKEN)).toBe(a);
@@ -29,7 +29,7 @@ describe('finished requests by lease', () => {
     expect(findByLease(table, A, TOKEN)).toBe(a);
   });
 
-  it('are kept apart that had one token in several domains', () => {
+  it('stay separate when several domains have the same token', () => {
     const requests = [finished(A), finished(B), finished(C)];
     const table = tableOf(...requests);
     expect([A, B, C].map((domain) => findByLease(table, domain, TOKEN))).toEqual(requests);
@@ -37,7 +37,7 @@ describe('finished requests by lease', () => {
     expect([A, B, C].map((domain) => findByLease(table, domain, TOKEN)?.domain)).toEqual([undefined, B, C]);
   });
 
-  it('take the place of one with the same lease', () => {
+  it('replace an earlier request with the same lease', () => {
     for (const others of [[], [finished(B)]]) {
       const again = finished(A);
       const table = tableOf(finished(A), ...others, again);
@@ -47,7 +47,7 @@ describe('finished requests by lease', () => {
     }
   });
 
-  it('leave nothing behind when all are taken out', () => {
+  it('leave an empty table when all are removed', () => {
     const table = tableOf(finished(A), finished(B), finished(C), finished(A, NEXT));
     for (const domain of [A, B, C]) removeByLease(table, domain, TOKEN);
     removeByLease(table, A, NEXT);

@@ -17,8 +17,8 @@ function current(state: State): Lease {
   return lease;
 }
 
-describe('checkpoint and void', () => {
-  it('set and clear what is left, and raise the version each time', () => {
+describe('Checkpoint and ClearCheckpoint', () => {
+  it('set and clear the remaining TTL, and increment the version each time', () => {
     const state = emptyState();
     const lease = granted(state, 'a', 1);
     expect(next(state, checkpoint(lease, 7_650))).toEqual({ result: { type: 'done' }, ...NOTHING });
@@ -29,7 +29,7 @@ describe('checkpoint and void', () => {
     expect(current(state)).toEqual({ ...lease, version: 3, checkpointLeftMs: undefined });
   });
 
-  it('do not change the lease that was handed out before', () => {
+  it('do not mutate a lease object that was returned earlier', () => {
     const state = emptyState();
     const lease = granted(state, 'a', 1);
     next(state, checkpoint(lease, 1));
@@ -46,7 +46,7 @@ describe('checkpoint and void', () => {
     expect(current(state)).toBe(after);
   });
 
-  it('need no term: what an older leader wrote counts as well', () => {
+  it('take effect in any term', () => {
     const state = emptyState();
     const lease = granted(state, 'a', 1);
     next(state, checkpoint(lease, 7_650), 1);
@@ -55,11 +55,11 @@ describe('checkpoint and void', () => {
   });
 });
 
-describe('expire against checkpoint and void', () => {
+describe('an expiry', () => {
   it.each([
     ['checkpoint', (lease: Lease) => checkpoint(lease, 7_650)],
-    ['void, also where no checkpoint was set', voided],
-  ])('decided before a %s does nothing; decided anew, it ends the lease', (_name, between) => {
+    ['ClearCheckpoint, even without a checkpoint,', voided],
+  ])('proposed before a %s does nothing, but ends the lease when proposed again', (_name, between) => {
     const state = emptyState();
     const lease = granted(state, 'a', 1);
     next(state, between(lease));
@@ -68,15 +68,15 @@ describe('expire against checkpoint and void', () => {
     expect(next(state, expire([seen])).ended).toEqual([{ lease: seen, reason: 'expired' }]);
   });
 
-  it('a version of the future ends nothing either', () => {
+  it('with a future version ends nothing', () => {
     const state = emptyState();
     const lease = granted(state, 'a', 1);
     expect(next(state, expire([{ ...lease, version: 1 }])).ended).toEqual([]);
   });
 });
 
-describe('the end of the hold', () => {
-  it('counts only in the term of its proposer', () => {
+describe('the end of a grant freeze', () => {
+  it('takes effect only in the term in which it was proposed', () => {
     const state = emptyState({ holding: true });
     next(state, { type: 'endHold', term: 1 }, 2);
     expect(resultOf(state, acquire(state, 'a', 1))).toMatchObject({ type: 'notGranted', reason: 'recovering' });
@@ -84,7 +84,7 @@ describe('the end of the hold', () => {
     expect(resultOf(state, acquire(state, 'a', 1)).type).toBe('granted');
   });
 
-  it('changes nothing where there is no hold', () => {
+  it('changes nothing if there is no freeze', () => {
     const state = emptyState();
     expect(next(state, { type: 'endHold', term: 1 })).toEqual({ result: { type: 'done' }, ...NOTHING });
     expect(state.holding).toBe(false);

@@ -1,4 +1,4 @@
-/** Cool-down: after an expiry, and only then, a domain stays closed until an EndCoolDown. */
+/** Tests the cool-down. Only an expiry starts it, and the domain is not granted until an EndCoolDown. */
 import { describe, expect, it } from 'vitest';
 import { coolDownOf, coolDowns, leaseOf, queueOf } from '../../src/lease/lookup.js';
 import type { State } from '../../src/lease/state.js';
@@ -24,7 +24,7 @@ import {
 
 const COOL = { coolDownMs: 500 };
 
-/** Domain `a`, closed at revision 2. */
+/** Domain `a` is in cool-down since revision 2. */
 function closed(): { readonly state: State; readonly coolDown: CoolDown } {
   const state = emptyState();
   next(state, expire([granted(state, 'a', 1, COOL)]));
@@ -32,7 +32,7 @@ function closed(): { readonly state: State; readonly coolDown: CoolDown } {
 }
 
 describe('an expiry of a lease with a cool-down', () => {
-  it('closes the domain, although somebody waits', () => {
+  it('starts the cool-down, even if the domain has a waiter', () => {
     const state = emptyState();
     const lease = granted(state, 'a', 1, COOL);
     const waiter = queued(state, 'a', 2);
@@ -48,7 +48,7 @@ describe('an expiry of a lease with a cool-down', () => {
     expect(queueOf(state, domain('a'))).toEqual([waiter]);
   });
 
-  it('refuses acquires that do not wait with cool_down, and queues the others', () => {
+  it('rejects acquires that do not wait with cool_down, and queues the others', () => {
     const { state } = closed();
     const refused = { type: 'notGranted', reason: 'cool_down', current: undefined };
     expect(resultOf(state, acquire(state, 'a', 2))).toEqual(refused);
@@ -56,13 +56,13 @@ describe('an expiry of a lease with a cool-down', () => {
       type: 'queued',
       current: undefined,
     });
-    // Nor does the call of a waiter open it.
+    // The retry of a waiter does not end the cool-down either.
     expect(resultOf(state, acquire(state, 'a', 3))).toMatchObject({ type: 'queued' });
     expect(leaseOf(state, domain('a'))).toBeUndefined();
     expect(granted(state, 'b', 4).domain).toBe('b');
   });
 
-  it('is that of the lease which expired, also of one that was queued', () => {
+  it('uses the duration of that lease, also if it was granted from the queue', () => {
     const state = emptyState();
     const first = granted(state, 'a', 1);
     queued(state, 'a', 2, { coolDownMs: 77 });
@@ -73,13 +73,13 @@ describe('an expiry of a lease with a cool-down', () => {
   });
 });
 
-describe('whatever else ends a lease with a cool-down', () => {
+describe('any other end of a lease with a cool-down', () => {
   it.each([
     ['release', release],
     ['withdrawal', () => withdraw('a', 1)],
     ['force-release', forceRelease],
     ['end of a wait', () => endWait([1])],
-  ])('(%s) closes nothing', (_name, command) => {
+  ])('(%s) starts no cool-down', (_name, command) => {
     const state = emptyState();
     const lease = granted(state, 'a', 1, COOL);
     expect(next(state, command(lease)).closed).toEqual([]);
@@ -88,7 +88,7 @@ describe('whatever else ends a lease with a cool-down', () => {
 });
 
 describe('the end of a cool-down', () => {
-  it('opens the domain', () => {
+  it('makes the domain available', () => {
     const { state, coolDown } = closed();
     const expected = { result: { type: 'done' }, ...NOTHING, opened: [coolDown] };
     expect(next(state, endCoolDown([coolDown]))).toEqual(expected);
@@ -96,7 +96,7 @@ describe('the end of a cool-down', () => {
     expect(granted(state, 'a', 2).token).toBe(rev(4));
   });
 
-  it('hands over to the first waiter who is not detached, with its own revision as token', () => {
+  it('hands off to the first connected waiter, with the revision of its entry as the token', () => {
     const { state, coolDown } = closed();
     for (const request of [2, 3, 4]) queued(state, 'a', request);
     const applied = next(state, endCoolDown([coolDown], 1, [2]));
@@ -104,29 +104,29 @@ describe('the end of a cool-down', () => {
     expect(queueOf(state, domain('a')).map(({ requestId }) => requestId)).toEqual([id(2), id(4)]);
   });
 
-  it('compares: another one, an open domain or a held one stays as it is', () => {
+  it('changes nothing unless the domain and the start revision match a current cool-down', () => {
     const { state, coolDown } = closed();
     const nothing = { result: { type: 'done' }, ...NOTHING };
     expect(next(state, endCoolDown([{ domain: domain('a'), since: rev(1) }]))).toEqual(nothing);
     expect(next(state, endCoolDown([{ domain: domain('b'), since: coolDown.since }]))).toEqual(nothing);
-    // Listed twice, it is opened once.
+    // A cool-down that is listed twice ends once.
     expect(next(state, endCoolDown([coolDown, coolDown])).opened).toEqual([coolDown]);
     const lease = granted(state, 'a', 2, COOL);
     expect(next(state, endCoolDown([coolDown]))).toEqual(nothing);
     next(state, expire([lease]));
-    // An older entry must not open what was closed again meanwhile.
+    // An older entry must not end a cool-down that started later.
     expect(next(state, endCoolDown([coolDown]))).toEqual(nothing);
     expect(coolDownOf(state, domain('a'))?.since).toBe(state.revision - 1);
   });
 
-  it('of another term does nothing at all', () => {
+  it('from another term does nothing', () => {
     const { state, coolDown } = closed();
     queued(state, 'a', 2);
     expect(next(state, endCoolDown([coolDown], 1), 2)).toEqual({ result: { type: 'done' }, ...NOTHING });
     expect(coolDownOf(state, domain('a'))).toEqual(coolDown);
   });
 
-  it('opens many in one entry, each for its own queue', () => {
+  it('covers many domains in one entry, and hands off each to its own queue', () => {
     const state = emptyState();
     const leases = ['a', 'b', 'c'].map((name, n) => granted(state, name, n, COOL));
     const { closed: all } = next(state, expire(leases));

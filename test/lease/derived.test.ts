@@ -1,4 +1,4 @@
-/** What the state maintains step by step must equal what a fresh load of its records computes. */
+/** The data that the state maintains incrementally must equal the data that a fresh load of its records computes. */
 import { expect, it } from 'vitest';
 import { createRandom, nextInt, type Random } from '../../src/base/random.js';
 import type { Command } from '../../src/lease/commands.js';
@@ -53,7 +53,7 @@ function reloaded(state: State): State {
   return createState(summaryOf(state), HISTORY, state.revision, allRecords(state));
 }
 
-it.each(SEEDS)('a hash in steps is that of its first revision, whatever is applied meanwhile (seed %i)', (seed) => {
+it.each(SEEDS)('an incremental hash is that of its starting revision, despite later entries (seed %i)', (seed) => {
   const { state, change } = busyState(seed);
   const expected = hashState(state);
   const steps = hashInSteps(state);
@@ -64,13 +64,13 @@ it.each(SEEDS)('a hash in steps is that of its first revision, whatever is appli
   expect(state.scans).toEqual([]);
 });
 
-it.each(SEEDS)('the footprint does not depend on how the state came about (seed %i)', (seed) => {
+it.each(SEEDS)('the footprint equals that of the reloaded state (seed %i)', (seed) => {
   const { state } = busyState(seed);
   expect(state.footprint).toBeGreaterThan(0);
   expect(state.footprint).toBe(reloaded(state).footprint);
 });
 
-it.each(SEEDS)('a new prefix quota counts the leases and waiters that exist (seed %i)', (seed) => {
+it.each(SEEDS)('a new prefix quota counts the existing leases and waiters (seed %i)', (seed) => {
   const { state } = busyState(seed);
   const prefixes = ['a', 'd', 'd1', 'd50', 'd999', 'z'].map((prefix) => ({ prefix, leases: 1, waiters: 1 }));
   next(state, { type: 'limits', change: { prefixes }, by: 'ann' });

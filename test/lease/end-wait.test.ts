@@ -28,7 +28,7 @@ function waiting(count: number): { readonly state: State; readonly lease: Lease 
 }
 
 describe('the end of a wait', () => {
-  it('takes the waiter out of its queue, and its request is over', () => {
+  it('removes the waiter from its queue and finishes its request', () => {
     const { state } = waiting(2);
     const [waiter, behind] = queueOf(state, domain('a'));
     expect(next(state, endWait([2]))).toEqual({ result: { type: 'done' }, ...NOTHING, left: [waiter] });
@@ -39,7 +39,7 @@ describe('the end of a wait', () => {
     });
   });
 
-  it('takes back what an entry in between granted, and hands it on', () => {
+  it('revokes a grant made since the proposal, and hands off to the next waiter', () => {
     const { state, lease } = waiting(2);
     next(state, release(lease));
     const between = leaseOf(state, domain('a'));
@@ -58,14 +58,14 @@ describe('the end of a wait', () => {
     });
   });
 
-  it('passes over the detached when it hands on', () => {
+  it('skips disconnected waiters in the handoff', () => {
     const { state, lease } = waiting(3);
     next(state, release(lease));
     next(state, endWait([2], 1, [3]));
     expect(leaseOf(state, domain('a'))?.requestId).toBe(id(4));
   });
 
-  it('ends several of one queue, also when the first of them was granted in between', () => {
+  it('covers several waiters of one queue, even if the first was granted since the proposal', () => {
     const { state, lease } = waiting(2);
     next(state, release(lease));
     // Request 3, next in the queue, must not be granted by the entry that ends its own wait.
@@ -84,7 +84,7 @@ describe('the end of a wait', () => {
     [[3, 2], id(4)],
     [[2, 4], id(3)],
     [[4, 2, 4], id(3)],
-  ])('of %j at once hands on to the first who stays', (requests, holder) => {
+  ])('of requests %j in one entry hands off to the first remaining waiter', (requests, holder) => {
     const { state, lease } = waiting(3);
     next(state, release(lease));
     next(state, endWait(requests));
@@ -92,7 +92,7 @@ describe('the end of a wait', () => {
     expect(queueOf(state, domain('a'))).toEqual([]);
   });
 
-  it('of another term does nothing at all', () => {
+  it('from another term does nothing', () => {
     const { state, lease } = waiting(1);
     expect(next(state, endWait([2], 1), 2)).toEqual({ result: { type: 'done' }, ...NOTHING });
     next(state, release(lease));
@@ -100,7 +100,7 @@ describe('the end of a wait', () => {
     expect(leaseOf(state, domain('a'))?.requestId).toBe(id(2));
   });
 
-  it('of an id that is over or unknown does nothing, and remembers nothing', () => {
+  it('of a finished or unknown id does nothing and records nothing', () => {
     const { state } = waiting(1);
     next(state, withdraw('a', 2));
     const before = findRequest(state, id(2));
@@ -109,7 +109,7 @@ describe('the end of a wait', () => {
     expect(findRequest(state, id(77))).toBeUndefined();
   });
 
-  it('grants nothing where the domain stays free with a queue', () => {
+  it('grants nothing if the domain was already free with a queue', () => {
     const { state, lease } = waiting(2);
     next(state, release(lease, '', [2, 3]));
     expect(next(state, endWait([2])).granted).toEqual([]);

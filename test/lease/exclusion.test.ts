@@ -1,4 +1,4 @@
-/** The assertions that stay on in production: no domain twice at one revision, no revision skipped or repeated. */
+/** Tests the production assertions: no domain is granted twice at one revision, no revision is skipped or repeated. */
 import { describe, expect, it } from 'vitest';
 import { AssertionFailed } from '../../src/base/assert.js';
 import type { Revision } from '../../src/base/revision.js';
@@ -8,14 +8,14 @@ import type { Lease } from '../../src/lease/types.js';
 import { ASKED, domain, emptyState, granted, id, next, release, rev } from './kit.js';
 
 describe('the revision of an entry', () => {
-  it.each([0, 1, 3])('is refused when it is not the next one (offset %i after 1)', (offset) => {
+  it.each([0, 1, 3])('is rejected unless it is the next one (offset %i after 1)', (offset) => {
     const state = emptyState();
     next(state, undefined);
     expect(() => apply(state, { revision: rev(offset), term: 1 }, undefined)).toThrow(AssertionFailed);
     expect(state.revision).toBe(rev(1));
   });
 
-  it('is taken by a no-op too, so that the next grant has its own', () => {
+  it('is also consumed by a no-op', () => {
     const state = emptyState();
     next(state, undefined);
     next(state, undefined);
@@ -28,7 +28,7 @@ describe('a grant', () => {
     return { ...granted(emptyState(), 'a', request), token };
   }
 
-  it('of a domain that is held fails', () => {
+  it('of a held domain fails', () => {
     const state = emptyState();
     granted(state, 'a', 1);
     state.revision = rev(2);
@@ -37,7 +37,7 @@ describe('a grant', () => {
     }).toThrow(/while token \d+ is live/);
   });
 
-  it('of a domain that was granted and given up within the same entry fails at the end of the first', () => {
+  it('cannot end in the entry that made it', () => {
     const state = emptyState();
     state.revision = rev(1);
     const first = lease(1, rev(1));
@@ -47,7 +47,7 @@ describe('a grant', () => {
     }).toThrow(/not after its grant/);
   });
 
-  it('with a token that an ended lease had fails, whatever let that one end', () => {
+  it('with the token of an ended lease fails', () => {
     const state = emptyState();
     const first = granted(state, 'a', 1);
     next(state, release(first));
@@ -65,7 +65,7 @@ describe('a grant', () => {
     }).toThrow(/has token/);
   });
 
-  it.each(['live', 'over'])('to a request that is %s fails', (what) => {
+  it.each(['live', 'over'])('to a request that was already granted fails (%s)', (what) => {
     const state = emptyState();
     const other = granted(state, 'b', 1);
     if (what === 'over') next(state, release(other));
@@ -76,8 +76,8 @@ describe('a grant', () => {
   });
 });
 
-describe('an end', () => {
-  it('of a lease that is not live fails', () => {
+describe('ending', () => {
+  it('a lease that is not live fails', () => {
     const state = emptyState();
     const first = granted(state, 'a', 1);
     next(state, release(first));
@@ -87,7 +87,7 @@ describe('an end', () => {
     }).toThrow(/is not live/);
   });
 
-  it('of a lease as it was before a checkpoint fails: the caller looked at an old state', () => {
+  it('a lease through a stale copy from before a checkpoint fails', () => {
     const state = emptyState();
     const first = granted(state, 'a', 1);
     state.revision = rev(2);
@@ -97,7 +97,7 @@ describe('an end', () => {
     }).toThrow(/is not live/);
   });
 
-  it('of a request that is known, as one that never came, fails', () => {
+  it('a request without a grant fails if it holds a lease or has already finished', () => {
     const state = emptyState();
     granted(state, 'a', 1);
     state.revision = rev(2);
@@ -114,14 +114,14 @@ describe('an end', () => {
   });
 });
 
-describe('what an entry says it did', () => {
-  it('must be in the state afterwards: a grant that was lost fails', () => {
+describe('the check of the reported changes against the state', () => {
+  it('fails when a grant was lost', () => {
     const state = emptyState();
     state.leases.set = () => state.leases;
     expect(() => granted(state, 'a', 1)).toThrow(/the grant of a .* does not match the state/);
   });
 
-  it('must be gone from the state afterwards: an end that was lost fails', () => {
+  it('fails when the end of a lease was lost', () => {
     const state = emptyState();
     const lease = granted(state, 'a', 1);
     state.leases.delete = () => true;

@@ -43,8 +43,8 @@ function waitersOf(state: State, name = 'a'): readonly string[] {
   return queueOf(state, domain(name)).map(({ requestId }) => requestId);
 }
 
-describe.each(freeing)('a %s', (_name, command) => {
-  it('grants the domain to the first waiter in its own entry, whose revision is the token', () => {
+describe.each(freeing)('the entry that frees a domain (%s)', (_name, command) => {
+  it('grants the domain to the first waiter, with its own revision as the token', () => {
     const { state, lease } = waiting();
     const [first] = queueOf(state, domain('a'));
     const applied = next(state, command(lease, []));
@@ -60,7 +60,7 @@ describe.each(freeing)('a %s', (_name, command) => {
     expect(waitersOf(state)).toEqual([id(3), id(4)]);
   });
 
-  it('passes over the detached, who keep their place', () => {
+  it('skips disconnected waiters, which keep their positions', () => {
     const { state, lease } = waiting();
     next(state, command(lease, [2, 3]));
     const second = leaseOf(state, domain('a'));
@@ -70,27 +70,27 @@ describe.each(freeing)('a %s', (_name, command) => {
     expect(leaseOf(state, domain('a'))?.requestId).toBe(id(2));
   });
 
-  it('passes over nobody who is not named, even in front of those who are', () => {
+  it('skips only the waiters that it lists', () => {
     const { state, lease } = waiting();
     next(state, command(lease, [3, 4, 99]));
     expect(leaseOf(state, domain('a'))?.requestId).toBe(id(2));
   });
 
-  it('leaves the domain free with its queue when all are passed over', () => {
+  it('leaves the domain free with its queue when all waiters are skipped', () => {
     const { state, lease } = waiting();
     expect(next(state, command(lease, [4, 3, 2]))).toMatchObject({ granted: [], left: [] });
     expect(leaseOf(state, domain('a'))).toBeUndefined();
     expect(waitersOf(state)).toEqual([id(2), id(3), id(4)]);
   });
 
-  it('does not mind a detached waiter who has left since', () => {
+  it('ignores a listed waiter that has since left', () => {
     const { state, lease } = waiting();
     next(state, withdraw('a', 2));
     next(state, command(lease, [2]));
     expect(leaseOf(state, domain('a'))?.requestId).toBe(id(3));
   });
 
-  it('grants to one who joined after it was proposed', () => {
+  it('grants the domain to a waiter that joined after the proposal', () => {
     const state = emptyState();
     const lease = granted(state, 'a', 1);
     const late = command(lease, []);
@@ -99,7 +99,7 @@ describe.each(freeing)('a %s', (_name, command) => {
     expect(leaseOf(state, domain('a'))?.requestId).toBe(id(2));
   });
 
-  it('that ends nothing hands over nothing, even where the domain is free with a queue', () => {
+  it('hands off nothing if it ends no lease, even if the domain is free with a queue', () => {
     const { state, lease } = waiting();
     next(state, release(lease, '', [2, 3, 4]));
     expect(next(state, command(lease, []))).toMatchObject(NOTHING);
@@ -107,8 +107,8 @@ describe.each(freeing)('a %s', (_name, command) => {
   });
 });
 
-describe('first come, first served', () => {
-  it('holds over any number of hand-overs, each with a greater token', () => {
+describe('first-in, first-out order', () => {
+  it('holds over successive handoffs, each with a higher token', () => {
     const { state } = waiting();
     const order: string[] = [];
     const tokens: number[] = [];
@@ -123,7 +123,7 @@ describe('first come, first served', () => {
 });
 
 describe('an Expire of many leases', () => {
-  /** Domains d/0 to d/4, each held, each with a waiter but for the last. */
+  /** Domains d/0 to d/4 are held. Each has a waiter, except the last. */
   function many(): { readonly state: State; readonly leases: readonly Lease[] } {
     const state = emptyState();
     const leases = [0, 1, 2, 3, 4].map((n) => granted(state, `d/${n}`, n));
@@ -131,7 +131,7 @@ describe('an Expire of many leases', () => {
     return { state, leases };
   }
 
-  it('hands over each of them at its one revision', () => {
+  it('hands off every domain at the same revision', () => {
     const { state, leases } = many();
     const applied = next(state, expire(leases));
     expect(applied.ended.map(({ lease }) => lease)).toEqual(leases);
@@ -142,7 +142,7 @@ describe('an Expire of many leases', () => {
     expect(state.queues.size).toBe(0);
   });
 
-  it('leaves one token in several domains: what ends one of them does not touch the others', () => {
+  it('gives several domains the same token, and their leases end independently', () => {
     const { state, leases } = many();
     next(state, expire(leases));
     const [a, b, c, d] = [0, 1, 2, 3].map((n) => leaseOf(state, domain(`d/${n}`)));
@@ -158,14 +158,14 @@ describe('an Expire of many leases', () => {
       'expired',
       'force_released',
     ]);
-    // The token is nobody's in a domain where it was not granted.
+    // The token identifies no lease in a domain where it was not granted.
     const elsewhere = { domain: domain('d/4'), token: a.token };
     expect(describeEnd(state, elsewhere).reason).toBe('never_granted');
     expect(resultOf(state, release(elsewhere))).toMatchObject({ released: false });
     expect(leaseOf(state, d.domain)).toBe(d);
   });
 
-  it('forgets the ends of one token in several domains apart', () => {
+  it('gives several domains the same token, and their ends are recorded separately', () => {
     const { state, leases } = many();
     next(state, expire(leases));
     const [a, b] = [leaseOf(state, domain('d/0')), leaseOf(state, domain('d/1'))];
@@ -176,32 +176,32 @@ describe('an Expire of many leases', () => {
     expect([of(a), of(b)]).toEqual(['d/0', 'd/1']);
   });
 
-  it('hands over only what it ended', () => {
+  it('hands off only the domains whose leases it ended', () => {
     const { state, leases } = many();
     const changed = leases.map((lease, n) => ({ ...lease, version: n % 2 }));
     expect(next(state, expire(changed)).granted.map((lease) => lease.domain)).toEqual(['d/0', 'd/2']);
   });
 
-  it('of another term hands over nothing', () => {
+  it('from another term hands off nothing', () => {
     const { state, leases } = many();
     expect(next(state, expire(leases, 2), 3)).toEqual({ result: { type: 'done' }, ...NOTHING });
   });
 });
 
-describe('while grants are held back', () => {
-  it('acquires wait or are answered recovering, also of what is free', () => {
+describe('during a grant freeze', () => {
+  it('an acquire waits or gets recovering, even for a free domain', () => {
     const state = emptyState({ holding: true });
     const recovering = { type: 'notGranted', reason: 'recovering', current: undefined };
     expect(resultOf(state, acquire(state, 'a', 1))).toEqual(recovering);
     const waiter = queued(state, 'a', 2);
-    // Its repetition finds the domain free and is not granted either.
+    // The retry of the waiter finds the domain free, but is not granted either.
     expect(resultOf(state, acquire(state, 'a', 2))).toEqual({ type: 'queued', waiter, current: undefined });
-    // A name that does not count yet has nothing to wait for.
+    // A semaphore that does not exist yet has no queue.
     expect(resultOf(state, acquire(state, 'gpu', 3, { slots: 2, waitMs: 9 }))).toEqual(recovering);
     expect(liveCount(state)).toBe(0);
   });
 
-  it('nothing is handed over, and a waiter can still leave', () => {
+  it('there is no handoff, and a waiter can still leave', () => {
     const state = emptyState();
     const lease = granted(state, 'a', 1, { coolDownMs: 9 });
     queued(state, 'a', 2);
@@ -213,7 +213,7 @@ describe('while grants are held back', () => {
     expect(waitersOf(state)).toEqual([id(3)]);
   });
 
-  it('and afterwards the next call of a waiter is granted', () => {
+  it('a waiter queues, and its first retry after the freeze is granted', () => {
     const state = emptyState({ holding: true });
     queued(state, 'a', 1);
     queued(state, 'a', 2);

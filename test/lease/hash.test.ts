@@ -25,7 +25,7 @@ function sample(): State {
   return state;
 }
 
-/** Changes a record where it is of that kind. */
+/** Each of these functions changes the records of one kind and leaves the others alone. */
 const inLease =
   (more: Partial<Lease>) =>
   (record: StateRecord): StateRecord =>
@@ -70,7 +70,7 @@ describe('the hash of a state', () => {
     expect(new Set(records.map(({ type }) => type)).size).toBe(5);
   });
 
-  it('does not depend on the order in which leases and waiters came', () => {
+  it('does not depend on the order in which records are loaded', () => {
     const forward = [record('x', 8, rev(2)), record('y', 9, rev(3)), ...records];
     const build = (list: StateRecord[]): string =>
       hashState(createState(summaryOf(state), HISTORY, state.revision, list));
@@ -129,7 +129,7 @@ describe('the hash of a state', () => {
     },
   );
 
-  it('changes with the number of slots of a counting name, and with the name', () => {
+  it('changes with the slot count and the name of a semaphore', () => {
     expect(hashOf(inCounting({ slots: 3 }))).not.toBe(hashOf());
     const named = (name: string): string => {
       const semaphore: StateRecord = {
@@ -142,7 +142,7 @@ describe('the hash of a state', () => {
     expect(named('x')).not.toBe(named('y'));
   });
 
-  it('tells the same fields of a waiter and of a lease apart', () => {
+  it('differs between the five kinds of record', () => {
     const only = (type: StateRecord['type']): string => {
       const some = records.filter((one) => one.type === type || one.type === 'semaphore');
       return hashState(createState(summaryOf(state), HISTORY, state.revision, some));

@@ -1,6 +1,6 @@
 /**
- * What is over leaves nothing in memory (issue: heap flat). Here a tenth of it, with a tenth of the finished requests
- * and of the log, so that both are full before the heap is first looked at; `npm run bench heap` does the whole.
+ * Finished requests must not leak memory. This test is `npm run bench heap` at a tenth of the size. The request table
+ * and the log are also scaled to a tenth, so that both are full before the first measurement.
  */
 import { execFile } from 'node:child_process';
 import { dirname, join } from 'node:path';
@@ -28,13 +28,13 @@ beforeAll(async () => {
 }, 60_000);
 
 test.each(['failed', 'timedOut', 'dropped'])(
-  'the heap is flat between the 10 000th and the 60 000th of those that are %s',
+  'the heap stays flat between request 10 000 and request 60 000 (%s)',
   async (kind) => {
     const args = ['--expose-gc', join(out, 'heap-child.mjs'), kind, '60000', '10000', '6000', '800000'];
     const { stdout } = await promisify(execFile)(process.execPath, args);
     const { before, after } = JSON.parse(stdout) as { before: number; after: number };
     expect(before).toBeGreaterThan(1_000_000);
-    // Less than 24 bytes each: nothing that was kept of one would be so small.
+    // The bound is 24 bytes per request. Any leaked object would be larger.
     expect(after - before).toBeLessThan(1_200_000);
   },
   120_000,

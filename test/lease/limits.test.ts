@@ -1,4 +1,4 @@
-/** The entry that changes limits: what is there stays, what is new is refused or let in. */
+/** Tests the entry that changes limits. Existing leases and waiters stay, and the limits apply to new requests. */
 import { describe, expect, it } from 'vitest';
 import { STATE_LIMITS } from '../../src/base/limits.js';
 import type { Command } from '../../src/lease/commands.js';
@@ -29,7 +29,7 @@ function change(limits: Partial<ChangeableLimits>): Command {
 }
 
 describe('a change of limits', () => {
-  it('sets what it names, leaves the rest, changes nothing else, and may be repeated', () => {
+  it('sets only the named limits, and is idempotent', () => {
     const state = emptyState({ limits: { queue: 3 } });
     const before = state.limits;
     const after = { ...before, queue: 7, prefixes: [{ prefix: 'a', leases: 1, waiters: 1 }] };
@@ -40,13 +40,13 @@ describe('a change of limits', () => {
     expect(resultOf(state, change({ leasesPerPrincipal: 9 }))).toMatchObject({
       after: { ...after, leasesPerPrincipal: 9 },
     });
-    // What no operator sets is as it was.
+    // The limits that an operator cannot set are unchanged.
     const { finishedRequests, semaphores } = STATE_LIMITS;
     expect(state.limits).toMatchObject({ finishedRequests: before.finishedRequests, semaphores });
     expect(before.finishedRequests).not.toBe(finishedRequests);
   });
 
-  it('to less than waits ends nobody: waiters are granted in order, new ones are refused', () => {
+  it('to below the current usage keeps the existing waiters in order, and rejects new ones', () => {
     const state = emptyState();
     const first = granted(state, 'a', 1);
     for (const request of [2, 3, 4]) queued(state, 'a', request);
@@ -54,11 +54,11 @@ describe('a change of limits', () => {
     expect(queueOf(state, domain('a')).map(({ requestId }) => requestId)).toEqual([2, 3, 4].map(id));
     expect(resultOf(state, acquire(state, 'a', 5, WAITS))).toMatchObject({ reason: 'queue_full' });
     expect(resultOf(state, acquire(state, 'b', 6))).toMatchObject({ type: 'overQuota', limit: 1 });
-    // A call for one who waits is answered as before.
+    // The retry of an existing waiter gets the same response as before.
     expect(resultOf(state, acquire(state, 'a', 2, { waitMs: 60_000 })).type).toBe('queued');
     next(state, release(first));
     expect(leaseOf(state, domain('a'))?.requestId).toBe(id(2));
-    // One waits too many: a waiter that finds its domain free is granted all the same.
+    // A waiter that finds its domain free is granted, even though the queue is over the limit.
     const second = leaseOf(state, domain('a'));
     if (second === undefined) throw new Error('it was handed over');
     next(state, release(second, '', [3, 4]));
@@ -66,7 +66,7 @@ describe('a change of limits', () => {
     expect(resultOf(state, acquire(state, 'a', 3, { waitMs: 60_000 })).type).toBe('granted');
   });
 
-  it('to more lets in what was refused', () => {
+  it('to higher values admits requests that were rejected', () => {
     const state = emptyState({ limits: { queue: 0, leasesPerPrincipal: 1 } });
     granted(state, 'a', 1);
     expect(resultOf(state, acquire(state, 'b', 2)).type).toBe('overQuota');
@@ -76,7 +76,7 @@ describe('a change of limits', () => {
     queued(state, 'a', 3);
   });
 
-  it('counts what is below a new prefix already, its slots and waiters too, and forgets the old one', () => {
+  it('counts the existing leases, slots and waiters under a new prefix, and drops the old prefix', () => {
     const state = emptyState({ limits: { prefixes: [{ prefix: 'old', leases: 0, waiters: 0 }] } });
     granted(state, 'eu/a', 1);
     granted(state, 'eu/gpu', 2, { slots: 3 });
@@ -94,13 +94,13 @@ describe('a change of limits', () => {
     granted(state, 'eu/b', 7);
     expect(resultOf(state, acquire(state, 'eu/c', 8))).toMatchObject({ of: 'prefix eu/', what: 'leases', limit: 4 });
     granted(state, 'old/a', 9);
-    // Loaded anew it counts the same.
+    // Saving a snapshot does not change the counts.
     const table = createTable(emptyState());
     saveSnapshot(table, state);
     expect(state.counts.prefixes.get('eu/')).toEqual({ leases: 4, waiters: 1 });
   });
 
-  it('is in the next cut and in the hash; a cut that waits for the disk keeps the limits of its revision', () => {
+  it('is in the next snapshot and in the hash, and does not alter an earlier snapshot', () => {
     const state = emptyState();
     const table = createTable(state);
     granted(state, 'a', 1);

@@ -1,4 +1,4 @@
-/** What a loaded table may not say: each contradiction among waiters, cool-downs, counting names and limits. */
+/** Loading must reject every contradiction among the records of waiters, cool-downs, semaphores and limits. */
 import { describe, expect, it } from 'vitest';
 import type { Revision } from '../../src/base/revision.js';
 import { CorruptState, createState } from '../../src/lease/load.js';
@@ -33,8 +33,8 @@ function stateOf(...records: StateRecord[]): State {
   return createState(summary(), HISTORY, rev(9), records);
 }
 
-describe('a state made of records', () => {
-  it('may have all that does not contradict itself', () => {
+describe('a state loaded from records', () => {
+  it('accepts a consistent mix of all kinds of record', () => {
     const state = stateOf(
       waits('a', 3, rev(4)),
       waits('gpu', 4, rev(5), { slots: 2 }),
@@ -45,9 +45,9 @@ describe('a state made of records', () => {
       counts('gpu', 2),
       closed('b'),
       waits('b', 5, rev(6)),
-      // A free domain with a queue.
+      // This domain is free and has a queue.
       waits('c', 6, rev(7)),
-      // One token ended in two domains, and lives in a third.
+      // One token has ended in two domains and is live in others.
       over(7, rev(8), { token: rev(1), domain: domain('x') }),
       over(8, rev(9), { token: rev(1), domain: domain('gpu#0') }),
     );
@@ -61,7 +61,7 @@ describe('a state made of records', () => {
     ]);
   });
 
-  it('orders a queue by the revisions, in whatever order its records come', () => {
+  it('orders a queue by revision, regardless of the order of the records', () => {
     const records = [waits('a', 3, rev(8)), waits('a', 1, rev(3)), waits('a', 2, rev(5))];
     const order = stateOf(...records).queues.get(domain('a'));
     expect(order?.map(({ requestId }) => requestId)).toEqual([id(1), id(2), id(3)]);
@@ -75,30 +75,30 @@ describe('a state made of records', () => {
       [{ ...closed('a'), domain: domain('b') } as StateRecord],
     ],
     ['two cool-downs of a domain', /two cool-downs of domain a/, [closed('a'), closed('a', rev(3))]],
-    ['a domain that is held and closed', /a has both a lease and a cool-down/, [held('a', 1), closed('a')]],
+    ['a domain that is held and in cool-down', /a has both a lease and a cool-down/, [held('a', 1), closed('a')]],
     [
-      'a cool-down since the base',
+      'a cool-down that began at the base',
       /cool-down of a began at \d+, not above the incarnation's base/,
       [closed('a', BASE)],
     ],
-    ['a cool-down of the future', /cool-down of a began at \d+, above the applied revision/, [closed('a', rev(10))]],
-    ['a cool-down of a counting name', /gpu is used as an exclusive domain/, [gpu, closed('gpu')]],
-    ['a cool-down of a slot of no name', /gpu#0 is not a slot/, [closed('gpu#0')]],
-    ['a cool-down of a slot too many', /gpu#2 is not a slot/, [gpu, closed('gpu#2')]],
+    ['a future cool-down', /cool-down of a began at \d+, above the applied revision/, [closed('a', rev(10))]],
+    ['a cool-down of a semaphore', /gpu is used as an exclusive domain/, [gpu, closed('gpu')]],
+    ['a cool-down of a slot without a semaphore', /gpu#0 is not a slot/, [closed('gpu#0')]],
+    ['a cool-down of a slot out of range', /gpu#2 is not a slot/, [gpu, closed('gpu#2')]],
 
     [
-      'a counting name under another',
+      'a semaphore under another name',
       /record of semaphore b holds semaphore gpu/,
       [{ ...gpu, domain: domain('b') } as StateRecord],
     ],
-    ['two records of a counting name', /two records of semaphore gpu/, [gpu, counts('gpu', 3)]],
-    ['a counting name that is a slot', /gpu#0 has the name of a slot/, [counts('gpu#0', 2)]],
-    ['a counting name of one slot', /gpu has 1 slots/, [counts('gpu', 1)]],
-    ['a counting name of too many slots', /gpu has 1001 slots/, [counts('gpu', 1_001)]],
-    ['a counting name that is held as a whole', /gpu is used as an exclusive domain/, [gpu, held('gpu', 1)]],
-    ['a lease of a slot of no name', /gpu#0 is not a slot/, [held('gpu#0', 1)]],
-    ['a lease of a slot too many', /gpu#2 is not a slot/, [gpu, held('gpu#2', 1)]],
-    ['a lease of a slot written otherwise', /gpu#01 is not a slot/, [gpu, held('gpu#01', 1)]],
+    ['two records of a semaphore', /two records of semaphore gpu/, [gpu, counts('gpu', 3)]],
+    ['a semaphore named like a slot', /gpu#0 has the name of a slot/, [counts('gpu#0', 2)]],
+    ['a semaphore with one slot', /gpu has 1 slots/, [counts('gpu', 1)]],
+    ['a semaphore with too many slots', /gpu has 1001 slots/, [counts('gpu', 1_001)]],
+    ['an exclusive lease of a semaphore', /gpu is used as an exclusive domain/, [gpu, held('gpu', 1)]],
+    ['a lease of a slot without a semaphore', /gpu#0 is not a slot/, [held('gpu#0', 1)]],
+    ['a lease of a slot out of range', /gpu#2 is not a slot/, [gpu, held('gpu#2', 1)]],
+    ['a lease of a slot with a leading zero', /gpu#01 is not a slot/, [gpu, held('gpu#01', 1)]],
 
     [
       'a waiter under another revision',
@@ -106,27 +106,27 @@ describe('a state made of records', () => {
       [{ ...waits('a', 1, rev(3)), queuedAt: rev(4) } as StateRecord],
     ],
     ['two waiters of one revision', /two waiters queued at/, [waits('a', 1, rev(3)), waits('b', 2, rev(3))]],
-    ['a waiter of the base', /was queued at \d+, not above the incarnation's base/, [waits('a', 1, BASE)]],
-    ['a waiter of the future', /was queued at \d+, above the applied revision/, [waits('a', 1, rev(10))]],
+    ['a waiter queued at the base', /was queued at \d+, not above the incarnation's base/, [waits('a', 1, BASE)]],
+    ['a waiter queued in the future', /was queued at \d+, above the applied revision/, [waits('a', 1, rev(10))]],
     ['a request that waits twice', /waiting request \S+ appears twice/, [waits('a', 1, rev(3)), waits('b', 1, rev(4))]],
     ['a request that waits and holds', /waiting request \S+ appears twice/, [held('a', 1), waits('b', 1, rev(4))]],
     [
-      'a request that waits and is over',
+      'a request that waits and has finished',
       /finished request \S+ appears twice/,
       [waits('a', 1, rev(3)), over(1, rev(4))],
     ],
-    ['a waiter for a slot of its own', /waits for one of/, [gpu, waits('gpu#0', 1, rev(3))]],
+    ['a waiter for a specific slot', /waits for one of/, [gpu, waits('gpu#0', 1, rev(3))]],
     ['a waiter for slots of an exclusive name', /waits for one of 2 slots of a/, [waits('a', 1, rev(3), { slots: 2 })]],
-    ['a waiter for a counting name as a whole', /waits for one of 1 slots of gpu/, [gpu, waits('gpu', 1, rev(3))]],
+    ['an exclusive waiter for a semaphore', /waits for one of 1 slots of gpu/, [gpu, waits('gpu', 1, rev(3))]],
     ['a waiter for another number of slots', /waits for one of 3 slots/, [gpu, waits('gpu', 1, rev(3), { slots: 3 })]],
 
     [
-      'a slot with one token twice',
+      'a token that was granted twice in a slot',
       /token \d+ of gpu#0 was granted twice/,
       [gpu, held('gpu#0', 1), over(2, rev(4), { token: rev(1), domain: domain('gpu#0') })],
     ],
   ];
-  it.each(wrong)('refuses %s', (_name, message, records) => {
+  it.each(wrong)('rejects %s', (_name, message, records) => {
     for (const list of [records, records.toReversed()]) {
       expect(() => stateOf(...list)).toThrow(CorruptState);
       expect(() => stateOf(...list)).toThrow(message);
@@ -135,22 +135,22 @@ describe('a state made of records', () => {
 
   const prefix = { prefix: 'a', leases: 1, waiters: 1 };
   const limits: [string, RegExp, Partial<StateLimits>][] = [
-    ['a negative limit', /its limit queue is -1/, { queue: -1 }],
-    ['half a lease', /its limit leasesPerPrincipal is 0.5/, { leasesPerPrincipal: 0.5 }],
-    ['no number', /its limit waitersPerPrincipal is NaN/, { waitersPerPrincipal: Number.NaN }],
-    ['no end', /its limit semaphores is Infinity/, { semaphores: Number.POSITIVE_INFINITY }],
+    ['a negative value', /its limit queue is -1/, { queue: -1 }],
+    ['a fraction', /its limit leasesPerPrincipal is 0.5/, { leasesPerPrincipal: 0.5 }],
+    ['NaN', /its limit waitersPerPrincipal is NaN/, { waitersPerPrincipal: Number.NaN }],
+    ['Infinity', /its limit semaphores is Infinity/, { semaphores: Number.POSITIVE_INFINITY }],
     ['two quotas of one prefix', /two quotas have the same prefix/, { prefixes: [prefix, { ...prefix, leases: 2 }] }],
-    ['a wrong quota of a prefix', /its limit of leases for prefix a is -1/, { prefixes: [{ ...prefix, leases: -1 }] }],
-    ['a quota of slots', /the quota prefix gpu# must be segments of/, { prefixes: [{ ...prefix, prefix: 'gpu#' }] }],
-    ['another one', /its limit of waiters for prefix a is 1.5/, { prefixes: [{ ...prefix, waiters: 1.5 }] }],
+    ['a negative prefix quota', /its limit of leases for prefix a is -1/, { prefixes: [{ ...prefix, leases: -1 }] }],
+    ['a # in a prefix', /the quota prefix gpu# must be segments of/, { prefixes: [{ ...prefix, prefix: 'gpu#' }] }],
+    ['a fractional quota', /its limit of waiters for prefix a is 1.5/, { prefixes: [{ ...prefix, waiters: 1.5 }] }],
   ];
-  it.each(limits)('refuses limits with %s', (_name, message, changed) => {
+  it.each(limits)('rejects limits with %s', (_name, message, changed) => {
     const build = (): unknown => createState(summary({ limits: changed }), HISTORY, rev(9), []);
     expect(build).toThrow(CorruptState);
     expect(build).toThrow(message);
   });
 
-  it('keeps what exceeds a limit that was lower when it was loaded than when it came', () => {
+  it('keeps the leases and waiters that exceed a limit that has since been lowered', () => {
     const limited = summary({ limits: { queue: 1, leasesPerPrincipal: 0, waitersPerPrincipal: 0, semaphores: 0 } });
     const records = [counts('gpu', 2), held('gpu#0', 1), waits('a', 2, rev(3)), waits('a', 3, rev(4))];
     const state = createState(limited, HISTORY, rev(9), records);

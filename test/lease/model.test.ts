@@ -27,13 +27,13 @@ const holds = fc.oneof({ arbitrary: fc.constant(false), weight: 3 }, { arbitrary
 const many = { minLength: 1, maxLength: 150, size: 'max' } as const;
 const operations = fc.array(operation, many);
 
-/** The same state out of its records, in another order. */
+/** The same state, loaded from its records in reverse order. */
 function reloaded(state: State): State {
   return createState(summaryOf(state), HISTORY, state.revision, [...allRecords(state)].reverse());
 }
 
 describe('apply, over random commands with small limits', () => {
-  it('gives the results, changes and state of the model, also when it is loaded anew in between', () => {
+  it('matches the model in results, changes and state, also across reloads', () => {
     const steps = fc.array(fc.record({ one: operation, reload: fc.nat({ max: 7 }) }), many);
     fc.assert(
       fc.property(steps, holds, (list, holding) => {
@@ -54,7 +54,7 @@ describe('apply, over random commands with small limits', () => {
     );
   });
 
-  it('gives one order of tokens and at most one live lease in each domain and slot', () => {
+  it('gives increasing tokens in each domain and slot, and at most one grant per domain in an entry', () => {
     fc.assert(
       fc.property(operations, (list) => {
         const model = new Model(summary(options(false)));
@@ -64,7 +64,7 @@ describe('apply, over random commands with small limits', () => {
           const command = commandOf(one, model);
           model.apply(0, command);
           const { granted } = next(state, command, 0);
-          // Several grants of one entry share its token, so each is of another domain.
+          // The grants of one entry share its token, so they must be for different domains.
           expect(new Set(granted.map(({ domain }) => domain)).size).toBe(granted.length);
           for (const { domain, token } of granted) {
             expect(token).toBeGreaterThan(newest.get(domain) ?? 0);
@@ -79,7 +79,7 @@ describe('apply, over random commands with small limits', () => {
 });
 
 describe('the records, over random commands', () => {
-  it('are the state: it comes back from them with the same hash after every entry, in any order of the records', () => {
+  it('restore the state with the same hash after every entry, when loaded in reverse order', () => {
     fc.assert(
       fc.property(operations, holds, (list, holding) => {
         const model = new Model(summary(options(holding)));
@@ -100,7 +100,7 @@ describe('the records, over random commands', () => {
     );
   });
 
-  it('gathered cut by cut give the same state, whatever the rhythm, and a restart goes on as if nothing had been', () => {
+  it('give the same state for any snapshot schedule, also across restarts', () => {
     const step = { one: operation, cutA: fc.boolean(), cutB: fc.nat({ max: 9 }), restart: fc.nat({ max: 9 }) };
     fc.assert(
       fc.property(fc.array(fc.record(step), many), (list) => {
@@ -142,7 +142,7 @@ describe('the records, over random commands', () => {
   });
 });
 
-/** What an entry changed, each list in an order of its own. */
+/** The changes of an entry, with each list sorted. */
 function inOrderOf({ granted, ended, queued, left, closed, opened }: Applied): object {
   return {
     granted: granted.map(leaseKey).sort(),
@@ -154,7 +154,7 @@ function inOrderOf({ granted, ended, queued, left, closed, opened }: Applied): o
   };
 }
 
-/** The same from the model, by comparing it with what it was. */
+/** The same changes for the model, found by comparing it with its previous state. */
 function changesOf(model: Model, before: Pick<Model, 'leases' | 'waiters' | 'coolDowns'>): object {
   const { leases, waiters, coolDowns, finished, revision } = model;
   const gone = before.leases.filter((lease) => model.live(lease) === undefined);

@@ -1,4 +1,4 @@
-/** The order of names that a List shows, against a plain sorted array; blocks split and vanish on the way. */
+/** Compares the name index behind List with a sorted array, while blocks of the index split and disappear. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Domain } from '../../src/base/ids.js';
@@ -12,7 +12,7 @@ function expected(all: Iterable<string>, prefix: string, after: string, limit: n
 }
 
 describe('the names of a List', () => {
-  it('are those of a sorted array, over thousands of additions and removals', () => {
+  it('match a sorted array over thousands of additions and removals', () => {
     const name = fc.nat({ max: 2_999 }).map((n) => `${'abc'.charAt(n % 3)}/${n}`);
     const question = fc.record({
       prefix: fc.constantFrom('', 'a', 'b/', 'b/1', 'c/29', 'd'),
@@ -42,7 +42,7 @@ describe('the names of a List', () => {
     );
   });
 
-  it('come page by page, each once', () => {
+  it('are returned in pages, each name once', () => {
     const names: Names = [];
     for (let n = 0; n < 2_000; n++) addName(names, domain(`n/${n}`));
     const pages: Domain[] = [];
@@ -57,8 +57,8 @@ describe('the names of a List', () => {
   });
 });
 
-describe('a name is shown', () => {
-  it('while it is held, waited for or closed, and no longer', () => {
+describe('a name is listed', () => {
+  it('only while it is held, has waiters or is in cool-down', () => {
     const state = emptyState();
     const shown = (): readonly string[] => listNames(state, '', '', 99);
     const lease = granted(state, 'a', 1, { coolDownMs: 5 });
@@ -72,7 +72,7 @@ describe('a name is shown', () => {
     expect(shown()).toEqual([]);
   });
 
-  it('as a slot where it is held, and as a name where it is waited for', () => {
+  it('by slot for the leases of a semaphore, and by itself for the waiters', () => {
     const state = emptyState();
     const slots = [1, 2].map((request) => granted(state, 'gpu', request, { slots: 2 }));
     queued(state, 'gpu', 3, { slots: 2 });

@@ -6,8 +6,8 @@ import { liveCount } from '../../src/lease/lookup.js';
 import type { Lease } from '../../src/lease/types.js';
 import { acquire, emptyState, expire, granted, next, others, release, resultOf, withdraw } from './kit.js';
 
-describe('a copy of an Acquire that comes after its record was evicted', () => {
-  it('A: finds its live lease, because a live lease keeps its id for as long as it lives', () => {
+describe('a duplicate Acquire that arrives after evictions', () => {
+  it('finds its live lease, because the id of a live lease is never evicted', () => {
     const state = emptyState({ keep: 3 });
     const command = acquire(state, 'a', 1);
     const first = resultOf(state, command);
@@ -16,7 +16,7 @@ describe('a copy of an Acquire that comes after its record was evicted', () => {
     expect(liveCount(state)).toBe(1);
   });
 
-  it('B: is too old, and not granted to nobody, when the lease was released', () => {
+  it('is too old, and is not granted again, if its lease was released', () => {
     const state = emptyState({ keep: 3 });
     const command = acquire(state, 'a', 1);
     const lease = granted(state, 'a', 1, command);
@@ -27,7 +27,7 @@ describe('a copy of an Acquire that comes after its record was evicted', () => {
     expect(liveCount(state)).toBe(0);
   });
 
-  it('C: is too old when a Withdraw had overtaken it', () => {
+  it('is too old if a Withdraw overtook it', () => {
     const state = emptyState({ keep: 3 });
     const command = acquire(state, 'a', 1);
     next(state, withdraw('a', 1));
@@ -37,7 +37,7 @@ describe('a copy of an Acquire that comes after its record was evicted', () => {
     expect(liveCount(state)).toBe(0);
   });
 
-  it('leaves a new id that has seen the revision of the refusal free to own', () => {
+  it('does not block a new id that has seen the revision of the rejection', () => {
     const state = emptyState({ keep: 3 });
     const old = acquire(state, 'a', 1);
     others(state, 4, 100);
@@ -47,8 +47,8 @@ describe('a copy of an Acquire that comes after its record was evicted', () => {
   });
 });
 
-describe('any number of copies, however late', () => {
-  // A client makes an id with the revision that it has seen, then every message of it may arrive at any time, repeatedly.
+describe('any number of duplicates, however late,', () => {
+  // A client creates an id with its seen revision. Each message for that id may then arrive at any time, repeatedly.
   const message = fc.record({
     request: fc.nat({ max: 9 }),
     kind: fc.constantFrom(

@@ -1,4 +1,4 @@
-/** Queueing: who may wait, where it stands, what a waiter's repeated call is answered. */
+/** Tests queueing: which requests may wait, their positions, and the response to the retry of a waiter. */
 import { describe, expect, it } from 'vitest';
 import { findRequest, leaseOf, position, queueOf } from '../../src/lease/lookup.js';
 import {
@@ -20,8 +20,8 @@ import {
 
 const WAIT = { waitMs: 60_000 };
 
-describe('an acquire that may wait, of a held domain', () => {
-  it('is queued with all that it asked for, and is told of the lease in its way', () => {
+describe('an acquire that may wait', () => {
+  it('is queued with all its parameters if the domain is held, and gets the blocking lease', () => {
     const state = emptyState();
     const lease = granted(state, 'a', 1);
     const asks = {
@@ -52,7 +52,7 @@ describe('an acquire that may wait, of a held domain', () => {
     expect(leaseOf(state, domain('a'))).toBe(lease);
   });
 
-  it('stands behind those who came before, and moves up as they leave', () => {
+  it('queues behind earlier waiters, and moves up as they leave', () => {
     const state = emptyState();
     granted(state, 'a', 1);
     granted(state, 'b', 2);
@@ -65,13 +65,13 @@ describe('an acquire that may wait, of a held domain', () => {
     expect(queueOf(state, domain('a'))).toEqual([first, third]);
   });
 
-  it('is granted at once where the domain is free, however long it would have waited', () => {
+  it('is granted immediately if the domain is free', () => {
     const state = emptyState();
     expect(granted(state, 'a', 1, WAIT).token).toBe(rev(1));
     expect(queueOf(state, domain('a'))).toEqual([]);
   });
 
-  it('is refused when the queue is full, and remembered nowhere; there is room again when one leaves', () => {
+  it('is rejected and not recorded when the queue is full, and is queued once a waiter leaves', () => {
     const state = emptyState({ limits: { queue: 2 } });
     const lease = granted(state, 'a', 1);
     granted(state, 'b', 2);
@@ -81,13 +81,13 @@ describe('an acquire that may wait, of a held domain', () => {
     const full = { type: 'notGranted', reason: 'queue_full', current: lease };
     expect(next(state, command)).toEqual({ result: full, ...NOTHING });
     expect(findRequest(state, id(5))).toBeUndefined();
-    // The limit is that of each domain.
+    // The limit applies to each domain separately.
     queued(state, 'b', 6);
     next(state, withdraw('a', 3));
     expect(resultOf(state, command).type).toBe('queued');
   });
 
-  it('that has seen less than what is forgotten is too old, rather than queued', () => {
+  it('is too old, rather than queued, if its seen revision is below the evicted revision', () => {
     const state = emptyState({ keep: 1 });
     const old = acquire(state, 'a', 1, WAIT);
     granted(state, 'a', 2);
@@ -97,8 +97,8 @@ describe('an acquire that may wait, of a held domain', () => {
   });
 });
 
-describe('a known id that waits', () => {
-  it('is answered its place again, and changes nothing', () => {
+describe('the retry of a waiter', () => {
+  it('returns the same waiter and changes nothing', () => {
     const state = emptyState();
     const lease = granted(state, 'a', 1);
     const waiter = queued(state, 'a', 2);
@@ -114,7 +114,7 @@ describe('a known id that waits', () => {
     ['cool_down_ms', { coolDownMs: 1 }],
     ['slots', { slots: 2 }],
     ['owner', { owner: 'CN=b' }],
-  ])('is refused with other contents, and the difference is named: %s', (difference, more) => {
+  ])('is rejected if it has a different %s', (difference, more) => {
     const state = emptyState();
     granted(state, 'a', 1);
     const waiter = queued(state, 'a', 2, { owner: 'CN=a' });
@@ -123,7 +123,7 @@ describe('a known id that waits', () => {
     expect(queueOf(state, domain('a'))).toEqual([waiter]);
   });
 
-  it('keeps its place while everything else is forgotten around it', () => {
+  it('still finds the waiter after many other requests are evicted', () => {
     const state = emptyState({ keep: 2 });
     granted(state, 'a', 1);
     const command = acquire(state, 'a', 2, WAIT);
@@ -132,7 +132,7 @@ describe('a known id that waits', () => {
     expect(resultOf(state, command)).toEqual(result);
   });
 
-  it('that finds its domain free is granted by its own entry, with the metadata that it was queued with', () => {
+  it('is granted by its own entry if the domain is free, with the metadata that was queued', () => {
     const state = emptyState();
     const lease = granted(state, 'a', 1);
     const waiter = queued(state, 'a', 2, { metadata: [['k', 'v']] });
@@ -156,7 +156,7 @@ describe('a known id that waits', () => {
     expect(queueOf(state, domain('a'))).toEqual([]);
   });
 
-  it('is granted then wherever it stands: those in front of it are not called for', () => {
+  it('is granted a free domain from any position, ahead of disconnected waiters', () => {
     const state = emptyState();
     const lease = granted(state, 'a', 1);
     const [first, , third] = [queued(state, 'a', 2), queued(state, 'a', 3), queued(state, 'a', 4)];
@@ -165,20 +165,20 @@ describe('a known id that waits', () => {
     expect(queueOf(state, domain('a'))).toEqual([first, third]);
   });
 
-  it('that was queued and is over is answered with its end', () => {
+  it('that has finished reports how it ended', () => {
     const state = emptyState();
     granted(state, 'a', 1);
     queued(state, 'a', 2);
     next(state, withdraw('a', 2));
     const ended = { lease: undefined, reason: 'withdrawn', by: '', note: '', currentToken: rev(1) };
     expect(resultOf(state, acquire(state, 'a', 2))).toEqual({ type: 'ended', ended });
-    // What it had asked for is remembered.
+    // The parameters of the request are still recorded.
     expect(resultOf(state, acquire(state, 'a', 2, { ttlMs: 4_000 }))).toEqual({ type: 'reused', difference: 'ttl_ms' });
   });
 });
 
-describe('an unknown id that finds the domain free with a queue of detached waiters', () => {
-  it('is granted: a free domain is granted to whoever asks', () => {
+describe('a new request for a free domain whose waiters are all disconnected', () => {
+  it('is granted ahead of the queue', () => {
     const state = emptyState();
     const lease = granted(state, 'a', 1);
     const waiter = queued(state, 'a', 2);
@@ -189,7 +189,7 @@ describe('an unknown id that finds the domain free with a queue of detached wait
 });
 
 describe('a withdrawal of a waiter', () => {
-  it('takes it out of the queue and remembers it, with what it asked for', () => {
+  it('removes it from the queue and records the request with its parameters', () => {
     const state = emptyState();
     granted(state, 'a', 1);
     const waiter = queued(state, 'a', 2, { coolDownMs: 9, owner: 'CN=a' });
@@ -207,7 +207,7 @@ describe('a withdrawal of a waiter', () => {
     expect(findRequest(state, id(2))).toEqual({ type: 'finished', request });
   });
 
-  it('by another owner, or for another domain, is refused', () => {
+  it('by another owner, or for another domain, is rejected', () => {
     const state = emptyState();
     granted(state, 'a', 1);
     const waiter = queued(state, 'a', 2, { owner: 'CN=a' });
@@ -217,7 +217,7 @@ describe('a withdrawal of a waiter', () => {
     expect(queueOf(state, domain('a'))).toEqual([waiter]);
   });
 
-  it('grants nothing to those behind it while the domain is held', () => {
+  it('grants nothing to later waiters while the domain is held', () => {
     const state = emptyState();
     const lease = granted(state, 'a', 1);
     queued(state, 'a', 2);

@@ -1,4 +1,4 @@
-/** Quotas: leases and waiters of each principal, and below each prefix. */
+/** Tests the quotas on leases and waiters, per principal and per prefix. */
 import { describe, expect, it } from 'vitest';
 import { AssertionFailed } from '../../src/base/assert.js';
 import { findRequest, leaseOf, queueOf } from '../../src/lease/lookup.js';
@@ -25,11 +25,11 @@ import {
 const ANN = { principal: 'ann' };
 const BOB = { principal: 'bob' };
 
-describe('a quota of leases of a principal', () => {
+describe('the lease quota of a principal', () => {
   const limits = { leasesPerPrincipal: 2 };
   const over = { type: 'overQuota', of: 'ann', what: 'leases and waiters', limit: 2 };
 
-  it('refuses one more, whoever the holder says it is; others have their own', () => {
+  it('rejects a lease above the limit under any holder name, and does not affect other principals', () => {
     const state = emptyState({ limits });
     granted(state, 'a', 1, ANN);
     granted(state, 'b', 2, ANN);
@@ -39,7 +39,7 @@ describe('a quota of leases of a principal', () => {
     expect(granted(state, 'c', 4, BOB).domain).toBe('c');
   });
 
-  it('has room again after each kind of end', () => {
+  it('has room again after a release, an expiry, a withdrawal or the end of a wait', () => {
     const state = emptyState({ limits });
     granted(state, 'a', 1, ANN);
     const refused = (request: number): void => {
@@ -60,14 +60,14 @@ describe('a quota of leases of a principal', () => {
     granted(state, 'f', 6, ANN);
   });
 
-  it('is not asked for a known id, nor for one that is refused anyway', () => {
+  it('is not checked for a known id, nor for an acquire that is rejected anyway', () => {
     const state = emptyState({ limits: { leasesPerPrincipal: 1 } });
     const lease = granted(state, 'a', 1, ANN);
     expect(resultOf(state, acquire(state, 'a', 1, ANN))).toEqual({ type: 'granted', lease });
     expect(resultOf(state, acquire(state, 'a', 2, ANN))).toMatchObject({ reason: 'held' });
   });
 
-  it('cannot be evaded by waiting: who waits has room for the lease, or is refused', () => {
+  it('cannot be evaded by waiting, because a waiter counts against it', () => {
     const state = emptyState({ limits });
     const [a, b] = [granted(state, 'a', 1, BOB), granted(state, 'b', 2, BOB)];
     granted(state, 'c', 3, ANN);
@@ -75,13 +75,13 @@ describe('a quota of leases of a principal', () => {
     const command = acquire(state, 'b', 5, { ...ANN, waitMs: 9 });
     expect(next(state, command)).toEqual({ result: over, ...NOTHING });
     expect(findRequest(state, id(5))).toBeUndefined();
-    // Nor can what it waits for be taken away by a grant.
+    // A direct grant cannot take the quota that the waiter has reserved.
     expect(resultOf(state, acquire(state, 'z', 6, ANN))).toEqual(over);
     next(state, release(a));
     next(state, release(b));
     expect(state.counts.principals.get('ann')).toEqual({ leases: 2, waiters: 0 });
     expect(resultOf(state, acquire(state, 'b', 7, ANN))).toEqual(over);
-    // A waiter that leaves without a grant gives its room back.
+    // A waiter that leaves without a grant frees its share of the quota.
     next(state, withdraw('c', 3));
     granted(state, 'b', 8, BOB);
     queued(state, 'b', 9, ANN);
@@ -89,7 +89,7 @@ describe('a quota of leases of a principal', () => {
     expect(granted(state, 'z', 10, ANN).domain).toBe('z');
   });
 
-  it('does not refuse a hand-over, nor the call of a waiter: its waiter was counted', () => {
+  it('rejects neither a handoff nor the retry of a waiter, because the waiter is already counted', () => {
     const state = emptyState({ limits: { leasesPerPrincipal: 3 } });
     const [a, b] = [granted(state, 'a', 1, BOB), granted(state, 'b', 2, { principal: 'cid' })];
     granted(state, 'c', 3, ANN);
@@ -102,8 +102,8 @@ describe('a quota of leases of a principal', () => {
   });
 });
 
-describe('a quota of waiters of a principal', () => {
-  it('refuses one more, and has room again however one leaves', () => {
+describe('the waiter quota of a principal', () => {
+  it('rejects a waiter above the limit, and has room again however a waiter leaves', () => {
     const state = emptyState({ limits: { waitersPerPrincipal: 1 } });
     const lease = granted(state, 'a', 1, BOB);
     queued(state, 'a', 2, ANN);
@@ -117,13 +117,13 @@ describe('a quota of waiters of a principal', () => {
     expect(more(6)).toEqual(over);
     next(state, endWait([5]));
     expect(more(7)).toMatchObject({ type: 'queued' });
-    // Granted, it waits no more.
+    // A granted request no longer counts as a waiter.
     next(state, release(lease, '', [4]));
     expect(leaseOf(state, domain('a'))?.requestId).toBe(id(7));
     expect(more(8)).toMatchObject({ type: 'queued' });
   });
 
-  it('does not keep from a grant', () => {
+  it('does not prevent an immediate grant', () => {
     const state = emptyState({ limits: { waitersPerPrincipal: 0 } });
     expect(granted(state, 'a', 1, { ...ANN, waitMs: 9 }).domain).toBe('a');
     expect(resultOf(state, acquire(state, 'a', 2, { ...ANN, waitMs: 9 })).type).toBe('overQuota');
@@ -131,10 +131,10 @@ describe('a quota of waiters of a principal', () => {
   });
 });
 
-describe('a quota below a prefix', () => {
+describe('a prefix quota', () => {
   const limits = { prefixes: [{ prefix: 'eu/', leases: 2, waiters: 1 }] };
 
-  it('counts all principals together, domains and slots', () => {
+  it('counts the domains and slots of all principals together', () => {
     const state = emptyState({ limits });
     granted(state, 'eu/a', 1, ANN);
     granted(state, 'eu/gpu', 2, { ...BOB, slots: 2 });
@@ -152,7 +152,7 @@ describe('a quota below a prefix', () => {
     queued(state, 'eu', 8);
   });
 
-  it('holds for every prefix that the domain has', () => {
+  it('applies for every prefix that matches the domain', () => {
     const wide = { prefix: 'e', leases: 1, waiters: 9 };
     const state = emptyState({ limits: { prefixes: [...limits.prefixes, wide] } });
     granted(state, 'es/a', 1);
@@ -160,8 +160,8 @@ describe('a quota below a prefix', () => {
   });
 });
 
-describe('a lease quota below a prefix that is used up', () => {
-  it('keeps nobody from waiting there: a hand-over takes the place of the lease before', () => {
+describe('an exhausted lease quota of a prefix', () => {
+  it('still admits waiters, because a handoff replaces the previous lease', () => {
     const state = emptyState({ limits: { prefixes: [{ prefix: 'eu/', leases: 1, waiters: 5 }] } });
     const lease = granted(state, 'eu/a', 1, ANN);
     queued(state, 'eu/a', 2, BOB);
@@ -171,8 +171,8 @@ describe('a lease quota below a prefix that is used up', () => {
   });
 });
 
-describe('the counts', () => {
-  it('are all back to nothing when everything is over, and forget who has nothing', () => {
+describe('the quota counts', () => {
+  it('return to zero when all leases and waiters have ended, and drop unused principals', () => {
     const state = emptyState({ limits: { prefixes: [{ prefix: '', leases: 99, waiters: 99 }] } });
     const a = granted(state, 'a', 1, ANN);
     const slots = [2, 3].map((request) => granted(state, 'gpu', request, { ...BOB, slots: 2, coolDownMs: 9 }));
@@ -197,7 +197,7 @@ describe('the counts', () => {
     expect(state.counts.prefixes.get('')).toEqual({ leases: 0, waiters: 0 });
   });
 
-  it('never fall below nothing', () => {
+  it('never fall below zero', () => {
     const state = emptyState();
     expect(() => {
       count(state, 'leases', { domain: 'a', principal: 'ann' }, -1);

@@ -1,4 +1,4 @@
-/** The records of waiters, cool-downs and counting names: what a cut puts and removes, and what comes back. */
+/** Tests how a snapshot writes, removes and loads the records of waiters, cool-downs and semaphores. */
 import { describe, expect, it } from 'vitest';
 import { coolDownOf, position, queueOf, slotsOf } from '../../src/lease/lookup.js';
 import { changedBytes, takeChanges } from '../../src/lease/records.js';
@@ -23,7 +23,7 @@ import {
   withdraw,
 } from './kit.js';
 
-/** Domain `a` held with two waiters, `b` closed with one, `gpu` with one of two slots held and the other closed. */
+/** `a` is held with two waiters. `b` is in cool-down with one waiter. `gpu` has one slot held and one in cool-down. */
 function full(): State {
   const state = emptyState();
   granted(state, 'a', 1, { metadata: [['k', 'v']], owner: 'CN=a' });
@@ -36,8 +36,8 @@ function full(): State {
   return state;
 }
 
-describe('a cut', () => {
-  it('puts each kind of record once', () => {
+describe('a snapshot', () => {
+  it('writes each kind of record once', () => {
     const state = full();
     const { put, remove } = takeChanges(state);
     expect(put.map(keyText).sort()).toEqual(
@@ -50,7 +50,7 @@ describe('a cut', () => {
     expect(takeChanges(state)).toMatchObject({ put: [], remove: [] });
   });
 
-  it('is loaded as the same state: queues in their order, slots taken, domains closed', () => {
+  it('loads as the same state, with queue order, held slots and cool-downs', () => {
     const state = full();
     const table = createTable(state);
     saveSnapshot(table, state);
@@ -67,25 +67,25 @@ describe('a cut', () => {
     expect(again.counts).toEqual(state.counts);
   });
 
-  it('removes the waiters and cool-downs that the one before has, and no others', () => {
+  it('removes only the waiters and cool-downs that the previous snapshot contains', () => {
     const state = full();
     const table = createTable(state);
     saveSnapshot(table, state);
     next(state, endWait([5]));
     next(state, endCoolDown([{ domain: domain('b'), since: rev(5) }]));
-    // Queued and gone, closed and opened between two cuts: in no record.
+    // This waiter and this cool-down start and end between two snapshots, so they get no record.
     queued(state, 'a', 20);
     next(state, withdraw('a', 20));
     const { closed } = next(state, expire([granted(state, 'c', 21, { coolDownMs: 1 })]));
     next(state, endCoolDown(closed));
     const { put, remove } = saveSnapshot(table, state);
     expect(remove.map(keyText).sort()).toEqual(['coolDown b', `waiter ${rev(6)}`, `waiter ${rev(7)}`]);
-    // The waiter of b holds it now.
+    // The waiter of b is now its holder.
     expect(put.filter(({ type }) => type !== 'finished').map(keyText)).toEqual(['domain b']);
     expect(hashState(load(table))).toBe(hashState(state));
   });
 
-  it('removes after a restart what the cut before the restart has', () => {
+  it('after a restart removes records of the snapshot from before the restart', () => {
     const before = full();
     const table = createTable(before);
     saveSnapshot(table, before);
@@ -99,7 +99,7 @@ describe('a cut', () => {
     expect(hashState(load(table))).toBe(hashState(state));
   });
 
-  it('puts a domain that was closed again with its new revision', () => {
+  it('writes the new revision of a domain that entered cool-down again', () => {
     const state = full();
     const table = createTable(state);
     saveSnapshot(table, state);
@@ -114,7 +114,7 @@ describe('a cut', () => {
     });
   });
 
-  it('keeps a counting name for ever, though nothing of it is left', () => {
+  it('keeps a semaphore forever, even when it has no leases or requests left', () => {
     const state = emptyState({ keep: 1 });
     const table = createTable(state);
     next(state, release(granted(state, 'gpu', 1, { slots: 2 })));
@@ -127,7 +127,7 @@ describe('a cut', () => {
 });
 
 describe('the estimate of changed bytes', () => {
-  it('grows with waiters, cool-downs and counting names, and falls as they go', () => {
+  it('grows with waiters, cool-downs and semaphores, and shrinks when a waiter leaves', () => {
     const state = emptyState();
     const lease = granted(state, 'a', 1, { coolDownMs: 5 });
     takeChanges(state);

@@ -41,8 +41,8 @@ function batch(...requests: FinishedRequest[]): StateRecord {
   return { type: 'finished', lastRevision: requests.at(-1)?.finishedAt ?? ZERO_REVISION, requests };
 }
 
-describe('a cut', () => {
-  it('puts the domains that changed and the requests that finished, and nothing a second time', () => {
+describe('a snapshot', () => {
+  it('writes the changed domains and the finished requests, each only once', () => {
     const state = emptyState();
     const a = granted(state, 'a', 1);
     const b = granted(state, 'b', 2);
@@ -60,7 +60,7 @@ describe('a cut', () => {
     expect(takeChanges(state)).toEqual({ summary: summaryOf(state), put: [], remove: [] });
   });
 
-  it('removes a domain that the cut before has, and only such a one', () => {
+  it('removes a domain only if the previous snapshot contains it', () => {
     const state = emptyState();
     const a = granted(state, 'a', 1);
     takeChanges(state);
@@ -70,7 +70,7 @@ describe('a cut', () => {
     expect(takeChanges(state).remove).toEqual([{ type: 'domain', domain: 'a' }]);
   });
 
-  it('puts a domain again that was freed and granted anew, and a lease whose checkpoint changed', () => {
+  it('rewrites a domain that was freed and granted again, and a lease whose checkpoint changed', () => {
     const state = emptyState();
     const a = granted(state, 'a', 1);
     const b = granted(state, 'b', 2);
@@ -86,7 +86,7 @@ describe('a cut', () => {
     expect(remove).toEqual([]);
   });
 
-  it('removes a record of finished requests once all in it are forgotten, and writes none that are forgotten already', () => {
+  it('removes a record of finished requests once all are evicted, and writes no evicted request', () => {
     const state = emptyState({ keep: 3 });
     const table = createTable(state);
     next(state, withdraw('a', 1));
@@ -101,7 +101,7 @@ describe('a cut', () => {
     expect(put).toEqual([batch(over(7, rev(7)), over(8, rev(8)), over(9, rev(9)))]);
   });
 
-  it('is the state at its own revision, whatever happens before it is written', () => {
+  it('is not changed by entries that are applied before it is written', () => {
     const state = emptyState();
     const a = granted(state, 'a', 1);
     const { put } = takeChanges(state);
@@ -111,7 +111,7 @@ describe('a cut', () => {
     expect(put).toEqual(then);
   });
 
-  it('keeps the loaded records removable after a restart', () => {
+  it('after a restart can remove the loaded records', () => {
     const state = emptyState({ keep: 3 });
     const table = createTable(state);
     granted(state, 'a', 1);
@@ -125,7 +125,7 @@ describe('a cut', () => {
 });
 
 describe('the estimate of changed bytes', () => {
-  it('is 0 without changes, rises with what changes, and does not grow by repetition', () => {
+  it('is 0 without changes, grows with changes, and does not grow when they repeat', () => {
     const state = emptyState({ keep: 2 });
     expect(changedBytes(state)).toBe(0);
     next(state, undefined);
@@ -147,7 +147,7 @@ describe('the estimate of changed bytes', () => {
     expect(changedBytes(state)).toBe(0);
   });
 
-  it('counts the end of a hold, which only the summary shows', () => {
+  it('counts the end of a grant freeze, which changes only the summary', () => {
     const state = emptyState({ holding: true });
     next(state, { type: 'endHold', term: 1 });
     expect(changedBytes(state)).toBeGreaterThan(0);
@@ -155,8 +155,8 @@ describe('the estimate of changed bytes', () => {
   });
 });
 
-describe('all records', () => {
-  it('hold at most a thousand requests each, but never split a revision', () => {
+describe('the records of finished requests', () => {
+  it('are closed at a thousand requests, but never split a revision', () => {
     const state = emptyState({ keep: 10_000 });
     for (let i = 0; i < 999; i++) next(state, withdraw('a', i));
     const leases = Array.from({ length: 1_200 }, (_, i) => granted(state, `b/${i}`, 10_000 + i));
@@ -170,28 +170,28 @@ describe('all records', () => {
   });
 });
 
-describe('a state made of records', () => {
-  it('discards what is forgotten, also out of a record that is not wholly forgotten', () => {
+describe('a state loaded from records', () => {
+  it('discards evicted requests, also from a partly evicted record', () => {
     const records = [batch(over(1, rev(1)), over(2, rev(2)), over(3, rev(3)))];
     const state = createState(summary({ forgotten: rev(2) }), HISTORY, rev(5), records);
     expect([1, 2, 3].map((n) => findRequest(state, id(n)) !== undefined)).toEqual([false, false, true]);
   });
 
-  it('accepts an id that was forgotten and is known again', () => {
+  it('accepts an id that was evicted and then recorded again', () => {
     const records = [batch(over(1, rev(1))), batch(over(1, rev(3)))];
     const state = createState(summary({ forgotten: rev(1) }), HISTORY, rev(5), records);
     expect(findRequest(state, id(1))).toMatchObject({ request: { finishedAt: rev(3) } });
     expect(takeChanges(state).remove).toEqual([{ type: 'finished', lastRevision: rev(1) }]);
   });
 
-  it('keeps the ends of an earlier history', () => {
+  it('keeps the finished requests of an earlier incarnation', () => {
     const old = over(1, BASE, { token: rev(-100), reason: 'earlier_history' });
     const state = createState(summary(), HISTORY, BASE, [batch(old)]);
     const result = resultOf(state, acquire(state, 'a', 1));
     expect(result).toMatchObject({ type: 'ended', ended: { reason: 'earlier_history', lease: { token: rev(-100) } } });
   });
 
-  it('goes on where it was', () => {
+  it('continues from its revision', () => {
     const state = createState(summary(), HISTORY, rev(5), [leaseRecord('a', 1, rev(4))]);
     expect(liveCount(state)).toBe(1);
     expect(leaseOf(state, domain('a'))?.token).toBe(rev(4));
@@ -206,20 +206,20 @@ describe('a state made of records', () => {
       /record of domain b holds a lease of a/,
       [{ ...lease, domain: domain('b') } as StateRecord],
     ],
-    ['a token of the base', /not above the incarnation's base/, [leaseRecord('a', 1, BASE)]],
-    ['a token of the future', /above the applied revision/, [leaseRecord('a', 1, rev(6))]],
+    ['a token equal to the base', /not above the incarnation's base/, [leaseRecord('a', 1, BASE)]],
+    ['a token above the applied revision', /above the applied revision/, [leaseRecord('a', 1, rev(6))]],
     ['one request that holds two domains', /holds two domains/, [lease, leaseRecord('b', 1, rev(3))]],
-    ['a request that lives and is over', /finished request \S+ appears twice/, [lease, batch(over(1, rev(5)))]],
+    ['a live request that also finished', /finished request \S+ appears twice/, [lease, batch(over(1, rev(5)))]],
     [
-      'a request that is over twice',
+      'a request that finished twice',
       /finished request \S+ appears twice/,
       [batch(over(1, rev(4))), batch(over(1, rev(5)))],
     ],
-    ['a request over in the future', /above the applied revision/, [batch(over(1, rev(6)))]],
-    ['a request over before its grant', /not after its token/, [batch(over(1, rev(3), { token: rev(3) }))]],
-    ['a token that lives and is over', /was granted twice/, [lease, batch(over(2, rev(5), { token: rev(4) }))]],
+    ['a request that finished in the future', /above the applied revision/, [batch(over(1, rev(6)))]],
+    ['a request that finished at its grant', /not after its token/, [batch(over(1, rev(3), { token: rev(3) }))]],
+    ['a live token that also ended', /was granted twice/, [lease, batch(over(2, rev(5), { token: rev(4) }))]],
     [
-      'a token that is over twice',
+      'a token that ended twice',
       /token \d+ of a was granted twice/,
       [batch(over(1, rev(4), { token: rev(3) }), over(2, rev(5), { token: rev(3) }))],
     ],
@@ -227,14 +227,14 @@ describe('a state made of records', () => {
     ['an empty record of requests', /ends at 0/, [{ type: 'finished', lastRevision: rev(5), requests: [] }]],
     ['two records with one key', /two records of requests/, [batch(over(1, rev(4))), batch(over(2, rev(4)))]],
   ];
-  it.each(wrong)('refuses %s', (_name, message, records) => {
+  it.each(wrong)('rejects %s', (_name, message, records) => {
     const build = (): unknown => createState(summary(), HISTORY, rev(5), records);
     expect(build).toThrow(CorruptState);
     expect(build).toThrow(message);
     expect(build).toThrow(/replace the member's data directory/);
   });
 
-  it('refuses a summary that cannot be', () => {
+  it('rejects an impossible summary or revision', () => {
     expect(() => createState(summary(), HISTORY, rev(-1), [])).toThrow(/below the incarnation's base/);
     expect(() => createState(summary({ forgotten: rev(6) }), HISTORY, rev(5), [])).toThrow(
       /evicted up to revision \d+, above the applied revision/,

@@ -44,7 +44,7 @@ describe('release', () => {
     });
   });
 
-  it('repeated, is a success that touches nothing, not even the next holder', () => {
+  it('succeeds when repeated, and does not affect the next holder', () => {
     const state = emptyState();
     const first = granted(state, 'a', 1);
     next(state, release(first));
@@ -56,7 +56,7 @@ describe('release', () => {
     expect(leaseOf(state, domain('a'))).toBe(second);
   });
 
-  it('of a lease that ended otherwise says how', () => {
+  it('of a lease that ended in another way reports the reason', () => {
     const state = emptyState();
     const lease = granted(state, 'a', 1);
     next(state, expire([lease]));
@@ -71,7 +71,7 @@ describe('release', () => {
     expect(resultOf(state, release(lease))).toEqual({ type: 'released', released: false, ended });
   });
 
-  it('of the live token in another domain ends nothing', () => {
+  it('with the token of another domain ends nothing', () => {
     const state = emptyState();
     const lease = granted(state, 'a', 1);
     const result = resultOf(state, release({ domain: domain('b'), token: lease.token }));
@@ -79,7 +79,7 @@ describe('release', () => {
     expect(liveCount(state)).toBe(1);
   });
 
-  it('by another owner is refused, before and after the end', () => {
+  it('by another owner is rejected, before and after the lease ends', () => {
     const state = emptyState();
     const lease = granted(state, 'a', 1, { owner: 'CN=a' });
     for (const owner of ['CN=b', '']) {
@@ -92,14 +92,14 @@ describe('release', () => {
     expect(resultOf(state, release(lease, 'CN=b'))).toEqual({ type: 'reused', difference: 'owner' });
   });
 
-  it('of a lease bound to nobody is open to all', () => {
+  it('of a lease without an owner is allowed for any caller', () => {
     const state = emptyState();
     expect(resultOf(state, release(granted(state, 'a', 1), 'CN=b'))).toMatchObject({ released: true });
   });
 });
 
 describe('withdraw', () => {
-  it('ends what the request was granted', () => {
+  it('ends the lease of the request', () => {
     const state = emptyState();
     const lease = granted(state, 'a', 1);
     expect(next(state, withdraw('a', 1))).toEqual({
@@ -113,7 +113,7 @@ describe('withdraw', () => {
     });
   });
 
-  it('remembers an id that is not known, once', () => {
+  it('records an unknown id once', () => {
     const state = emptyState();
     expect(next(state, withdraw('a', 1, 'CN=a'))).toEqual({ result: { type: 'withdrawn' }, ...NOTHING });
     const request = {
@@ -132,7 +132,7 @@ describe('withdraw', () => {
     expect(findRequest(state, id(1))).toEqual({ type: 'finished', request });
   });
 
-  it('of a request that is over changes nothing', () => {
+  it('of a finished request changes nothing', () => {
     const state = emptyState();
     next(state, release(granted(state, 'a', 1)));
     const next1 = granted(state, 'a', 2);
@@ -141,7 +141,7 @@ describe('withdraw', () => {
     expect(leaseOf(state, domain('a'))).toBe(next1);
   });
 
-  it('refuses the id of another domain or owner', () => {
+  it('rejects an id that belongs to another domain or owner', () => {
     const state = emptyState();
     granted(state, 'a', 1, { owner: 'CN=a' });
     expect(resultOf(state, withdraw('b', 1, 'CN=a'))).toEqual({ type: 'reused', difference: 'domain' });
@@ -154,7 +154,7 @@ describe('withdraw', () => {
 });
 
 describe('force-release', () => {
-  it('ends the lease that it names, whoever owns it, and keeps who and why', () => {
+  it('ends the named lease of any owner, and records the operator and the note', () => {
     const state = emptyState();
     const lease = granted(state, 'a', 1, { owner: 'CN=a' });
     const command = forceRelease(lease);
@@ -166,7 +166,7 @@ describe('force-release', () => {
     expect(describeEnd(state, lease)).toMatchObject({ reason: 'force_released', by: 'ann', note: 'stuck' });
   });
 
-  it('repeated after a lost answer, leaves the next holder alone and names it', () => {
+  it('retried after a lost response leaves the next lease alone and returns its token', () => {
     const state = emptyState();
     const lease = granted(state, 'a', 1);
     const command = forceRelease(lease);
@@ -179,7 +179,7 @@ describe('force-release', () => {
 });
 
 describe('expire', () => {
-  it('ends all leases that are as the proposer saw them, in one entry', () => {
+  it('ends all listed leases that are unchanged since the proposal, in one entry', () => {
     const state = emptyState();
     const leases = [granted(state, 'a', 1), granted(state, 'b', 2), granted(state, 'c', 3)];
     expect(next(state, expire(leases))).toEqual({
@@ -191,7 +191,7 @@ describe('expire', () => {
     for (const lease of leases) expect(describeEnd(state, lease).reason).toBe('expired');
   });
 
-  it('of another term than its entry does nothing at all', () => {
+  it('does nothing if it was proposed in another term than that of its entry', () => {
     const state = emptyState();
     const lease = granted(state, 'a', 1);
     for (const [proposed, applied] of [
@@ -204,7 +204,7 @@ describe('expire', () => {
     expect(next(state, expire([lease], 2), 2).ended).toHaveLength(1);
   });
 
-  it('passes over a lease that is over, superseded or listed twice', () => {
+  it('skips a lease that has ended, is superseded or is listed twice', () => {
     const state = emptyState();
     const over = granted(state, 'a', 1);
     next(state, release(over));
@@ -215,8 +215,8 @@ describe('expire', () => {
   });
 });
 
-describe('how a lease ended', () => {
-  it('is earlier_history up to the base, never_granted above what is forgotten, unspecified between', () => {
+describe('describeEnd', () => {
+  it('reports earlier_history up to the base, unspecified up to the evicted revision, and never_granted above', () => {
     const state = emptyState({ keep: 3 });
     const first = granted(state, 'a', 1);
     next(state, release(first));
@@ -243,13 +243,13 @@ describe('how a lease ended', () => {
     });
   });
 
-  it('names the live token of the domain', () => {
+  it('includes the live token of the domain', () => {
     const state = emptyState();
     const lease = granted(state, 'a', 1);
     expect(describeEnd(state, { domain: lease.domain, token: rev(-5) })).toMatchObject({ currentToken: lease.token });
   });
 
-  it('is no question about a live lease', () => {
+  it('throws for a live lease', () => {
     const state = emptyState();
     const lease = granted(state, 'a', 1);
     expect(() => describeEnd(state, lease)).toThrow(/is live and has not ended/);

@@ -19,8 +19,8 @@ import {
   withdraw,
 } from './kit.js';
 
-describe('the first-in-first-out ring', () => {
-  it('keeps the order over growth and turns of the ring', () => {
+describe('the FIFO ring buffer', () => {
+  it('keeps its order when it grows and wraps around', () => {
     const fifo = createFifo<number>();
     const model: number[] = [];
     for (let i = 0; i < 500; i++) {
@@ -34,7 +34,7 @@ describe('the first-in-first-out ring', () => {
     expect(from(fifo, 5)).toEqual(model.slice(5));
   });
 
-  it('has nothing outside its length', () => {
+  it('holds no item outside its length', () => {
     const fifo = createFifo<number>();
     expect(shift(fifo)).toBeUndefined();
     push(fifo, 1);
@@ -45,13 +45,13 @@ describe('the first-in-first-out ring', () => {
   });
 });
 
-describe('the table of requests', () => {
+describe('the request table', () => {
   const over = (request: number, finishedAt: Revision): FinishedRequest => {
     const fixed = { reason: 'withdrawn', by: '', note: '', owner: '', asked: undefined, token: undefined } as const;
     return { requestId: id(request), domain: domain('a'), finishedAt, ...fixed };
   };
 
-  it('takes no request twice', () => {
+  it('rejects a request that has already finished', () => {
     const table = createRequests(ZERO_REVISION);
     markFinished(table, over(1, rev(1)));
     expect(() => {
@@ -62,7 +62,7 @@ describe('the table of requests', () => {
     }).toThrow(/granted a second time/);
   });
 
-  it('takes no request that is older than the newest, because eviction goes by the order', () => {
+  it('rejects a request that finished before the newest one, because eviction relies on the order', () => {
     const table = createRequests(ZERO_REVISION);
     markFinished(table, over(1, rev(2)));
     markFinished(table, over(2, rev(2)));
@@ -73,7 +73,7 @@ describe('the table of requests', () => {
 });
 
 describe('eviction', () => {
-  it('keeps the limit and forgets up to the youngest evicted', () => {
+  it('keeps the limit, and records the revision of the newest evicted request', () => {
     const state = emptyState({ keep: 3 });
     for (let i = 1; i <= 5; i++) next(state, withdraw('a', i));
     expect([1, 2, 3, 4, 5].map((n) => findRequest(state, id(n)) !== undefined)).toEqual([
@@ -86,7 +86,7 @@ describe('eviction', () => {
     expect(state.requests.forgotten).toBe(rev(2));
   });
 
-  it('takes all of one revision together, and only when the limit remains without them', () => {
+  it('removes all requests of a revision together, and only if at least the limit remains', () => {
     const state = emptyState({ keep: 3 });
     const leases = [granted(state, 'a', 1), granted(state, 'b', 2), granted(state, 'c', 3)];
     next(state, expire(leases));
@@ -99,7 +99,7 @@ describe('eviction', () => {
     expect(state.requests.forgotten).toBe(rev(4));
   });
 
-  it('never takes the requests that the entry itself finished, however many', () => {
+  it('never removes the requests that the current entry finished, however many they are', () => {
     const state = emptyState({ keep: 3 });
     const leases = Array.from({ length: 10 }, (_, i) => granted(state, `a/${i}`, i));
     next(state, expire(leases));
@@ -108,7 +108,7 @@ describe('eviction', () => {
     expect(state.requests.order.length).toBe(11);
   });
 
-  it('leaves every structure as large after 60 000 requests as after the first thousand', () => {
+  it('keeps every structure the same size after 60 000 requests as after the first thousand', () => {
     const state = emptyState({ keep: 100 });
     const table = createTable(state);
     const sizes = (): number[] => [
@@ -133,13 +133,13 @@ describe('eviction', () => {
     expect(table.records.size).toBe(lengthBefore);
   });
 
-  it('bounds what a state holds that nobody ever cuts', () => {
+  it('bounds the request table even if no snapshot is ever saved', () => {
     const state = emptyState({ keep: 100 });
     others(state, 10_000, 0);
     expect(state.requests.order.length).toBe(100);
     expect(state.requests.known.size).toBe(100);
     expect(state.requests.byLease.size).toBe(100);
-    // One entry for each domain, of which there are as many as requests here.
+    // The dirty set has one entry per domain, and each request here used its own domain.
     next(state, release(granted(state, 'other/0', 20_000)));
     expect(state.changes.dirty.domain.size).toBe(10_000);
   });

@@ -40,8 +40,8 @@ function holders(state: State): (string | undefined)[] {
   return [0, 1, 2].map((number) => leaseOf(state, domain(`gpu#${number}`))?.requestId);
 }
 
-describe('an acquire of one of several slots', () => {
-  it('gets the lowest that is free, each slot a domain of its own', () => {
+describe('an acquire of a semaphore', () => {
+  it('gets the lowest free slot, which is a domain of its own', () => {
     const { state, leases } = full();
     expect(leases.map((lease) => [lease.domain, lease.token])).toEqual([
       ['gpu#0', rev(1)],
@@ -56,7 +56,7 @@ describe('an acquire of one of several slots', () => {
     expect(granted(state, 'gpu', 4, THREE).domain).toBe('gpu#2');
   });
 
-  it('is refused, or queued, when all are held; the lowest lease is the one in the way', () => {
+  it('is rejected or queued when all slots are held, and the lowest held slot is the blocking lease', () => {
     const { state, leases } = full();
     const held = { type: 'notGranted', reason: 'held', current: leases[0] };
     expect(resultOf(state, acquire(state, 'gpu', 3, THREE))).toEqual(held);
@@ -67,19 +67,19 @@ describe('an acquire of one of several slots', () => {
     expect(blockingLease(state, GPU)).toEqual(leases[1]);
   });
 
-  it('with a known id is answered with its slot', () => {
+  it('with a known id returns its slot', () => {
     const { state, leases } = full();
     expect(resultOf(state, acquire(state, 'gpu', 1, THREE))).toEqual({ type: 'granted', lease: leases[1] });
     next(state, release(leases[1]));
     const ended = { lease: { domain: 'gpu#1', token: rev(2) }, reason: 'released', by: '', note: '', currentToken: 0 };
     expect(resultOf(state, acquire(state, 'gpu', 1, THREE))).toEqual({ type: 'ended', ended });
-    // Who holds the slot now is what its end tells.
+    // The response for an ended lease includes the current token of its slot.
     const later = granted(state, 'gpu', 9, THREE);
     const again = resultOf(state, acquire(state, 'gpu', 1, THREE));
     expect(again).toMatchObject({ ended: { currentToken: later.token } });
   });
 
-  it.each(['live', 'over'])('with the id of another number of slots, or another name, is refused: %s', (what) => {
+  it.each(['live', 'over'])('that reuses an id with another slot count or name is rejected (%s)', (what) => {
     const { state, leases } = full();
     if (what === 'over') next(state, release(leases[1]));
     const difference = (name: string, slots: number): unknown => resultOf(state, acquire(state, name, 1, { slots }));
@@ -90,7 +90,7 @@ describe('an acquire of one of several slots', () => {
 });
 
 describe('the number of slots', () => {
-  it('is fixed by the first grant for good, through every end of every lease', () => {
+  it('is fixed permanently by the first grant, even after all leases end', () => {
     const { state, leases } = full();
     const differ = (slots: number): unknown => resultOf(state, acquire(state, 'gpu', 50, { slots, waitMs: 9 }));
     const refused = (current: Lease | undefined): object => ({ type: 'notGranted', reason: 'slots_differ', current });
@@ -101,7 +101,7 @@ describe('the number of slots', () => {
     expect(granted(state, 'gpu', 60, THREE).domain).toBe('gpu#0');
   });
 
-  it('is not fixed by an acquire that is refused', () => {
+  it('is not fixed by a rejected acquire', () => {
     const state = emptyState({ limits: { leasesPerPrincipal: 0 } });
     expect(resultOf(state, acquire(state, 'gpu', 1, THREE)).type).toBe('overQuota');
     expect(slotsOf(state, GPU)).toBeUndefined();
@@ -109,10 +109,10 @@ describe('the number of slots', () => {
   });
 });
 
-describe('a name is exclusive or counting, never both', () => {
+describe('a name is never both exclusive and a semaphore:', () => {
   const differs = { reason: 'slots_differ' };
 
-  it('while somebody holds it as a whole', () => {
+  it('slots are rejected while it has an exclusive lease', () => {
     const state = emptyState();
     const lease = granted(state, 'gpu', 1);
     expect(resultOf(state, acquire(state, 'gpu', 2, THREE))).toMatchObject({ ...differs, current: lease });
@@ -120,7 +120,7 @@ describe('a name is exclusive or counting, never both', () => {
     expect(granted(state, 'gpu', 2, THREE).domain).toBe('gpu#0');
   });
 
-  it('while somebody waits for it as a whole, though nobody holds it', () => {
+  it('slots are rejected while it has an exclusive waiter, even without a holder', () => {
     const state = emptyState();
     const lease = granted(state, 'gpu', 1);
     queued(state, 'gpu', 2);
@@ -130,7 +130,7 @@ describe('a name is exclusive or counting, never both', () => {
     expect(granted(state, 'gpu', 3, THREE).domain).toBe('gpu#0');
   });
 
-  it('while it is closed as a whole', () => {
+  it('slots are rejected during the cool-down of an exclusive lease', () => {
     const state = emptyState();
     const { closed } = next(state, expire([granted(state, 'gpu', 1, { coolDownMs: 9 })]));
     expect(resultOf(state, acquire(state, 'gpu', 2, THREE))).toMatchObject(differs);
@@ -138,7 +138,7 @@ describe('a name is exclusive or counting, never both', () => {
     expect(granted(state, 'gpu', 2, THREE).domain).toBe('gpu#0');
   });
 
-  it('and once it counts, for ever', () => {
+  it('an exclusive acquire is rejected once it has been a semaphore', () => {
     const state = emptyState();
     next(state, release(granted(state, 'gpu', 1, THREE)));
     expect(resultOf(state, acquire(state, 'gpu', 2))).toMatchObject(differs);
@@ -151,7 +151,7 @@ describe('a freed slot', () => {
     ['withdrawal', () => withdraw('gpu', 1)],
     ['expiry', (lease: Lease) => expire([lease])],
     ['end of a wait', () => endWait([1])],
-  ])('(%s) goes to the head of the one queue', (_name, command) => {
+  ])('(%s) goes to the head of the shared queue', (_name, command) => {
     const { state, leases } = full();
     const [first, second] = [queued(state, 'gpu', 10, THREE), queued(state, 'gpu', 11, THREE)];
     expect(position(state, second)).toBe(2);
@@ -161,7 +161,7 @@ describe('a freed slot', () => {
     expect(position(state, second)).toBe(1);
   });
 
-  it('with others goes lowest first to the first of the queue, in whatever order they were listed', () => {
+  it('is granted in slot order when one entry frees several, however they are listed', () => {
     const { state, leases } = full();
     for (const request of [10, 11]) queued(state, 'gpu', request, THREE);
     const applied = next(state, expire([leases[2], leases[1], leases[0]]));
@@ -172,7 +172,7 @@ describe('a freed slot', () => {
     expect(holders(state)).toEqual([id(10), id(11), undefined]);
   });
 
-  it('closed after its expiry is passed over until it is opened; then the lowest goes first again', () => {
+  it('is skipped during its cool-down, and is then granted in slot order', () => {
     const { state, leases } = full({ coolDownMs: 9 });
     for (const request of [10, 11, 12]) queued(state, 'gpu', request, THREE);
     const { closed, granted: none } = next(state, expire([leases[1], leases[0]]));
@@ -183,11 +183,11 @@ describe('a freed slot', () => {
     const opened = next(state, endCoolDown(closed));
     expect(opened.opened).toEqual(closed);
     expect(holders(state)).toEqual([id(11), id(12), id(10)]);
-    // The others of the name were neither closed nor opened.
+    // No slot of the semaphore is left in cool-down.
     expect(state.coolDowns.size).toBe(0);
   });
 
-  it('passes over the detached; a call of one of them gets it', () => {
+  it('skips disconnected waiters, and goes to the first of them that retries', () => {
     const { state, leases } = full();
     for (const request of [10, 11]) queued(state, 'gpu', request, THREE);
     next(state, release(leases[2], '', [10, 11]));
@@ -195,7 +195,7 @@ describe('a freed slot', () => {
     expect(granted(state, 'gpu', 11, THREE).domain).toBe('gpu#2');
   });
 
-  it('takes with it another one that was free with the queue', () => {
+  it('also triggers the handoff of a slot that was already free', () => {
     const { state, leases } = full();
     for (const request of [10, 11, 12]) queued(state, 'gpu', request, THREE);
     next(state, release(leases[2], '', [10, 11, 12]));
@@ -204,7 +204,7 @@ describe('a freed slot', () => {
     expect(queueOf(state, GPU).map(({ requestId }) => requestId)).toEqual([id(11)]);
   });
 
-  it('has its own order of tokens; another slot may have the same token', () => {
+  it('has its own token order, and may share a token with another slot', () => {
     const { state, leases } = full();
     for (const request of [10, 11]) queued(state, 'gpu', request, THREE);
     next(state, expire(leases));
@@ -215,8 +215,8 @@ describe('a freed slot', () => {
   });
 });
 
-describe('commands for a slot', () => {
-  it('renew its clock and name it; a withdrawal names the name', () => {
+describe('a command for a slot', () => {
+  it('names the slot in a checkpoint, but the semaphore in a withdrawal', () => {
     const { state, leases } = full();
     const { domain: of, token } = leases[1];
     next(state, { type: 'checkpoint', leases: [{ domain: of, token, leftMs: 5 }] });
@@ -226,8 +226,8 @@ describe('commands for a slot', () => {
   });
 });
 
-describe('a name whose slots are all closed', () => {
-  it('is refused because of that, not because somebody holds it', () => {
+describe('a semaphore whose slots are all in cool-down', () => {
+  it('rejects an acquire with cool_down, not with held', () => {
     const { state, leases } = full({ coolDownMs: 9 });
     next(state, expire([leases[0], leases[1]]));
     expect(resultOf(state, acquire(state, 'gpu', 9, THREE))).toMatchObject({ reason: 'held', current: leases[2] });
@@ -237,7 +237,7 @@ describe('a name whose slots are all closed', () => {
   });
 });
 
-describe('the limit of counting names', () => {
+describe('the limit on semaphores', () => {
   const ANN = { ...THREE, principal: 'ann' };
   const over = { type: 'overQuota', of: 'this cluster', what: 'semaphores', limit: 4 };
   const annHas = (limit: number): object => ({ ...over, of: 'ann', limit });
@@ -245,7 +245,7 @@ describe('the limit of counting names', () => {
     next(state, release(granted(state, name, request, { ...THREE, principal })));
   };
 
-  it('refuses one more name, and nothing else', () => {
+  it('rejects only an acquire that would create another semaphore', () => {
     const state = emptyState({ limits: { semaphores: 4 } });
     for (const [at, principal] of ['ann', 'ann', 'bob', 'cid'].entries()) begin(state, `n${at}`, at, principal);
     const command = acquire(state, 'more', 10, { ...THREE, principal: 'dee', waitMs: 9 });
@@ -255,12 +255,12 @@ describe('the limit of counting names', () => {
     expect(granted(state, 'n0', 12, THREE).domain).toBe('n0#0');
   });
 
-  it('leaves to others at least as many as one principal has begun', () => {
+  it('stops a principal that has created as many semaphores as remain for others', () => {
     const state = emptyState({ limits: { semaphores: 4 } });
     begin(state, 'a', 1, 'ann');
     begin(state, 'b', 2, 'ann');
     expect(next(state, acquire(state, 'c', 3, { ...ANN, waitMs: 9 }))).toEqual({ result: annHas(2), ...NOTHING });
-    // What counts already is open to everybody.
+    // An existing semaphore is open to every principal.
     expect(granted(state, 'a', 4, ANN).domain).toBe('a#0');
     begin(state, 'c', 5, 'bob');
     expect(resultOf(state, acquire(state, 'd', 6, { ...THREE, principal: 'bob' }))).toMatchObject({ of: 'bob' });

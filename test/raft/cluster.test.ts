@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Cluster, type Coverage, type Extras } from './cluster.js';
 
-/** Runs a seed; whatever goes wrong names it. */
+/** Runs one seed. Any error includes the seed in its message. */
 function run(size: number, seed: number, extras: Extras = {}): Cluster {
   const cluster = new Cluster(size, seed, extras);
   try {
@@ -31,17 +31,17 @@ function add(sum: Coverage, coverage: Coverage): void {
   for (const name of Object.keys(sum) as (keyof Coverage)[]) sum[name] += coverage[name];
 }
 
-describe('a cluster under lost, doubled and reordered messages and crashes', () => {
+describe('a cluster with crashes and with lost, duplicated and reordered messages', () => {
   it.each([
     [1, 20],
     [3, 100],
     [5, 60],
   ])(
-    'of %i members keeps every rule and recovers',
+    'keeps every invariant and recovers (size %i)',
     (size, seeds) => {
       const met = { ...NOTHING };
       for (let seed = 1; seed <= seeds; seed++) add(met, run(size, seed).coverage);
-      // Each kind of event at least as often as there were seeds: a run that meets nothing proves nothing.
+      // Each kind of event must occur once per seed on average. A run without these events would prove nothing.
       for (const [name, times] of Object.entries(met)) {
         const never = name === 'changes' || (size === 1 && ['installs', 'handovers'].includes(name));
         expect(times, name).toBeGreaterThanOrEqual(never ? 0 : seeds);
@@ -50,7 +50,7 @@ describe('a cluster under lost, doubled and reordered messages and crashes', () 
     120_000,
   );
 
-  it('whose members change keeps every rule and recovers', () => {
+  it('keeps every invariant and recovers while its membership changes', () => {
     const met = { ...NOTHING };
     const runs = 100;
     fc.assert(
@@ -62,7 +62,7 @@ describe('a cluster under lost, doubled and reordered messages and crashes', () 
     for (const [name, times] of Object.entries(met)) expect(times, name).toBeGreaterThanOrEqual(runs);
   }, 120_000);
 
-  it('gives equal runs for equal seeds', () => {
+  it('runs identically for the same seed', () => {
     const [one, other] = [run(3, 7, { hashed: true }), run(3, 7, { hashed: true })];
     expect(one.hashes).toEqual(other.hashes);
     expect(run(3, 8, { hashed: true }).hashes).not.toEqual(one.hashes);

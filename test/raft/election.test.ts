@@ -18,7 +18,7 @@ function vote(from: Member, to: Member, term: number, last = NONE, transfer = fa
 function heartbeat(from: Member, to: Member, term: number, commit = 0): Message {
   return { type: 'heartbeat', from, to, term, commit, round: 0 };
 }
-/** B, which follows A in term 1, with nothing left to write. */
+/** B, which follows A in term 1 and has no pending write. */
 function following(configuration = VOTERS): Core {
   const core = new Core(B, fresh(configuration, { hard: { term: 1, vote: A } }));
   core.receive(heartbeat(A, B, 1));
@@ -28,7 +28,7 @@ const granted = (messages: readonly Message[]): unknown[] =>
   messages.map((message) => ('granted' in message ? message.granted : message.type));
 
 describe('pre-vote', () => {
-  it('changes nothing durable and no timer on either side', () => {
+  it('changes neither the durable state nor the election timer of the receiver', () => {
     const core = new Core(B, fresh(VOTERS));
     core.tick(9);
     expect(granted(core.receive(preVote(A, B, 5)))).toEqual([true]);
@@ -37,7 +37,7 @@ describe('pre-vote', () => {
     expect(core.write).toBeUndefined();
   });
 
-  it('is refused, like a vote, while a leader was heard within the least time-out', () => {
+  it('is rejected, like a vote, within the minimum election timeout after a message from the leader', () => {
     const core = following();
     core.tick(9);
     expect(granted(core.receive(preVote(C, B, 2)))).toEqual([false]);
@@ -49,13 +49,13 @@ describe('pre-vote', () => {
     expect(granted(core.flush())).toEqual([true]);
   });
 
-  it('a vote after a hand-over is not subject to stickiness', () => {
+  it('stickiness does not apply to the vote request of a leadership transfer', () => {
     const core = following();
     core.receive(vote(C, B, 2, NONE, true));
     expect(granted(core.flush())).toEqual([true]);
   });
 
-  it('is refused by a leader, which stays', () => {
+  it('is rejected by a leader, which does not step down', () => {
     const core = new Core(A, fresh(VOTERS));
     core.elect(B);
     expect(
@@ -64,7 +64,7 @@ describe('pre-vote', () => {
     expect(roleName(core.raft)).toBe('leader');
   });
 
-  it('a refusal with a higher term moves the asker there, or old terms loop', () => {
+  it('makes the sender adopt the higher term of a rejection', () => {
     const core = new Core(A, fresh(VOTERS, { hard: { term: 5, vote: undefined } }));
     const [asked] = only(core.tickUntil('preVote'), 'preVote');
     const attempt = asked?.attempt ?? 0;
@@ -74,7 +74,7 @@ describe('pre-vote', () => {
     expect(only(core.tickUntil('preVote'), 'preVote')[0]?.term).toBe(10);
   });
 
-  it('terms do not rise while nobody gets a quorum', () => {
+  it('keeps the term from increasing while there is no quorum', () => {
     const core = new Core(A, fresh(VOTERS));
     core.tick(500);
     expect(core.raft.hard.term).toBe(0);
@@ -82,8 +82,8 @@ describe('pre-vote', () => {
   });
 });
 
-describe('answers to a campaign', () => {
-  it('count for that campaign only, once, and not a pre-vote as a vote', () => {
+describe('an election', () => {
+  it('counts each response once, only for its own attempt, and never a pre-vote as a vote', () => {
     const five = configurationOf([A, B, C, D, member('E')]);
     const core = new Core(A, fresh(five));
     const [old] = only(core.tickUntil('preVote'), 'preVote');
@@ -104,7 +104,7 @@ describe('answers to a campaign', () => {
     expect(roleName(core.raft)).toBe('leader');
   });
 
-  it('of pairs that are not listed count nothing: a wiped member is another one', () => {
+  it('ignores responses from non-members, including a member with a wiped disk', () => {
     const core = new Core(A, fresh(VOTERS));
     const [asked] = only(core.tickUntil('preVote'), 'preVote');
     const reply = { type: 'preVoteReply', to: A, term: 1, granted: true, attempt: asked?.attempt ?? 0 } as const;
@@ -112,7 +112,7 @@ describe('answers to a campaign', () => {
     expect(core.raft.hard.term).toBe(0);
   });
 
-  it('the own timer is put off by a vote given, and drawn anew for each attempt', () => {
+  it('is postponed by granting a vote, and has a new random timeout for each attempt', () => {
     const core = new Core(B, fresh(VOTERS));
     core.tick(core.raft.timer.timeout - 1);
     core.receive(vote(A, B, 1));
@@ -127,7 +127,7 @@ describe('answers to a campaign', () => {
     expect([...drawn].every((ticks) => ticks >= 10 && ticks <= 20)).toBe(true);
   });
 
-  it('members with one seed draw different time-outs', () => {
+  it('has a different timeout on each member, even with the same seed', () => {
     const drawn = [A, B, C].map((self) => {
       const { raft } = new Core(self, fresh(VOTERS), { electionMaxTicks: 1_000 });
       return raft.timer.timeout;
@@ -136,27 +136,27 @@ describe('answers to a campaign', () => {
   });
 });
 
-describe('who campaigns', () => {
+describe('a node', () => {
   function campaigns(core: Core): boolean {
     core.tick(60);
     return roleName(core.raft) === 'candidate';
   }
 
-  it('not who is not listed, and not a learner; but a voter of the outgoing half does', () => {
+  it('campaigns as an outgoing voter, but not as a learner or a non-member', () => {
     expect(campaigns(new Core(D, fresh(VOTERS)))).toBe(false);
     expect(campaigns(new Core(member('B', 'd2'), fresh(VOTERS)))).toBe(false);
     expect(campaigns(new Core(D, fresh(configurationOf([A, B, C], { learners: [D] }))))).toBe(false);
     expect(campaigns(new Core(A, fresh(configurationOf([B], { outgoing: [A, B], learners: [A] }))))).toBe(true);
   });
 
-  it('answers votes all the same', () => {
+  it('grants votes even if it is not a member', () => {
     const core = new Core(D, fresh(VOTERS));
     expect(granted(core.receive(preVote(member('F'), D, 1)))).toEqual([true]);
     core.receive(vote(member('F'), D, 1));
     expect(granted(core.flush())).toEqual([true]);
   });
 
-  it('not with a committed configuration that is not applied, also when told to', () => {
+  it('does not campaign while a committed configuration is unapplied, even on timeoutNow', () => {
     const joint = configurationOf([A, B], { outgoing: [A, B, C] });
     const change = {
       index: 1,
@@ -175,7 +175,7 @@ describe('who campaigns', () => {
     expect(campaigns(core)).toBe(true);
   });
 
-  it('not while its disk stalls, and a leader steps down at once', () => {
+  it('steps down immediately and does not campaign while its disk is stalled', () => {
     const core = new Core(A, fresh(VOTERS));
     core.elect(B);
     core.feed({ type: 'stalled', stalled: true });
@@ -186,7 +186,7 @@ describe('who campaigns', () => {
     expect(campaigns(core)).toBe(true);
   });
 
-  it('takes back the configuration of an entry that is cut', () => {
+  it('reverts the configuration of a truncated entry', () => {
     const change = {
       index: 2,
       term: 1,
@@ -210,7 +210,7 @@ describe('who campaigns', () => {
     expect(campaigns(core)).toBe(false);
   });
 
-  it('a leader tells a pair that it does not list; that one stops until a leader speaks to it', () => {
+  it('that gets notMember from the leader stops campaigning until a leader contacts it', () => {
     const leader = new Core(A, fresh(VOTERS));
     leader.elect(B);
     const wiped = member('C', 'd4');
@@ -220,7 +220,7 @@ describe('who campaigns', () => {
     const core = following();
     const told = { type: 'notMember', from: C, to: B, term: 1 } as const;
     core.receive(told);
-    // It came late: a leader has spoken to it since it asked.
+    // The message is late: a leader has contacted this node since its last request.
     expect(core.effects).toEqual([]);
     core.tickUntil('preVote');
     core.receive(told);
@@ -230,7 +230,7 @@ describe('who campaigns', () => {
     expect(campaigns(core)).toBe(true);
   });
 
-  it('drops what is meant for another directory', () => {
+  it('drops messages that are addressed to another directory', () => {
     const core = following();
     expect(core.receive(vote(C, member('B', 'd0'), 7, NONE, true), heartbeat(C, member('B', 'd0'), 8))).toEqual([]);
     expect(core.raft.hard.term).toBe(1);
@@ -238,7 +238,7 @@ describe('who campaigns', () => {
 });
 
 describe('a leader', () => {
-  it('steps down when it has not heard a quorum of voters, learners not counting', () => {
+  it('steps down when no quorum of voters responds, and does not count learners', () => {
     const core = new Core(A, fresh(configurationOf([A, B, C], { learners: [D] })));
     core.elect(B);
     core.flush();
@@ -252,7 +252,7 @@ describe('a leader', () => {
     expect(core.raft.hard).toEqual({ term: 1, vote: A });
   });
 
-  it('stays while one of two others answers', () => {
+  it('stays leader while one of two followers responds', () => {
     const core = new Core(A, fresh(VOTERS));
     core.elect(B);
     for (let tick = 0; tick < 100; tick++) {
@@ -262,7 +262,7 @@ describe('a leader', () => {
     expect(roleName(core.raft)).toBe('leader');
   });
 
-  it('of an older term learns of the newer one by every answer', () => {
+  it('of an older term learns the newer term from heartbeat and append responses', () => {
     const core = new Core(B, fresh(VOTERS, { hard: { term: 4, vote: undefined } }));
     const append = { type: 'append', from: A, to: B, term: 3, prev: NONE, entries: [], commit: 0, request: 1 } as const;
     expect(core.receive(heartbeat(A, B, 3), append)).toMatchObject([
@@ -275,7 +275,7 @@ describe('a leader', () => {
     expect([roleName(leader.raft), leader.raft.hard.term]).toEqual(['follower', 4]);
   });
 
-  it('never meets another one in its term', () => {
+  it('is unique in its term: a message from a second leader throws', () => {
     const core = new Core(A, fresh(VOTERS));
     core.elect(B);
     expect(() => core.receive(heartbeat(B, A, 1))).toThrow(AssertionFailed);
@@ -294,14 +294,14 @@ describe('peerDown', () => {
     expect(granted(core.flush())).toEqual([true]);
   });
 
-  it('of another leader or term does nothing', () => {
+  it('for another leader or term does nothing', () => {
     const core = following();
     core.feed({ ...down, leader: C }, { ...down, term: 2 });
     expect(granted(core.receive(preVote(C, B, 2)))).toEqual([false]);
     expect(core.raft.early.dueAt).toBeUndefined();
   });
 
-  it('starts a campaign within a quarter of the least time-out, at different times at different members', () => {
+  it('starts a campaign after a random delay of at most a quarter of the minimum election timeout', () => {
     const delays = Array.from({ length: 40 }, (_, seed) => {
       const core = new Core(B, fresh(VOTERS, { hard: { term: 1, vote: A } }), {
         seed,
@@ -321,7 +321,7 @@ describe('peerDown', () => {
     expect(new Set(delays).size).toBeGreaterThan(10);
   });
 
-  it('is cleared by the leader, whose message also ends the pre-campaign', () => {
+  it('is cleared by a message from the leader, which also ends the pre-vote', () => {
     const core = following();
     core.feed(down);
     core.receive(heartbeat(A, B, 1));
@@ -337,7 +337,7 @@ describe('peerDown', () => {
     expect(core.raft.leader).toEqual(A);
   });
 
-  it('does not ask after a real vote was given', () => {
+  it('starts no campaign after the node has granted a vote', () => {
     const core = following();
     core.feed(down);
     core.receive(vote(C, B, 2));
@@ -346,7 +346,7 @@ describe('peerDown', () => {
     expect(roleName(core.raft)).toBe('follower');
   });
 
-  it('campaigns early once for a leader and term, and the normal time-out goes on', () => {
+  it('starts one early campaign per leader and term, and leaves the normal timeout running', () => {
     const core = following();
     const { timeout } = core.raft.timer;
     core.feed(down);
@@ -358,7 +358,7 @@ describe('peerDown', () => {
     core.feed(down);
     expect(only(core.tick(timeout - 5), 'preVote')).toEqual([]);
     expect(only(core.tick(1), 'preVote')).toHaveLength(2);
-    // Nor much later, as long as it is the same leader's term.
+    // No second early campaign starts much later either, while the leader and the term are the same.
     for (let tick = 0; tick < 300; tick++) {
       core.receive(heartbeat(A, B, 1));
       core.feed(TICK);
@@ -369,7 +369,7 @@ describe('peerDown', () => {
     expect(roleName(core.raft)).toBe('follower');
   });
 
-  it('campaigns early at most once in ten election time-outs', () => {
+  it('starts at most one early campaign in ten election timeouts', () => {
     const core = following();
     core.feed(down);
     core.tick(4);

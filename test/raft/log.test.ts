@@ -9,10 +9,10 @@ import { A, B, C, configurationOf, Core, entries, entry, fresh, only } from './k
 const VOTERS = configurationOf([A, B, C]);
 const position = fc.record({ term: fc.nat(4), index: fc.nat(4) });
 
-/** A log of `terms`, as a list of terms with the anchor's in front. */
+/** A log, given as the terms of its entries. */
 type Terms = readonly number[];
 
-/** Terms that rise, from a list of steps. */
+/** Non-decreasing terms, built from a list of increments. */
 const terms = fc
   .array(fc.nat(1), { minLength: 1, maxLength: 10 })
   .map((steps) => steps.reduce<number[]>((list, by) => [...list, Math.max(1, (list.at(-1) ?? 1) + by)], []));
@@ -31,8 +31,8 @@ function termsOf(core: Core): number[] {
   return core.raft.log.entries.map(({ term }) => term);
 }
 
-describe('log', () => {
-  it('is up to date by term first, then by index, over all pairs', () => {
+describe('the log', () => {
+  it('is compared by last term first, then by last index', () => {
     fc.assert(
       fc.property(position, position, (other, own) => {
         const rank = ({ term, index }: Position): number => term * 1_000 + index;
@@ -41,7 +41,7 @@ describe('log', () => {
     );
   });
 
-  it('takes appends as a naive model does: cut at the first conflict only, prove no more than the message', () => {
+  it('handles appends like a naive model: truncates only at a conflict, and matches only what was sent', () => {
     const cases = fc.record({ held: terms, leads: terms, from: fc.nat(10), count: fc.nat(10), commit: fc.nat(12) });
     fc.assert(
       fc.property(cases, ({ held, leads, from, count, commit }) => {
@@ -75,7 +75,7 @@ describe('log', () => {
     );
   });
 
-  it('hints so that the leader finds the place where the logs agree, and never below the commit index', () => {
+  it('gives a conflict hint where the logs may agree, never below the commit index', () => {
     const core = follower([1, 1, 1, 2, 2, 2], 9, 2);
     const [reply] = only(core.receive(append(9, { index: 6, term: 5 }, [])), 'appendReply');
     expect(reply?.result).toEqual({ type: 'conflict', hint: { index: 6, term: 2 } });
@@ -86,20 +86,20 @@ describe('log', () => {
     expect(least?.result).toEqual({ type: 'conflict', hint: { index: 2, term: 3 } });
   });
 
-  it('keeps what lies behind a late duplicate, and proves only what that one holds', () => {
+  it('keeps the entries after a late duplicate append, and matches only up to the end of the duplicate', () => {
     const core = follower([1, 1, 1], 1);
     const [reply] = only(core.receive(append(1, { index: 0, term: 0 }, entries(1, 1))), 'appendReply');
     expect(termsOf(core)).toEqual([1, 1, 1]);
     expect(reply?.result).toEqual({ type: 'matched', index: 1 });
   });
 
-  it('commits only what the message proved', () => {
+  it('commits only up to the index that the append matched', () => {
     const core = follower([1, 1, 1], 2);
     core.receive(append(2, { index: 2, term: 1 }, [], 3));
     expect(core.raft.commit).toBe(2);
   });
 
-  it('refuses entries that are not consecutive, of falling terms or of a later term', () => {
+  it('rejects entries with a gap, with decreasing terms or with a term above that of the append', () => {
     const lists = [[entry(1, 1), entry(3, 1)], [entry(2, 1)], [entry(1, 2), entry(2, 1)], [entry(1, 4)]];
     for (const list of lists) {
       const core = follower([], 3);
@@ -109,7 +109,7 @@ describe('log', () => {
     }
   });
 
-  it('stops rather than cut a committed entry', () => {
+  it('throws rather than truncate a committed entry', () => {
     const core = follower([1, 1, 1], 2, 2);
     expect(() => core.receive(append(2, { index: 1, term: 1 }, [entry(2, 2)]))).toThrow(AssertionFailed);
     expect(() => {
@@ -117,7 +117,7 @@ describe('log', () => {
     }).toThrow(/at or below the commit index 2/);
   });
 
-  it('slices by bytes, one entry always fits', () => {
+  it('slices by bytes, and includes the first entry even if it is too large', () => {
     const log = {
       compactionPoint: { index: 4, term: 1 },
       entries: [entry(5, 1, 10), entry(6, 1, 200), entry(7, 1, 10), entry(8, 1, 90)],
@@ -132,7 +132,7 @@ describe('log', () => {
     expect(payloadBytes(log.entries)).toBe(310);
   });
 
-  it('forgets only behind a cut, and still knows the term at its anchor', () => {
+  it('compacts only up to the latest snapshot, and keeps the term of the compaction point', () => {
     const core = follower([1, 1, 2, 2], 2);
     core.receive(append(2, { index: 4, term: 2 }, [], 4));
     core.flush();
@@ -143,7 +143,7 @@ describe('log', () => {
     expect(core.raft.log.compactionPoint).toEqual({ index: 3, term: 2 });
     expect(entriesBetween(core.raft, 3, 4).map(({ index }) => index)).toEqual([4]);
     expect(() => entriesBetween(core.raft, 2, 4)).toThrow(AssertionFailed);
-    // The leader's previous entry lies inside what is compacted.
+    // The previous entry of this append is in the compacted part of the log.
     core.receive(append(2, { index: 1, term: 1 }, entries(2, 1, 2, 2, 2)));
     expect(core.raft.log.entries.map(({ index }) => index)).toEqual([4, 5]);
   });

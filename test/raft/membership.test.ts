@@ -17,7 +17,7 @@ function leader(configuration: Configuration = VOTERS): Core {
   return core;
 }
 
-/** So many members have everything. Returns what the leader says to the last answer. */
+/** Acknowledges the whole log from each given member. Returns the messages that the leader sends in response. */
 function proveAll(core: Core, ...from: Member[]): readonly Message[] {
   return from.flatMap((each) => core.receive(core.ack(each, 1, lastIndex(core.raft))));
 }
@@ -32,8 +32,8 @@ function newest(core: Core): Configuration {
   return configurationAt(core.raft, lastIndex(core.raft)).configuration;
 }
 
-describe('a change of the members', () => {
-  it('is refused by who does not lead, who has committed nothing in its term, who hands over, and during another', () => {
+describe('a membership change', () => {
+  it('is rejected by a non-leader, before a commit in the term, during another change and during a transfer', () => {
     const core = new Core(A, fresh(VOTERS));
     change(core, [A, B]);
     expect(core.rejection()).toBe('notLeader');
@@ -54,7 +54,7 @@ describe('a change of the members', () => {
     // The joint entry is committed in the same batch.
     core.feed({ type: 'message', message: core.ack(B, 1, 3) }, { type: 'reconfigure', to: configurationOf([A]) });
     expect([core.raft.commit, core.rejection()]).toEqual([3, 'reconfiguring']);
-    // The end of the change is not committed.
+    // The entry that leaves the joint configuration is not committed yet.
     change(core, [A, B]);
     expect(core.rejection()).toBe('reconfiguring');
     core.flush();
@@ -64,7 +64,7 @@ describe('a change of the members', () => {
     expect(core.rejection()).toBe('transferring');
   });
 
-  it('takes one entry when the voters stay, in whatever order', () => {
+  it('takes one entry when the voters stay the same, in any order', () => {
     const core = leader();
     change(core, [C, B, A], [D]);
     expect(newest(core)).toEqual(configurationOf([C, B, A], { learners: [D] }));
@@ -73,7 +73,7 @@ describe('a change of the members', () => {
     expect([lastIndex(core.raft), core.raft.commit]).toEqual([2, 2]);
   });
 
-  it('of voters is joint, needs both halves, and is left once, by itself', () => {
+  it('of voters uses a joint configuration, which needs both majorities and is left once, automatically', () => {
     const core = leader();
     change(core, [A, D, E]);
     expect(newest(core)).toEqual(configurationOf([A, D, E], { outgoing: [A, B, C] }));
@@ -86,14 +86,14 @@ describe('a change of the members', () => {
     core.flush();
     core.tick(3);
     expect(lastIndex(core.raft)).toBe(3);
-    // B has gone, and counts no more.
+    // B has been removed and no longer counts.
     proveAll(core, B);
     expect(core.raft.commit).toBe(2);
     proveAll(core, E);
     expect([lastIndex(core.raft), core.raft.commit]).toEqual([3, 3]);
   });
 
-  it('that an earlier leader began is left after the own no-op', () => {
+  it('that an earlier leader started is completed after the new leader commits its no-op', () => {
     const joint = configurationOf([A, B], { outgoing: [A, B, C] });
     const begun = {
       index: 1,
@@ -113,7 +113,7 @@ describe('a change of the members', () => {
     expect(lastIndex(core.raft)).toBe(3);
   });
 
-  it('ends although no command is taken any more', () => {
+  it('leaves the joint configuration even at the limit of uncommitted bytes', () => {
     const core = leader();
     change(core, [A, B]);
     core.flush();
@@ -125,7 +125,7 @@ describe('a change of the members', () => {
     expect(newest(core)).toEqual(configurationOf([A, B]));
   });
 
-  it('is taken back when another leader does not have it', () => {
+  it('is reverted when a new leader overwrites its entry', () => {
     const core = leader();
     change(core, [A, B, D], [E]);
     core.flush();
@@ -139,7 +139,7 @@ describe('a change of the members', () => {
     expect(followers(core.raft).map((follower) => follower.member)).toEqual([B, C]);
   });
 
-  it('replaces the directory of a node in one step: at no time do both count as one', () => {
+  it('replaces the directory of a node in one step, and counts the two directories as different members', () => {
     const renewed = member('C', 'd2');
     const core = leader();
     change(core, [A, B, C], [renewed]);
@@ -147,7 +147,7 @@ describe('a change of the members', () => {
     proveAll(core, B);
     change(core, [A, B, renewed]);
     core.flush();
-    // Two of the old half, and one of the new.
+    // A and C are a majority of the outgoing voters, but only A is an incoming voter.
     proveAll(core, C);
     expect(core.raft.commit).toBe(2);
     proveAll(core, renewed);
@@ -161,15 +161,15 @@ describe('a change of the members', () => {
   });
 });
 
-describe('what a leader knows of others', () => {
-  it('stays when a learner is promoted', () => {
+describe('the progress that a leader tracks for a member', () => {
+  it('is kept when a learner is promoted', () => {
     const core = leader(configurationOf([A, B, C], { learners: [D] }));
     proveAll(core, D);
     change(core, [A, B, C, D]);
     expect(followers(core.raft)).toMatchObject([{}, {}, { member: D, match: 1, voter: true }]);
   });
 
-  it('is forgotten when they go; what they still say counts for nothing, and begins anew when they return', () => {
+  it('is dropped on removal, is not revived by late responses, and starts from 0 when the member returns', () => {
     const core = leader(configurationOf([A, B], { learners: [D] }));
     proveAll(core, D);
     change(core, [A, B]);
@@ -180,7 +180,7 @@ describe('what a leader knows of others', () => {
     expect(followers(core.raft)).toMatchObject([{ member: B }, { member: D, match: 0, voter: false }]);
   });
 
-  it('a round that waited for one who has gone is confirmed without it', () => {
+  it('no longer blocks a ReadIndex round once the member is removed', () => {
     const core = leader(configurationOf([A, B]));
     core.feed({ type: 'confirm' });
     change(core, [A]);
@@ -190,8 +190,8 @@ describe('what a leader knows of others', () => {
   });
 });
 
-describe('a leader that goes', () => {
-  /** The joint entry is committed, the one that ends it has just been appended. */
+describe('a leader that removes a voter', () => {
+  /** A is removing itself. The joint entry is committed, and the entry that leaves it has just been appended. */
   function leaving(): Core {
     const core = leader();
     change(core, [B, C]);
@@ -201,7 +201,7 @@ describe('a leader that goes', () => {
     return core;
   }
 
-  it('does not count itself, and leads until the change has ended', () => {
+  it('does not count itself if it is that voter, and leads until the change is complete', () => {
     const core = leaving();
     core.flush();
     proveAll(core, B);
@@ -211,7 +211,7 @@ describe('a leader that goes', () => {
     expect(core.has('proposed')).toBe(true);
     core.flush();
     core.receive(core.ack(B, 1, 4));
-    // The change has ended, and B has everything.
+    // The change is complete, and B has the whole log.
     expect(only(core.receive(core.ack(C, 1, 3)), 'timeoutNow')).toMatchObject([{ to: B }]);
     core.tick(1);
     expect(core.rejection()).toBeUndefined();
@@ -221,14 +221,14 @@ describe('a leader that goes', () => {
     expect(roleName(core.raft)).toBe('follower');
   });
 
-  it('hands over to nobody who goes, too', () => {
+  it('does not transfer leadership to that voter', () => {
     const core = leader();
     change(core, [A, B]);
     core.feed({ type: 'transfer', to: C });
     expect(core.rejection()).toBe('notVoter');
   });
 
-  it('tries again when the hand-over fails, and serves in between', () => {
+  it('retries a failed leadership transfer if it is that voter, and accepts proposals in between', () => {
     const core = leaving();
     core.flush();
     const orders = only(proveAll(core, B, C), 'timeoutNow');
@@ -246,8 +246,8 @@ describe('a leader that goes', () => {
   });
 });
 
-describe('who was removed', () => {
-  it('is not told before that is committed: it may be the only one that can win', () => {
+describe('a removed member', () => {
+  it('is not told until the removal is committed, because it may be the only electable node', () => {
     const core = leader();
     change(core, [A, D, E]);
     core.flush();
@@ -260,7 +260,7 @@ describe('who was removed', () => {
     expect(core.receive(asked)).toMatchObject([{ type: 'notMember', to: B }]);
   });
 
-  it('asks when it hears nobody, until it is told; a learner, too', () => {
+  it('or a learner sends pre-votes without campaigning when it hears no leader, until it gets notMember', () => {
     const core = new Core(D, fresh(configurationOf([A, B, C], { learners: [D] })));
     const [asked] = core.tickUntil('preVote');
     core.receive({ type: 'preVoteReply', from: A, to: D, term: 1, granted: true, attempt: 1 });
@@ -270,7 +270,7 @@ describe('who was removed', () => {
     expect(core.tick(100)).toEqual([]);
   });
 
-  it('campaigns as long as its removal is not committed, though its own log ends with it (thesis 4.2.2)', () => {
+  it('campaigns while its removal is uncommitted, even if its own log ends with it (Raft thesis §4.2.2)', () => {
     const removal = { ...entry(2, 1), kind: 'configuration', configuration: configurationOf([B, C]) } as const;
     const joint = configurationOf([B, C], { outgoing: [A, B, C] });
     const begun = { ...entry(1, 1), kind: 'configuration', configuration: joint } as const;

@@ -55,7 +55,7 @@ class Linked {
     }
   }
 
-  /** The one that leads in the greatest term. */
+  /** The leader with the highest term. */
   leader(): Raft | undefined {
     return [...this.rafts.values()].filter(isLeader).sort((a, b) => b.hard.term - a.hard.term)[0];
   }
@@ -69,7 +69,7 @@ function hasLinkedMajority(down: readonly string[]): boolean {
   );
 }
 
-/** What is wrong in a cluster whose links in `down` have gone down, or undefined. */
+/** Takes the links in `down` down. Returns the liveness problem that results, or undefined. */
 function fault(down: readonly string[], seed: number): string | undefined {
   const cluster = new Linked(seed);
   cluster.tick(3 * TICKS.electionMaxTicks);
@@ -87,13 +87,13 @@ function fault(down: readonly string[], seed: number): string | undefined {
   return leader.commit === before + 1 ? undefined : 'no write works';
 }
 
-describe('five members and every graph of their links', () => {
+describe('five members under every partial partition', () => {
   const graphs = Array.from({ length: 1 << LINKS.length }, (_value, graph) =>
     LINKS.filter((_link, at) => (graph & (1 << at)) !== 0),
   );
   const promised = graphs.filter(hasLinkedMajority);
 
-  it('have a leader that stays and writes, wherever three reach each other', { timeout: 120_000 }, () => {
+  it('have a stable leader that commits, if three members reach each other', { timeout: 120_000 }, () => {
     const faults = promised.flatMap((down, at) => {
       const found = fault(down, at);
       return found === undefined ? [] : [`without ${down.join(' ')}: ${found}`];

@@ -20,8 +20,8 @@ function appendTo(to = B, more: Partial<Extract<Message, { type: 'append' }>> = 
 
 const HEARTBEAT = { type: 'heartbeat', from: A, to: B, term: 1, commit: 0, round: 3 } as const;
 
-describe('persist, then speak', () => {
-  it('asks for votes only when its own vote is durable', () => {
+describe('a node', () => {
+  it('requests votes only once its own vote is durable', () => {
     const core = new Core(C, fresh(VOTERS));
     const [asked] = only(core.tickUntil('preVote'), 'preVote');
     expect(core.write).toBeUndefined();
@@ -38,7 +38,7 @@ describe('persist, then speak', () => {
     expect(only(core.written(), 'vote').map(({ to }) => to.node)).toEqual(['A', 'B']);
   });
 
-  it('grants a vote only when it is durable, and then the same one again at once', () => {
+  it('grants a vote only once it is durable, and repeats that grant immediately', () => {
     const core = new Core(B, fresh(VOTERS));
     const vote = {
       type: 'vote',
@@ -78,17 +78,17 @@ describe('persist, then speak', () => {
     expect(core.raft.hard).toEqual({ term: 1, vote: A });
   });
 
-  it('acknowledges an append only when it is durable, term and entries in one write', () => {
+  it('acknowledges an append only once it is durable, with term and entries in one write', () => {
     const core = new Core(B, fresh(VOTERS));
     expect(core.receive(appendTo())).toEqual([]);
     expect(core.write).toMatchObject({ seq: 1, hard: { term: 1 }, entries: [{ index: 1 }] });
     expect(core.written()).toMatchObject([{ type: 'appendReply', result: { type: 'matched', index: 1 }, durable: 1 }]);
-    // A repetition waits for nothing.
+    // A repeated append needs no write.
     expect(core.receive(appendTo())).toMatchObject([{ type: 'appendReply', result: { type: 'matched', index: 1 } }]);
     expect(core.write).toBeUndefined();
   });
 
-  it('has one write under way and gathers the rest into the next', () => {
+  it('keeps one write in flight and batches later changes into the next', () => {
     const core = new Core(B, fresh(VOTERS));
     core.receive(appendTo());
     core.receive(appendTo(B, { prev: { index: 1, term: 1 }, entries: entries(2, 1), request: 2 }));
@@ -104,7 +104,7 @@ describe('persist, then speak', () => {
     ]);
   });
 
-  it('a heartbeat is answered at once in a durable term, with the write in a new one', () => {
+  it('responds to a heartbeat immediately in a durable term, and after the write in a new term', () => {
     const core = new Core(B, fresh(VOTERS));
     expect(core.receive(HEARTBEAT)).toEqual([]);
     expect(core.written()).toMatchObject([{ type: 'heartbeatReply', term: 1, round: 3 }]);
@@ -113,12 +113,12 @@ describe('persist, then speak', () => {
     expect(core.receive({ ...HEARTBEAT, round: 4 })).toMatchObject([{ type: 'heartbeatReply', round: 4 }]);
   });
 
-  it('drops what it held when the term is over, and does not count a write for entries that replaced its own', () => {
+  it('drops the pending responses of an old term, and does not count a write for replaced entries', () => {
     const core = new Core(B, fresh(VOTERS));
     core.receive(appendTo(B, { entries: entries(1, 1, 1) }));
-    // The first write is under way when the leader of term 2 replaces entry 2.
+    // The first write is in flight when the leader of term 2 replaces entry 2.
     core.receive(appendTo(B, { from: C, term: 2, prev: { index: 1, term: 1 }, entries: entries(2, 2), request: 1 }));
-    // And that of term 3 puts the first one's entry back.
+    // The leader of term 3 restores the original entry 2.
     core.receive(appendTo(B, { from: A, term: 3, prev: { index: 1, term: 1 }, entries: entries(2, 1), request: 1 }));
     expect(core.written()).toEqual([]);
     expect(core.raft.persistence.stable).toBe(1);
@@ -126,7 +126,7 @@ describe('persist, then speak', () => {
     expect(core.written()).toMatchObject([{ term: 3, result: { type: 'matched', index: 2 }, durable: 2 }]);
   });
 
-  it('no longer counts as durable what was cut', () => {
+  it('no longer counts truncated entries as durable', () => {
     const held = fresh(VOTERS, { hard: { term: 1, vote: undefined }, entries: entries(1, 1, 1, 1, 1) });
     const core = new Core(B, held);
     core.receive(appendTo(B, { from: C, term: 2, prev: { index: 2, term: 1 }, entries: entries(3, 2, 2, 2) }));
@@ -136,7 +136,7 @@ describe('persist, then speak', () => {
     expect(core.raft.persistence.stable).toBe(5);
   });
 
-  it('cuts once, at the lowest place, when several conflicts come during one write', () => {
+  it('truncates once, at the lowest index, when several conflicts arrive during one write', () => {
     const held = fresh(VOTERS, { hard: { term: 1, vote: undefined }, entries: entries(1, 1, 1, 1, 1) });
     const core = new Core(B, held);
     core.receive({ ...HEARTBEAT, from: C, term: 2 });
@@ -153,7 +153,7 @@ describe('persist, then speak', () => {
     });
   });
 
-  it('a single voter commits only what its own disk has', () => {
+  it('commits only durable entries as the single voter', () => {
     const core = new Core(A, fresh(configurationOf([A])));
     core.elect();
     expect(core.raft.role.type).toBe('leader');
@@ -165,7 +165,7 @@ describe('persist, then speak', () => {
     expect(core.raft.commit).toBe(before + 1);
   });
 
-  it('a leader sends before its own write ends and counts itself only after', () => {
+  it('sends entries as leader before its own write completes, and counts itself only afterwards', () => {
     const core = new Core(A, fresh(VOTERS));
     const sent = only(core.elect(B), 'append');
     expect(sent.map(({ to, entries: list }) => [to.node, list.length])).toEqual([
@@ -179,7 +179,7 @@ describe('persist, then speak', () => {
     expect(core.raft.commit).toBe(1);
   });
 
-  it('a leader commits without its own disk when a majority of others has the entry', () => {
+  it('commits as leader before its own write completes, if the other voters form a majority', () => {
     const core = new Core(A, fresh(VOTERS));
     core.elect(B);
     core.receive(core.ack(B, 1, 1), core.ack(C, 1, 1));
@@ -187,7 +187,7 @@ describe('persist, then speak', () => {
     expect(core.raft.commit).toBe(1);
   });
 
-  it('refuses a disk whose term is older than its log, and a log that ends before its cut', () => {
+  it('rejects a stored term that is older than its log, and a log that ends before its snapshot', () => {
     expect(() => new Core(A, fresh(VOTERS, { entries: [entry(1, 1)] }))).toThrow(/term 0 was restored/);
     const snapshot = { index: 5, term: 1, configuration: VOTERS, configurationIndex: 0 };
     const held = { hard: { term: 1, vote: undefined }, entries: entries(1, 1, 1), snapshot };
@@ -207,7 +207,7 @@ describe('a staged snapshot', () => {
     configuration: change,
   } as const;
 
-  it('replaces log and configuration, in one write, and is answered after it', () => {
+  it('replaces the log and the configuration in one write, and is acknowledged after that write', () => {
     const held = fresh(VOTERS, { hard: { term: 1, vote: undefined }, entries: [...entries(1, 1, 1), conflicting] });
     const core = new Core(B, held);
     expect(core.receive(install)).toEqual([]);
@@ -221,7 +221,7 @@ describe('a staged snapshot', () => {
     core.tickUntil('preVote');
   });
 
-  it('takes entries behind it into the same write', () => {
+  it('shares its write with the entries that follow it', () => {
     const core = new Core(B, fresh(VOTERS));
     core.receive({ ...HEARTBEAT, term: 3 });
     core.receive(install, appendTo(B, { term: 3, prev: { index: 20, term: 2 }, entries: entries(21, 3), request: 10 }));
@@ -231,7 +231,7 @@ describe('a staged snapshot', () => {
     expect(core.written()).toMatchObject([{ request: 9 }, { request: 10, durable: 21 }]);
   });
 
-  it('is refused when the log covers it, and cuts nothing', () => {
+  it('is rejected when the log covers it, and truncates nothing', () => {
     const terms = Array.from({ length: 25 }, (_, at) => (at < 10 ? 1 : 2));
     const core = new Core(B, fresh(VOTERS, { hard: { term: 3, vote: undefined }, entries: entries(1, ...terms) }));
     const [reply] = core.receive(install);
@@ -244,7 +244,7 @@ describe('a staged snapshot', () => {
     expect(core.raft.commit).toBe(20);
   });
 
-  it('of a leader whose term is over is refused and tells it the term', () => {
+  it('from a stale term is rejected with the current term', () => {
     const core = new Core(B, fresh(VOTERS, { hard: { term: 4, vote: undefined } }));
     expect(core.receive(install)).toMatchObject([{ type: 'appendReply', term: 4, result: { type: 'conflict' } }]);
     expect(core.has('snapshotRejected')).toBe(true);

@@ -7,7 +7,7 @@ import { configurationOf, member } from './kit.js';
 
 const EVERYBODY = Array.from({ length: 9 }, (_, at) => member(`n${at}`));
 
-/** By definition: some set of members is a majority of each half and all in it have reached `value`. */
+/** The definition of a quorum: some subset of `reached` is a majority of every voter set. */
 function bruteForce(halves: readonly (readonly Member[])[], reached: ReadonlySet<MemberKey>): boolean {
   const all = [...new Set(halves.flat().map(keyOf))];
   for (let set = 0; set < 2 ** all.length; set++) {
@@ -21,8 +21,8 @@ function bruteForce(halves: readonly (readonly Member[])[], reached: ReadonlySet
 const half = fc.subarray(EVERYBODY, { minLength: 1, maxLength: 9 });
 const small = fc.subarray(EVERYBODY.slice(0, 7), { minLength: 0, maxLength: 5 });
 
-describe('quorum', () => {
-  it('agrees with all subsets, for every number of voters and every set that has answered', () => {
+describe('the quorum calculation', () => {
+  it('requires a strict majority, for 1 to 9 voters and every subset that has responded', () => {
     for (let count = 1; count <= 9; count++) {
       const voters = EVERYBODY.slice(0, count);
       const halves = voterSetsOf(configurationOf(voters));
@@ -34,7 +34,7 @@ describe('quorum', () => {
     }
   });
 
-  it('agrees with all subsets in joint configurations, learners and strangers never counting', () => {
+  it('agrees with a brute-force search in joint configurations, and never counts learners', () => {
     fc.assert(
       fc.property(half, small, fc.array(fc.nat(3), { minLength: 9, maxLength: 9 }), (voters, outgoing, values) => {
         const valueOf = new Map(EVERYBODY.map((one, at) => [keyOf(one), values[at] ?? 0]));
@@ -51,7 +51,7 @@ describe('quorum', () => {
     );
   });
 
-  it('never falls while the values of members rise in any order', () => {
+  it('never decreases while the values of members increase in any order', () => {
     const updates = fc.array(fc.tuple(fc.nat(8), fc.nat(5)), { maxLength: 40 });
     fc.assert(
       fc.property(half, small, updates, (voters, outgoing, rises) => {
@@ -69,7 +69,7 @@ describe('quorum', () => {
     );
   });
 
-  it('counts a half of its own, not the union, and pairs, not nodes', () => {
+  it('counts each voter set separately, and identifies a voter by node and directory', () => {
     const [a, b, c, d, e] = ['A', 'B', 'C', 'D', 'E'].map((node) => member(node)) as [
       Member,
       Member,
@@ -84,7 +84,7 @@ describe('quorum', () => {
     expect(countVotes(voterSetsOf(configurationOf([a, b, c])), wiped)).toBe('open');
   });
 
-  it('calls a vote lost exactly when no answer that is missing could turn it', () => {
+  it('reports an election as lost exactly when the missing votes cannot win it', () => {
     fc.assert(
       fc.property(
         half,

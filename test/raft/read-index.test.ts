@@ -23,8 +23,8 @@ function confirmed(core: Core): number[] {
 
 const round = (number: number): Effect => ({ type: 'pendingRound', round: number });
 
-describe('confirmation rounds', () => {
-  it('start with the batch, and one serves all that wait', () => {
+describe('a ReadIndex round', () => {
+  it('starts at the end of the batch and serves all waiting requests', () => {
     const core = leader();
     const sent = core.feed({ type: 'confirm' }, { type: 'confirm' });
     expect(core.effects.slice(0, 2)).toEqual([round(1), round(1)]);
@@ -39,7 +39,7 @@ describe('confirmation rounds', () => {
     expect(confirmed(core)).toEqual([]);
   });
 
-  it('a request never joins the round under way: old answers confirm nothing new', () => {
+  it('in flight takes no new request, so old responses confirm no later read', () => {
     const core = leader();
     core.feed({ type: 'confirm' });
     core.feed({ type: 'confirm' });
@@ -53,13 +53,13 @@ describe('confirmation rounds', () => {
     expect(confirmed(core)).toEqual([2]);
   });
 
-  it('are repeated with every heartbeat until they are answered', () => {
+  it('is repeated with every heartbeat while it has no responses', () => {
     const core = leader();
     core.feed({ type: 'confirm' });
     expect(only(core.tick(4), 'heartbeat').map(({ round: of }) => of)).toEqual([1, 1, 1, 1]);
   });
 
-  it('count voters of every half, and nobody else', () => {
+  it('needs a majority of each voter set, and counts only voters', () => {
     const D = member('D');
     const E = member('E');
     const core = leader(configurationOf([A, B, C], { learners: [D, E] }));
@@ -75,7 +75,7 @@ describe('confirmation rounds', () => {
     expect(confirmed(joint)).toEqual([1]);
   });
 
-  it('a single voter confirms in the same batch', () => {
+  it('is confirmed in the same batch on a single voter', () => {
     const core = new Core(A, fresh(configurationOf([A])));
     core.elect();
     core.flush();
@@ -83,7 +83,7 @@ describe('confirmation rounds', () => {
     expect(core.effects).toEqual([round(1), { type: 'confirmed', round: 1 }]);
   });
 
-  it('need a committed entry of the own term and a leader', () => {
+  it('needs a leader that has committed an entry of its own term', () => {
     const core = new Core(A, fresh(VOTERS));
     core.feed({ type: 'confirm' });
     expect(core.rejection()).toBe('notLeader');
@@ -96,7 +96,7 @@ describe('confirmation rounds', () => {
     expect(core.effects).toContainEqual(round(1));
   });
 
-  it('end with the leader: a later term counts no answer of an earlier one', () => {
+  it('counts no response from an earlier term', () => {
     const core = leader();
     core.feed({ type: 'confirm' });
     core.feed({ type: 'stalled', stalled: true }, { type: 'stalled', stalled: false });
@@ -113,8 +113,8 @@ describe('confirmation rounds', () => {
   });
 });
 
-describe('leadership transfer', () => {
-  it('waits until the target holds everything, then tells it to campaign', () => {
+describe('a leadership transfer', () => {
+  it('waits until the target has the whole log, then tells it to campaign', () => {
     const core = leader();
     core.feed(proposal());
     expect(only(core.feed({ type: 'transfer', to: B }), 'timeoutNow')).toEqual([]);
@@ -126,7 +126,7 @@ describe('leadership transfer', () => {
     expect(core.flush()).toMatchObject([{ type: 'voteReply', granted: true }]);
   });
 
-  it('is given up after a least election time-out, and the leader serves again', () => {
+  it('is aborted after the minimum election timeout, and the leader accepts proposals again', () => {
     const core = leader();
     core.feed({ type: 'transfer', to: C });
     for (let tick = 0; tick < 10; tick++) {
@@ -139,7 +139,7 @@ describe('leadership transfer', () => {
     expect(core.has('proposed')).toBe(true);
   });
 
-  it('chooses the voter furthest ahead, refuses others', () => {
+  it('picks the most up-to-date voter by default, and rejects a second transfer or a non-voter', () => {
     const core = leader(configurationOf([A, B, C], { learners: [member('D')] }));
     expect(core.feed({ type: 'transfer', to: undefined })).toMatchObject([{ type: 'timeoutNow', to: B }]);
     core.feed({ type: 'transfer', to: C });
@@ -153,7 +153,7 @@ describe('leadership transfer', () => {
     expect(other.effects).toEqual([{ type: 'transferAborted' }]);
   });
 
-  it('the target campaigns without pre-vote; a late order of an old term does nothing', () => {
+  it('makes the target campaign without pre-vote, unless timeoutNow is stale or not from the leader', () => {
     const core = new Core(B, fresh(VOTERS, { hard: { term: 1, vote: A } }));
     core.receive({ type: 'heartbeat', from: A, to: B, term: 1, commit: 0, round: 0 });
     core.receive({ type: 'timeoutNow', from: C, to: B, term: 1 }, { type: 'timeoutNow', from: A, to: B, term: 0 });

@@ -6,7 +6,7 @@ import { A, B, C, configurationOf, Core, entries, fresh, member, only, proposal 
 
 const VOTERS = configurationOf([A, B, C]);
 
-/** A leads term 1; its own no-op is durable everywhere. */
+/** A leads term 1, and its no-op is durable on every member. */
 function leader(more = {}): Core {
   const core = new Core(A, fresh(VOTERS), more);
   core.elect(B);
@@ -41,8 +41,8 @@ function uncommitted(core: Core): number {
   return core.raft.role.type === 'leader' ? core.raft.role.uncommittedBytes : -1;
 }
 
-describe('replication', () => {
-  it('opens a term with a no-op, commits only entries of that term by counting', () => {
+describe('a replicating leader', () => {
+  it('starts its term with a no-op, and commits by counting replicas only entries of that term', () => {
     const held = { hard: { term: 2, vote: undefined }, entries: entries(1, 1, 2) };
     const core = new Core(A, fresh(VOTERS, held));
     core.elect(B);
@@ -54,7 +54,7 @@ describe('replication', () => {
     expect(core.raft.commit).toBe(3);
   });
 
-  it('sends ahead within both windows, by count and by bytes, and is back at 0 when idle', () => {
+  it('pipelines appends within the count and byte windows, which are empty again when it is idle', () => {
     const core = leader();
     for (let at = 0; at < 6; at++) core.feed(proposal(10));
     expect(peerOf(core).flow).toMatchObject({ type: 'replicate', bytes: 40 });
@@ -74,7 +74,7 @@ describe('replication', () => {
     expect(uncommitted(core)).toBe(0);
   });
 
-  it('charges and releases the same bytes whatever is proposed, refused, proved or lost', () => {
+  it('releases every byte that it charged, over random proposals, rejections, acknowledgements and losses', () => {
     const action = fc.oneof(
       fc.record({ type: fc.constant('propose' as const), bytes: fc.nat(400), exempt: fc.boolean() }),
       fc.constantFrom({ type: 'prove' as const }, { type: 'lose' as const }, { type: 'write' as const }),
@@ -119,7 +119,7 @@ describe('replication', () => {
     );
   });
 
-  it('refuses commands above its limits, never exempt ones', () => {
+  it('rejects proposals above its limits, unless they are exempt', () => {
     const core = leader({ maxUnappliedEntries: 2 });
     core.feed(proposal(5_000));
     expect(core.has('proposed')).toBe(true);
@@ -142,7 +142,7 @@ describe('replication', () => {
     expect(core.rejection()).toBe('notLeader');
   });
 
-  it('probes with one append, again only after a sign of life', () => {
+  it('probes with one append, and repeats it only after the follower responds', () => {
     const core = new Core(A, fresh(VOTERS));
     expect(to(core.elect(B), 'C')).toHaveLength(1);
     core.flush();
@@ -159,7 +159,7 @@ describe('replication', () => {
     ]);
   });
 
-  it('finds lost appends by an empty one behind them', () => {
+  it('detects lost appends by sending an empty append after them', () => {
     const core = leader();
     core.feed(proposal());
     core.tick(2);
@@ -169,7 +169,7 @@ describe('replication', () => {
     expect(again).toMatchObject({ prev: { index: 1 }, entries: [{ index: 2 }] });
   });
 
-  it('match never falls, a hint is never a match, and a late conflict is ignored', () => {
+  it('never lowers a match index, never takes a hint for a match, and ignores a late conflict', () => {
     const core = leader();
     core.feed(proposal());
     const late = peerOf(core).request;
@@ -192,7 +192,7 @@ describe('replication', () => {
     expect([peerOf(other).match, peerOf(other).next]).toEqual([1, 3]);
   });
 
-  it('replies of an earlier term or of pairs that are not listed change nothing', () => {
+  it('ignores responses from an earlier term or from non-members', () => {
     const core = leader();
     core.feed(proposal());
     const request = peerOf(core).request;
@@ -205,7 +205,7 @@ describe('replication', () => {
     expect(core.raft.commit).toBe(1);
   });
 
-  it('tells followers of a new commit index at once, and heartbeats no more than what is proved', () => {
+  it('sends a new commit index immediately, and caps the commit index of a heartbeat at the match index', () => {
     const core = leader();
     core.feed(proposal());
     core.flush();
@@ -218,7 +218,7 @@ describe('replication', () => {
     ]);
   });
 
-  it('shows what it knows of followers', () => {
+  it('reports the progress of its followers', () => {
     const core = leader();
     core.receive({ ...heartbeatReply(), diskLow: true } as Message);
     core.tick(9);
@@ -231,8 +231,8 @@ describe('replication', () => {
   });
 });
 
-describe('a follower that needs what is compacted', () => {
-  /** B has nothing above 1; the log is kept from 6 on. */
+describe('a follower that needs compacted entries', () => {
+  /** B has only entry 1. The log of the leader is compacted up to entry 6. */
   function compacted(): { core: Core; meta: Extract<Input, { type: 'snapshotTaken' }>['meta'] } {
     const core = leader({ maxInflightAppends: 1 });
     for (let at = 0; at < 6; at++) core.feed(proposal());
@@ -246,7 +246,7 @@ describe('a follower that needs what is compacted', () => {
     return { core, meta };
   }
 
-  it('gets a snapshot and nothing else until it has answered', () => {
+  it('gets a snapshot, and no append until it has acknowledged the snapshot', () => {
     const { core, meta } = compacted();
     const { request } = peerOf(core);
     expect(core.effects).toContainEqual({ type: 'sendSnapshot', to: B, meta, request });
@@ -259,8 +259,8 @@ describe('a follower that needs what is compacted', () => {
     expect(peerOf(core).match).toBe(6);
   });
 
-  // 0: it failed before any of the snapshot was read, as when the connect was refused.
-  it.each([6, 0])('gets another one when the transfer failed at %i, after a sign of life', (index) => {
+  // Index 0 means that the transfer failed before the snapshot was read, as after a refused connection.
+  it.each([6, 0])('gets another snapshot after a failed transfer (index %i), once it responds', (index) => {
     const { core } = compacted();
     core.feed({ type: 'snapshotSent', to: B, index, ok: false });
     expect(core.has('sendSnapshot')).toBe(false);
@@ -269,7 +269,7 @@ describe('a follower that needs what is compacted', () => {
     expect(core.has('sendSnapshot')).toBe(true);
   });
 
-  it('is asked again when its answer was lost', () => {
+  it('is probed again when its response was lost', () => {
     const { core } = compacted();
     core.feed({ type: 'snapshotSent', to: B, index: 6, ok: true });
     for (let tick = 0; tick < 10; tick++) {
@@ -280,13 +280,13 @@ describe('a follower that needs what is compacted', () => {
   });
 });
 
-describe('a member whose log got shorter', () => {
-  it('is reported once, by a reply to a request that left after its proof', () => {
+describe('a member whose log has shrunk', () => {
+  it('is reported once, and only for a request that was sent after its acknowledgement', () => {
     const core = leader();
     for (let at = 0; at < 3; at++) core.feed(proposal());
     const { request } = peerOf(core);
     core.receive(core.ack(B, request, 4));
-    // Replies that were under way when the proof came may show less.
+    // Responses that were in flight when the acknowledgement arrived may show a lower index.
     core.receive(core.ack(B, request - 1, 3), core.ack(B, request, 4));
     expect(core.has('logShrank')).toBe(false);
     core.feed({ type: 'unreachable', to: B });
@@ -295,7 +295,7 @@ describe('a member whose log got shorter', () => {
     const again = core.receive(conflict(peerOf(core).request, 2, 1));
     expect(core.effects).toContainEqual({ type: 'logShrank', member: B, acknowledged: 4, durable: 2 });
     expect(peerOf(core).match).toBe(4);
-    // It is not asked again at once and for ever.
+    // The leader does not probe again immediately, which would loop forever.
     expect(to(again, 'B')).toEqual([]);
     expect(peerOf(core).flow).toMatchObject({ type: 'probe', waiting: true });
     core.tick(2);
@@ -304,7 +304,7 @@ describe('a member whose log got shorter', () => {
     expect(core.has('logShrank')).toBe(false);
   });
 
-  it('does not fall over a commit index that lies beyond its end', () => {
+  it('ignores a commit index beyond the end of its log', () => {
     const core = new Core(B, fresh(VOTERS, { hard: { term: 1, vote: A }, entries: entries(1, 1) }));
     core.receive({ type: 'heartbeat', from: A, to: B, term: 1, commit: 9, round: 0 });
     expect(core.raft.commit).toBe(0);

@@ -30,16 +30,16 @@ function run(file: string, carry: (message: Message) => Message): ReturnType<typ
 describe.each(files.map((file) => [file.slice(FOLDER.length + 1), file] as const))('%s', (_name, file) => {
   const { failures, rewritten } = run(file, direct);
 
-  it('keeps its claims and its invariants', () => {
+  it('satisfies its claims and the invariants', () => {
     expect(failures).toEqual([]);
   });
 
-  it('keeps them over the wire format', () => {
+  it('satisfies them when messages pass through the wire format', () => {
     expect(run(file, encoded).failures).toEqual([]);
   });
 
   if (process.env['SCENARIO_EXPECT_ONLY'] === '1') return;
-  it('does what is recorded', () => {
+  it('matches its recorded trace', () => {
     if (process.env['UPDATE_GOLDEN'] === '1' && failures.length === 0) writeFileSync(file, rewritten);
     expect(rewritten).toBe(readFileSync(file, 'utf8'));
   });

@@ -50,8 +50,8 @@ function codes(...steps: { views: NodeView[]; disks?: DiskView[] }[]): string[] 
 
 const leader = { role: 'leader' } as const;
 
-describe('invariants', () => {
-  it('accept a plain history', () => {
+describe('the invariant checkers', () => {
+  it('accept a valid history', () => {
     const disks = [disk('A', '[1 1:x]'), disk('B', '[1 1:x]'), disk('C', '[]')];
     const a = view('A', '[1 1:x]', { ...leader, commit: 2, stable: 2, matches: [{ member: member('B'), match: 2 }] });
     expect(codes({ views: [a, view('B', '[1 1:x]'), view('C', '[]')], disks })).toEqual([]);
@@ -78,7 +78,7 @@ describe('invariants', () => {
     expect(early.violations).toEqual(['SYNC: B sends its vote in term 1 before it is durable']);
   });
 
-  it('SYNC: an entry acknowledged, or taken for stable, before it is durable', () => {
+  it('SYNC: an entry acknowledged, or counted as stable, before it is durable', () => {
     const invariants = new Invariants();
     const base = {
       type: 'appendReply',
@@ -115,7 +115,7 @@ describe('invariants', () => {
     expect(codes({ views, disks: [...disks, disk('C', '[1 2]')] })).toEqual(['LC']);
   });
 
-  it('LC: a log is no rival if it ends with the same term, or has the entry in its state', () => {
+  it('LC: no violation if the other log has no later term, or has the entry in its snapshot', () => {
     const views = [view('A', '[1 1:x 3]', { ...leader, commit: 2 })];
     const beside = (rival: DiskView) => codes({ views, disks: [disk('A', '[1 1:x]'), disk('B', '[1 1:x]'), rival] });
     const compacted = { ...disk('C', '[1 1:x 2]'), termAt: (index: number) => (index === 3 ? 2 : undefined) };
@@ -129,7 +129,7 @@ describe('invariants', () => {
     ['{A,B}', 2, ['SMS']],
     ['{A,B} learners {C2}', 2, ['SMS']],
     ['{A,B} learners {C}', 1, ['SMS']],
-    // The first configuration is in no entry.
+    // No log entry holds the initial configuration.
     ['{A,B,C}', 0, []],
   ])('SMS: a snapshot with %s as of entry %i', (text, configurationIndex, expected) => {
     const log = '[1 1:{A,B}]';
@@ -143,7 +143,7 @@ describe('invariants', () => {
     expect(invariants.violations.map((violation) => violation.split(':')[0])).toEqual(expected);
   });
 
-  it('SMS: another entry committed or applied at one index, one skipped', () => {
+  it('SMS: different entries committed or applied at one index, or a skipped entry', () => {
     const disks = ['A', 'B', 'C'].map((name) => disk(name, '[1 1:x]'));
     const first = { views: [view('A', '[1 1:x]', { commit: 2 })], disks };
     expect(codes(first, { views: [view('B', '[1 2:y]', { commit: 2 })], disks })).toEqual(['SMS']);
@@ -179,7 +179,7 @@ describe('invariants', () => {
     expect(on('A', 'B', 'E')).toEqual(['CQ']);
   });
 
-  it('MONO: term, commit, applied or a match goes back', () => {
+  it('MONO: the term, commit index, applied index or a match index decreases', () => {
     const disks = ['A', 'B', 'C'].map((name) => disk(name, '[1 1 1]'));
     const at = (more: Partial<NodeView>): { views: NodeView[]; disks: DiskView[] } => ({
       views: [view('A', '[1 1 1]', more)],
@@ -196,13 +196,13 @@ describe('invariants', () => {
     expect(invariants.violations).toEqual(['MONO: A: applied 5 restored to 3']);
   });
 
-  it('ORDER: applied above commit, stable above the end', () => {
+  it('ORDER: applied index above the commit index, or stable index above the last index', () => {
     const disks = ['A', 'B', 'C'].map((name) => disk(name, '[1 1]'));
     expect(codes({ views: [view('A', '[1 1]', { commit: 1, applied: 2 })], disks })).toEqual(['ORDER']);
     expect(codes({ views: [view('A', '[1]', { stable: 2 })], disks: [] })).toEqual(['ORDER']);
   });
 
-  it('LIN: a read that does not see what was acknowledged before it', () => {
+  it('LIN: a read that misses a write acknowledged before it', () => {
     const invariants = new Invariants();
     invariants.acknowledged('x');
     const mustSee = invariants.acknowledgedSoFar();

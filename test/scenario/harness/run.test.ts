@@ -25,7 +25,7 @@ describe('a scenario file', () => {
     ]);
   });
 
-  it('reports each claim that does not hold, with its line, and goes on', () => {
+  it('reports each failed claim with its line, and continues', () => {
     const { failures } = run(
       `${HEADER}A* t1 {A}\nexpect leader none\nput x\nexpect applied A [x]\nexpect not acked x\n`,
     );
@@ -41,7 +41,7 @@ describe('a scenario file', () => {
     expect(run(`${HEADER}nodes {A}\ncrash B\nexpect leader none\n`).failures[0]).toContain('unknown member B');
   });
 
-  it('is rewritten with another trace and the same commands and claims', () => {
+  it('is rewritten with a new trace and the same commands and claims', () => {
     const script = `${HEADER}\nA* t1 {A}\n    an old line\n# why\nput x\nexpect acked x # of A\n`;
     const { failures, rewritten } = run(script);
     expect(failures).toEqual([]);
@@ -52,7 +52,7 @@ describe('a scenario file', () => {
     expect(kept(rewritten)).toEqual(kept(script));
   });
 
-  it('ends with the command that breaks an invariant', () => {
+  it('stops at the command that violates an invariant', () => {
     // Two members have different entries with the same index and term, which no real run can produce.
     const { failures } = run(`${HEADER}disk0 A t1 [1:x]\ndisk0 B t1 [1:y]\nnodes {A,B}\ntick 1\nexpect leader none\n`);
     expect(failures).toEqual(['line 5 "nodes {A,B}": LM: B has 1@1 "after 0: y", elsewhere it is "after 0: x"']);
