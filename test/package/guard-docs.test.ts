@@ -71,10 +71,12 @@ describe("the guards' pages and the README", () => {
   const instead = new Map<string, string>();
   const running: AsyncDisposable[] = [];
   const faults = new Map<string, readonly string[]>();
-  const staged = scripts.map((snippet) => ({
-    ...snippet,
-    stage: EXAMPLE_SETUPS.find(({ block }) => snippet.code.includes(block)),
-  }));
+  const staged = scripts
+    .map((snippet) => {
+      const order = EXAMPLE_SETUPS.findIndex(({ block }) => snippet.code.includes(block));
+      return { ...snippet, order, stage: EXAMPLE_SETUPS[order] };
+    })
+    .sort((left, right) => left.order - right.order);
 
   beforeAll(async () => {
     [project, server, mails, [port = 0]] = await Promise.all([

@@ -33,7 +33,7 @@ import { credentials, makeClientConstructor, Server, ServerCredentials } from '@
 import type { ServiceDefinition } from '@grpc/grpc-js';\n`;
 const SKU = "const sku = 'a';\n";
 
-/** One entry for each block, in any order. The outbox dispatcher's block depends on the `enqueue` block's message. */
+/** One entry for each block. The blocks run in this order, because they share tables and fences. */
 export const EXAMPLE_SETUPS: readonly ExampleSetup[] = [
   {
     block: "from 'fencepost/guard/leveldb'",

@@ -27,7 +27,7 @@ describe('the metadata of a lease', () => {
     expect(fieldsOf(metadata).incarnation).toEqual({
       name: 'fencing-incarnation',
       values: ['', 'a1'],
-      fault: undefined,
+      problem: undefined,
     });
   });
 
@@ -35,7 +35,7 @@ describe('the metadata of a lease', () => {
     const metadata = new Metadata();
     for (const value of ['a', 'b, c']) metadata.add('fencing-domain', value);
     expect(fieldsOf(metadata).domain.values).toEqual(['a', 'b', 'c']);
-    expect(fieldsOf(metadata).token).toEqual({ name: 'fencing-token', values: undefined, fault: undefined });
+    expect(fieldsOf(metadata).token).toEqual({ name: 'fencing-token', values: undefined, problem: undefined });
   });
 
   it('is not built for an invalid lease, and the error lists every problem', () => {

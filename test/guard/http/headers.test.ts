@@ -78,11 +78,11 @@ describe('a list of structured-field strings', () => {
 
   it('may come in several field lines', () => {
     const fields = fieldsOf({ 'fencing-domain': ['"a"', '"b"'], 'fencing-token': '5' });
-    expect(fields.domain).toEqual({ name: 'Fencing-Domain', values: ['a', 'b'], fault: undefined });
+    expect(fields.domain).toEqual({ name: 'Fencing-Domain', values: ['a', 'b'], problem: undefined });
     expect(fields.token).toMatchObject({
       values: undefined,
       problem: expect.stringContaining('double quotes') as string,
     });
-    expect(fields.cluster).toEqual({ name: 'Fencing-Cluster', values: undefined, fault: undefined });
+    expect(fields.cluster).toEqual({ name: 'Fencing-Cluster', values: undefined, problem: undefined });
   });
 });

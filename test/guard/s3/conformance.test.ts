@@ -60,7 +60,7 @@ function create(open: NonNullable<typeof openS3>, { config, bucket, prefix }: S3
         import { writeSync } from 'node:fs';
         import { createRequire } from 'node:module';
         import { resolve } from 'node:path';
-        import { s3Fence } from '${builtModule('guard/s3.js')}';
+        import { s3Fence } from '${builtModule('guard/s3/index.js')}';
         const [place, lease, item, value] = process.argv.slice(1);
         const { config, ...where } = JSON.parse(place);
         const { S3 } = createRequire(resolve('test/servers/package.json'))('@aws-sdk/client-s3');
