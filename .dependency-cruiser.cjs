@@ -23,12 +23,7 @@ module.exports = {
     },
     only('base-is-the-leaf', '^src/base/', '^src/base/', 'Every other module may import base.'),
     only('raft-knows-base', '^src/raft/', '^src/(raft|base)/', 'The consensus core knows no domain and no lease.'),
-    only(
-      'lease-knows-base',
-      '^src/lease/',
-      '^src/(lease|base)/',
-      'The state machine does not depend on Raft.',
-    ),
+    only('lease-knows-base', '^src/lease/', '^src/(lease|base)/', 'The state machine does not depend on Raft.'),
     only('replica', '^src/replica/', '^src/(replica|raft|lease|base)/', 'A replica starts after the bootstrap.'),
     only(
       'public-wire-knows-base',
@@ -36,7 +31,12 @@ module.exports = {
       '^src/(wire/public|wire/codec/writer|base/)',
       'The client must not load a server.',
     ),
-    only('wire', '^src/wire/', '^src/(wire|replica|raft|lease|base)/', 'Codecs depend only on the types that they encode.'),
+    only(
+      'wire',
+      '^src/wire/',
+      '^src/(wire|replica|raft|lease|base)/',
+      'Codecs depend only on the types that they encode.',
+    ),
     only(
       'outside',
       '^src/(server|storage|transport)/',
@@ -85,7 +85,12 @@ module.exports = {
       '^src/(testing/memory-|replica|raft|lease|base)',
       'The in-memory store depends only on the core.',
     ),
-    only('cli', '^src/cli/', '^src/(cli|node|client|guard|base)/', 'The command line uses the node, the client and the guards.'),
+    only(
+      'cli',
+      '^src/cli/',
+      '^src/(cli|node|client|guard|base)/',
+      'The command line uses the node, the client and the guards.',
+    ),
     {
       name: 'outside-knows-types-of-the-core',
       comment: 'Server, storage and transport use the types of raft and lease and never call them.',

@@ -26,10 +26,10 @@ export async function benchPipeline(counts = IN_FLIGHT) {
     const rows = [];
     for (const count of counts) {
       for (const [transport, channel] of Object.entries(transports))
-        rows.push({ behaviour: transport, ...(await cycles(channel, transport, count)) });
+        rows.push({ transport, ...(await cycles(channel, transport, count)) });
     }
     for (const [transport, channel] of Object.entries(transports))
-      rows.push({ behaviour: transport, ...(await renewals(channel, transport)) });
+      rows.push({ transport, ...(await renewals(channel, transport)) });
     return rows;
   } finally {
     for (const channel of Object.values(transports)) channel.close();
