@@ -104,9 +104,9 @@ export interface Leadership {
   ready: { readonly since: number } | undefined;
   /** The open requests, by {@link originKey}. */
   readonly requests: Map<string, LeaderRequest>;
-  /** By index. */
+  /** The proposed entries that are not applied yet, by log index. */
   readonly pending: Map<number, PendingEntry>;
-  /** In the order of their rounds. */
+  /** The callbacks that wait for a ReadIndex round, in round order. */
   readonly rounds: RoundWaiter[];
   readonly clock: ExpiryClock;
   /** The number of leases in this leader's Expire and Checkpoint entries that are not applied yet. */
@@ -187,7 +187,7 @@ export interface Waits {
   readonly due: TimerWheel<TrackedWaiter>;
   /** By name, the maximum number of domains or slots that the entries in flight may free. */
   readonly freeing: Map<Domain, number>;
-  /** The names for which `offer` has to run again. */
+  /** The domains and semaphores for which `offer` in `waiters/queue.ts` has to run again. */
   readonly unoffered: Set<Domain>;
   offeredAgainAt: number;
 }
@@ -285,7 +285,7 @@ export interface Context {
   /** The heap that `calls` take, and the most that they may take, in bytes. */
   callFootprint: number;
   callLimitBytes: number;
-  /** The leases or metadata pairs in the large ones among `calls`. */
+  /** The total number of leases in large Renew calls, and of metadata pairs in large Acquire calls, in `calls`. */
   readonly bulkElements: Record<'renew' | 'acquire', number>;
   /** The smallest quota among the members. */
   memoryQuota: MemoryQuota;

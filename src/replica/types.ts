@@ -28,8 +28,8 @@ export interface Time {
 }
 
 /**
- * The bootstrap record, which starts an incarnation. It is the snapshot at `history.start`. A directory accepts only
- * one.
+ * The bootstrap record, which starts an incarnation and serves as the snapshot at `history.start`. A data directory
+ * accepts only one Genesis.
  */
 export interface Genesis {
   readonly incarnation: Incarnation;
@@ -73,8 +73,8 @@ export interface FormRequest {
   readonly genesis: Genesis | undefined;
   /**
    * The directory that the sender's configuration lists for the recipient, or '' for none. If it lists several, the
-   * recipient's current one is preferred. A directory that is not in Genesis accepts it only from a sender that lists
-   * it.
+   * recipient's current one is preferred. A recipient that is not a member in Genesis accepts the record only if this
+   * field names its directory.
    */
   readonly listedDirectory: DirectoryId | '';
 }
@@ -108,8 +108,8 @@ export type CallId = number;
 export type WatchId = number;
 
 /**
- * The result of a call. `revision` is that of the state which produced it; the client's node adds the rest of the
- * header.
+ * The result of a call. `revision` is the revision of the state that produced the result. The node that accepted the
+ * call adds the rest of the header.
  */
 export type CallResult =
   | { readonly type: 'answer'; readonly answer: Answer; readonly revision: Header['revision'] }

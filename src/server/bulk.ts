@@ -2,13 +2,13 @@ import type { Answer } from '../base/api.js';
 import type { Failure } from '../base/errors.js';
 import type { CallAccount } from './call-account.js';
 
-/** An ended lease takes up to 1.3 KiB of a Renew response, and a live one a few bytes. */
+/** A Renew response with more ended leases than this is large. Each takes up to 1.3 KiB; a live one, a few bytes. */
 const FEW_ENDED_LEASES = 16;
 
 /**
  * Returns the error that replaces a potentially large response if the client has too many unread responses. The kind of
- * response decides, not its size, because encoding a page only to discard it would take milliseconds. Grants, releases
- * and renewals of live leases are never replaced.
+ * response decides, not its size, because encoding a page only to discard it would take milliseconds. Grants and
+ * releases are never replaced. A Renew response is replaced only if it reports many ended leases.
  */
 export function bulkOverload(answer: Answer, account: CallAccount | undefined): Failure | undefined {
   if (!isBulk(answer)) return undefined;

@@ -3,7 +3,8 @@
  * invocation and its return, and in which a sequential model gives every recorded response. The algorithm is that of
  * Wing and Gong, with Lowe's cache of (operations done, state), so no position is visited twice.
  *
- * `search` takes any {@link Model} and knows nothing about leases. For a history of lease calls, use `checkHistory`.
+ * `search` takes any {@link Model} and knows nothing about leases. For a history of lease calls, use `judge` in
+ * `check-history.ts`.
  *
  * The cache identifies the set of operations done by a 64-bit hash. A collision could reject a valid history, but it
  * can never accept an invalid one.

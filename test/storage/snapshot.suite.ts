@@ -1,4 +1,4 @@
-/** The snapshot contract of every store: reading, staging and installing. */
+/** The contract tests for a store's snapshots: reading, staging and installing. */
 import { expect, it } from 'vitest';
 import type { Store } from '../../src/replica/ports.js';
 import type { SnapshotChunk } from '../../src/replica/types.js';
@@ -27,7 +27,7 @@ export function snapshotSuite(make: () => Promise<Directory>): void {
     await reports.until(`cut ${count}`);
   };
 
-  it('are read in chunks of the requested size, from one point in time', async () => {
+  it('reads a point-in-time snapshot in chunks of the requested size', async () => {
     const { store, reports } = await runs.start(await make());
     await fill(store, reports, 50);
     const before = store.loaded.records;
@@ -51,7 +51,7 @@ export function snapshotSuite(make: () => Promise<Directory>): void {
     expect(rest.every((chunk) => chunk.meta.index === 50)).toBe(true);
   });
 
-  it('of an empty table are one empty chunk', async () => {
+  it('reads an empty state table as one empty chunk', async () => {
     const { store } = await runs.start(await make());
     const chunks = await readChunks(store.openSnapshot(), 1_000);
     expect(chunks).toMatchObject([{ records: [], total: { count: 0, digest: '0000000000000000' } }]);
@@ -76,7 +76,7 @@ export function snapshotSuite(make: () => Promise<Directory>): void {
   };
   const expected = Array.from({ length: 50 }, (_, i) => domainRecord(`d/${1000 + i}`, i + 1));
 
-  it('are staged next to the table and installed by one write', async () => {
+  it('stages chunks apart from the state table, and installs them in one write', async () => {
     const { chunks, directory, stage, store, reports } = await follower();
     await stage(chunks);
     store.write(logWrite(2, 6, entries(51, 52, 6), { install: meta(50, 1), hard: hard(6, B) }));
@@ -100,7 +100,7 @@ export function snapshotSuite(make: () => Promise<Directory>): void {
     ]);
   });
 
-  it('leave no data behind unless they are installed', async () => {
+  it('keeps the old state if a staged snapshot is never installed', async () => {
     const { chunks, directory, stage, store } = await follower();
     await stage(chunks.slice(0, 2));
     const loaded = await runs.killed(directory, store);
@@ -108,7 +108,7 @@ export function snapshotSuite(make: () => Promise<Directory>): void {
     expect(loaded.entries).toEqual(entries(1, 5, 1));
   });
 
-  it('restart at chunk 0', async () => {
+  it('discards the staged chunks when a transfer restarts at chunk 0', async () => {
     const { chunks, directory, stage, store, reports } = await follower();
     await stage(
       chunks.slice(0, 2).map((chunk) => ({ ...chunk, records: [domainRecord('stray', 1), ...chunk.records] })),
@@ -119,7 +119,7 @@ export function snapshotSuite(make: () => Promise<Directory>): void {
     expect((await runs.reopened(directory, store)).records).toEqual(expected);
   });
 
-  it("fail the store when the sender's digest sum differs", async () => {
+  it("fails an install if the records do not match the sender's digest", async () => {
     const { chunks, directory, stage, store, reports } = await follower();
     await stage(
       chunks.map((chunk, i) =>
@@ -131,14 +131,14 @@ export function snapshotSuite(make: () => Promise<Directory>): void {
     expect((await runs.killed(directory, store)).records).toEqual([domainRecord('old', 2)]);
   });
 
-  it('fail the store when a chunk is missing', async () => {
+  it('fails an install if a chunk is missing', async () => {
     const { chunks, stage, store, reports } = await follower();
     await stage(chunks.slice(0, -1));
     store.write(logWrite(2, 6, [], { install: meta(50, 1) }));
     await expect(reports.until('written 2')).rejects.toThrow(/snapshot at 50/);
   });
 
-  it('fail the store when a snapshot of the replaced state follows the install', async () => {
+  it('fails on saving a snapshot that is older than the installed one', async () => {
     const { chunks, directory, stage, store, reports } = await follower();
     await stage(chunks);
     store.write(logWrite(2, 6, [], { install: meta(50, 1) }));

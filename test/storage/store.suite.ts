@@ -1,4 +1,4 @@
-/** The contract of every store. It runs against the disk store and the in-memory implementation. */
+/** The contract tests for a store. They run against LevelDB, the in-memory store and the simulated disk. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Domain } from '../../src/base/ids.js';
@@ -48,7 +48,7 @@ export function storeSuite(make: () => Promise<Directory>, sequences: number): v
       expect(await runs.reopened(directory, store)).toEqual(store.loaded);
     });
 
-    it('keeps entries of every kind, term and vote', async () => {
+    it('persists entries of every kind, the term and the vote', async () => {
       const directory = await make();
       const { store, reports } = await runs.start(directory);
       const joint = { voters: [A, B], outgoing: [A, B, C], learners: [C], addresses: [] };
@@ -67,7 +67,7 @@ export function storeSuite(make: () => Promise<Directory>, sequences: number): v
       expect(loaded.compactionPoint).toEqual({ index: 0, term: 0 });
     });
 
-    it('reports in submission order, even for merged writes', async () => {
+    it('reports completions in submission order, even for merged writes', async () => {
       const directory = await make();
       const { store, reports } = await runs.start(directory);
       store.write(logWrite(1, 1, entries(1, 2, 1)));
@@ -105,7 +105,7 @@ export function storeSuite(make: () => Promise<Directory>, sequences: number): v
       expect((await runs.reopened(directory, again.store)).entries).toEqual([...entries(1, 2, 1), ...entries(3, 9, 5)]);
     });
 
-    it('ignores a truncation beyond its end', async () => {
+    it('ignores a truncation past the last entry', async () => {
       const directory = await make();
       const { store, reports } = await runs.start(directory);
       store.write(logWrite(1, 1, entries(1, 2, 1), { truncateFrom: 1 }));
@@ -201,7 +201,7 @@ export function storeSuite(make: () => Promise<Directory>, sequences: number): v
   });
 
   describe('failure', () => {
-    it('is reported once, and is the last report', async () => {
+    it('reports a failed write once, and reports nothing after it', async () => {
       const directory = await make();
       const { store, reports } = await runs.start(directory);
       store.write(logWrite(1, 1, entries(1, 3, 1), { hard: hard(1, B) }));
@@ -225,7 +225,7 @@ export function storeSuite(make: () => Promise<Directory>, sequences: number): v
   });
 
   describe('any sequence of writes', () => {
-    it('survives a kill and a stop', async () => {
+    it('is recovered after a kill or a clean stop', async () => {
       await fc.assert(
         fc.asyncProperty(fc.array(stepArbitrary, { minLength: 1, maxLength: 25 }), async (steps) => {
           const directory = await make();

@@ -1,9 +1,9 @@
-/** The minimum of free disk space. All members fill up together, so the leader considers every voter. */
+/** The check for low disk space. Every member stores the same data, so the leader considers every voter's disk. */
 import { step } from '../../raft/raft.js';
 import { followers } from '../../raft/view.js';
 import { type Context, log } from '../state.js';
 
-/** Whether new acquires must be rejected: the leader is below the minimum, or no majority of voters is above it. */
+/** Whether to reject new acquires: the leader, or at least half of the voters, has less than `diskFloorBytes` free. */
 export function diskIsLow(context: Context): boolean {
   if (ownDiskLow(context)) return true;
   const voters = followers(context.raft).filter((each) => each.voter);

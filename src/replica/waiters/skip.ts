@@ -5,6 +5,8 @@
  *
  * The list must reach as far into the queue as the handoff can. Each domain or slot that is free, or is freed by this
  * entry or by an earlier entry in flight, may consume one connected waiter.
+ *
+ * A "name" identifies a queue. It is a plain domain, or the semaphore that a slot belongs to.
  */
 import { assert } from '../../base/assert.js';
 import { nameOf } from '../../base/domain.js';
@@ -55,7 +57,7 @@ export function maxFree({ lease }: Context, { waits }: Leadership, name: Domain)
   return freeCount(lease, name) + (waits.freeing.get(name) ?? 0);
 }
 
-/** Returns the name in which a client's command may free a domain or slot, or remove a waiter. */
+/** Returns the name whose queue a client's command may advance, by freeing a domain or slot or removing a waiter. */
 export function freedBy(command: Command): readonly Domain[] {
   const { type } = command;
   return type === 'release' || type === 'withdraw' || type === 'forceRelease' ? [nameOf(command.domain)] : [];

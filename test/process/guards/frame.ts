@@ -30,7 +30,7 @@ export interface Folders {
 
 /** Registers the tests for one resource. `start` must start a new, empty resource on each call. */
 export function describeStaleHolder(name: string, start: (stage: Folders) => Promise<RunningResource>): void {
-  describe(`${name}: a worker that was stopped past its TTL between its read and its write`, () => {
+  describe(`${name}: a worker that is paused past its TTL between a read and a write`, () => {
     let cluster: ProcessCluster;
     let programs: string;
     let home: string;
@@ -96,11 +96,11 @@ export function describeStaleHolder(name: string, start: (stage: Folders) => Pro
       }
     }
 
-    it('is rejected, and the data stays correct', async () => {
+    it('has its late write rejected by the guard', async () => {
       expect(await runScenario(true)).toEqual({ late: 'stale', text: 'second ' });
     });
 
-    it('overwrites what its successor wrote when the guard is removed', async () => {
+    it('overwrites the write of its successor when there is no guard', async () => {
       expect(await runScenario(false)).toEqual({ late: 'applied', text: 'first ' });
     });
   });
