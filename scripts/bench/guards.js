@@ -56,7 +56,7 @@ async function compared({ name, ways, bases }) {
       table.push({
         resource: name,
         writers,
-        behaviour: way,
+        variant: way,
         'updates/s': Math.round(median(rounds.map((rates) => rates[way] ?? 0))),
         ...Object.fromEntries(Object.entries(bases).map(([column, base]) => [column, of(base).toFixed(2)])),
       });

@@ -23,7 +23,7 @@ export async function benchHandoff(chains = 100) {
     const rows = [];
     for (const [way, channel] of Object.entries(ways)) {
       await measure(channel, `warm/${way}`, WARM_UP_CHAINS);
-      rows.push({ behaviour: way, ...(await measure(channel, `chain/${way}`, chains)) });
+      rows.push({ transport: way, ...(await measure(channel, `chain/${way}`, chains)) });
     }
     return rows;
   } finally {
