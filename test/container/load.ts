@@ -136,8 +136,8 @@ export class Load {
   }
 
   async #runInside(name: string, programs: string, file: string, order: WorkerConfig | ResourceConfig): Promise<void> {
-    // From this path the bundle resolves the image's packages and proto files.
-    const target = `${PACKAGE}/node_modules/.programs`;
+    // Three directories below the package, the bundle resolves the image's packages and proto files.
+    const target = `${PACKAGE}/node_modules/.cache/programs`;
     const container = this.#network.container(name);
     await container
       .withUser(String(userInfo().uid))
