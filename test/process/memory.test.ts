@@ -90,8 +90,8 @@ it.each([
   const taken = (await liveHeapBytes(cluster, node)) - empty;
   const estimate = await metric(node, 'memory_used_bytes');
   expect(await metric(node, 'leases')).toBe(leases.length);
-  // The log is loaded too, and has a limit of its own.
-  const logBytes = 200 * leases.length;
+  // The log is loaded too, and has a budget of its own: 170 bytes for each entry, plus a payload of about 100.
+  const logBytes = (170 + 100) * leases.length;
   expect(taken).toBeLessThan(estimate + logBytes);
   expect(taken).toBeGreaterThan(estimate / 3);
 });
