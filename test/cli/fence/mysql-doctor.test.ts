@@ -18,7 +18,7 @@ const SETTINGS = [
 ];
 
 /** The statements that cause a problem, those that fix it, and the findings in between as `code subject`. */
-const FAULTS: readonly (readonly [make: string[], mend: string[], found: string[]])[] = [
+const FAULTS: readonly (readonly [make: string[], repair: string[], found: string[]])[] = [
   [[`drop trigger ${TRIGGER}_insert`], [PROTECT], ['trigger-missing stock']],
   [[`drop trigger ${TRIGGER}_update`, `drop trigger ${TRIGGER}_delete`], [PROTECT], ['trigger-missing stock']],
   [['alter table stock engine = MyISAM'], ['alter table stock engine = InnoDB'], ['other-engine stock']],
@@ -133,10 +133,10 @@ describe.each(MARIADB)('fence doctor on $name', (kind) => {
       expect(notes.filter((each) => !each.startsWith('account-superuser '))).toEqual(['truncate-unprotected TRUNCATE']);
     });
 
-    it.each(FAULTS)('%j', async (make, mend, found) => {
+    it.each(FAULTS)('%j', async (make, repair, found) => {
       await all(make);
       expect(await doctor(at)).toMatchObject({ code: 1, faults: found });
-      await all(mend);
+      await all(repair);
       // The fix clears every finding, so the findings had no other cause.
       expect(await doctor(at)).toMatchObject({ code: 0, faults: [] });
     });

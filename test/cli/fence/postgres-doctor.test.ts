@@ -17,7 +17,7 @@ const RELOAD = 'select pg_reload_conf()';
 const NOT_WAITING = 'set synchronous_commit = local';
 
 /** The statements that cause a problem, those that fix it, and the findings in between as `code subject`. */
-const FAULTS: readonly (readonly [make: string[], mend: string[], found: string[]])[] = [
+const FAULTS: readonly (readonly [make: string[], repair: string[], found: string[]])[] = [
   [
     ['alter table stock disable trigger fencing_writes'],
     ['alter table stock enable always trigger fencing_writes'],
@@ -172,11 +172,11 @@ describe.each(POSTGRES)('fence doctor on $name', (kind) => {
       expect({ code, faults, notes }).toEqual({ code: 0, faults: [], notes: ['role-superuser postgres'] });
     });
 
-    it.each(FAULTS)('%j', async (make, mend, found) => {
+    it.each(FAULTS)('%j', async (make, repair, found) => {
       await all(make);
       const with_ = await doctor(at);
       expect(with_).toMatchObject({ code: 1, faults: found });
-      await all(mend);
+      await all(repair);
       // The fix clears every finding, so the findings had no other cause.
       expect(await doctor(at)).toMatchObject({ code: 0, faults: [] });
     });
