@@ -7,14 +7,16 @@
  */
 import { serializable } from '../base/json.js';
 import { encodeUtf8 } from '../base/utf8.js';
-import { admitAll, checkLease, type Fence, fenceOf, issuerOf, leasesOf } from './core/fence.js';
+import { admitAll, checkLease, type Fence, fenceOf, leasesOf, namedIssuer } from './core/fence.js';
 import { Mutex } from './core/mutex.js';
+import { observerOf, type ObserverOptions } from './core/observer.js';
 import { openTenure } from './core/tenure.js';
 import { withTimeout, type WorkTimeOptions, workTimeoutOf } from './core/timeout.js';
 import type { Applied, FencedLease, Rejected, Stale } from './core/types.js';
 
 export type { Fence } from './core/fence.js';
-export type { Applied, FencedLease, Rejected, Stale } from './core/types.js';
+export type { Applied, FencedLease, Missing, Outcome, Rejected, Retry, Stale } from './core/types.js';
+export type { GuardEvent, ObserverOptions } from './core/observer.js';
 export type { WorkTimeOptions } from './core/timeout.js';
 
 /**
@@ -112,10 +114,11 @@ const mutexes = new WeakMap<object, Mutex>();
 /**
  * Creates a guard for an open database. The guard stores fences in that database under keys that start with
  * `!fencepost!`. Do not write to those keys, and do not `clear()` the whole database. Throws a TypeError if
- * `workTimeoutMs` is out of range.
+ * an option is invalid.
  */
-export function levelFence<K, V>(db: LevelDatabase<K, V>, options: WorkTimeOptions = {}): LevelFence<K, V> {
+export function levelFence<K, V>(db: LevelDatabase<K, V>, options: WorkTimeOptions & ObserverOptions = {}): LevelFence<K, V> {
   const workTimeoutMs = workTimeoutOf(options);
+  const observe = observerOf(options);
   const mutex = mutexOf(db);
 
   const read = async (domain: string): Promise<Fence | undefined> => {
@@ -136,7 +139,7 @@ export function levelFence<K, V>(db: LevelDatabase<K, V>, options: WorkTimeOptio
     work: LevelWork<K, V, T>,
   ): Promise<LevelOutcome<T>> => {
     const leases = leasesOf(given);
-    return mutex.run(async () => {
+    const outcome = await mutex.run(async (): Promise<LevelOutcome<T>> => {
       const fences = new Map<string, Fence | undefined>();
       for (const { domain } of leases) fences.set(domain, await read(domain));
       const verdict = admitAll(leases, (domain) => fences.get(domain));
@@ -154,6 +157,7 @@ export function levelFence<K, V>(db: LevelDatabase<K, V>, options: WorkTimeOptio
       if (operations.length > 0) await db.batch(operations, { sync: true });
       return { status: 'applied', value, earlierIncarnation: verdict.earlierIncarnation };
     });
+    return observe(leases, outcome);
   };
 
   return {
@@ -164,7 +168,7 @@ export function levelFence<K, V>(db: LevelDatabase<K, V>, options: WorkTimeOptio
       mutex.run(async () => {
         const fence = await read(domain);
         if (fence === undefined) return false;
-        await db.batch([put(domain, { ...fence, issuer: issuerOf(cluster) })], { sync: true });
+        await db.batch([put(domain, { ...fence, issuer: namedIssuer(cluster) })], { sync: true });
         return true;
       }),
     async reset(lease) {

@@ -11,14 +11,16 @@
  * @packageDocumentation
  */
 import { serializable } from '../base/json.js';
-import { admitAll, checkLease, type Fence, fenceOf, issuerOf, leasesOf } from './core/fence.js';
+import { admitAll, checkLease, type Fence, fenceOf, leasesOf, namedIssuer } from './core/fence.js';
 import { Mutex } from './core/mutex.js';
+import { observerOf, type ObserverOptions } from './core/observer.js';
 import { openTenure } from './core/tenure.js';
 import { withTimeout, type WorkTimeOptions, workTimeoutOf } from './core/timeout.js';
 import type { Applied, FencedLease, Rejected, Stale } from './core/types.js';
 
 export type { Fence } from './core/fence.js';
-export type { Applied, FencedLease, Rejected, Stale } from './core/types.js';
+export type { Applied, FencedLease, Missing, Outcome, Rejected, Retry, Stale } from './core/types.js';
+export type { GuardEvent, ObserverOptions } from './core/observer.js';
 export type { WorkTimeOptions } from './core/timeout.js';
 
 /** The outcome of an in-process operation. `missing` and `retry` do not occur. Errors of the work are thrown. */
@@ -90,10 +92,11 @@ const domainsByResource = new WeakMap<object, Map<string, DomainState>>();
 
 /**
  * Creates a guard for `resource`. The guard exposes the resource only inside {@link Act}; do not access it through any
- * other reference. Throws a TypeError if `workTimeoutMs` is out of range.
+ * other reference. Throws a TypeError if an option is invalid.
  */
-export function memoryFence<R extends object>(resource: R, options: WorkTimeOptions = {}): MemoryFence<R> {
+export function memoryFence<R extends object>(resource: R, options: WorkTimeOptions & ObserverOptions = {}): MemoryFence<R> {
   const limitMs = workTimeoutOf(options);
+  const observe = observerOf(options);
   const domainStates = domainsByResource.get(resource) ?? new Map<string, DomainState>();
   domainsByResource.set(resource, domainStates);
 
@@ -132,13 +135,14 @@ export function memoryFence<R extends object>(resource: R, options: WorkTimeOpti
     const mutexes = leases.map(({ domain }) => stateOf(domain).mutex);
     const runner = new EffectRunner(resource);
     // The caller's promise settles at the timeout, but the locks are held until all effects in flight have ended.
-    return new Promise((resolve, reject) => {
+    const outcome = await new Promise<MemoryOutcome<T>>((resolve, reject) => {
       const locked = withLocks(mutexes, async () => {
         await checkAndRun(leases, runner, work).then(resolve, reject);
         await runner.drain();
       });
       locked.catch(reject);
     });
+    return observe(leases, outcome);
   };
 
   return {
@@ -148,7 +152,7 @@ export function memoryFence<R extends object>(resource: R, options: WorkTimeOpti
     allowIssuer(domain, cluster) {
       const state = domainStates.get(domain);
       if (state?.fence === undefined) return false;
-      state.fence = serializable({ ...state.fence, issuer: issuerOf(cluster) });
+      state.fence = serializable({ ...state.fence, issuer: namedIssuer(cluster) });
       return true;
     },
     reset(lease) {

@@ -57,9 +57,9 @@ export const spec: CommandSpec = {
     },
     ...CLUSTER_OPTIONS.filter((option) => option !== JSON_OPTION),
   ],
-  notes: `The command receives the lease in FENCING_DOMAIN (with --slots, the slot's name), FENCING_TOKEN, FENCING_CLUSTER and
-FENCING_INCARNATION. It must pass the token to every resource that it changes. The lease is released when the command's
-whole process group has exited. These signals are forwarded to the group:
+  notes: `The command receives the lease in FENCING_DOMAIN (with --slots, the slot's name), FENCING_TOKEN, FENCING_CLUSTER,
+FENCING_ISSUER and FENCING_INCARNATION. It must pass the token to every resource that it changes. The lease is released
+when the command's whole process group has exited. These signals are forwarded to the group:
 ${FORWARDED.join(', ')}.
 
 If renewals fail, --signal is sent --kill-after-ms before the lease's safe deadline, so that SIGKILL arrives in time.
@@ -162,6 +162,7 @@ function environmentOf(lease: Lease, io: Io): NodeJS.ProcessEnv {
     FENCING_DOMAIN: lease.domain,
     FENCING_TOKEN: String(lease.token),
     FENCING_CLUSTER: lease.cluster,
+    FENCING_ISSUER: lease.issuer,
     FENCING_INCARNATION: lease.incarnation,
   };
 }

@@ -1,5 +1,6 @@
 /** The holder's handle of a lease. */
 import type { EndedView } from '../../base/api.js';
+import { clusterIssuer } from '../../base/issuer.js';
 import { serializable } from '../../base/json.js';
 import { LeaseLostError } from '../errors.js';
 import { endInfo, leaseInfo, type LeaseInfo } from '../views.js';
@@ -15,8 +16,10 @@ import type { LossCause } from './state.js';
  * only avoid wasted work, because the process may be paused right after it checks them.
  */
 export interface Lease extends LeaseInfo, AsyncDisposable {
-  /** The name of the cluster that granted the lease. Guards derive the token's issuer from it. */
+  /** The name of the cluster that granted the lease. */
   readonly cluster: string;
+  /** The source of the token as guards store it: `fencepost:` followed by {@link cluster}. Pass it to SQL functions. */
+  readonly issuer: string;
   /** The incarnation of that cluster: 32 hex digits, new at each bootstrap. */
   readonly incarnation: string;
   /**
@@ -77,6 +80,7 @@ export function holdLease(ports: LeasePorts, granted: Granted, coolDownMs: numbe
   return serializable<Lease>({
     ...info,
     cluster: header.cluster,
+    issuer: clusterIssuer(header.cluster),
     incarnation: header.incarnation,
     signal: abort.signal,
     get state() {

@@ -1,5 +1,6 @@
 /** Lease validation and the token comparison for guards that compare in this process. All functions are pure. */
 import { leasedDomainProblem } from '../../base/domain.js';
+import { clusterIssuer, fullIssuer, isClusterIssuer } from '../../base/issuer.js';
 import { serializable } from '../../base/json.js';
 import type { FencedLease, Rejected, Stale } from './types.js';
 
@@ -35,19 +36,30 @@ export function isToken(text: unknown): text is string {
   return typeof text === 'string' && /^[1-9][0-9]{0,18}$/.test(text) && BigInt(text) <= MAX_TOKEN;
 }
 
+/** Returns the issuer of a valid lease, in its full spelling. */
+export function issuerOf({ issuer, cluster }: FencedLease): string {
+  return issuer === undefined || isClusterIssuer(issuer) ? clusterIssuer(cluster) : issuer;
+}
+
 /**
- * Returns the issuer of a cluster's tokens. The issuer contains the cluster's name but not its incarnation; otherwise
- * bootstrapping the cluster again would lock it out of every resource. Throws a TypeError for an empty or non-string
- * name, because a fence with that issuer would reject every lease.
+ * Returns the issuer that the argument of `allowIssuer` names: a cluster's name, or an issuer such as `etcd:prod`.
+ * Throws a TypeError for an empty or non-string name, because a fence with that issuer would reject every lease.
  */
-export function issuerOf(cluster: string): string {
-  if (typeof cluster !== 'string' || cluster === '') throw new TypeError('cluster must be the name of a cluster');
-  return `fencepost:${cluster}`;
+export function namedIssuer(name: string): string {
+  if (typeof name !== 'string' || name === '') throw new TypeError('cluster must be the name of a cluster');
+  return fullIssuer(name);
+}
+
+/** Validates the `issuer` of a lease. Returns the problem, or undefined if it is valid. */
+export function issuerProblem(issuer: unknown): string | undefined {
+  // HTTP headers and gRPC metadata can carry these characters unchanged.
+  if (typeof issuer === 'string' && /^(?=.+:.)[\x21-\x2b\x2d-\x7e]{1,255}$/.test(issuer)) return undefined;
+  return 'must be kind:name, such as etcd:prod, in at most 255 printable ASCII characters without spaces or commas';
 }
 
 /** Returns the fence that is stored once an operation under this lease has been accepted. */
-export function fenceOf({ token, cluster, incarnation }: FencedLease): Fence {
-  return serializable({ token, issuer: issuerOf(cluster), incarnation });
+export function fenceOf(lease: FencedLease): Fence {
+  return serializable({ token: lease.token, issuer: issuerOf(lease), incarnation: lease.incarnation });
 }
 
 /** Throws a TypeError that lists every problem if `lease` is invalid. */
@@ -81,13 +93,15 @@ function isList(given: FencedLease | readonly FencedLease[]): given is readonly 
 
 function leaseProblems(lease: FencedLease): string[] {
   const problems: string[] = [];
-  const { domain, token, cluster, incarnation }: Record<keyof FencedLease, unknown> = { ...copyLease(lease) };
+  const { domain, token, cluster, incarnation, issuer }: Partial<Record<keyof FencedLease, unknown>> = copyLease(lease);
   const problem = typeof domain === 'string' ? leasedDomainProblem(domain) : 'must be a string';
   if (problem !== undefined) problems.push(`domain ${problem}`);
   if (typeof token !== 'bigint' || token < 1n || token > MAX_TOKEN)
     problems.push('token must be a bigint from 1 to 2^63 - 1');
   if (typeof cluster !== 'string' || cluster === '') problems.push('cluster must be the name of the cluster');
   if (typeof incarnation !== 'string') problems.push('incarnation must be a string');
+  const wrongIssuer = issuer === undefined ? undefined : issuerProblem(issuer);
+  if (wrongIssuer !== undefined) problems.push(`issuer ${wrongIssuer}`);
   return problems;
 }
 
@@ -99,7 +113,7 @@ function leaseProblems(lease: FencedLease): string[] {
 export function admit(fence: Fence | undefined, lease: FencedLease): Admitted | Stale | Rejected {
   const wanted = fenceOf(lease);
   if (fence === undefined) return { status: 'admitted', fence: wanted, earlierIncarnation: undefined };
-  if (fence.issuer !== wanted.issuer) {
+  if (fullIssuer(fence.issuer) !== wanted.issuer) {
     return {
       status: 'rejected',
       reason: 'issuer',
@@ -158,7 +172,7 @@ export function admitAll(
 }
 
 /**
- * Copies the four fields that guards use, because the caller's object may change during an operation. Throws a
+ * Copies the fields that guards use, because the caller's object may change during an operation. Throws a
  * TypeError if `lease` is not an object. {@link checkLease} validates the fields.
  */
 export function copyLease(lease: FencedLease): FencedLease {
@@ -170,6 +184,8 @@ export function copyLease(lease: FencedLease): FencedLease {
         : 'Note that tryAcquire returns undefined when no lease was granted';
     throw new TypeError(`not a lease: ${String(given)}. ${hint}`);
   }
-  const { domain, token, cluster, incarnation } = lease;
-  return { domain, token, cluster, incarnation };
+  const { domain, token, cluster, incarnation, issuer } = lease;
+  // The issuer of a Fencepost lease follows from its cluster, so the copy omits it.
+  const implied = issuer === undefined || (typeof issuer === 'string' && isClusterIssuer(issuer));
+  return implied ? { domain, token, cluster, incarnation } : { domain, token, cluster, incarnation, issuer };
 }

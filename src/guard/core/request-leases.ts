@@ -1,15 +1,16 @@
 /** Parses and validates the leases in an HTTP or gRPC request, and checks that they cover the required domains. */
 import { leasedDomainProblem } from '../../base/domain.js';
 import { serializable } from '../../base/json.js';
-import { admitAll, type Fence, issuerOf, isToken, leasesOf } from './fence.js';
+import { admitAll, type Fence, issuerOf, issuerProblem, isToken, leasesOf } from './fence.js';
 import type { FencedLease, Rejected, Stale } from './types.js';
 
-/** The fields of a lease. A request carries each one in its own header or metadata key. */
-export const LEASE_FIELDS = [
+/** The fields of a lease. A request carries each one in its own header or metadata key. `issuer` is optional. */
+const LEASE_FIELDS = [
   'domain',
   'token',
   'cluster',
   'incarnation',
+  'issuer',
 ] as const satisfies readonly (keyof FencedLease)[];
 
 /** The name of a lease field. */
@@ -63,7 +64,18 @@ const VALIDATORS: Record<LeaseField, (text: string) => string | undefined> = {
   token: (text) => (isToken(text) ? undefined : 'must be a decimal from 1 to 2^63 - 1, without leading zeros'),
   cluster: (text) => (text === '' ? 'must be the name of the cluster' : undefined),
   incarnation: () => undefined,
+  issuer: issuerProblem,
 };
+
+/** Returns the fields that a request must carry for these leases, each with one value per lease. */
+export function requestValues(given: FencedLease | readonly FencedLease[]): readonly [LeaseField, string[]][] {
+  const leases = leasesOf(given);
+  const foreign = leases.some(({ issuer }) => issuer !== undefined);
+  return LEASE_FIELDS.filter((field) => foreign || field !== 'issuer').map((field) => [
+    field,
+    leases.map((lease) => (field === 'issuer' ? issuerOf(lease) : `${lease[field]}`)),
+  ]);
+}
 
 /**
  * Checks that a request has exactly one lease for each domain in `needed`, which must not be empty. With a `reader`,
@@ -98,7 +110,7 @@ function fieldProblems(fields: Readonly<Record<LeaseField, RequestField>>): stri
   const faults = LEASE_FIELDS.flatMap((field) => {
     const { name, values, problem } = fields[field];
     if (problem !== undefined) return [`${name} ${problem}`];
-    if (values === undefined) return [`${name} is missing`];
+    if (values === undefined) return field === 'issuer' ? [] : [`${name} is missing`];
     return values.flatMap((value) => {
       const wrong = VALIDATORS[field](value);
       return wrong === undefined ? [] : [`${name} ${JSON.stringify(value)} ${wrong}`];
@@ -124,6 +136,7 @@ function leasesFrom(fields: Readonly<Record<LeaseField, RequestField>>): readonl
       token: BigInt(value('token', at)),
       cluster: value('cluster', at),
       incarnation: value('incarnation', at),
+      ...(fields.issuer.values === undefined ? {} : { issuer: value('issuer', at) }),
     })),
   ).map(serializable);
 }
@@ -134,9 +147,10 @@ async function checkCurrentFences(
 ): Promise<Stale | Rejected | undefined> {
   if (reader === undefined) return undefined;
   const fences = new Map<string, Fence>();
-  for (const { domain, cluster, incarnation } of leases) {
+  for (const lease of leases) {
+    const { domain, incarnation } = lease;
     const { token, ...facts } = (await reader.fence(domain)) ?? {};
-    if (token !== undefined) fences.set(domain, { issuer: issuerOf(cluster), incarnation, ...facts, token });
+    if (token !== undefined) fences.set(domain, { issuer: issuerOf(lease), incarnation, ...facts, token });
   }
   const verdict = admitAll(leases, (domain) => fences.get(domain));
   return verdict.status === 'admitted' ? undefined : verdict;

@@ -1,9 +1,10 @@
 /** Code shared by the guards that store the fence in the guarded row. */
 import { admit, type Admitted, issuerOf } from './fence.js';
+import type { ObserverOptions } from './observer.js';
 import type { FencedLease, Rejected, Stale } from './types.js';
 
-/** The table that a row guard protects. */
-export interface RowTable {
+/** The options of a row guard, which name the table that it protects. */
+export interface RowTable extends ObserverOptions {
   /** The table's name, unquoted. It may be qualified with a schema or database, as in `shop.account`. */
   readonly table: string;
   /** The name of the primary key column, unquoted. */
@@ -30,8 +31,8 @@ export function admitToRow(row: string, { token, issuer }: RowFence, lease: Fenc
     );
   }
   if (token === '0') return admit(undefined, lease);
-  const { cluster, incarnation } = lease;
-  const verdict = admit({ token: BigInt(token), issuer: issuer ?? issuerOf(cluster), incarnation }, lease);
+  const { incarnation } = lease;
+  const verdict = admit({ token: BigInt(token), issuer: issuer ?? issuerOf(lease), incarnation }, lease);
   if (verdict.status !== 'rejected') return verdict;
   // The message recommends `reset` or `allowIssuer`, which row guards do not have.
   return {

@@ -1,6 +1,6 @@
 /** The types that all guards share: the lease that they take and the outcomes that they return. */
 
-/** The part of a lease that a guard needs. The client's `Lease` fits, as does any object with these four fields. */
+/** The part of a lease that a guard needs. The client's `Lease` fits, as does any object with these fields. */
 export interface FencedLease {
   /** The ownership domain: the name of the lock. Guards keep a separate fence for each domain. */
   readonly domain: string;
@@ -10,6 +10,12 @@ export interface FencedLease {
   readonly cluster: string;
   /** The cluster's id, which is new at each bootstrap. Guards compare it only for equality. */
   readonly incarnation: string;
+  /**
+   * The source of a token that Fencepost did not grant, as `kind:name`, such as `etcd:prod`: printable ASCII without
+   * spaces or commas, at most 255 characters. Without it, and for the kind `fencepost`, the issuer is `fencepost:`
+   * followed by `cluster`.
+   */
+  readonly issuer?: string;
 }
 
 /** The operation took effect, and the fence is at the lease's token. */
@@ -40,7 +46,7 @@ export interface Rejected {
   /**
    * The cause of the rejection.
    *
-   * - `issuer`: the fence belongs to a cluster with another name, so the tokens are not comparable.
+   * - `issuer`: the fence belongs to another cluster or coordinator, so the tokens are not comparable.
    * - `incarnation`: the token equals the fence but is from another incarnation, so the two leases have no order.
    * - `jump`: the token is so far above the fence that no cluster can have granted it.
    */

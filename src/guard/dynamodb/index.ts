@@ -14,7 +14,7 @@
  * @packageDocumentation
  */
 import { randomUUID } from 'node:crypto';
-import { admitAll, checkLease, type Fence, fenceOf, issuerOf, leasesOf } from '../core/fence.js';
+import { admitAll, checkLease, type Fence, fenceOf, leasesOf, namedIssuer } from '../core/fence.js';
 import { type Attempt, withRetries } from '../core/retry.js';
 import { openTenure } from '../core/tenure.js';
 import type { FencedLease, Outcome } from '../core/types.js';
@@ -191,7 +191,7 @@ export function dynamoFence<W extends DynamoWrite>(
       const outcome = await withRetries(async (): Promise<Attempt<boolean>> => {
         const fence = await read(domain);
         if (fence === undefined) return { status: 'applied', value: false, earlierIncarnation: undefined };
-        const moved = putFenceAction(table, domain, { ...fence, issuer: issuerOf(cluster) }, { fence });
+        const moved = putFenceAction(table, domain, { ...fence, issuer: namedIssuer(cluster) }, { fence });
         const failure = await transact([moved], []);
         if (failure !== undefined) return { status: 'again', cause: failure.cause, last: false };
         return { status: 'applied', value: true, earlierIncarnation: undefined };

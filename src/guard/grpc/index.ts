@@ -18,6 +18,7 @@ export { grpcFencing } from './server.js';
 export type { GrpcCall, GrpcFencing, GrpcFencingOptions, UnaryCallback } from './server.js';
 export { GrpcRefusalError, outcomeFrom } from './status.js';
 export type { GrpcError } from './status.js';
+export type { GuardEvent } from '../core/observer.js';
 export type { FenceReader } from '../core/request-leases.js';
 export type { Fence } from '../core/fence.js';
 export type { Applied, FencedLease, Missing, Outcome, Rejected, Retry, Stale } from '../core/types.js';

@@ -1,7 +1,6 @@
 /** Encodes leases as gRPC metadata in plain ASCII. Each key has one value per lease. */
 import { Metadata } from '@grpc/grpc-js';
-import { leasesOf } from '../core/fence.js';
-import { type LeaseField, LEASE_FIELDS, type RequestField } from '../core/request-leases.js';
+import { type LeaseField, type RequestField, requestValues } from '../core/request-leases.js';
 import type { FencedLease } from '../core/types.js';
 
 /** The trailer with which a service confirms that a guard applied the call. */
@@ -17,7 +16,7 @@ const VALUE = /^(?:[\x21-\x2b\x2d-\x7e](?:[\x20-\x2b\x2d-\x7e]*[\x21-\x2b\x2d-\x
 
 /**
  * Returns call metadata for these leases: `fencing-domain`, `fencing-token`, `fencing-cluster` and
- * `fencing-incarnation`.
+ * `fencing-incarnation`. A lease that Fencepost did not grant adds `fencing-issuer`.
  *
  * Throws a TypeError that lists the problems if a lease is invalid, the list is empty, or two leases have the same
  * domain. Also throws one unless each cluster name and incarnation is printable ASCII without commas and without
@@ -31,14 +30,14 @@ export function fencingMetadata(leases: FencedLease | readonly FencedLease[]): M
 
 /** Sets the fencing keys in existing metadata. */
 export function setFencing(metadata: Metadata, leases: FencedLease | readonly FencedLease[]): void {
-  const given = leasesOf(leases);
-  const invalidFields = LEASE_FIELDS.filter((fact) => given.some((lease) => !VALUE.test(`${lease[fact]}`)));
-  if (invalidFields.length > 0) {
-    throw new TypeError(
-      `invalid lease for gRPC: ${invalidFields.join(' and ')} must be printable ASCII without commas`,
-    );
+  const fields = requestValues(leases);
+  const invalid = fields.filter(([, values]) => values.some((value) => !VALUE.test(value))).map(([field]) => field);
+  if (invalid.length > 0) {
+    throw new TypeError(`invalid lease for gRPC: ${invalid.join(' and ')} must be printable ASCII without commas`);
   }
-  for (const fact of LEASE_FIELDS) metadata.set(keyOf(fact), given.map((lease) => `${lease[fact]}`).join(','));
+  // Reused metadata may still hold the issuer of an earlier lease.
+  metadata.remove(keyOf('issuer'));
+  for (const [field, values] of fields) metadata.set(keyOf(field), values.join(','));
 }
 
 /** The part of the grpc-js `Metadata` class that this module reads. */
@@ -59,6 +58,7 @@ export function fieldsOf(metadata: IncomingMetadata): Record<LeaseField, Request
     token: field('token'),
     cluster: field('cluster'),
     incarnation: field('incarnation'),
+    issuer: field('issuer'),
   };
 }
 

@@ -1,5 +1,6 @@
 /** The server side: passes the leases of a call to a guard, and the guard's outcome to the client. */
 import { Metadata } from '@grpc/grpc-js';
+import { type GuardEvent, observerOf } from '../core/observer.js';
 import { type FenceReader, checkRequestLeases } from '../core/request-leases.js';
 import type { FencedLease, Outcome } from '../core/types.js';
 import { EARLIER_KEY, fieldsOf, type IncomingMetadata, OUTCOME_KEY } from './metadata.js';
@@ -24,6 +25,11 @@ export interface GrpcFencingOptions<C> {
    * handler runs. This only saves work: the guard must still check the fence atomically with the write.
    */
   readonly guard?: FenceReader;
+  /**
+   * Called for each call that `guard` shows to be stale or rejected before the handler runs. The store's guard never
+   * sees such a call, so give both the same observer to count every outcome once.
+   */
+  readonly observer?: (event: GuardEvent) => unknown;
 }
 
 /** The callback with which a unary grpc-js handler ends its call. */
@@ -52,11 +58,13 @@ export interface GrpcFencing<C> {
 /** Creates fencing helpers for grpc-js handlers. */
 export function grpcFencing<C extends GrpcCall = GrpcCall>(options: GrpcFencingOptions<C>): GrpcFencing<C> {
   const { domains, guard } = options;
+  const observe = observerOf(options);
   const admit = async (call: C): Promise<readonly FencedLease[]> => {
     const named = domains(call) ?? [];
     const needed = typeof named === 'string' ? [named] : named;
     if (needed.length === 0) return [];
     const { leases, refusal } = await checkRequestLeases(fieldsOf(call.metadata), needed, guard);
+    if (refusal?.status === 'stale' || refusal?.status === 'rejected') observe(leases, refusal);
     if (refusal !== undefined) throw refusalError(refusal, leases);
     return leases;
   };

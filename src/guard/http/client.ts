@@ -48,6 +48,8 @@ export function fencedFetch(
   const fields = Object.entries(fencingHeaders(leases));
   return async (input, init = {}) => {
     const headers = new Headers(init.headers ?? (input instanceof Request ? input.headers : undefined));
+    // Headers that are copied from another request may hold the issuer of another lease.
+    headers.delete('Fencing-Issuer');
     for (const [name, value] of fields) headers.set(name, value);
     return outcomeOf(await fetch(input, { redirect: 'manual', ...init, headers }));
   };

@@ -1,6 +1,5 @@
 /** Encodes leases as HTTP headers. Each header is a list of structured-field strings (RFC 9651), one per lease. */
-import { leasesOf } from '../core/fence.js';
-import { type LeaseField, LEASE_FIELDS, type RequestField } from '../core/request-leases.js';
+import { type LeaseField, type RequestField, requestValues } from '../core/request-leases.js';
 import type { FencedLease } from '../core/types.js';
 
 /** The request headers. Header names are case-insensitive. */
@@ -9,9 +8,10 @@ const NAMES = {
   token: 'Fencing-Token',
   cluster: 'Fencing-Cluster',
   incarnation: 'Fencing-Incarnation',
-} as const satisfies Record<LeaseField, keyof FencingHeaders>;
+  issuer: 'Fencing-Issuer',
+} as const satisfies Record<LeaseField, string>;
 
-/** The header fields of a fenced request. */
+/** The header fields of a fenced request. A lease that Fencepost did not grant adds `Fencing-Issuer`. */
 export type FencingHeaders = Record<
   'Fencing-Domain' | 'Fencing-Token' | 'Fencing-Cluster' | 'Fencing-Incarnation',
   string
@@ -34,19 +34,11 @@ const SPACES = / */y;
  * domain. Also throws one if a cluster name or incarnation is not printable ASCII, which structured fields require.
  */
 export function fencingHeaders(leases: FencedLease | readonly FencedLease[]): FencingHeaders {
-  const given = leasesOf(leases);
-  const write = (fact: LeaseField): string => given.map((lease) => `${lease[fact]}`).join('');
-  const invalidFields = LEASE_FIELDS.filter((fact) => !PRINTABLE.test(write(fact)));
-  if (invalidFields.length > 0) {
-    throw new TypeError(`invalid lease for HTTP: ${invalidFields.join(' and ')} must be printable ASCII`);
-  }
-  const list = (fact: LeaseField): string => given.map((lease) => fieldString(`${lease[fact]}`)).join(', ');
-  return {
-    'Fencing-Domain': list('domain'),
-    'Fencing-Token': list('token'),
-    'Fencing-Cluster': list('cluster'),
-    'Fencing-Incarnation': list('incarnation'),
-  };
+  const fields = requestValues(leases);
+  const invalid = fields.filter(([, values]) => !PRINTABLE.test(values.join(''))).map(([field]) => field);
+  if (invalid.length > 0) throw new TypeError(`invalid lease for HTTP: ${invalid.join(' and ')} must be printable ASCII`);
+  const headers = fields.map(([field, values]) => [NAMES[field], values.map(fieldString).join(', ')]);
+  return Object.fromEntries(headers) as FencingHeaders;
 }
 
 /** Parses the fencing headers of a request. Each field has either its values or a syntax error. */
@@ -66,6 +58,7 @@ export function fieldsOf(headers: IncomingFields): Record<LeaseField, RequestFie
     token: field('token'),
     cluster: field('cluster'),
     incarnation: field('incarnation'),
+    issuer: field('issuer'),
   };
 }
 

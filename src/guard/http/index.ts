@@ -26,6 +26,7 @@ export type { FencedFetch, HttpOutcome } from './client.js';
 export { fencingHeaders } from './headers.js';
 export type { FencingHeaders, IncomingFields } from './headers.js';
 export type { HttpFencing, HttpFencingOptions } from './server.js';
+export type { GuardEvent } from '../core/observer.js';
 export type { FenceReader } from '../core/request-leases.js';
 export type { Fence } from '../core/fence.js';
 export type { Applied, FencedLease, Missing, Outcome, Rejected, Retry, Stale } from '../core/types.js';

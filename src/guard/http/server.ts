@@ -1,4 +1,5 @@
 /** The framework-independent server side: passes a request's leases to a guard, and the outcome to the client. */
+import { type GuardEvent, observerOf } from '../core/observer.js';
 import { type FenceReader, checkRequestLeases } from '../core/request-leases.js';
 import type { Applied, FencedLease, Outcome } from '../core/types.js';
 import { EARLIER_FIELD, OUTCOME_FIELD } from './client.js';
@@ -18,6 +19,11 @@ export interface HttpFencingOptions<Q> {
    * handler runs. This only saves work: the guard must still check the fence atomically with the write.
    */
   readonly guard?: FenceReader;
+  /**
+   * Called for each request that `guard` shows to be stale or rejected before the handler runs. The store's guard never
+   * sees such a request, so give both the same observer to count every outcome once.
+   */
+  readonly observer?: (event: GuardEvent) => unknown;
 }
 
 /** The fencing helpers common to all frameworks. `Q` is the request type and `A` the response type. */
@@ -48,8 +54,10 @@ export interface Adapter<Q, A> {
 /** The logic shared by all adapters. `admit` resolves to undefined after it has sent an error response. */
 export function createFencing<Q extends object, A extends object>(
   adapter: Adapter<Q, A>,
-  { domains, guard }: HttpFencingOptions<Q>,
+  options: HttpFencingOptions<Q>,
 ): HttpFencing<Q, A> & { admit(request: Q, response: A): Promise<readonly FencedLease[] | undefined> } {
+  const { domains, guard } = options;
+  const observe = observerOf(options);
   /** The leases of each admitted request, keyed by both the request and its response. */
   const admittedLeases = new WeakMap<object, readonly FencedLease[]>();
   const leasesAt = (key: object): readonly FencedLease[] => {
@@ -67,6 +75,7 @@ export function createFencing<Q extends object, A extends object>(
         needed.length === 0
           ? { leases: [], refusal: undefined }
           : await checkRequestLeases(fieldsOf(adapter.headers(request)), needed, guard);
+      if (refusal?.status === 'stale' || refusal?.status === 'rejected') observe(leases, refusal);
       if (refusal !== undefined) {
         adapter.send(response, problemOf(refusal, leases));
         return undefined;

@@ -16,7 +16,7 @@
  *
  * @packageDocumentation
  */
-import { admit, checkLease, type Fence, issuerOf, leasesOf } from '../core/fence.js';
+import { admit, checkLease, type Fence, issuerOf, leasesOf, namedIssuer } from '../core/fence.js';
 import { type Attempt, withRetries } from '../core/retry.js';
 import {
   checkOptions,
@@ -150,14 +150,14 @@ export function mysqlFence(pool: MysqlPool, options: MysqlFenceOptions = {}): My
       return storedFence(row['token'] as string, decodeHex(row['issuer']), decodeHex(row['incarnation']));
     },
     async allowIssuer(domain, cluster, note) {
-      const values = [domain, issuerOf(cluster), note].map(literal).join(', ');
+      const values = [domain, namedIssuer(cluster), note].map(literal).join(', ');
       const [row] = await rowsOf(pool, `call fencing_allow_issuer(${values})`);
       return Number(row?.['done']) === 1;
     },
     async reset(lease, note) {
       checkLease(lease);
-      const { domain, token, cluster, incarnation } = lease;
-      const [of, why, issuer, history] = [domain, note, issuerOf(cluster), incarnation].map(literal);
+      const { domain, token, incarnation } = lease;
+      const [of, why, issuer, history] = [domain, note, issuerOf(lease), incarnation].map(literal);
       await rowsOf(pool, `call fencing_reset(${of}, ${token}, ${why}, ${issuer}, ${history})`);
     },
   };
@@ -169,11 +169,11 @@ export function mysqlFence(pool: MysqlPool, options: MysqlFenceOptions = {}): My
  * earlier holder may need.
  */
 function beginStatement(leases: readonly FencedLease[], limitMs: number, isolation: string): string {
-  const list = leases.map(({ domain, token, cluster, incarnation }) => ({
-    domain,
-    token: token.toString(),
-    issuer: issuerOf(cluster),
-    incarnation,
+  const list = leases.map((lease) => ({
+    domain: lease.domain,
+    token: lease.token.toString(),
+    issuer: issuerOf(lease),
+    incarnation: lease.incarnation,
   }));
   return `call fencing_enter(${limitMs}, '${isolation}', ${literal(JSON.stringify(list))})`;
 }
@@ -256,7 +256,7 @@ function rejectionOutcome(
   if (lease === undefined) throw new Error(`fencing_enter rejected lease ${at}, but was given only ${leases.length}`);
   const stored = {
     token: BigInt(fence),
-    issuer: decodeHex(issuer) ?? issuerOf(lease.cluster),
+    issuer: decodeHex(issuer) ?? issuerOf(lease),
     incarnation: decodeHex(incarnation) ?? lease.incarnation,
   };
   const verdict = admit(stored, lease);

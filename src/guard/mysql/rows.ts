@@ -86,8 +86,9 @@ export function mysqlRows(pool: MysqlPool, { table, key: keyColumn }: RowTable):
     { set, where, values = [] }: RowChange,
   ): Promise<Outcome<undefined>> => {
     checkLease(lease);
-    const { domain, token, cluster, incarnation } = lease;
-    const issuer = literal(issuerOf(cluster));
+    const held = copyLease(lease);
+    const { token } = held;
+    const issuer = literal(issuerOf(held));
     // `fence_writes` makes every update change the row. Otherwise a no-op update under an equal token would report
     // zero affected rows, unless the connection has the FOUND_ROWS flag.
     const sql =
@@ -99,7 +100,7 @@ export function mysqlRows(pool: MysqlPool, { table, key: keyColumn }: RowTable):
       const [given] = await pool.query({ sql }, [...values, id]);
       const { affectedRows } = given as { readonly affectedRows: number };
       if (affectedRows !== 0) return { status: 'applied', value: undefined, earlierIncarnation: undefined };
-      return explainNoMatch({ domain, token, cluster, incarnation }, id);
+      return explainNoMatch(held, id);
     });
   };
 

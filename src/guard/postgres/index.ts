@@ -16,7 +16,7 @@
  * @packageDocumentation
  */
 import { serializable } from '../../base/json.js';
-import { checkLease, type Fence, issuerOf, leasesOf } from '../core/fence.js';
+import { checkLease, type Fence, issuerOf, leasesOf, namedIssuer } from '../core/fence.js';
 import { type Attempt, withRetries } from '../core/retry.js';
 import {
   checkOptions,
@@ -153,13 +153,13 @@ export function postgresFence(pool: PostgresPool, options: PostgresFenceOptions 
     },
     async allowIssuer(domain, cluster, note) {
       const sql = 'select fencing.allow_issuer($1, $2, $3) as done';
-      const { rows } = await withSetupAdvice(pool.query(sql, [domain, issuerOf(cluster), note]));
+      const { rows } = await withSetupAdvice(pool.query(sql, [domain, namedIssuer(cluster), note]));
       return rows[0]?.['done'] === true;
     },
     async reset(lease, note) {
       checkLease(lease);
-      const { domain, token, cluster, incarnation } = lease;
-      const values = [domain, token.toString(), note, issuerOf(cluster), incarnation];
+      const { domain, token, incarnation } = lease;
+      const values = [domain, token.toString(), note, issuerOf(lease), incarnation];
       await withSetupAdvice(pool.query('select fencing.reset($1, $2, $3, $4, $5)', values));
     },
   };
@@ -171,8 +171,9 @@ export function postgresFence(pool: PostgresPool, options: PostgresFenceOptions 
  * earlier holder may need.
  */
 function beginQueries(leases: readonly FencedLease[], limitMs: number, isolation: string): readonly string[] {
-  const entries = leases.map(({ domain, token, cluster, incarnation }, at) => {
-    const args = [limitMs, literal(domain), token, literal(issuerOf(cluster)), literal(incarnation)].join(', ');
+  const entries = leases.map((lease, at) => {
+    const { domain, token, incarnation } = lease;
+    const args = [limitMs, literal(domain), token, literal(issuerOf(lease)), literal(incarnation)].join(', ');
     return `fencing.enter(${args})::text as e${at}`;
   });
   const enter = `select ${entries.join(', ')}`;

@@ -16,6 +16,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { domainProblem } from '../../base/domain.js';
 import { serializable } from '../../base/json.js';
+import { copyLease } from '../core/fence.js';
+import { observerOf, type ObserverOptions } from '../core/observer.js';
 import { withTimeout, type WorkTimeOptions, workTimeoutOf } from '../core/timeout.js';
 import type { FencedLease, Outcome, Rejected, Stale } from '../core/types.js';
 import { postgresFence } from './index.js';
@@ -23,6 +25,7 @@ import { withSetupAdvice, type FencedTransaction, type PostgresPool } from './tr
 
 export type { FencedTransaction, PostgresConnection, PostgresPool, PostgresResult } from './transaction.js';
 export type { Applied, FencedLease, Missing, Outcome, Rejected, Retry, Stale } from '../core/types.js';
+export type { GuardEvent, ObserverOptions } from '../core/observer.js';
 export type { WorkTimeOptions } from '../core/timeout.js';
 
 /** A message to add to the outbox with {@link enqueue}. */
@@ -61,7 +64,7 @@ export interface OutboxMessage {
 }
 
 /** Options for {@link outboxDispatcher}. */
-export interface DispatcherOptions extends WorkTimeOptions {
+export interface DispatcherOptions extends WorkTimeOptions, ObserverOptions {
   /** The queue whose messages the dispatcher delivers. */
   readonly queue: string;
   /**
@@ -140,6 +143,7 @@ export function outboxDispatcher(pool: PostgresPool, options: DispatcherOptions)
   }
   const deliverMs = workTimeoutOf(options);
   const domain = outboxDomain(queue);
+  const observe = observerOf(options);
   const fence = postgresFence(pool);
 
   const claim = (lease: FencedLease): Promise<Outcome<OutboxMessage[]>> =>
@@ -173,11 +177,7 @@ export function outboxDispatcher(pool: PostgresPool, options: DispatcherOptions)
     });
   };
 
-  const deliverDue = async (given: FencedLease, stop = new AbortController().signal): Promise<Outcome<number>> => {
-    // Copy the lease, because the caller's object may change.
-    const { token, cluster, incarnation } = given;
-    if (given.domain !== domain) throw new TypeError(`the lease must be on ${domain}, not on ${given.domain}`);
-    const lease = { domain, token, cluster, incarnation };
+  const deliverBatch = async (lease: FencedLease, stop: AbortSignal): Promise<Outcome<number>> => {
     const claimed = await claim(lease);
     if (claimed.status !== 'applied') return claimed;
     const { value: messages, earlierIncarnation } = claimed;
@@ -188,6 +188,12 @@ export function outboxDispatcher(pool: PostgresPool, options: DispatcherOptions)
       if (end.value.status !== 'applied') return end.value;
     }
     return { status: 'applied', value: messages.length, earlierIncarnation };
+  };
+
+  const deliverDue = async (given: FencedLease, stop = new AbortController().signal): Promise<Outcome<number>> => {
+    const lease = copyLease(given);
+    if (lease.domain !== domain) throw new TypeError(`the lease must be on ${domain}, not on ${lease.domain}`);
+    return observe([lease], await deliverBatch(lease, stop));
   };
 
   return {

@@ -1,6 +1,8 @@
 /** The PostgreSQL guard that stores the fence in the guarded row. */
+import { shortIssuer } from '../../base/issuer.js';
 import { serializable } from '../../base/json.js';
 import { MAX_JUMP, checkLease, copyLease, issuerOf } from '../core/fence.js';
+import { observerOf } from '../core/observer.js';
 import { retryOnError } from '../core/retry.js';
 import { admitToRow, type RowTable } from '../core/row-fence.js';
 import type { FencedLease, Outcome } from '../core/types.js';
@@ -63,7 +65,9 @@ export interface PostgresRows {
  *   use {@link postgresFence}.
  * - The row stores no incarnation, so an equal token from another incarnation is accepted.
  */
-export function postgresRows(pool: PostgresPool, { table, key: keyColumn }: RowTable): PostgresRows {
+export function postgresRows(pool: PostgresPool, options: RowTable): PostgresRows {
+  const { table, key: keyColumn } = options;
+  const observe = observerOf(options);
   const name = table.split('.').map(identifier).join('.');
   const key = identifier(keyColumn);
 
@@ -77,23 +81,25 @@ export function postgresRows(pool: PostgresPool, { table, key: keyColumn }: RowT
   };
 
   const change = async (
-    lease: FencedLease,
+    given: FencedLease,
     id: unknown,
     { set, where, returning, values = [] }: RowChange,
   ): Promise<Outcome<Row>> => {
-    checkLease(lease);
-    const [t, i, k] = [1, 2, 3].map((each) => `$${values.length + each}`);
+    checkLease(given);
+    const lease = copyLease(given);
+    const [t, i, s, k] = [1, 2, 3, 4].map((each) => `$${values.length + each}`);
     const sql =
       `update ${name} set ${set === '' ? '' : `${set}, `}fence_token = ${t}::bigint, fence_issuer = ${i}::text where ${key} = ${k} ` +
       `and fence_token between 0 and ${t}::bigint and (fence_token = 0 or ${t}::bigint - fence_token <= ${MAX_JUMP}) ` +
-      `and (fence_issuer is null or fence_issuer = ${i}::text)${where === undefined ? '' : ` and (${where})`}${returning === undefined ? '' : ` returning ${returning}`}`;
-    const { domain, token, cluster, incarnation } = lease;
-    const all = [...values, token.toString(), issuerOf(cluster), id];
-    return retryOnError(isRetryable, async (): Promise<Outcome<Row>> => {
+      `and (fence_issuer is null or fence_issuer in (${i}::text, ${s}::text))${where === undefined ? '' : ` and (${where})`}${returning === undefined ? '' : ` returning ${returning}`}`;
+    const issuer = issuerOf(lease);
+    const all = [...values, lease.token.toString(), issuer, shortIssuer(issuer), id];
+    const outcome = await retryOnError(isRetryable, async (): Promise<Outcome<Row>> => {
       const { rows, rowCount } = await pool.query(sql, all);
       if (rowCount !== 0) return { status: 'applied', value: rows[0] ?? {}, earlierIncarnation: undefined };
-      return explainNoMatch({ domain, token, cluster, incarnation }, id);
+      return explainNoMatch(lease, id);
     });
+    return observe([lease], outcome);
   };
 
   return {

@@ -15,7 +15,7 @@
  * @packageDocumentation
  */
 import { serializable } from '../../base/json.js';
-import { admit, checkLease, copyLease, type Fence, fenceOf, issuerOf, leasesOf } from '../core/fence.js';
+import { admit, checkLease, copyLease, type Fence, fenceOf, leasesOf, namedIssuer } from '../core/fence.js';
 import { withTenure } from '../core/tenure.js';
 import type { Applied, FencedLease, Rejected, Stale } from '../core/types.js';
 import { evaluatorOf, type RedisArgument, type RedisClient, type Script } from './client.js';
@@ -201,7 +201,7 @@ export function redisFence(client: RedisClient): RedisFence {
       return stored.length === 0 ? undefined : fenceFrom(stored);
     },
     async allowIssuer(domain, cluster) {
-      const [, , done] = await runScript([domain], ALLOW, [], [issuerOf(cluster)]);
+      const [, , done] = await runScript([domain], ALLOW, [], [namedIssuer(cluster)]);
       return Number(done) === 1;
     },
     async reset(lease) {

@@ -16,7 +16,7 @@
  *
  * @packageDocumentation
  */
-import { admit, checkLease, type Fence, fenceOf, issuerOf, leasesOf } from '../core/fence.js';
+import { admit, checkLease, type Fence, fenceOf, leasesOf, namedIssuer } from '../core/fence.js';
 import { type Attempt, withRetries } from '../core/retry.js';
 import { openTenure } from '../core/tenure.js';
 import type { Applied, FencedLease, Rejected, Retry, Stale } from '../core/types.js';
@@ -194,7 +194,7 @@ export function s3Fence(client: S3Client, { bucket: name, prefix = '' }: S3Fence
     },
     fence: async (domain) => (await bucket.read(domain))?.manifest.fence,
     allowIssuer: (domain, cluster) =>
-      change(domain, (base) => base && { ...base.manifest.fence, issuer: issuerOf(cluster) }),
+      change(domain, (base) => base && { ...base.manifest.fence, issuer: namedIssuer(cluster) }),
     async reset(lease) {
       checkLease(lease);
       const fence = fenceOf(lease);

@@ -11,7 +11,7 @@
  *
  * @packageDocumentation
  */
-import { admitAll, checkLease, copyLease, type Fence, fenceOf, issuerOf, leasesOf } from '../core/fence.js';
+import { admitAll, checkLease, copyLease, type Fence, fenceOf, leasesOf, namedIssuer } from '../core/fence.js';
 import { withTenure } from '../core/tenure.js';
 import type { Applied, FencedLease, Rejected, Retry, Stale } from '../core/types.js';
 import { FENCE_TABLE, parseFence, isBusy, requireDurability, type SqliteDatabase } from './file.js';
@@ -167,7 +167,7 @@ export function sqliteFence<D extends SqliteDatabase>(db: D): SqliteFence<D> {
       return withTenure(raised, opened, <T>(work: SqliteWork<D, T>) => run(opened, work));
     },
     fence: read,
-    allowIssuer: (domain, cluster) => Number(update.run(issuerOf(cluster), domain).changes) > 0,
+    allowIssuer: (domain, cluster) => Number(update.run(namedIssuer(cluster), domain).changes) > 0,
     reset(lease) {
       checkLease(lease);
       store(lease.domain, fenceOf(lease));

@@ -1,0 +1,115 @@
+/** The parts that the PostgreSQL and MySQL guards share for transactions of another library, such as an ORM. */
+import type { FencedLease, Outcome } from './types.js';
+
+/** Tells a guard how to use your database library. `Tx` is the library's handle of a transaction. */
+export interface TransactionAdapter<Tx> {
+  /** Calls `work` in a new transaction. It must commit if `work` resolves, and roll back and reject if `work` rejects. */
+  readonly transaction: (work: (tx: Tx) => Promise<void>) => PromiseLike<unknown>;
+  /** Runs one SQL statement without parameters on `tx`, and resolves to the library's result, which holds the rows. */
+  readonly execute: (tx: Tx, sql: string) => PromiseLike<unknown>;
+}
+
+/** The work of a guarded transaction. It may be retried, so it must have no effects outside the transaction. */
+export type TransactionWork<Tx, T> = (tx: Tx) => PromiseLike<T> | T;
+
+/** A lease whose fence has been raised. No holder of a lower token can change the data that this tenure reads. */
+export interface TransactionTenure<Tx> {
+  /** The domain whose fence was raised. */
+  readonly domain: string;
+  /** The lease's token. The fence is at least this high. */
+  readonly token: bigint;
+  /** Calls {@link TransactionFence.run} with the lease that opened this tenure. */
+  run<T>(work: TransactionWork<Tx, T>): Promise<Outcome<T>>;
+}
+
+/**
+ * A guard for the transactions of your own database library. Only statements on the transaction's handle are fenced. A
+ * write on another connection is outside the fence, unless its table is protected.
+ */
+export interface TransactionFence<Tx> {
+  /**
+   * Starts a tenure by raising the fence to the lease's token. Call it before reading any data. Otherwise the previous
+   * holder can still write between your first read and your first write.
+   */
+  open(lease: FencedLease): Promise<Outcome<TransactionTenure<Tx>>>;
+  /**
+   * Begins a transaction through the adapter, checks and raises the fence, runs `work` and commits. If the lease is
+   * stale or rejected, `work` is not called. With several leases, one per domain, either all fences are raised or none.
+   *
+   * Contention, such as a deadlock, restarts the transaction, including `work`. The outcome is `retry` after five
+   * attempts, or if earlier holders lock the fence for longer than `limitMs`.
+   *
+   * If `work` throws, or the server ends the transaction at its time limit, `run` throws and nothing is written. It
+   * throws a TypeError for an invalid lease or adapter, and a {@link SetupError} if the database is not set up. If the
+   * connection is lost during the commit, `run` throws although the transaction may have committed.
+   */
+  run<T>(lease: FencedLease | readonly FencedLease[], work: TransactionWork<Tx, T>): Promise<Outcome<T>>;
+  /**
+   * Fences a transaction that your code or framework has begun. Call it first in that transaction, and let its errors
+   * roll the transaction back. It retries nothing.
+   *
+   * It throws a {@link FenceError} if the lease is stale or rejected; test for the former with {@link isStale}. It
+   * throws a TypeError if `tx` is not in a transaction.
+   */
+  advance(tx: Tx, lease: FencedLease | readonly FencedLease[]): Promise<void>;
+}
+
+/** The page with an adapter for each library. */
+export const RECIPES = 'docs/guards/orms.md in the fencepost package';
+
+/** For each library, a method that identifies its main object. */
+const LIBRARY_METHODS = {
+  Prisma: '$transaction',
+  Kysely: 'selectFrom',
+  Drizzle: '$with',
+  TypeORM: 'getRepository',
+  Sequelize: 'getQueryInterface',
+  Knex: 'queryBuilder',
+  'postgres.js': 'unsafe',
+};
+
+/** Whether `value` has a method of this name. */
+export function hasMethod(value: unknown, name: string): boolean {
+  return typeof (value as Readonly<Record<string, unknown>> | null | undefined)?.[name] === 'function';
+}
+
+/** Returns the name of the library whose main object `value` is, or undefined if it is none of the known ones. */
+export function libraryOf(value: unknown): string | undefined {
+  return Object.entries(LIBRARY_METHODS).find(([, method]) => hasMethod(value, method))?.[0];
+}
+
+/** Returns the pointer to the recipe for the library of `value`, for an error message. */
+export function recipeFor(value: unknown): string {
+  const library = libraryOf(value);
+  return `see the recipe for ${library ?? 'your library'} in ${RECIPES}`;
+}
+
+/** Throws a TypeError that names the recipe unless `adapter` is a {@link TransactionAdapter}. */
+export function checkAdapter(guard: string, adapter: unknown): void {
+  // Drizzle's database object has both methods, with other meanings.
+  if (libraryOf(adapter) === undefined && hasMethod(adapter, 'transaction') && hasMethod(adapter, 'execute')) return;
+  throw new TypeError(`${guard} takes an adapter with the functions transaction and execute: ${recipeFor(adapter)}`);
+}
+
+/** The guard's statements return one string: this prefix, followed by JSON. */
+export const REPORT_PREFIX = 'fencepost-report ';
+
+/**
+ * Returns the parsed JSON that one of the guard's statements selected. Each library has its own shape of result, so
+ * the value is found by its prefix. Throws a TypeError if it is missing, because the statement may not have run.
+ */
+export function reportIn(result: unknown): unknown {
+  const report = findReport(result, 4);
+  if (report !== undefined) return JSON.parse(report.slice(REPORT_PREFIX.length));
+  throw new TypeError(`the adapter's execute must run the statement and return its rows: see ${RECIPES}`);
+}
+
+function findReport(value: unknown, depth: number): string | undefined {
+  if (typeof value === 'string') return value.startsWith(REPORT_PREFIX) ? value : undefined;
+  if (typeof value !== 'object' || value === null || depth === 0) return undefined;
+  for (const part of 'rows' in value ? [value.rows] : Object.values(value)) {
+    const report = findReport(part, depth - 1);
+    if (report !== undefined) return report;
+  }
+  return undefined;
+}

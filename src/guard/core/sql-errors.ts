@@ -1,0 +1,66 @@
+/** The errors of the SQL guards, and the lookup of error codes inside the errors of other libraries. */
+import { serializable } from '../../base/json.js';
+import type { Rejected, Stale } from './types.js';
+
+const STATES = { stale: 'FT001', issuer: 'FT003', incarnation: 'FT004', jump: 'FT005' } as const;
+
+/** The fence did not accept a lease. `advance` throws this error, so that the caller's transaction rolls back. */
+export class FenceError extends Error {
+  /** The SQLSTATE: `FT001` for a stale token, and `FT003`, `FT004` or `FT005` for a rejected lease. */
+  readonly code: string;
+  /** The outcome that `run` would have returned. */
+  readonly outcome: Stale | Rejected;
+
+  /** Creates the error for `outcome`. */
+  constructor(outcome: Stale | Rejected) {
+    super(
+      outcome.status === 'stale'
+        ? `the lease is stale: token ${outcome.fence} has already been accepted. Stop the work of this lease`
+        : outcome.message,
+    );
+    this.name = 'FenceError';
+    this.code = STATES[outcome.status === 'stale' ? 'stale' : outcome.reason];
+    this.outcome = serializable(outcome);
+  }
+}
+
+/** The database is not set up for the guard. Nothing was changed. The message names the command that sets it up. */
+export class SetupError extends Error {
+  /** `NOT_MIGRATED`: the fencing schema is missing or incomplete. `NOT_GRANTED`: the role may not use it. */
+  readonly code: 'NOT_MIGRATED' | 'NOT_GRANTED';
+
+  /** Creates the error. `cause` is the database's error. */
+  constructor(code: 'NOT_MIGRATED' | 'NOT_GRANTED', message: string, cause: unknown) {
+    super(message, { cause });
+    this.name = 'SetupError';
+    this.code = code;
+  }
+}
+
+/** The properties under which libraries keep the error that they wrap. */
+const WRAPPED = ['cause', 'parent', 'original', 'originalError', 'driverError', 'meta', 'driverAdapterError', 'errors'];
+/** The properties under which drivers keep an SQLSTATE, an error name or a MySQL error number. */
+const CODES = ['code', 'sqlState', 'state', 'originalCode', 'errno'];
+
+/** Returns the codes of `error` and of every error that it wraps. Numbers become decimal strings. */
+export function codesOf(error: unknown): ReadonlySet<string> {
+  const codes = new Set<string>();
+  // A set visits values that are added during the loop, and each only once, so cycles end.
+  const errors = new Set([error]);
+  for (const each of errors) {
+    if (typeof each !== 'object' || each === null) continue;
+    const fields = each as Readonly<Record<string, unknown>>;
+    for (const code of CODES.map((key) => fields[key]))
+      if (typeof code === 'string' || typeof code === 'number') codes.add(String(code));
+    for (const inner of WRAPPED.flatMap((key) => fields[key])) errors.add(inner);
+  }
+  return codes;
+}
+
+/**
+ * Whether `error` reports a stale token (SQLSTATE `FT001`). It looks through the wrappers that ORMs put around a
+ * driver's error, and through `cause`. Any other value gives false.
+ */
+export function isStale(error: unknown): boolean {
+  return codesOf(error).has(STATES.stale);
+}
