@@ -57,7 +57,7 @@ function debianBin(): string | undefined {
 }
 
 /** On Linux, wraps a command so that it runs as a non-root user and stops when this process exits for any reason. */
-function command(program: string, args: readonly string[]): [string, string[]] {
+export function command(program: string, args: readonly string[]): [string, string[]] {
   if (process.platform !== 'linux') return [program, [...args]];
   const who = ROOT ? [`--reuid=${NOBODY}`, `--regid=${NOBODY}`, '--clear-groups'] : [];
   return ['setpriv', [...who, '--pdeathsig', 'INT', '--', program, ...args]];
