@@ -1,4 +1,4 @@
--- Fencing for PostgreSQL 14 and later, for clients in any language. Version 2.
+-- Fencing for PostgreSQL 14 and later, for clients in any language. Version 3.
 --
 -- This file is idempotent: it creates missing objects and upgrades older ones. It fails if a newer version is
 -- installed. To make tables reject unfenced writes, also apply protect.sql:
@@ -29,10 +29,10 @@ create table if not exists fencing.settings (
 );
 do $$
 begin
-  if exists (select from fencing.settings s where s.version > 2) then
+  if exists (select from fencing.settings s where s.version > 3) then
     raise exception 'this database has a newer version of fencing than this file: apply the newer file';
   end if;
-  insert into fencing.settings (version) values (2) on conflict (only_row) do update set version = 2;
+  insert into fencing.settings (version) values (3) on conflict (only_row) do update set version = 3;
 end
 $$;
 
@@ -64,8 +64,10 @@ create table if not exists fencing.history (
 create or replace function fencing.limit_transaction(ms integer) returns integer
 language plpgsql set search_path = pg_catalog, pg_temp as $$
 declare
-  limits text[] := array['transaction_timeout'];
-  part integer := ms;
+  part integer := greatest(ms / 3, 1);
+  -- Both deadlines are in seconds since 1970.
+  wanted numeric;
+  running numeric;
   each text;
   -- Takes unused results. An assignment costs a tenth of a PERFORM, and this function runs in every transaction.
   was text;
@@ -73,11 +75,19 @@ begin
   if ms is null or ms < 1 then
     raise exception 'limit_transaction: ms must be at least 1' using errcode = '22023';
   end if;
-  if current_setting('server_version_num')::integer < 170000 then
-    limits := array['statement_timeout', 'idle_in_transaction_session_timeout'];
-    part := greatest(ms / 3, 1);
+  if current_setting('server_version_num')::integer >= 170000 then
+    wanted := extract(epoch from clock_timestamp()) + ms / 1000.0;
+    running := coalesce(nullif(current_setting('fencing.deadline', true), '')::numeric,
+      extract(epoch from transaction_timestamp() + nullif(current_setting('transaction_timeout'), '0')::interval));
+    if running is null or wanted < running then
+      -- A new value does not shorten a timer that is running. Zero stops that timer.
+      was := set_config('transaction_timeout', '0', true);
+      was := set_config('transaction_timeout', ms::text, true);
+      was := set_config('fencing.deadline', wanted::text, true);
+    end if;
+    return ms;
   end if;
-  foreach each in array limits loop
+  foreach each in array array['statement_timeout', 'idle_in_transaction_session_timeout'] loop
     was := current_setting(each);
     if was = '0' or extract(epoch from was::interval) * 1000 > part then
       was := set_config(each, part::text, true);
@@ -87,9 +97,15 @@ begin
 end
 $$;
 
+-- Returns the full spelling of an issuer. A bare cluster name, such as `prod`, means `fencepost:prod`.
+create or replace function fencing.full_issuer(issuer text) returns text language sql immutable as $$
+  select case when pg_catalog.strpos(issuer, ':') = 0 then 'fencepost:' operator(pg_catalog.||) issuer else issuer end
+$$;
+
 -- Raises the fence of a domain to this token, unless a higher token was accepted. The fence stays locked until the
 -- transaction ends. A rejection is returned, not raised as an error, and also applies to later writes to protected
--- tables. A null issuer or incarnation is not compared, and a null issuer keeps the stored one. The results:
+-- tables. A null issuer or incarnation is not compared, and a null issuer keeps the stored one. Issuers are compared
+-- in their full spelling. The results:
 --   status               applied, stale (FT001), issuer (FT003), incarnation (FT004) or jump (FT005)
 --   fence                the token of the fence after the call
 --   earlier_incarnation  the previous incarnation, if this raise changed it
@@ -133,7 +149,7 @@ begin
   end if;
 
   fence := old.token;
-  if old.issuer <> try_advance.issuer then
+  if fencing.full_issuer(old.issuer) <> fencing.full_issuer(try_advance.issuer) then
     status := 'issuer';
     message := format('the fence of %s belongs to %s, but this lease is from %s, so their tokens are not comparable. '
       'If the domain has moved permanently and no holder from the old cluster still writes, call fencing.allow_issuer.',
@@ -226,7 +242,7 @@ end
 $$;
 
 -- Starts the guarded part of a transaction: waits up to `ms` for the fence, advances it and limits the transaction to
--- `ms`. Returns the results of try_advance as JSON, with `work_ms` from limit_transaction.
+-- `ms`. Returns the results of try_advance as JSON, with `work_ms` from limit_transaction. A lower lock_timeout is kept.
 --
 -- For several domains, call it once for each. All clients must use the same order to avoid deadlocks. The limit starts
 -- when the first fence is locked, and each later call waits for at most half of the remaining time.
@@ -236,13 +252,14 @@ declare
   done record;
   stood text := current_setting('fencing.stood', true);
   rest integer := ms;
-  was text;
+  wait integer := ms;
+  was text := current_setting('lock_timeout');
 begin
   if stood <> '' then
-    rest := greatest(ms - (extract(epoch from clock_timestamp() - stood::timestamptz) * 1000)::integer, 2);
-    was := set_config('lock_timeout', (rest / 2)::text, true);
-  else
-    was := set_config('lock_timeout', ms::text, true);
+    wait := greatest(ms - (extract(epoch from clock_timestamp() - stood::timestamptz) * 1000)::integer, 2) / 2;
+  end if;
+  if was = '0' or extract(epoch from was::interval) * 1000 > wait then
+    was := set_config('lock_timeout', wait::text, true);
   end if;
   done := fencing.try_advance(enter.domain, enter.token, enter.issuer, enter.incarnation);
   if stood <> '' then
@@ -290,7 +307,7 @@ begin
 end
 $$;
 
--- For operators: makes the fence accept tokens only from this issuer (`fencepost:` followed by the cluster name). The
+-- For operators: makes the fence accept tokens only from this issuer (such as `fencepost:prod` or `etcd:prod`). The
 -- fence keeps its token, so the new issuer must grant higher ones. Returns false if there is no fence.
 create or replace function fencing.allow_issuer(domain text, issuer text, note text) returns boolean
 language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
@@ -310,9 +327,29 @@ begin
 end
 $$;
 
--- Only the owner has access by default. Grant an application what it needs:
---   grant usage on schema fencing to app;
---   grant execute on function fencing.advance, fencing.try_advance, fencing.enter, fencing.limit_transaction,
---     fencing.highest, fencing.show to app;
+-- Lets an application's role advance and read fences, and use the outbox if it is installed. The role cannot lower a
+-- fence or change a table's protection. Only the owner has access by default, and only the owner may call this.
+create or replace function fencing.grant_access(role name) returns void
+language plpgsql set search_path = pg_catalog, pg_temp as $$
+declare
+  object text;
+begin
+  if not exists (select from pg_roles r where r.rolname = grant_access.role) then
+    raise exception 'role % does not exist: create it first', quote_ident(grant_access.role) using errcode = '42704';
+  end if;
+  for object in
+    select 'usage on schema fencing'
+    union all select 'execute on function ' || p.oid::regprocedure from pg_proc p
+      where p.pronamespace = 'fencing'::regnamespace and p.proname in ('advance', 'try_advance', 'enter',
+        'limit_transaction', 'highest', 'show', 'outbox_put', 'outbox_claim', 'outbox_mark')
+    union all select 'select on ' || c.oid::regclass from pg_class c
+      where c.relnamespace = 'fencing'::regnamespace
+        and c.relname in ('settings', 'fence', 'observation', 'observed', 'protected')
+  loop
+    execute format('grant %s to %I', object, grant_access.role);
+  end loop;
+end
+$$;
+
 revoke all on all tables in schema fencing from public;
 revoke all on all functions in schema fencing from public;

@@ -19,8 +19,8 @@
 
 do $$
 begin
-  if (select s.version from fencing.settings s) is distinct from 2 then
-    raise exception 'this file needs version 2 of fencing: apply fencing.sql of the same package first';
+  if (select s.version from fencing.settings s) is distinct from 3 then
+    raise exception 'this file needs version 3 of fencing: apply fencing.sql of the same package first';
   end if;
 end
 $$;
@@ -153,8 +153,7 @@ begin
 end
 $$;
 
--- Only the owner has access by default. In addition to the grants in fencing.sql, producers and dispatchers need:
---   grant execute on function fencing.outbox_put to producer;
---   grant execute on function fencing.outbox_claim, fencing.outbox_mark to dispatcher;
+-- Only the owner has access by default. fencing.grant_access lets a role produce and dispatch. A role that only produces
+-- needs neither fencing.outbox_claim nor fencing.outbox_mark, so you may revoke those.
 revoke all on all tables in schema fencing from public;
 revoke all on all functions in schema fencing from public;

@@ -8,8 +8,8 @@
 
 do $$
 begin
-  if (select s.version from fencing.settings s) is distinct from 2 then
-    raise exception 'this file needs version 2 of fencing: apply fencing.sql of the same package first';
+  if (select s.version from fencing.settings s) is distinct from 3 then
+    raise exception 'this file needs version 3 of fencing: apply fencing.sql of the same package first';
   end if;
 end
 $$;
@@ -77,7 +77,7 @@ begin
 end
 $$;
 
--- Runs as an AFTER trigger, so that it sees generated columns and changes made by other triggers.
+-- Runs as an AFTER trigger, so that it sees stored generated columns and changes made by other triggers.
 create or replace function fencing.check_row() returns trigger
 language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
 declare
@@ -145,6 +145,10 @@ begin
   elsif domain_column is not null and not exists (select from pg_attribute a
     where a.attrelid = relation and a.attname = domain_column and a.attnum > 0 and not a.attisdropped) then
     raise exception 'protect: % has no column %', relation, domain_column using errcode = '42703';
+  elsif exists (select from pg_attribute a
+    where a.attrelid = relation and a.attname = domain_column and a.attgenerated = 'v') then
+    raise exception 'protect: column % of % is virtual, so a trigger cannot read it: make it a stored generated column',
+      domain_column, relation using errcode = '0A000';
   end if;
   perform fencing.unprotect(relation);
   -- Statement triggers fire only for the table that a statement names, not for its partitions or its parent. Such
