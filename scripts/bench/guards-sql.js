@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { runnerImport } from 'vite';
 import { mysqlFence, mysqlRows } from '../../dist/guard/mysql/index.js';
-import { postgresFence, postgresRows } from '../../dist/guard/postgres/index.js';
+import { postgresFence, postgresRows, postgresTransactions } from '../../dist/guard/postgres/index.js';
 import { sqliteFence } from '../../dist/guard/sqlite/index.js';
 
 /** @typedef {import('../../dist/guard/postgres/index.js').FencedLease} FencedLease */
@@ -21,6 +21,8 @@ const BASES = { 'cost against plain': 'plain update', 'against begin … commit'
 export async function openPostgres(lease) {
   /** @type {{ module: any }} */
   const { module } = await runnerImport('./test/servers/postgres.ts');
+  /** @type {{ module: any }} */
+  const adapters = await runnerImport('./test/guard/postgres/pg-adapter.ts');
   const kind = found(module.POSTGRES, 'bin');
   const server = await module.PostgresServer.start(kind, ['autovacuum=off']);
   const pool = server.pool({ max: WRITERS });
@@ -33,7 +35,12 @@ export async function openPostgres(lease) {
   const rows = postgresRows(pool, { table: 'account', key: 'id' });
   const update = `update account set ${SET} where id = $1`;
   const takeOut = () => pool.connect();
-  const ways = variantsOf({ pool, takeOut, fence, rows, update, lease });
+  const adapted = postgresTransactions(adapters.module.pgAdapter(pool), { limitMs: 60_000 });
+  const ways = {
+    ...variantsOf({ pool, takeOut, fence, rows, update, lease }),
+    'domain layout through an adapter': (/** @type {number} */ id) =>
+      adapted.run(lease, (/** @type {any} */ tx) => tx.query(update, [id]).then(() => undefined)),
+  };
   return { subjects: [{ name: kind.name, ways, bases: BASES }], close: () => server[Symbol.asyncDispose]() };
 }
 

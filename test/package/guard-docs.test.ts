@@ -15,7 +15,14 @@ import { MailServer } from '../support/mail-server.js';
 import { freePorts } from '../support/ports.js';
 import { snippetsIn, UserProject } from '../support/snippets.js';
 
-const PAGES = [...readdirSync('docs/guards').map((name) => `docs/guards/${name}`), 'README.md'].map((page) => ({
+/** These pages have tests of their own, which pause a holder: see `test/guard/postgres` and `test/guard/mysql`. */
+const TESTED_ELSEWHERE = ['orms.md', 'mysql-orms.md', 'other-issuers.md'];
+const PAGES = [
+  ...readdirSync('docs/guards')
+    .filter((name) => !TESTED_ELSEWHERE.includes(name))
+    .map((name) => `docs/guards/${name}`),
+  'README.md',
+].map((page) => ({
   page,
   text: readFileSync(page, 'utf8'),
 }));

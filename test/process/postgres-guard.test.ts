@@ -1,15 +1,22 @@
 /** Runs the stale-holder scenario of `database-guards.ts` on PostgreSQL. */
 import { describe } from 'vitest';
 import { FencedDatabase } from '../guard/postgres/database.js';
+import { PGBOUNCER, PgBouncer } from '../servers/pgbouncer.js';
 import { POSTGRES } from '../servers/postgres.js';
 import { describeStoppedWorker } from './database-guards.js';
 
-describe.each(POSTGRES)('$name', (kind) => {
-  describe.skipIf(kind.bin === undefined)('postgresFence, postgresRows', () => {
+const ROUTES = [
+  ...POSTGRES.map((kind) => ({ name: kind.name, kind, pooled: false })),
+  ...POSTGRES.slice(0, 1).map((kind) => ({ name: `${kind.name} through ${PGBOUNCER.name}`, kind, pooled: true })),
+];
+
+describe.each(ROUTES)('$name', ({ kind, pooled }) => {
+  describe.skipIf(kind.bin === undefined || (pooled && !PGBOUNCER.isHere))('postgresFence, postgresRows', () => {
     describeStoppedWorker('postgres-worker.mjs', '55P03', async () => {
       const db = await FencedDatabase.start(kind, []);
+      const pooler = pooled ? await PgBouncer.start(db.server) : undefined;
       return {
-        connection: db.server.connection,
+        connection: { ...db.server.connection, port: pooler?.port ?? db.server.connection.port },
         fill: () =>
           db.pool.query(`
             drop table if exists stock;
@@ -20,7 +27,10 @@ describe.each(POSTGRES)('$name', (kind) => {
           if (rows[0] === undefined) throw new Error('stock is empty');
           return rows[0];
         },
-        [Symbol.asyncDispose]: () => db[Symbol.asyncDispose](),
+        async [Symbol.asyncDispose]() {
+          await pooler?.[Symbol.asyncDispose]();
+          await db[Symbol.asyncDispose]();
+        },
       };
     });
   });

@@ -1,4 +1,4 @@
-/** Runs Debian's PgBouncer (`apt-get install pgbouncer`) in transaction mode, with its stock settings otherwise. */
+/** Runs Debian's PgBouncer (`apt-get install pgbouncer`) in transaction mode. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
@@ -46,6 +46,7 @@ auth_type = trust
 auth_file = users.txt
 pool_mode = transaction
 default_pool_size = ${poolSize}
+max_client_conn = 1000
 `;
     await writeFile(join(home, 'pgbouncer.ini'), settings);
     const child = spawn(...command(PROGRAM, ['pgbouncer.ini']), { cwd: home, stdio: ['ignore', 'ignore', 'pipe'] });

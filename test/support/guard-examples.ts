@@ -49,6 +49,12 @@ export const EXAMPLE_SETUPS: readonly ExampleSetup[] = [
     needs: 'sqlite',
   },
   {
+    block: 'memoryFence({}, { observer })',
+    given: '',
+    show: 'for (const token of [2n, 1n, 1n]) await guard.open({ ...lease, token });\nconsole.log([...counts].join(" "));',
+    prints: /^applied,1 stale,2$/,
+  },
+  {
     block: 'memoryFence(plotter',
     given:
       'const plotter = { at: 1, position: () => plotter.at, moveTo: (to: number, _: object) => { plotter.at = to; } } as ' +
@@ -57,7 +63,7 @@ export const EXAMPLE_SETUPS: readonly ExampleSetup[] = [
     prints: /^applied 2$/,
   },
   {
-    block: 'postgresFence(new pg.Pool(), {',
+    block: 'postgresFence(pool, { limitMs: 10_000 }); // at most',
     given: SKU,
     show: "console.log(done.status, (await new pg.Pool().query('select qty from stock')).rows[0].qty);",
     prints: /^applied 9$/,

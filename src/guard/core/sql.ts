@@ -1,4 +1,4 @@
-/** Code shared by the PostgreSQL and MariaDB guards. */
+/** Code shared by the PostgreSQL and MySQL guards. */
 import { serializable } from '../../base/json.js';
 import type { Fence } from './fence.js';
 import { withTimeout } from './timeout.js';
@@ -6,6 +6,8 @@ import { withTimeout } from './timeout.js';
 /** The default of the option `limitMs`: the minimum lease TTL. */
 export const DEFAULT_LIMIT_MS = 3_000;
 const MAX_LIMIT_MS = 3_600_000;
+/** The server's timer starts before the work does, by the time that its response takes to arrive. */
+const TIMER_SKEW_MS = 50;
 const ISOLATIONS = ['read committed', 'repeatable read', 'serializable'];
 
 /** Throws a TypeError that lists every problem if an option is invalid. `minLimitMs` depends on the database. */
@@ -32,13 +34,35 @@ export function storedFence(token: string, issuer: string | null, incarnation: s
 export class NoRowMatchedError extends Error {}
 
 /** The work exceeded its time limit. One of its statements may still be running. */
-export class WorkTimeoutError extends Error {}
+export class WorkTimeoutError extends Error {
+  readonly code = 'WORK_TIMEOUT';
+}
 
-/** Runs the work of a transaction. Rejects with a {@link WorkTimeoutError} after `workMs`, its share of `limitMs`. */
-export function runWork<T>(work: () => Promise<T> | T, workMs: number, limitMs: number): Promise<T> {
-  const call = async (): Promise<T> => work();
-  return withTimeout(call(), workMs, () => {
-    const message = `the guarded work did not finish within ${workMs} ms (limitMs is ${limitMs}): nothing was written`;
-    return new WorkTimeoutError(message);
-  });
+/**
+ * Runs the work of a transaction. Rejects with a {@link WorkTimeoutError} after `workMs`, its share of `limitMs`. The
+ * server has the same limit and may report it first. `isServerTimeout` identifies that report, so that the caller gets
+ * one kind of error.
+ */
+export function runWork<T>(
+  work: () => Promise<T> | T,
+  workMs: number,
+  limitMs: number,
+  isServerTimeout: (error: unknown) => boolean = () => false,
+): Promise<T> {
+  const timedOut = (options?: ErrorOptions): WorkTimeoutError => {
+    const share = workMs <= limitMs / 2 ? ', of which the work gets only a share on this server' : '';
+    const message = `the guarded work did not finish within ${workMs} ms (limitMs is ${limitMs}${share}): nothing was written`;
+    return new WorkTimeoutError(message, options);
+  };
+  const call = async (): Promise<T> => {
+    const startedAt = performance.now();
+    try {
+      return await work();
+    } catch (cause) {
+      // An earlier timeout comes from a lower limit of the session, and keeps its own error.
+      const late = performance.now() - startedAt >= workMs - TIMER_SKEW_MS;
+      throw late && isServerTimeout(cause) ? timedOut({ cause }) : cause;
+    }
+  };
+  return withTimeout(call(), workMs, timedOut);
 }

@@ -2,7 +2,8 @@
  * Guards for PostgreSQL 14 and later.
  *
  * - {@link postgresFence} keeps one fence per domain in a separate table, and guards any transaction. It needs the
- *   `fencing` schema, which this package's `fencing.sql` creates.
+ *   `fencing` schema, which `fencepost fence migrate` creates.
+ * - {@link postgresTransactions} does the same for the transactions of an ORM or another driver.
  * - {@link postgresRows} keeps the fence in the guarded row. It is cheaper, but guards only single-row updates.
  *
  * These guards do not protect:
@@ -15,31 +16,21 @@
  *
  * @packageDocumentation
  */
-import { serializable } from '../../base/json.js';
 import { checkLease, type Fence, issuerOf, leasesOf, namedIssuer } from '../core/fence.js';
-import { type Attempt, withRetries } from '../core/retry.js';
-import {
-  checkOptions,
-  DEFAULT_LIMIT_MS,
-  NoRowMatchedError,
-  runWork,
-  storedFence,
-  WorkTimeoutError,
-} from '../core/sql.js';
+import { observerOf, type ObserverOptions } from '../core/observer.js';
+import { withRetries } from '../core/retry.js';
+import { checkOptions, DEFAULT_LIMIT_MS, storedFence } from '../core/sql.js';
 import { openTenure } from '../core/tenure.js';
-import type { FencedLease, Outcome, Rejected, Stale } from '../core/types.js';
-import {
-  codeOf,
-  withSetupAdvice,
-  literal,
-  isRetryable,
-  type PostgresPool,
-  type PostgresResult,
-  type PostgresWork,
-  MultiStatementError,
-  TransactionHandle,
-} from './transaction.js';
+import type { FencedLease, Outcome } from '../core/types.js';
+import { beginQueries, runAttempt } from './attempt.js';
+import { MIN_LIMIT_MS } from './enter.js';
+import { checkPool, type PostgresPool, type PostgresWork, withSetupAdvice } from './transaction.js';
 
+export type { TransactionAdapter, TransactionFence, TransactionTenure, TransactionWork } from '../core/adapter.js';
+export type { GuardEvent, ObserverOptions } from '../core/observer.js';
+export { FenceError, isStale, SetupError } from '../core/sql-errors.js';
+export { postgresTransactions } from './adapter.js';
+export type { PostgresTransactionsOptions } from './adapter.js';
 export type { Fence } from '../core/fence.js';
 export type {
   FencedTransaction,
@@ -53,7 +44,7 @@ export type { PostgresRows, Row, RowChange, RowTable, RowTenure } from './rows.j
 export type { Applied, FencedLease, Missing, Outcome, Rejected, Retry, Stale } from '../core/types.js';
 
 /** Options for {@link postgresFence}. */
-export interface PostgresFenceOptions {
+export interface PostgresFenceOptions extends ObserverOptions {
   /**
    * How long a transaction may block the next holder once it has locked the fence, in milliseconds: an integer from
    * 100 to 3 600 000. Default: 3 000, the minimum lease TTL. Do not set it above your lease's TTL.
@@ -99,8 +90,9 @@ export interface PostgresFence {
    * attempts, or if earlier holders lock the fence for longer than `limitMs`.
    *
    * If `work` throws or exceeds its time limit, or the database reports another error, `run` rolls back and throws.
-   * It throws a TypeError for an invalid lease. If the connection is lost during the commit, `run` throws although the
-   * transaction may have committed: check the data before retrying.
+   * It throws a TypeError for an invalid lease, and a {@link SetupError} if the database is not set up. If the
+   * connection is lost during the commit, `run` throws although the transaction
+   * may have committed: check the data before retrying.
    */
   run<T>(lease: FencedLease | readonly FencedLease[], work: PostgresWork<T>): Promise<Outcome<T>>;
   /** Returns the domain's fence, or undefined if it has none. SQL clients may have omitted issuer and incarnation. */
@@ -108,6 +100,7 @@ export interface PostgresFence {
   /**
    * Moves a domain to another cluster: its fence then accepts tokens only from `cluster`. The fence keeps its token, so
    * the new cluster must issue higher ones; bootstrap it with `--floor`. Returns false if the domain has no fence.
+   * `cluster` may also be a full issuer, such as `etcd:prod`.
    *
    * This is an operator action and needs the privilege to call `fencing.allow_issuer`. `note` must not be empty; it is
    * recorded in `fencing.history` as the reason.
@@ -123,22 +116,20 @@ export interface PostgresFence {
   reset(lease: FencedLease, note: string): Promise<void>;
 }
 
-const MIN_LIMIT_MS = 100;
-/** The SQLSTATE `lock_not_available`, raised when `lock_timeout` expires. */
-const LOCK_TIMEOUT = '55P03';
-
 /**
- * Creates a guard for the pool's database, with one fence per domain. `pool` is a `pg` pool or a compatible one. Apply
- * `fencing.sql` to the database first. Throws a TypeError if an option is invalid.
+ * Creates a guard for the pool's database, with one fence per domain. `pool` is a `pg` pool or a compatible one. Set the
+ * database up with `fencepost fence migrate` first. Throws a TypeError if the pool or an option is invalid.
  */
 export function postgresFence(pool: PostgresPool, options: PostgresFenceOptions = {}): PostgresFence {
+  checkPool('postgresFence', pool, ['connect', 'query']);
   const { limitMs = DEFAULT_LIMIT_MS, isolation = 'read committed' } = options;
   checkOptions(limitMs, isolation, MIN_LIMIT_MS);
+  const observe = observerOf(options);
 
   const run = async <T>(given: FencedLease | readonly FencedLease[], work: PostgresWork<T>): Promise<Outcome<T>> => {
     const leases = leasesOf(given);
     const begin = beginQueries(leases, limitMs, isolation);
-    return withRetries(() => runAttempt(pool, begin, work, limitMs, leases.length === 1));
+    return observe(leases, await withRetries(() => runAttempt(pool, begin, work, limitMs, leases.length === 1)));
   };
 
   return {
@@ -163,104 +154,4 @@ export function postgresFence(pool: PostgresPool, options: PostgresFenceOptions 
       await withSetupAdvice(pool.query('select fencing.reset($1, $2, $3, $4, $5)', values));
     },
   };
-}
-
-/**
- * Builds the queries that begin the transaction. Each locks the fences and sets the time limits in one message, so a
- * client that pauses cannot hold a fence without a limit. It waits for the fence up to `limitMs`, the time that an
- * earlier holder may need.
- */
-function beginQueries(leases: readonly FencedLease[], limitMs: number, isolation: string): readonly string[] {
-  const entries = leases.map((lease, at) => {
-    const { domain, token, incarnation } = lease;
-    const args = [limitMs, literal(domain), token, literal(issuerOf(lease)), literal(incarnation)].join(', ');
-    return `fencing.enter(${args})::text as e${at}`;
-  });
-  const enter = `select ${entries.join(', ')}`;
-  const raise = `begin isolation level read committed; ${enter}`;
-  // At stricter levels the snapshot is taken before the wait for the fence, and would miss commits of earlier holders
-  // during that wait. So the raise is committed first. No earlier holder can commit after it.
-  return isolation === 'read committed' ? [raise] : [raise, `commit; begin isolation level ${isolation}; ${enter}`];
-}
-
-/** The JSON that `fencing.enter` returns. */
-interface EnterResult {
-  readonly status: 'applied' | 'stale' | Rejected['reason'];
-  readonly fence: string;
-  readonly earlier: string | null;
-  readonly message: string;
-  readonly work_ms: number;
-}
-
-async function runAttempt<T>(
-  pool: PostgresPool,
-  begin: readonly string[],
-  work: PostgresWork<T>,
-  limitMs: number,
-  singleDomain: boolean,
-): Promise<Attempt<T>> {
-  const connection = await pool.connect();
-  const handle = new TransactionHandle(connection);
-  const lost = (error: Error): void => {
-    handle.failure ??= error;
-  };
-  connection.on('error', lost);
-  // Unless the connection is known to be clean, it is destroyed. That rolls back whatever it is doing.
-  let reusable = false;
-  let begun = false;
-  try {
-    const entered: EnterResult[] = [];
-    let earlier: string | undefined;
-    for (const statements of begin) {
-      // The driver returns an array of results for a multi-statement query.
-      const results = (await withSetupAdvice(connection.query(statements))) as unknown as readonly PostgresResult[];
-      const each = Object.values(results.at(-1)?.rows[0] ?? {}).map((json) => JSON.parse(String(json)) as EnterResult);
-      const rejected = each.find(({ status }) => status !== 'applied');
-      if (rejected !== undefined) {
-        await connection.query('rollback');
-        reusable = true;
-        return rejectionOutcome(rejected);
-      }
-      earlier ??= each.find((one) => one.earlier !== null)?.earlier ?? undefined;
-      entered.splice(0, Infinity, ...each);
-    }
-    begun = true;
-    const workMs = Math.min(...entered.map(({ work_ms: ms }) => ms));
-    const value = await runWork(() => work(handle.tx), workMs, limitMs);
-    handle.close();
-    if (handle.failure instanceof NoRowMatchedError || handle.failure instanceof MultiStatementError)
-      throw handle.failure;
-    const { command } = await connection.query('commit');
-    reusable = true;
-    if (command === 'ROLLBACK') {
-      const message = 'a statement in the guarded work failed, but the work continued: nothing was written';
-      throw new Error(message, { cause: handle.failure });
-    }
-    return { status: 'applied', value, earlierIncarnation: earlier };
-  } catch (error) {
-    // After a timeout a statement may still be running, and a rollback would queue behind it.
-    if (!reusable && !(error instanceof WorkTimeoutError)) {
-      reusable = await connection.query('rollback').then(
-        () => true,
-        () => false,
-      );
-    }
-    if (error instanceof NoRowMatchedError) return { status: 'missing' };
-    const cause = [error, handle.failure].find(isRetryable);
-    if (cause !== undefined) return { status: 'again', cause, last: false };
-    // The wait for a single fence used the whole limit, so it is not retried. With several fences the waits are
-    // shorter, because the limit of those already locked is running.
-    if (!begun && codeOf(error) === LOCK_TIMEOUT) return { status: 'again', cause: error, last: singleDomain };
-    throw error;
-  } finally {
-    handle.close();
-    connection.removeListener('error', lost);
-    connection.release(!reusable);
-  }
-}
-
-function rejectionOutcome({ status, fence, message }: EnterResult): Stale | Rejected {
-  if (status === 'stale') return serializable({ status, fence: BigInt(fence) });
-  if (status === 'applied') throw new Error('internal error: an applied lease was treated as rejected');
-  return { status: 'rejected', reason: status, message };
 }

@@ -21,7 +21,7 @@ import { observerOf, type ObserverOptions } from '../core/observer.js';
 import { withTimeout, type WorkTimeOptions, workTimeoutOf } from '../core/timeout.js';
 import type { FencedLease, Outcome, Rejected, Stale } from '../core/types.js';
 import { postgresFence } from './index.js';
-import { withSetupAdvice, type FencedTransaction, type PostgresPool } from './transaction.js';
+import { checkPool, withSetupAdvice, type FencedTransaction, type PostgresPool } from './transaction.js';
 
 export type { FencedTransaction, PostgresConnection, PostgresPool, PostgresResult } from './transaction.js';
 export type { Applied, FencedLease, Missing, Outcome, Rejected, Retry, Stale } from '../core/types.js';
@@ -144,6 +144,7 @@ export function outboxDispatcher(pool: PostgresPool, options: DispatcherOptions)
   const deliverMs = workTimeoutOf(options);
   const domain = outboxDomain(queue);
   const observe = observerOf(options);
+  checkPool('outboxDispatcher', pool, ['connect', 'query']);
   const fence = postgresFence(pool);
 
   const claim = (lease: FencedLease): Promise<Outcome<OutboxMessage[]>> =>

@@ -6,7 +6,7 @@ import { observerOf } from '../core/observer.js';
 import { retryOnError } from '../core/retry.js';
 import { admitToRow, type RowTable } from '../core/row-fence.js';
 import type { FencedLease, Outcome } from '../core/types.js';
-import { isRetryable, type PostgresPool } from './transaction.js';
+import { checkPool, isRetryable, type PostgresPool } from './transaction.js';
 
 /** A row as the driver returns it, keyed by column name. */
 export type Row = Readonly<Record<string, unknown>>;
@@ -66,6 +66,7 @@ export interface PostgresRows {
  * - The row stores no incarnation, so an equal token from another incarnation is accepted.
  */
 export function postgresRows(pool: PostgresPool, options: RowTable): PostgresRows {
+  checkPool('postgresRows', pool, ['query']);
   const { table, key: keyColumn } = options;
   const observe = observerOf(options);
   const name = table.split('.').map(identifier).join('.');

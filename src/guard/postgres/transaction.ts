@@ -1,4 +1,6 @@
 /** The driver interface of the PostgreSQL guards, the transaction handle passed to work, and error classification. */
+import { hasMethod, libraryOf, RECIPES, recipeFor } from '../core/adapter.js';
+import { codesOf, SetupError } from '../core/sql-errors.js';
 import { NoRowMatchedError } from '../core/sql.js';
 
 /** The result of a statement. The `QueryResult` of `pg` fits. */
@@ -21,6 +23,8 @@ export interface PostgresConnection {
   on(event: 'error', listener: (error: Error) => void): unknown;
   /** Removes a listener that was added with `on`. */
   removeListener(event: 'error', listener: (error: Error) => void): unknown;
+  /** Removes all listeners. The guard calls it on a destroyed connection, so that its errors do not reach the pool. */
+  removeAllListeners?(event: 'error'): unknown;
 }
 
 /** The guard's source of connections. The `Pool` of `pg` fits. */
@@ -29,6 +33,16 @@ export interface PostgresPool {
   connect(): Promise<PostgresConnection>;
   /** Runs one statement on any free connection. */
   query(text: string, values?: unknown[]): Promise<PostgresResult>;
+}
+
+/** Throws a TypeError that names the remedy unless `pool` has `methods` and is not another library's object. */
+export function checkPool(guard: string, pool: unknown, methods: readonly (keyof PostgresPool)[]): void {
+  // These two libraries have methods of the same names, with other arguments and results.
+  const lookalike = ['TypeORM', 'Sequelize'].includes(libraryOf(pool) ?? '');
+  if (lookalike || !methods.every((method) => hasMethod(pool, method)))
+    throw new TypeError(`${guard} takes a pg.Pool. For another library, use postgresTransactions: ${recipeFor(pool)}`);
+  if (methods.includes('connect') && hasMethod(pool, 'escapeLiteral'))
+    throw new TypeError(`${guard} takes a pg.Pool, not a pg.Client. For one connection, use new pg.Pool({ max: 1 })`);
 }
 
 declare const FENCED: unique symbol;
@@ -70,30 +84,37 @@ export class MultiStatementError extends TypeError {}
 export class TransactionHandle {
   /** The first error in the transaction, even if the work caught it. */
   failure: unknown;
+  /** The error that forbids a commit, even if the work caught it. A savepoint cannot undo it. */
+  fatal: MultiStatementError | NoRowMatchedError | undefined;
   readonly tx: FencedTransaction;
   #open = true;
 
   constructor(connection: PostgresConnection) {
     const query = async (text: string, values?: readonly unknown[]): Promise<PostgresResult> => {
       if (!this.#open) throw new Error('this guarded transaction has ended and accepts no more statements');
+      if (typeof text !== 'string')
+        throw new TypeError(`tx takes SQL as a string. For an ORM, use postgresTransactions: see ${RECIPES}`);
       if (ENDS_TRANSACTION.test(statementOf(text))) {
         throw new TypeError(`only the guard may begin or end this transaction; rejected statement: ${text.trim()}`);
       }
-      if (this.failure instanceof MultiStatementError) throw this.failure;
+      if (this.fatal instanceof MultiStatementError) throw this.fatal;
       try {
         const result: PostgresResult | readonly PostgresResult[] = await connection.query(text, values && [...values]);
         if (Array.isArray(result)) checkControl(result);
         return result;
       } catch (error) {
         this.failure ??= error;
-        throw error;
+        if (error instanceof MultiStatementError) this.fatal = error;
+        else if (mayCommit(text, values) && this.#open && (await isOutsideTransaction(connection)))
+          this.fatal = controlError('COMMIT or ROLLBACK', error);
+        throw this.fatal instanceof MultiStatementError ? this.fatal : error;
       }
     };
     const change = async (text: string, values?: readonly unknown[]): Promise<PostgresResult> => {
       const result = await query(text, values);
       if (result.rowCount !== 0) return result;
       const cause = new NoRowMatchedError(`the statement matched no row: ${text.trim()}`);
-      this.failure ??= cause;
+      this.fatal ??= cause;
       throw cause;
     };
     // The brand exists only at compile time.
@@ -129,11 +150,36 @@ function skipBlockComment(text: string): string {
 /** Throws if the results of a multi-statement query include transaction control. */
 function checkControl(results: readonly PostgresResult[]): void {
   const control = results.find(({ command }) => CONTROL.includes(command));
-  if (control === undefined) return;
-  throw new MultiStatementError(
-    `${control.command} in a multi-statement query: only the guard may begin or end this transaction. Earlier writes, and ` +
+  if (control !== undefined) throw controlError(control.command, undefined);
+}
+
+function controlError(command: string, cause: unknown): MultiStatementError {
+  return new MultiStatementError(
+    `${command} in a multi-statement query: only the guard may begin or end this transaction. Earlier writes, and ` +
       'later writes in the same query, may have been committed',
+    { cause },
   );
+}
+
+/** Whether a query may hold several statements. If one fails, the driver does not report the earlier ones. */
+function mayCommit(text: string, values: readonly unknown[] | undefined): boolean {
+  return (values ?? []).length === 0 && /;\s*\S/.test(text);
+}
+
+/** After an error, a statement succeeds only if the connection has left its transaction. */
+function isOutsideTransaction(connection: PostgresConnection): Promise<boolean> {
+  return connection.query('select').then(
+    () => true,
+    () => false,
+  );
+}
+
+/** The SQLSTATE of any statement in a transaction that has failed. */
+export const IN_FAILED_TRANSACTION = '25P02';
+
+/** Returns the error for work that caught a database error without rolling back to a savepoint. */
+export function workContinuedError(cause: unknown): Error {
+  return new Error('a statement in the guarded work failed, but the work continued: nothing was written', { cause });
 }
 
 /** Returns the SQLSTATE of `error`, or undefined if it has none. */
@@ -142,35 +188,40 @@ export function codeOf(error: unknown): string | undefined {
   return typeof error.code === 'string' ? error.code : undefined;
 }
 
-/** Whether the error is a serialization failure or a deadlock, so that the whole transaction may be retried. */
+/** The SQLSTATEs of a serialization failure and a deadlock. After either, the whole transaction may be retried. */
+export const CONTENTION: readonly string[] = ['40001', '40P01'];
+
+/** Whether the error is one of {@link CONTENTION}. */
 export function isRetryable(error: unknown): boolean {
-  const code = codeOf(error);
-  return code === '40001' || code === '40P01';
+  return CONTENTION.includes(codeOf(error) ?? '');
 }
 
-/** Awaits a query. Wraps errors about a missing schema, function or privilege in an error that gives the remedy. */
+/** Awaits a query. Wraps errors about a missing schema, function or privilege in a {@link SetupError}. */
 export async function withSetupAdvice<T>(response: Promise<T>): Promise<T> {
   try {
     return await response;
   } catch (error) {
-    const code = codeOf(error);
-    if (code === '3F000' || code === '42883') {
-      throw new Error(
-        'a function of the fencing schema is missing from this database: apply fencing.sql, and outbox.sql for an outbox',
-        { cause: error },
-      );
+    const codes = codesOf(error);
+    if (codes.has('3F000') || codes.has('42883')) {
+      const message =
+        'a function of the fencing schema is missing from this database: run fencepost fence migrate --grant ROLE';
+      throw new SetupError('NOT_MIGRATED', message, error);
     }
-    if (code === '42501') {
-      throw new Error('this role may not use the fencing schema: see the grants at the end of fencing.sql', {
-        cause: error,
-      });
+    if (codes.has('42501')) {
+      const message =
+        'this role may not use the fencing schema: run fencepost fence migrate --grant ROLE as the owner of the ' +
+        'schema. Only that owner may reset a fence or change its issuer';
+      throw new SetupError('NOT_GRANTED', message, error);
     }
     throw error;
   }
 }
 
-/** Quotes a string as an SQL literal that is safe with either value of `standard_conforming_strings`. */
+/**
+ * Quotes a string as an SQL literal that is safe with either value of `standard_conforming_strings`. Most ASCII
+ * punctuation is escaped, because some libraries replace `?`, `$1` or `:name` even inside a literal.
+ */
 export function literal(text: string): string {
-  const quoted = `'${text.replaceAll("'", "''").replaceAll('\\', '\\\\')}'`;
-  return text.includes('\\') ? ` E${quoted}` : quoted;
+  const hex = (character: string): string => character.charCodeAt(0).toString(16).padStart(2, '0');
+  return `E'${text.replace(/[^\w ./\u0080-\uffff-]/g, (character) => `\\x${hex(character)}`)}'`;
 }

@@ -1,6 +1,6 @@
 /** The correct guard from which the broken guards are derived. */
 import type { Between, GuardedStore, GuardSubject, SubjectTenure } from '../../../src/guard/conformance/index.js';
-import { admit, type Fence, fenceOf, issuerOf, MAX_JUMP } from '../../../src/guard/core/fence.js';
+import { admit, type Fence, fenceOf, namedIssuer, MAX_JUMP } from '../../../src/guard/core/fence.js';
 import { Mutex } from '../../../src/guard/core/mutex.js';
 import type { FencedLease, Outcome, Rejected, Stale } from '../../../src/guard/core/types.js';
 
@@ -87,7 +87,7 @@ export class Reference implements GuardedStore {
 
   allowIssuer(domain: string, cluster: string): Promise<void> {
     const fence = this.fences.get(domain);
-    if (fence !== undefined) this.fences.set(domain, { ...fence, issuer: issuerOf(cluster) });
+    if (fence !== undefined) this.fences.set(domain, { ...fence, issuer: namedIssuer(cluster) });
     return Promise.resolve();
   }
 

@@ -6,14 +6,24 @@ import {
   type PostgresConnection,
   postgresFence,
   type PostgresPool,
-  type PostgresWork,
+  postgresTransactions,
+  type TransactionFence,
 } from '../../../src/guard/postgres/index.js';
+import { PGBOUNCER, PgBouncer } from '../../servers/pgbouncer.js';
 import { POSTGRES } from '../../servers/postgres.js';
 import { describeConformance } from '../suite.js';
 import { FencedDatabase } from './database.js';
+import { pgAdapter } from './pg-adapter.js';
 
 /** Longer than the kit's pauses. */
 const LIMIT_MS = 30_000;
+
+/** The part of a transaction, and of a guard, that both PostgreSQL guards have. */
+type Tx = Pick<PostgresConnection, 'query'>;
+type Guard = Pick<TransactionFence<Tx>, 'open' | 'run'>;
+
+const onPool = (pool: PostgresPool): Guard => postgresFence(pool, { limitMs: LIMIT_MS });
+const onAdapter = (pool: PostgresPool): Guard => postgresTransactions(pgAdapter(pool), { limitMs: LIMIT_MS });
 
 /** A pool whose commits are applied but whose responses to them are lost. */
 class LosingPool implements PostgresPool {
@@ -41,8 +51,8 @@ class LosingPool implements PostgresPool {
   }
 }
 
-function put(leases: readonly FencedLease[], item: string, value: string, between?: Between): PostgresWork<void> {
-  return async (tx) => {
+function put(leases: readonly FencedLease[], item: string, value: string, between?: Between) {
+  return async (tx: Tx) => {
     await between?.();
     // A fixed order avoids deadlocks on the rows. That is the application's job, with or without a guard.
     for (const domain of leases.map((lease) => lease.domain).sort()) {
@@ -54,14 +64,19 @@ function put(leases: readonly FencedLease[], item: string, value: string, betwee
   };
 }
 
-async function create(db: FencedDatabase): Promise<GuardedStore> {
+async function create(
+  db: FencedDatabase,
+  guardOn = onPool,
+  newPool: () => PostgresPool = () => db.server.pool(),
+): Promise<GuardedStore> {
   await db.clear();
   await db.pool.query(`
     drop table if exists item;
     create table item (domain text, name text, value text, primary key (domain, name));
     select fencing.protect('item', domain_column => 'domain', mode => 'enforce')`);
-  let pool = db.server.pool();
-  let fence = postgresFence(pool, { limitMs: LIMIT_MS });
+  let pool = newPool();
+  let fence = guardOn(pool);
+  const operator = postgresFence(db.pool);
   return {
     async open(lease) {
       const opened = await fence.open(lease);
@@ -94,20 +109,19 @@ async function create(db: FencedDatabase): Promise<GuardedStore> {
         () => undefined,
       );
     },
-    writeLosingResponse: (lease, item, value) =>
-      postgresFence(new LosingPool(pool), { limitMs: LIMIT_MS }).run(lease, put([lease], item, value)),
+    writeLosingResponse: (lease, item, value) => guardOn(new LosingPool(pool)).run(lease, put([lease], item, value)),
     restart() {
-      pool = db.server.pool();
-      fence = postgresFence(pool, { limitMs: LIMIT_MS });
+      pool = newPool();
+      fence = guardOn(pool);
       return Promise.resolve();
     },
     async age() {
       await db.pool.query('vacuum full');
     },
     maxJump: 631_152_000_000_000n,
-    reset: (lease) => fence.reset(lease, 'conformance'),
+    reset: (lease) => operator.reset(lease, 'conformance'),
     async allowIssuer(domain, cluster) {
-      await fence.allowIssuer(domain, cluster, 'conformance');
+      await operator.allowIssuer(domain, cluster, 'conformance');
     },
     async writeWithoutLease(domain, item, value) {
       await pool.query('insert into item values ($1, $2, $3)', [domain, item, value]);
@@ -124,5 +138,27 @@ describe.each(POSTGRES)('$name', (kind) => {
     afterAll(() => db[Symbol.asyncDispose]());
     const subject: GuardSubject = { name: 'PostgreSQL', create: () => create(db) };
     describeConformance(subject);
+  });
+});
+
+const [debian] = POSTGRES;
+
+describe.skipIf(debian?.bin === undefined || !PGBOUNCER.isHere)(`${debian?.name} through ${PGBOUNCER.name}`, () => {
+  let db: FencedDatabase;
+  let pooler: PgBouncer;
+  beforeAll(async () => {
+    if (debian === undefined) throw new Error('no server');
+    db = await FencedDatabase.start(debian);
+    pooler = await PgBouncer.start(db.server);
+  }, 120_000);
+  afterAll(async () => {
+    await pooler[Symbol.asyncDispose]();
+    await db[Symbol.asyncDispose]();
+  });
+  describe.each([
+    ['postgresFence', onPool],
+    ['postgresTransactions', onAdapter],
+  ])('%s', (_, guardOn) => {
+    describeConformance({ name: 'PostgreSQL', create: () => create(db, guardOn, () => pooler.pool()) });
   });
 });

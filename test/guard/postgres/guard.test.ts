@@ -353,10 +353,10 @@ describe.each(POSTGRES)('$name', (kind) => {
     it('says what to do when the schema or its grants are missing', async () => {
       await db.pool.query('drop role if exists nobody_yet; create role nobody_yet login');
       const stranger = postgresFence(db.server.pool({ user: 'nobody_yet' }));
-      await expect(stranger.open(lease(5))).rejects.toThrow(/see the grants at the end of fencing.sql/);
+      await expect(stranger.open(lease(5))).rejects.toThrow(/may not use the fencing schema: run .* --grant ROLE/);
       await db.pool.query('create database bare');
       await expect(postgresFence(db.server.pool({ database: 'bare' })).open(lease(5))).rejects.toThrow(
-        /apply fencing.sql/,
+        /is missing from this database: run fencepost fence migrate/,
       );
     });
   });

@@ -104,7 +104,7 @@ describe.each(POSTGRES)('$name', (kind) => {
       expect(await waiting()).toBe(1);
       await db.pool.query('update fencing.settings set version = 1');
       await expect(db.pool.query(OUTBOX)).rejects.toThrow(/apply fencing.sql of the same package first/);
-      await db.pool.query('update fencing.settings set version = 2');
+      await db.pool.query('update fencing.settings set version = 3');
     });
 
     describe('the producer', () => {
@@ -356,7 +356,7 @@ describe.each(POSTGRES)('$name', (kind) => {
 
     it('says what to do when outbox.sql is missing', async () => {
       await db.pool.query('drop function fencing.outbox_put');
-      await expect(put(5, 'nowhere')).rejects.toThrow(/apply fencing.sql, and outbox.sql/);
+      await expect(put(5, 'nowhere')).rejects.toThrow(/is missing from this database: run fencepost fence migrate/);
       await db.pool.query(OUTBOX);
     });
   });

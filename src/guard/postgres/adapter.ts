@@ -1,0 +1,207 @@
+/** The PostgreSQL guard for the transactions of another library, such as an ORM. */
+import {
+  checkAdapter,
+  RECIPES,
+  REPORT_PREFIX,
+  reportIn,
+  type TransactionAdapter,
+  type TransactionFence,
+  type TransactionTenure,
+  type TransactionWork,
+} from '../core/adapter.js';
+import { leasesOf } from '../core/fence.js';
+import { observerOf, type ObserverOptions } from '../core/observer.js';
+import { type Attempt, withRetries } from '../core/retry.js';
+import { codesOf, FenceError } from '../core/sql-errors.js';
+import { checkOptions, DEFAULT_LIMIT_MS } from '../core/sql.js';
+import { openTenure } from '../core/tenure.js';
+import type { Applied, FencedLease, Outcome, Rejected, Stale } from '../core/types.js';
+import {
+  earlierIncarnationOf,
+  enterCall,
+  type EnterResult,
+  leaseArguments,
+  LOCK_TIMEOUT,
+  MIN_LIMIT_MS,
+  rejectionOf,
+} from './enter.js';
+import { CONTENTION, IN_FAILED_TRANSACTION, literal, withSetupAdvice, workContinuedError } from './transaction.js';
+
+/** Options for {@link postgresTransactions}. */
+export interface PostgresTransactionsOptions extends ObserverOptions {
+  /**
+   * How long a transaction may block the next holder once it has locked the fence, in milliseconds: an integer from
+   * 100 to 3 600 000. Default: 3 000, the minimum lease TTL. Do not set it above your lease's TTL.
+   *
+   * The server ends a transaction that takes longer, even if this process is paused. PostgreSQL before 17 cannot limit
+   * a whole transaction. There each statement and each idle period are limited to a third of this value.
+   */
+  readonly limitMs?: number;
+}
+
+/** The result of the guard's first statement in a transaction. */
+interface Entry {
+  /** Whether the transaction's reads see every commit of earlier holders. */
+  readonly current: boolean;
+  /** One result for each lease. */
+  readonly results: readonly EnterResult[];
+  /** The transaction id. */
+  readonly xid: string;
+}
+
+/**
+ * Creates a guard for the transactions of your own library, such as Kysely, Drizzle or Prisma. It uses the same fences
+ * as {@link postgresFence}. `docs/guards/orms.md` has an adapter for each library. Throws a TypeError if the adapter or
+ * an option is invalid.
+ *
+ * At `repeatable read` and `serializable`, the fence must be raised before the transaction takes its snapshot. `run`
+ * does that in a separate transaction. `advance` cannot, and throws unless `open` was called with the lease.
+ */
+export function postgresTransactions<Tx>(
+  adapter: TransactionAdapter<Tx>,
+  options: PostgresTransactionsOptions = {},
+): TransactionFence<Tx> {
+  checkAdapter('postgresTransactions', adapter);
+  const { limitMs = DEFAULT_LIMIT_MS } = options;
+  checkOptions(limitMs, 'read committed', MIN_LIMIT_MS);
+  const observe = observerOf(options);
+  const transactions = new Transactions(adapter, limitMs);
+
+  const run = async <T>(
+    given: FencedLease | readonly FencedLease[],
+    work: TransactionWork<Tx, T>,
+  ): Promise<Outcome<T>> => {
+    const leases = leasesOf(given);
+    return observe(leases, await withRetries(() => transactions.attempt(leases, work)));
+  };
+
+  return {
+    run,
+    open: (lease) => openTenure<TransactionTenure<Tx>['run']>(lease, (opened) => (work) => run(opened, work)),
+    async advance(tx, given) {
+      const leases = leasesOf(given);
+      const outcome = observe(leases, await transactions.advance(tx, leases));
+      if (outcome.status !== 'applied') throw new FenceError(outcome);
+    },
+  };
+}
+
+/** The progress of one attempt. The library may wrap or replace an error, so the attempt keeps its own record. */
+interface Progress<T> {
+  entry?: Entry;
+  earlierIncarnation?: string | undefined;
+  done?: { readonly value: T };
+}
+
+/**
+ * Runs the guard's statements through an adapter. Only the server limits the time. If a timer abandoned the work, the
+ * library would release the connection, and the work's next statement would run on it outside the transaction.
+ */
+class Transactions<Tx> {
+  readonly #adapter: TransactionAdapter<Tx>;
+  readonly #limitMs: number;
+  /** Whether the adapter has been seen to keep two statements in one transaction. */
+  #verified = false;
+
+  constructor(adapter: TransactionAdapter<Tx>, limitMs: number) {
+    this.#adapter = adapter;
+    this.#limitMs = limitMs;
+  }
+
+  async attempt<T>(leases: readonly FencedLease[], work: TransactionWork<Tx, T>): Promise<Attempt<T>> {
+    const progress: Progress<T> = {};
+    try {
+      await this.#transaction(leases, work, progress);
+      // The first transaction has only committed the raise. The snapshot of the second is taken after it.
+      if (progress.entry?.current === false) await this.#transaction(leases, work, progress);
+    } catch (error) {
+      const rejection = progress.entry && firstRejection(progress.entry);
+      if (rejection !== undefined) return rejection;
+      const codes = codesOf(error);
+      if (CONTENTION.some((code) => codes.has(code))) return { status: 'again', cause: error, last: false };
+      // The wait for a single fence used the whole limit, so it is not retried.
+      if (progress.entry === undefined && codes.has(LOCK_TIMEOUT))
+        return { status: 'again', cause: error, last: leases.length === 1 };
+      throw error;
+    }
+    if (progress.done === undefined) {
+      throw new TypeError(
+        `the adapter's transaction must begin a new transaction, await the work and pass its error on: see ${RECIPES}`,
+      );
+    }
+    return { status: 'applied', value: progress.done.value, earlierIncarnation: progress.earlierIncarnation };
+  }
+
+  /** Fences the caller's transaction. If a lease is not accepted, the server also aborts that transaction. */
+  async advance(tx: Tx, leases: readonly FencedLease[]): Promise<Applied<undefined> | Stale | Rejected> {
+    const entry = await this.#enter(tx, leases);
+    const rejection = firstRejection(entry);
+    if (rejection !== undefined) {
+      // A caller that catches the error must not be able to write. This statement fails, which aborts the transaction.
+      const calls = leases.map((lease) => `fencing.advance(${leaseArguments(lease)})`);
+      await this.#select(tx, `json_build_array(${calls.join(', ')})`).catch(() => undefined);
+      return rejection;
+    }
+    await this.#checkInside(tx, entry, `advance needs the handle of an open transaction: see ${RECIPES}`);
+    if (!entry.current) {
+      throw new Error(
+        "this transaction's snapshot may miss the last writes of the previous holder. At repeatable read and " +
+          'serializable, call open with the lease before the transaction begins',
+      );
+    }
+    return { status: 'applied', value: undefined, earlierIncarnation: earlierIncarnationOf(entry.results) };
+  }
+
+  async #transaction<T>(
+    leases: readonly FencedLease[],
+    work: TransactionWork<Tx, T>,
+    progress: Progress<T>,
+  ): Promise<void> {
+    await this.#adapter.transaction(async (tx) => {
+      // Some libraries call the work again after a conflict.
+      delete progress.entry;
+      delete progress.done;
+      const entry = await this.#enter(tx, leases);
+      progress.entry = entry;
+      const rejection = firstRejection(entry);
+      if (rejection !== undefined) throw new FenceError(rejection);
+      progress.earlierIncarnation ??= earlierIncarnationOf(entry.results);
+      if (!this.#verified) {
+        await this.#checkInside(tx, entry, `the adapter's execute must run in the transaction: see ${RECIPES}`);
+        this.#verified = true;
+      }
+      if (!entry.current) return;
+      const value = await work(tx);
+      // The commit of a failed transaction silently rolls back, and libraries report that as success.
+      await this.#checkInside(tx, entry, 'the guarded work ended its transaction: any later writes were not fenced');
+      progress.done = { value };
+    });
+  }
+
+  async #enter(tx: Tx, leases: readonly FencedLease[]): Promise<Entry> {
+    // At the stricter levels the snapshot is taken before the wait for the fence. It has all commits of earlier holders
+    // only if it already contains the raise.
+    const raised = leases.map(({ domain, token }) => `fencing.highest(${literal(domain)}) = ${token}`).join(' and ');
+    const current = `current_setting('transaction_isolation') = 'read committed' or coalesce(${raised}, false)`;
+    const results = `json_build_array(${leases.map((lease) => enterCall(lease, this.#limitMs)).join(', ')})`;
+    const entry = `json_build_object('current', ${current}, 'results', ${results}, 'xid', pg_current_xact_id()::text)`;
+    return (await withSetupAdvice(this.#select(tx, entry))) as Entry;
+  }
+
+  /** Throws unless `tx` is still in the transaction of `entry`, and that transaction can commit. */
+  async #checkInside(tx: Tx, { xid }: Entry, problem: string): Promise<void> {
+    const found = await this.#select(tx, 'to_json(pg_current_xact_id()::text)').catch((error: unknown) => {
+      throw codesOf(error).has(IN_FAILED_TRANSACTION) ? workContinuedError(error) : error;
+    });
+    if (found !== xid) throw new TypeError(problem);
+  }
+
+  /** Returns the value of an SQL expression of type `json`. */
+  async #select(tx: Tx, json: string): Promise<unknown> {
+    return reportIn(await this.#adapter.execute(tx, `select '${REPORT_PREFIX}' || ${json}::text as report`));
+  }
+}
+
+function firstRejection({ results }: Entry): Stale | Rejected | undefined {
+  return results.map(rejectionOf).find((rejection) => rejection !== undefined);
+}

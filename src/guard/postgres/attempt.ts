@@ -1,0 +1,112 @@
+/** Runs one attempt of a guarded transaction on a connection from a `pg` pool. */
+import type { Attempt } from '../core/retry.js';
+import { NoRowMatchedError, runWork, WorkTimeoutError } from '../core/sql.js';
+import type { FencedLease } from '../core/types.js';
+import { earlierIncarnationOf, enterCall, type EnterResult, LOCK_TIMEOUT, rejectionOf } from './enter.js';
+import {
+  codeOf,
+  isRetryable,
+  MultiStatementError,
+  type PostgresConnection,
+  type PostgresPool,
+  type PostgresResult,
+  type PostgresWork,
+  TransactionHandle,
+  withSetupAdvice,
+  workContinuedError,
+} from './transaction.js';
+
+/** The SQLSTATEs of `statement_timeout`, `idle_in_transaction_session_timeout` and `transaction_timeout`. */
+const SERVER_TIMEOUTS = ['57014', '25P03', '25P04'];
+
+/** Builds the queries that begin the transaction and lock the fences. */
+export function beginQueries(leases: readonly FencedLease[], limitMs: number, isolation: string): readonly string[] {
+  const enter = `select ${leases.map((lease, at) => `${enterCall(lease, limitMs)}::text as e${at}`).join(', ')}`;
+  const raise = `begin isolation level read committed; ${enter}`;
+  // At stricter levels the snapshot is taken before the wait for the fence, and would miss commits of earlier holders
+  // during that wait. So the raise is committed first. No earlier holder can commit after it.
+  return isolation === 'read committed' ? [raise] : [raise, `commit; begin isolation level ${isolation}; ${enter}`];
+}
+
+/** Runs the queries in `begin`, then `work`, and commits. */
+export async function runAttempt<T>(
+  pool: PostgresPool,
+  begin: readonly string[],
+  work: PostgresWork<T>,
+  limitMs: number,
+  singleDomain: boolean,
+): Promise<Attempt<T>> {
+  const connection = await pool.connect();
+  const handle = new TransactionHandle(connection);
+  const lost = (error: Error): void => {
+    handle.failure ??= error;
+  };
+  connection.on('error', lost);
+  // Unless the connection is known to be clean, it is destroyed. That rolls back whatever it is doing.
+  let reusable = false;
+  let begun = false;
+  try {
+    let entered: readonly EnterResult[] = [];
+    let earlier: string | undefined;
+    for (const statements of begin) {
+      // The driver returns an array of results for a multi-statement query.
+      const results = (await withSetupAdvice(connection.query(statements))) as unknown as readonly PostgresResult[];
+      entered = Object.values(results.at(-1)?.rows[0] ?? {}).map((json) => JSON.parse(String(json)) as EnterResult);
+      const rejection = entered.map(rejectionOf).find((each) => each !== undefined);
+      if (rejection !== undefined) {
+        await connection.query('rollback');
+        reusable = true;
+        return rejection;
+      }
+      earlier ??= earlierIncarnationOf(entered);
+    }
+    begun = true;
+    const workMs = Math.min(...entered.map(({ work_ms: ms }) => ms));
+    const value = await runWork(
+      () => work(handle.tx),
+      workMs,
+      limitMs,
+      (error) => SERVER_TIMEOUTS.includes(codeOf(error) ?? ''),
+    );
+    handle.close();
+    if (handle.fatal !== undefined) throw handle.fatal;
+    const { command } = await connection.query('commit');
+    reusable = true;
+    if (command === 'ROLLBACK') throw workContinuedError(handle.failure);
+    return { status: 'applied', value, earlierIncarnation: earlier };
+  } catch (error) {
+    handle.close();
+    // After a timeout a statement may still be running, and a rollback would queue behind it.
+    if (!reusable && !(error instanceof WorkTimeoutError)) {
+      reusable = await connection.query('rollback').then(
+        () => true,
+        () => false,
+      );
+    }
+    // Part of the work may be committed, so neither a retry nor an outcome that means "nothing was changed" is right.
+    if (handle.fatal instanceof MultiStatementError) throw handle.fatal;
+    if (error instanceof NoRowMatchedError) return { status: 'missing' };
+    const cause = [error, handle.failure].find(isRetryable);
+    if (cause !== undefined) return { status: 'again', cause, last: false };
+    // The wait for a single fence used the whole limit, so it is not retried. With several fences the waits are
+    // shorter, because the limit of those already locked is running.
+    if (!begun && codeOf(error) === LOCK_TIMEOUT) return { status: 'again', cause: error, last: singleDomain };
+    throw error;
+  } finally {
+    handle.close();
+    if (reusable) {
+      connection.removeListener('error', lost);
+      connection.release(false);
+    } else destroy(connection);
+  }
+}
+
+/**
+ * Destroys a connection and ignores its later errors. The server's own timeout may still be on its way. `pg` would emit
+ * that error on the pool, where it ends the process unless the application listens for it.
+ */
+function destroy(connection: PostgresConnection): void {
+  connection.release(true);
+  connection.removeAllListeners?.('error');
+  connection.on('error', () => undefined);
+}

@@ -1,0 +1,21 @@
+/** A holder of an etcd lock. It renews its etcd lease, opens the fence, and writes when the test tells it to. */
+import { postgresFence } from 'fencepost/guard/postgres';
+import pg from 'pg';
+import { lockInEtcd } from './lock.mjs';
+
+const { url, connection, qty } = JSON.parse(process.argv[2]);
+// An orphan must not outlive its test.
+process.on('disconnect', () => process.exit());
+
+const call = async (path, body) =>
+  (await fetch(`${url}/v3/${path}`, { method: 'POST', body: JSON.stringify(body) })).json();
+const fence = postgresFence(new pg.Pool(connection), { limitMs: 60_000 });
+const { ID } = await call('lease/grant', { TTL: 5 });
+setInterval(() => void call('lease/keepalive', { ID }).catch(() => undefined), 500);
+
+const lease = await lockInEtcd(url, 'orders/eu', ID);
+process.on('message', async () => {
+  const { status } = await fence.run(lease, (tx) => tx.query('update stock set qty = $1 where id = 1', [qty]));
+  process.send({ type: 'wrote', status });
+});
+process.send({ type: 'opened', status: (await fence.open(lease)).status });

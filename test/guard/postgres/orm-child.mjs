@@ -1,0 +1,67 @@
+/** A holder that uses one recipe of `docs/guards/orms.md`. The test names a step, and the holder reports its result. */
+import { isStale, postgresFence, postgresTransactions } from 'fencepost/guard/postgres';
+
+const { recipe } = JSON.parse(process.argv[2]);
+const { begin, db, fence, raw, write } = await import(recipe);
+// An orphan must not outlive its test.
+process.on('disconnect', () => process.exit());
+
+let working = false;
+
+const steps = {
+  open: (lease) => fence.open(lease),
+  run: (lease, qty) => fence.run(lease, (tx) => write(tx, qty)),
+  advance: (lease, qty) =>
+    begin(async (tx) => {
+      await fence.advance(tx, lease);
+      await write(tx, qty);
+    }),
+  callSql: (lease) => begin((tx) => raw(tx, `select fencing.advance('${lease.domain}', ${lease.token})::text`)),
+  pauseInside: (lease, qty) =>
+    fence.run(lease, async (tx) => {
+      working = true;
+      try {
+        await write(tx, qty);
+        await new Promise((resume) => {
+          process.once('SIGCONT', resume);
+          process.send({ type: 'inside' });
+        });
+        // Other transactions make the library replace the closed connection. `tx` must not write through the new one.
+        await begin((other) => raw(other, 'select 1')).catch(() => undefined);
+        await begin((other) => raw(other, 'select 1'));
+        await write(tx, qty);
+      } finally {
+        working = false;
+      }
+    }),
+  // A library may reject the transaction while its work is still running.
+  settled: () => ({ status: working ? 'working' : 'settled' }),
+  conflictOnce(lease, qty) {
+    let attempts = 0;
+    return fence.run(lease, (tx) => (++attempts === 1 ? raw(tx, 'select conflict()') : write(tx, qty)));
+  },
+  swallowError: (lease, qty) =>
+    fence.run(lease, async (tx) => {
+      await write(tx, qty);
+      await Promise.resolve(raw(tx, 'select 1 / 0')).catch(() => undefined);
+    }),
+  misusePool: () => postgresFence(db),
+  misuseAdapter: () => postgresTransactions(db),
+};
+
+async function perform({ step, token, qty }) {
+  try {
+    const outcome = await steps[step](
+      { domain: 'orders/eu', token: BigInt(token), cluster: 'prod', incarnation: 'a' },
+      qty,
+    );
+    return { status: outcome?.status ?? 'returned' };
+  } catch (error) {
+    return { status: 'threw', stale: isStale(error), message: error.message };
+  }
+}
+
+process.on('message', (task) => {
+  void perform(task).then((result) => process.send({ type: 'done', ...result }));
+});
+process.send({ type: 'ready' });

@@ -1,0 +1,233 @@
+/** Runs the text of each recipe in `docs/guards/orms.md` through PgBouncer, in a holder process that the test pauses. */
+import { execFile } from 'node:child_process';
+import { copyFile, readFile, symlink, writeFile } from 'node:fs/promises';
+import { join, resolve } from 'node:path';
+import { promisify } from 'node:util';
+import { startTestServer } from 'fencepost/testing';
+import ts from 'typescript';
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { postgresFence } from '../../../src/guard/postgres/index.js';
+import { fence as command } from '../../cli/fence/support.js';
+import { IpcChild } from '../../process/ipc-child.js';
+import { PGBOUNCER, PgBouncer } from '../../servers/pgbouncer.js';
+import { type Pool, POSTGRES, PostgresServer } from '../../servers/postgres.js';
+import { UserProject } from '../../support/snippets.js';
+import { until } from '../../support/until.js';
+
+const NPM = resolve('test/servers/node_modules');
+const PACKAGES = ['pg', 'drizzle-orm', 'kysely', 'knex', 'typeorm', 'sequelize', 'postgres', '@prisma'];
+const PAGE = await readFile('docs/guards/orms.md', 'utf8');
+
+/** Returns the first block of `language` after `marker`. */
+function blockAfter(marker: string, language = 'ts'): string {
+  const [, code] = new RegExp(`^\`\`\`${language}\\n(.*?)^\`\`\`$`, 'ms').exec(PAGE.split(marker)[1] ?? '') ?? [];
+  if (code === undefined) throw new Error(`no block follows ${marker}`);
+  return code;
+}
+
+const POOL = blockAfter('## 2.');
+const DRIZZLE_TABLE = `import { integer, pgTable, text } from 'drizzle-orm/pg-core';
+const stock = pgTable('stock', { sku: text(), qty: integer() });\n`;
+const PRISMA_SCHEMA = `generator client {
+  provider = "prisma-client-js"
+  output   = "./generated"
+}
+datasource db {
+  provider = "postgresql"
+}
+model stock {
+  sku String @id
+  qty Int
+}`;
+
+/** For each library: the code that its recipe assumes, and how an application begins, writes and runs SQL with it. */
+const LIBRARIES = [
+  {
+    name: 'Drizzle',
+    given: POOL + DRIZZLE_TABLE,
+    begin: 'db.transaction(work)',
+    write: 'tx.update(stock).set({ qty })',
+    raw: 'tx.execute(text)',
+  },
+  {
+    name: 'Kysely',
+    given: `${POOL}interface Database { stock: { qty: number } }\n`,
+    begin: 'db.transaction().execute(work)',
+    write: "tx.updateTable('stock').set({ qty }).execute()",
+    raw: 'sql.raw(text).execute(tx)',
+  },
+  { name: 'Knex', given: '', begin: 'db.transaction(work)', write: "tx('stock').update({ qty })", raw: 'tx.raw(text)' },
+  {
+    name: 'TypeORM',
+    given: '',
+    begin: 'db.transaction(work)',
+    write: "tx.createQueryBuilder().update('stock').set({ qty }).execute()",
+    raw: 'tx.query(text)',
+  },
+  {
+    name: 'Sequelize',
+    given: '',
+    begin: 'db.transaction(work)',
+    write: "db.getQueryInterface().bulkUpdate('stock', { qty }, {}, { transaction: tx })",
+    raw: 'db.query(text, { transaction: tx })',
+  },
+  {
+    name: 'Prisma',
+    given: POOL,
+    begin: 'db.$transaction(work)',
+    write: 'tx.stock.updateMany({ data: { qty } })',
+    raw: 'tx.$queryRawUnsafe(text)',
+  },
+  {
+    name: 'postgres.js',
+    given: '',
+    begin: 'db.begin(work)',
+    write: 'tx`update stock set qty = ${qty}`',
+    raw: 'tx.unsafe(text)',
+  },
+].map(({ name, given, begin, write, raw }) => {
+  const recipe = blockAfter(`### ${name}\n`);
+  const code = `${given}${recipe}type Tx = Parameters<typeof fence.advance>[0];
+export { db, fence };
+export const begin = (work: (tx: Tx) => Promise<void>) => ${begin};
+export const write = (tx: Tx, qty: number) => ${write};
+export const raw = (tx: Tx, text: string) => ${raw};\n`;
+  return { name, recipe, code };
+});
+
+const DRIZZLE = POOL + DRIZZLE_TABLE + blockAfter('### Drizzle\n');
+const WITH_LEASE = DRIZZLE + blockAfter('## 3.');
+const WITH_ADVANCE = `${DRIZZLE}const lease = { domain: 'orders/eu', token: 1n, cluster: 'testing', incarnation: 'a' };
+${blockAfter('If your code or framework')}`;
+
+type Report =
+  { type: 'ready' } | { type: 'inside' } | { type: 'done'; status: string; stale?: boolean; message?: string };
+
+const [, newer] = POSTGRES;
+
+describe.skipIf(newer?.bin === undefined || !PGBOUNCER.isHere)(
+  `the recipes, on ${newer?.name} and ${PGBOUNCER.name}`,
+  () => {
+    let server: PostgresServer;
+    let pooler: PgBouncer;
+    let project: UserProject;
+    let admin: Pool;
+
+    beforeAll(async () => {
+      if (newer === undefined) throw new Error('no server');
+      [server, project] = await Promise.all([PostgresServer.start(newer), UserProject.create()]);
+      pooler = await PgBouncer.start(server);
+      admin = server.pool();
+      await admin.query(`create role app login;
+      create table stock (sku text primary key, qty int); insert into stock values ('a', 10); grant all on stock to app;
+      create function conflict() returns int language plpgsql as $$ begin raise serialization_failure; end $$`);
+      expect(await command(`migrate --grant app --at ${pooler.url()}`)).toMatchObject({ code: 0 });
+      for (const name of PACKAGES) await symlink(join(NPM, name), join(project.home, 'node_modules', name));
+      await copyFile(join(import.meta.dirname, 'orm-child.mjs'), join(project.home, 'child.mjs'));
+      await writeFile(join(project.home, 'schema.prisma'), PRISMA_SCHEMA);
+      // Generating a client needs no schema engine. Naming an existing program keeps Prisma from downloading one.
+      const env = { ...process.env, CHECKPOINT_DISABLE: '1', PRISMA_SCHEMA_ENGINE_BINARY: '/bin/true' };
+      await promisify(execFile)(join(NPM, '.bin/prisma'), ['generate'], { cwd: project.home, env });
+    }, 180_000);
+    afterAll(async () => {
+      await pooler[Symbol.asyncDispose]();
+      await Promise.all([server[Symbol.asyncDispose](), project[Symbol.asyncDispose]()]);
+    });
+    beforeEach(() =>
+      admin.query("select fencing.unprotect('stock'); truncate fencing.fence; update stock set qty = 10"),
+    );
+
+    const stored = async () => (await admin.query<{ qty: number }>('select qty from stock')).rows[0]?.qty;
+
+    /** Writes as the next holder, with token 6. It waits long enough for the server to end a paused transaction. */
+    async function succeed(): Promise<void> {
+      const lease = { domain: 'orders/eu', token: 6n, cluster: 'prod', incarnation: 'a' };
+      const successor = postgresFence(pooler.pool('app'), { limitMs: 60_000 });
+      expect((await successor.run(lease, (tx) => tx.query('update stock set qty = 6'))).status).toBe('applied');
+    }
+
+    it('cover every block of the page, have at most ten lines each, and compile', { timeout: 300_000 }, async () => {
+      expect(PAGE.match(/^```ts$/gm)).toHaveLength(LIBRARIES.length + 3);
+      for (const { recipe } of LIBRARIES) expect(recipe.trimEnd().split('\n').length).toBeLessThanOrEqual(10);
+      const codes = [...LIBRARIES.map(({ code }) => code), WITH_LEASE, WITH_ADVANCE];
+      expect(await project.typeErrors(codes)).toEqual(codes.map(() => []));
+    });
+
+    it('protect an application that follows steps 3 and 4', async () => {
+      await using cluster = await startTestServer();
+      const run = (code: string) =>
+        project.run({
+          language: 'ts',
+          code: `process.env.DATABASE_URL = '${pooler.url('app')}';\n${code}await pool.end();`,
+        });
+      await admin.query(blockAfter('## 4.', 'sql'));
+      expect(await run(WITH_LEASE.replace(/\['127.*?\]/, JSON.stringify(cluster.endpoints)))).toBe('applied\n');
+      expect(await run(WITH_ADVANCE)).toBe('stale\n');
+      const outside = WITH_LEASE.replace(/\['127.*?\]/, JSON.stringify(cluster.endpoints)).replace(
+        'tx.update(stock).set({ qty: 9 })',
+        'db.update(stock).set({ qty: 1 })',
+      );
+      await expect(run(outside)).rejects.toThrow(/FT002/);
+      expect(await stored()).toBe(9);
+    });
+
+    describe.each(LIBRARIES)('$name', ({ name, code }) => {
+      let holder: IpcChild<Report, { step: string; token: number; qty: number }>;
+
+      beforeAll(async () => {
+        const recipe = join(project.home, `recipe-${name}.mjs`);
+        const compilerOptions = { target: ts.ScriptTarget.ES2023, module: ts.ModuleKind.ESNext };
+        await writeFile(recipe, ts.transpileModule(code, { compilerOptions }).outputText);
+        // With one connection, postgres.js reconnects the very object that an ended transaction still refers to.
+        const environment = { DATABASE_URL: pooler.url('app'), PGMAX: '1' };
+        holder = new IpcChild(join(project.home, 'child.mjs'), { recipe }, environment);
+        await holder.next('ready');
+      });
+      afterAll(() => holder.kill());
+
+      /** Runs a step of the holder under token 5. */
+      function step(name: string, qty = 0) {
+        holder.tell({ step: name, token: 5, qty });
+        return holder.next('done');
+      }
+
+      it('rejects the writes of a holder that was paused between two transactions', async () => {
+        expect(await step('open')).toMatchObject({ status: 'applied' });
+        expect(await step('run', 1)).toMatchObject({ status: 'applied' });
+        expect(await stored()).toBe(1);
+        expect(await step('advance', 2)).toMatchObject({ status: 'returned' });
+        expect(await stored()).toBe(2);
+        holder.signal('SIGSTOP');
+        await succeed();
+        holder.signal('SIGCONT');
+        expect(await step('run', 3)).toMatchObject({ status: 'stale' });
+        expect(await step('advance', 4)).toMatchObject({ status: 'threw', stale: true });
+        expect(await step('callSql')).toMatchObject({ status: 'threw', stale: true });
+        expect(await stored()).toBe(6);
+      });
+
+      it('admits the successor of a holder that is paused inside a transaction, and that holder survives', async () => {
+        const paused = step('pauseInside', 1);
+        await holder.next('inside');
+        holder.signal('SIGSTOP');
+        await succeed();
+        holder.signal('SIGCONT');
+        expect(await paused).toMatchObject({ status: 'threw', stale: false });
+        await until('the end of the work', async () => (await step('settled')).status === 'settled');
+        expect(await step('run', 3)).toMatchObject({ status: 'stale' });
+        expect(await stored()).toBe(6);
+      });
+
+      it('retries a serialization failure, and never reports a failed transaction as applied', async () => {
+        expect(await step('conflictOnce', 1)).toMatchObject({ status: 'applied' });
+        expect(await step('swallowError', 2)).toMatchObject({ status: 'threw', stale: false });
+        expect(await stored()).toBe(1);
+      });
+
+      it("names the recipe when a guard gets the library's own object", async () => {
+        for (const misuse of ['misusePool', 'misuseAdapter'])
+          expect((await step(misuse)).message).toContain(`see the recipe for ${name} in docs/guards/orms.md`);
+      });
+    });
+  },
+);
