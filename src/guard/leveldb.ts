@@ -116,7 +116,10 @@ const mutexes = new WeakMap<object, Mutex>();
  * `!fencepost!`. Do not write to those keys, and do not `clear()` the whole database. Throws a TypeError if
  * an option is invalid.
  */
-export function levelFence<K, V>(db: LevelDatabase<K, V>, options: WorkTimeOptions & ObserverOptions = {}): LevelFence<K, V> {
+export function levelFence<K, V>(
+  db: LevelDatabase<K, V>,
+  options: WorkTimeOptions & ObserverOptions = {},
+): LevelFence<K, V> {
   const workTimeoutMs = workTimeoutOf(options);
   const observe = observerOf(options);
   const mutex = mutexOf(db);

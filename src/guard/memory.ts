@@ -94,7 +94,10 @@ const domainsByResource = new WeakMap<object, Map<string, DomainState>>();
  * Creates a guard for `resource`. The guard exposes the resource only inside {@link Act}; do not access it through any
  * other reference. Throws a TypeError if an option is invalid.
  */
-export function memoryFence<R extends object>(resource: R, options: WorkTimeOptions & ObserverOptions = {}): MemoryFence<R> {
+export function memoryFence<R extends object>(
+  resource: R,
+  options: WorkTimeOptions & ObserverOptions = {},
+): MemoryFence<R> {
   const limitMs = workTimeoutOf(options);
   const observe = observerOf(options);
   const domainStates = domainsByResource.get(resource) ?? new Map<string, DomainState>();

@@ -101,6 +101,11 @@ async function checkGlobalInstall(cwd: string, tarball: string): Promise<void> {
   mkdirSync(join(prefix, 'lib'));
   await run(cwd, 'npm', 'install', '--global', '--prefix', prefix, tarball);
   await withCluster(join(prefix, 'bin/fencepost'));
+  // Outside any project, the command gets as far as connecting, so it has found its own drivers.
+  for (const scheme of ['postgres', 'mysql', 'redis']) {
+    const show = run(prefix, join(prefix, 'bin/fencepost'), 'fence', 'show', '--at', `${scheme}://127.0.0.1:1/0`);
+    await expect(show).rejects.toThrow(/NO_CONNECTION/);
+  }
 }
 
 describe('a git URL', { timeout: TIMEOUT_MS }, () => {

@@ -5,7 +5,7 @@ import { CLUSTER_OPTIONS, readEndpoints } from '../endpoints.js';
 import { doctor } from '../fence/doctor.js';
 import { migrate, printMigration } from '../fence/migrate.js';
 import { reset } from '../fence/reset.js';
-import { ADDRESS_FORMS, readResource, withResource } from '../fence/resources.js';
+import { ADDRESS_FORMS, readGrantee, readKind, readResource, withResource } from '../fence/resources.js';
 import { show } from '../fence/show.js';
 import type { Input } from '../input.js';
 
@@ -15,6 +15,7 @@ type Action = (typeof ACTIONS)[number];
 /** The flags that apply to only one subcommand. */
 const SUBCOMMAND_FLAGS: Readonly<Record<string, Action>> = {
   print: 'migrate',
+  grant: 'migrate',
   note: 'reset',
   incarnation: 'reset',
   endpoints: 'doctor',
@@ -29,8 +30,13 @@ const MAX_DOMAIN_BYTES = 255;
 export const spec: CommandSpec = {
   operands: 'migrate | show [domain] | reset <domain> <token> | doctor',
   options: [
-    { flag: 'at', value: 'ADDRESS', about: `the resource that stores the fences: ${ADDRESS_FORMS} (required)` },
+    {
+      flag: 'at',
+      value: 'ADDRESS',
+      about: `the resource that stores the fences: ${ADDRESS_FORMS} (default: DATABASE_URL)`,
+    },
     { flag: 'print', about: 'with migrate: print the SQL instead of applying it; does not connect' },
+    { flag: 'grant', value: 'ROLE', about: "with migrate: let the application's database role use the guard" },
     {
       flag: 'note',
       value: 'TEXT',
@@ -43,32 +49,36 @@ export const spec: CommandSpec = {
         : option,
     ),
   ],
-  notes: `migrate: create or upgrade the fence schema. Safe to repeat. Redis needs no schema.
-show: list the fences and the violations counted in observe mode. Tokens follow the clock in microseconds, so each is
-  shown with the approximate time of its grant.
+  notes: `migrate: create or upgrade the fence schema. Safe to repeat. Redis needs no schema. With --print, --at may be just a
+  scheme, such as mysql, and defaults to DATABASE_URL or else to postgres.
+show: list the fences and the violations counted in observe mode.
 reset: raise or lower an existing fence. Use it only if the resource accepted a token that no cluster granted.
   Give the token of the most recently granted lease; an older token lets stale holders write.
 doctor: find problems that let a stale write through or block the next holder. Also prints the --floor to use when you
   bootstrap a new cluster.
 
-The driver (pg, better-sqlite3, mysql2, ioredis or redis) is loaded from the project in the current directory.
+The driver is loaded from the project in the current directory. Without one, this package's own driver is used; SQLite
+then needs Node 22.13 or later.
 Keep passwords off the command line where you can: pg reads PGPASSWORD and ~/.pgpass.`,
   exitCodes:
     'Exit codes: 0 success, and doctor found no problem; 1 the domain has no fence, or doctor found a problem; 2 usage\nerror; 3 the resource or the cluster was unreachable or returned an error, or the driver is not installed.',
   async run(input, io) {
     const action = readAction(input);
-    const resource = readResource(input);
+    const printing = action === 'migrate' && input.has('print');
+    const resource = printing ? undefined : readResource(input, io.environment);
+    const kind = printing ? readKind(input, io.environment) : resource?.kind;
+    const grantee = readGrantee(input, kind);
     const domain = action === 'show' ? input.optionalOperand() : undefined;
     const request = action === 'reset' ? readReset(input) : undefined;
     const where = readEndpoints(input, io);
     input.finish('fence');
     const json = input.has('json');
-    // Unreachable: `finish` throws if `--at` is missing or invalid.
-    if (resource === undefined) throw new Error('no resource');
-    if (action === 'migrate' && input.has('print')) return printMigration(resource.kind, io, json);
+    // Unreachable: `finish` throws if the address is missing or invalid.
+    if (kind === undefined) throw new Error('no resource');
+    if (resource === undefined) return printMigration(kind, grantee, io, json);
     const openOptions = { folder: io.folder, timeoutMs: where.timeoutMs };
     return await withResource(resource, openOptions, async (store) => {
-      if (action === 'migrate') return await migrate(store, resource.kind, io, json);
+      if (action === 'migrate') return await migrate(store, kind, grantee, io, json);
       if (action === 'show') return await show(store, domain, io, json);
       if (request !== undefined) return await reset(store, request, io, json);
       return await doctor(store, input.value('endpoints') === undefined ? undefined : where, io, json);

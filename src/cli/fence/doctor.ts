@@ -5,7 +5,7 @@ import { EXIT, type Io } from '../io.js';
 import { printable, printableJson } from '../printable.js';
 import { type Cell, pairs, toned } from '../table.js';
 import { aboveCluster, type ComparedCluster, type Floor, floorsOf, maxFloor, beyondMaxFloor } from './floor.js';
-import { dateOf, tokenText } from './views.js';
+import { dateOf } from './views.js';
 
 interface Report {
   readonly resource: string;
@@ -66,10 +66,8 @@ function show({ resource, fences, cluster, floors, findings }: Report, io: Io): 
   const rows: (readonly [string, Cell])[] = [
     ['resource', resource],
     ['fences', fences === undefined ? { text: 'cannot be read', tone: 'bad' } : String(fences)],
-    ...(cluster === undefined
-      ? []
-      : [['cluster', `${cluster.name}, revision ${tokenText(cluster.revision)}`] as const]),
-    ...floors.map(({ issuer, floor }) => ['floor', `${tokenText(floor)}, ${issuer ?? 'no issuer named'}`] as const),
+    ...(cluster === undefined ? [] : [['cluster', `${cluster.name}, revision ${cluster.revision}`] as const]),
+    ...floors.map(({ issuer, floor }) => ['floor', `${floor}, ${issuer ?? 'no issuer named'}`] as const),
     ['found', problemCount === 0 ? { text: 'nothing', tone: 'good' } : { text: String(problemCount), tone: 'bad' }],
   ];
   io.out(pairs(rows, io.colour));

@@ -1,8 +1,8 @@
 /** Derives from a resource's fences the floor for a new cluster, and finds tokens that no cluster can have granted. */
+import { clusterIssuer, fullIssuer, isClusterIssuer } from '../../base/issuer.js';
 import { MAX_FLOOR_AHEAD_US } from '../../base/limits.js';
 import { fault } from '../../guard/admin/findings.js';
 import type { Finding, StoredFence } from '../../guard/admin/store.js';
-import { tokenText } from './views.js';
 
 /** The cluster to compare with. */
 export interface ComparedCluster {
@@ -25,7 +25,7 @@ export function maxFloor(nowMs: number): bigint {
 
 /** Whether the fence may come from a Fencepost cluster. A fence without an issuer may. */
 function mayBeFencepost({ issuer }: StoredFence): boolean {
-  return issuer === undefined || issuer.startsWith('fencepost:');
+  return issuer === undefined || isClusterIssuer(fullIssuer(issuer));
 }
 
 /**
@@ -35,8 +35,10 @@ function mayBeFencepost({ issuer }: StoredFence): boolean {
  */
 export function floorsOf(fences: readonly StoredFence[], limit: bigint): readonly Floor[] {
   const highest = new Map<string | undefined, bigint>();
-  for (const { issuer, token } of fences.filter(mayBeFencepost))
+  for (const { issuer: stored, token } of fences.filter(mayBeFencepost)) {
+    const issuer = stored === undefined ? undefined : fullIssuer(stored);
     if (token <= limit && token > (highest.get(issuer) ?? 0n)) highest.set(issuer, token);
+  }
   const unnamed = highest.get(undefined) ?? 0n;
   if (highest.size > 1) highest.delete(undefined);
   return [...highest]
@@ -52,7 +54,7 @@ export function beyondMaxFloor(fences: readonly StoredFence[], limit: bigint): r
       fault(
         'fence-beyond-floor',
         domain,
-        `token ${tokenText(token)} is more than ten years ahead of the clock: no cluster granted it, and none will exceed it. Use fencepost fence reset to set the fence to the token of the most recently granted lease`,
+        `token ${token} is more than ten years ahead of the clock: no cluster granted it, and none will exceed it. Use fencepost fence reset to set the fence to the token of the most recently granted lease`,
       ),
     );
 }
@@ -65,14 +67,13 @@ export function aboveCluster(
 ): readonly Finding[] {
   return fences
     .filter(
-      ({ issuer, token }) =>
-        (issuer ?? `fencepost:${name}`) === `fencepost:${name}` && token > revision && token <= limit,
+      ({ issuer, token }) => fullIssuer(issuer ?? name) === clusterIssuer(name) && token > revision && token <= limit,
     )
     .map(({ domain, token }) =>
       fault(
         'fence-above-cluster',
         domain,
-        `token ${tokenText(token)} is above the revision of cluster ${name}, ${revision}, so that cluster's holders are rejected. If the token was never granted, run fencepost fence reset. If the cluster has lost its earlier grants, bootstrap it again with the floor in this report`,
+        `token ${token} is above the revision of cluster ${name}, ${revision}, so that cluster's holders are rejected. If the token was never granted, run fencepost fence reset. If the cluster has lost its earlier grants, bootstrap it again with the floor in this report`,
       ),
     );
 }

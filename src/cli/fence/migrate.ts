@@ -6,8 +6,10 @@ import { printableJson } from '../printable.js';
 const NOTHING = 'nothing to apply: each fence is created on first use';
 
 /** Runs `fence migrate --print`, which prints the migration without applying it. */
-export function printMigration(kind: ResourceKind, io: Io, json: boolean): number {
-  const migration = kind.migration();
+export function printMigration(kind: ResourceKind, grantee: string | undefined, io: Io, json: boolean): number {
+  const schema = kind.migration();
+  const grant = grantee === undefined ? undefined : kind.grant?.(grantee);
+  const migration = schema && { ...schema, sql: grant === undefined ? schema.sql : `${schema.sql}\n${grant}\n` };
   if (json) io.out(printableJson(migration ?? { version: null, sql: '' }));
   // Standard output may be piped into a database client, so the message goes to standard error.
   else if (migration === undefined) io.err(`fence migrate: ${NOTHING}`);
@@ -16,17 +18,34 @@ export function printMigration(kind: ResourceKind, io: Io, json: boolean): numbe
 }
 
 /** Runs `fence migrate`, and prints the schema versions before and after. */
-export async function migrate(store: FenceStore, kind: ResourceKind, io: Io, json: boolean): Promise<number> {
+export async function migrate(
+  store: FenceStore,
+  kind: ResourceKind,
+  grantee: string | undefined,
+  io: Io,
+  json: boolean,
+): Promise<number> {
   const version = kind.migration()?.version;
-  const before = await store.migrate();
-  print(io, json, { resource: store.name, before: before ?? null, after: version ?? null }, [
-    ['resource', store.name],
-    ...(version === undefined
-      ? [['migrated', NOTHING] as const]
-      : [
-          ['version before', before === undefined ? 'none' : String(before)] as const,
-          ['version now', { text: String(version), tone: 'good' }] as const,
-        ]),
-  ]);
+  const before = await store.migrate(grantee);
+  print(
+    io,
+    json,
+    {
+      resource: store.name,
+      before: before ?? null,
+      after: version ?? null,
+      ...(grantee === undefined ? {} : { granted: grantee }),
+    },
+    [
+      ['resource', store.name],
+      ...(version === undefined
+        ? [['migrated', NOTHING] as const]
+        : [
+            ['version before', before === undefined ? 'none' : String(before)] as const,
+            ['version now', { text: String(version), tone: 'good' }] as const,
+          ]),
+      ...(grantee === undefined ? [] : [['granted to', grantee] as const]),
+    ],
+  );
   return EXIT.ok;
 }

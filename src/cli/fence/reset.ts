@@ -4,7 +4,7 @@ import { print } from '../print.js';
 import { printableJson } from '../printable.js';
 import { toned } from '../table.js';
 import { noFence } from './show.js';
-import { fenceJson, tokenText } from './views.js';
+import { fenceJson } from './views.js';
 
 /** `fence reset <domain> <token> --note TEXT`. */
 export async function reset(store: FenceStore, request: ResetRequest, io: Io, json: boolean): Promise<number> {
@@ -20,8 +20,8 @@ export async function reset(store: FenceStore, request: ResetRequest, io: Io, js
   print(io, json, { reset: true, domain, before: fenceJson(before), after: fenceJson(after), note }, [
     ['reset', { text: 'yes', tone: 'good' }],
     ['domain', domain],
-    ['before', tokenText(before.token)],
-    ['now', tokenText(token)],
+    ['before', String(before.token)],
+    ['now', String(token)],
     ['issuer', before.issuer ?? '-'],
     ['incarnation', after.incarnation ?? '-'],
     ['note', note],

@@ -1,3 +1,4 @@
+import { errorMessage } from '../../base/error-message.js';
 import { openFailure } from '../../guard/admin/open-failure.js';
 import type { FenceStore, ResourceKind, OpenOptions } from '../../guard/admin/store.js';
 import { mysql } from '../../guard/mysql/admin/store.js';
@@ -5,6 +6,7 @@ import { postgres } from '../../guard/postgres/admin/store.js';
 import { redis } from '../../guard/redis/admin/store.js';
 import { sqlite } from '../../guard/sqlite/admin.js';
 import type { Input } from '../input.js';
+import type { Io } from '../io.js';
 
 /** To support another kind of resource, implement `ResourceKind` and add it here. */
 const KINDS: readonly ResourceKind[] = [postgres, sqlite, redis, mysql];
@@ -16,35 +18,70 @@ export const ADDRESS_FORMS = KINDS.map(({ addressFormat }) => addressFormat).joi
 export interface Resource {
   readonly kind: ResourceKind;
   readonly address: string;
+  /** The flag or variable that gave the address, for error messages. */
+  readonly source: string;
 }
 
-/** Reads `--at`. Errors never quote the address, because it may contain a password. */
-export function readResource(input: Input): Resource | undefined {
-  const address = input.text('at');
-  if (address === undefined) {
-    if (!input.has('at')) input.addProblem(`--at is missing: give the address of the resource, as ${ADDRESS_FORMS}`);
-    return undefined;
+/** Reads `--at`, or else `DATABASE_URL`. Errors never quote the address, because it may contain a password. */
+export function readResource(input: Input, environment: Io['environment']): Resource | undefined {
+  if (input.has('at')) {
+    const address = input.text('at');
+    return address === undefined ? undefined : parseResource(input, address, '--at');
   }
+  const address = environment['DATABASE_URL'] ?? '';
+  if (address !== '') return parseResource(input, address, 'DATABASE_URL');
+  input.addProblem(`--at is missing: give the address of the resource, as ${ADDRESS_FORMS}, or set DATABASE_URL`);
+  return undefined;
+}
+
+/** Reads the kind of resource for `--print`, which needs only a scheme. Without any address, the kind is PostgreSQL. */
+export function readKind(input: Input, environment: Io['environment']): ResourceKind | undefined {
+  const address = input.has('at') ? input.value('at') : (environment['DATABASE_URL'] ?? '');
+  if (!input.has('at') && address === '') return postgres;
+  const scheme = typeof address === 'string' ? address.replace(/:(?:\/\/)?$/, '') : undefined;
+  return kindOf(scheme) ?? readResource(input, environment)?.kind;
+}
+
+/** Reads `--grant`. */
+export function readGrantee(input: Input, kind: ResourceKind | undefined): string | undefined {
+  const role = input.text('grant');
+  if (role === undefined || kind === undefined) return undefined;
+  try {
+    if (kind.grant === undefined) input.addProblem('--grant applies only to PostgreSQL, MySQL and MariaDB');
+    else kind.grant(role);
+  } catch (error) {
+    input.addProblem(`--grant ${errorMessage(error)}`);
+  }
+  return role;
+}
+
+function kindOf(scheme: string | undefined): ResourceKind | undefined {
+  return KINDS.find(({ schemes }) => schemes.some((each) => each === scheme));
+}
+
+function parseResource(input: Input, given: string, source: string): Resource | undefined {
+  // SQLAlchemy and Rails name their driver in the scheme, as in `postgresql+psycopg2:` and `mysql2:`.
+  const address = given.replace(/^(postgres|postgresql|mysql|mariadb)\+\w+:/, '$1:').replace(/^mysql2:/, 'mysql:');
   const scheme = /^([a-z][a-z0-9+.-]*):/.exec(address)?.[1];
-  const kind = KINDS.find(({ schemes }) => schemes.some((each) => each === scheme));
+  const kind = kindOf(scheme);
   if (kind !== undefined) {
     const problem = kind.addressError(address);
-    if (problem !== undefined) input.addProblem(`--at ${problem}`);
-    return { kind, address };
+    if (problem !== undefined) input.addProblem(`${source} ${problem}`);
+    return { kind, address, source };
   }
   const what = scheme === undefined ? 'an address without a scheme' : `the scheme ${scheme}`;
-  input.addProblem(`--at must be one of ${ADDRESS_FORMS}, not ${what}`);
+  input.addProblem(`${source} must be one of ${ADDRESS_FORMS}, not ${what}`);
   return undefined;
 }
 
 /** Calls `use` with the opened resource, and always closes the resource. */
 export async function withResource<T>(
-  { kind, address }: Resource,
+  { kind, address, source }: Resource,
   options: OpenOptions,
   use: (store: FenceStore) => Promise<T>,
 ): Promise<T> {
   const store = await kind.open(address, options).catch((error: unknown) => {
-    throw openFailure(address, error);
+    throw openFailure(address, source, error);
   });
   try {
     return await use(store);

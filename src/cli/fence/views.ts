@@ -8,17 +8,13 @@ const FIRST_DATE_US = 946_684_800_000_000n;
 const LAST_DATE_US = 253_402_300_799_999_999n;
 
 /**
- * Returns the approximate grant time of a token in ISO 8601, since revisions follow the wall clock. Returns undefined
- * if the token is not a plausible timestamp.
+ * Reads a token as microseconds since 1970, for the JSON field `date`. That is about when its cluster was bootstrapped,
+ * not when the token was granted, because revisions then grow by one per entry. Returns undefined if the token is not a
+ * plausible timestamp.
  */
 export function dateOf(token: bigint): string | undefined {
   if (token < FIRST_DATE_US || token > LAST_DATE_US) return undefined;
   return new Date(Number(token / 1_000n)).toISOString();
-}
-
-/** Formats a token with its date. */
-export function tokenText(token: bigint): string {
-  return `${token} (${dateOf(token) ?? 'no date'})`;
 }
 
 /** Formats a fence for `--json`. */

@@ -3,8 +3,9 @@ import { join } from 'node:path';
 import { codeOf, ResourceError, driverMessage } from './resource-error.js';
 
 /**
- * Loads a database driver as a program in `folder` would resolve it. Fencepost does not depend on any driver, so each
- * project keeps its own version. Throws a `ResourceError` (`NO_DRIVER`) if the package is missing or fails to load.
+ * Loads a database driver as a program in `folder` would resolve it, so that each project keeps its own version. If the
+ * project has none, it loads this package's copy. Throws a `ResourceError` (`NO_DRIVER`) if neither exists, or if the
+ * driver fails to load.
  */
 export function loadDriver(name: string, folder: string): unknown {
   return loadOneOf([name], folder).driver;
@@ -15,9 +16,9 @@ export function loadOneOf<Name extends string>(
   names: readonly Name[],
   folder: string,
 ): { readonly name: Name; readonly driver: unknown } {
-  const require = createRequire(join(folder, 'fencepost.js'));
+  const resolvers = [createRequire(join(folder, 'fencepost.js')), createRequire(import.meta.url)];
   let missing: unknown;
-  for (const name of names) {
+  for (const { require, name } of resolvers.flatMap((require) => names.map((name) => ({ require, name })))) {
     let path: string;
     try {
       path = require.resolve(name);

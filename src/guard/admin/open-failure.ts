@@ -16,16 +16,19 @@ const UNAMBIGUOUS = new RegExp(
 
 const ADDRESS_HINT = 'write it as SCHEME://USER:PASSWORD@HOST:PORT/DATABASE, with special characters as %XX';
 
-/** Returns the error to report when opening `address` threw `error`. Hides the details if the address is ambiguous. */
-export function openFailure(address: string, error: unknown): ResourceError {
+/**
+ * Returns the error to report when opening `address` threw `error`. Hides the details if the address is ambiguous.
+ * `source` names the flag or variable that gave the address.
+ */
+export function openFailure(address: string, source: string, error: unknown): ResourceError {
   const known = error instanceof ResourceError ? error : undefined;
   // A file path has no components that a driver could confuse.
   const quotable = address.startsWith('sqlite:') || UNAMBIGUOUS.test(address);
   if (known !== undefined && (quotable || known.code === 'NO_DRIVER')) return known;
   const code = codeOf(known?.cause ?? error);
   const message = quotable
-    ? `--at cannot be used: ${driverMessage(error)}`
-    : `--at cannot be opened${code === '' ? '' : ` (${code})`}. The details are hidden, because the address is ` +
+    ? `${source} cannot be used: ${driverMessage(error)}`
+    : `${source} cannot be opened${code === '' ? '' : ` (${code})`}. The details are hidden, because the address is ` +
       `ambiguous and they may show its password; ${ADDRESS_HINT}`;
   return new ResourceError(known?.code ?? 'NO_CONNECTION', message);
 }

@@ -36,7 +36,8 @@ const SPACES = / */y;
 export function fencingHeaders(leases: FencedLease | readonly FencedLease[]): FencingHeaders {
   const fields = requestValues(leases);
   const invalid = fields.filter(([, values]) => !PRINTABLE.test(values.join(''))).map(([field]) => field);
-  if (invalid.length > 0) throw new TypeError(`invalid lease for HTTP: ${invalid.join(' and ')} must be printable ASCII`);
+  if (invalid.length > 0)
+    throw new TypeError(`invalid lease for HTTP: ${invalid.join(' and ')} must be printable ASCII`);
   const headers = fields.map(([field, values]) => [NAMES[field], values.map(fieldString).join(', ')]);
   return Object.fromEntries(headers) as FencingHeaders;
 }

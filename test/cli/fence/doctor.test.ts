@@ -44,6 +44,7 @@ describe('the floor for a new bootstrap', () => {
         ['fencepost:b', 7n],
       ],
     ],
+    ['is one for both spellings of an issuer', [of(5n, 'fencepost:a'), of(6n, 'a')], [['fencepost:a', 6n]]],
     ['has no issuer if no fence has one', [of(6n)], [[undefined, 6n]]],
     ['ignores other coordinators', [of(9n, 'etcd:a'), of(5n, 'fencepost:a')], [['fencepost:a', 5n]]],
     ['ignores a token above the bootstrap limit', [of(LIMIT), of(LIMIT + 1n)], [[undefined, LIMIT]]],
@@ -129,12 +130,12 @@ describe.skipIf(driver?.open === undefined)(`doctor with fences through ${driver
     expect(lines[0]).toMatch(/^resource {2}SQLite 3/);
     expect(lines.slice(1)).toEqual([
       'fences    1',
-      `cluster   local, revision ${NOW} (2026-11-30T00:53:20.000Z)`,
-      `floor     ${NOW + 1n} (2026-11-30T00:53:20.000Z), fencepost:local`,
+      `cluster   local, revision ${NOW}`,
+      `floor     ${NOW + 1n}, fencepost:local`,
       'found     1',
       '',
       'fence-above-cluster: b',
-      expect.stringContaining(`token ${NOW + 1n} (2026-11-30T00:53:20.000Z) is above the revision of cluster local`),
+      expect.stringContaining(`token ${NOW + 1n} is above the revision of cluster local`),
       '',
       'note: no-limit: write lock',
       expect.stringContaining('SQLite cannot limit how long it is held'),

@@ -1,6 +1,6 @@
 /** Tests `fencepost fence migrate | show | reset` on real PostgreSQL servers, and its error messages. */
 import { readdirSync, readFileSync } from 'node:fs';
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
@@ -41,13 +41,14 @@ describe('without a server', () => {
     expect(JSON.parse(out)).toMatchObject({ error: { code: 'NO_CONNECTION', outcome: 'not-done' } });
   });
 
-  it('a missing driver is reported with the package to install and the directory', async () => {
-    const folder = await mkdtemp(join(tmpdir(), 'fencepost-no-driver-'));
+  it("a project's own driver is preferred, and is named if it is broken", async () => {
+    const folder = await mkdtemp(join(tmpdir(), 'fencepost-driver-'));
+    await mkdir(join(folder, 'node_modules'));
+    await writeFile(join(folder, 'node_modules/pg.js'), "throw new Error('half installed');");
     const { code, err } = await run(`fence show --at ${at}`, undefined, { folder });
     await rm(folder, { recursive: true });
     expect(code).toBe(3);
-    expect(err).toContain(`NO_DRIVER: fence: the package pg is not installed in ${folder}:`);
-    expect(err).toContain('npm install pg');
+    expect(err).toContain('NO_DRIVER: fence: the package pg cannot be used: half installed');
   });
 });
 
@@ -91,7 +92,7 @@ describe.each(POSTGRES)('on $name', (kind) => {
       expect((await pool.query('select version from fencing.settings')).rows).toEqual([{ version: 9 }]);
     });
 
-    it('show lists fences with date, issuer, incarnation and time, and the counts of observe mode', async () => {
+    it('show lists fences with issuer, incarnation and time, and the counts of observe mode', async () => {
       expect(await fence(`show --at ${at}`)).toMatchObject({
         code: 0,
         out: '',
@@ -104,10 +105,10 @@ describe.each(POSTGRES)('on $name', (kind) => {
       const { code, out } = await fence(`show --at ${at}`);
       expect(code).toBe(0);
       const [head, b, eu, empty, observed, row] = out.split('\n').map((line) => line.split(/ {2,}/));
-      expect(head).toEqual(['DOMAIN', 'TOKEN', 'GRANTED AT', 'ISSUER', 'INCARNATION', 'RAISED AT']);
+      expect(head).toEqual(['DOMAIN', 'TOKEN', 'ISSUER', 'INCARNATION', 'RAISED AT']);
       const time = expect.stringMatching(/^20\d\d-\d\d-\d\dT[\d:]+\.\d{3}Z$/) as string;
-      expect(b).toEqual(['b', '9223372036854775807', '-', '-', '-', time]);
-      expect(eu?.slice(1).join(' ').trim().split(' ')).toEqual([TOKEN, DATE, 'fencepost:prod', 'f00', time]);
+      expect(b).toEqual(['b', '9223372036854775807', '-', '-', time]);
+      expect(eu?.slice(1).join(' ').trim().split(' ')).toEqual([TOKEN, 'fencepost:prod', 'f00', time]);
       expect(empty).toEqual(['']);
       expect(observed?.slice(0, 4)).toEqual(['OBSERVED AT', 'OPERATION', 'CODE', 'DOMAIN']);
       expect(row?.slice(0, 5)).toEqual(['public.stock', 'UPDATE', 'FT002', 'orders/eu', 'postgres']);
@@ -175,8 +176,8 @@ describe.each(POSTGRES)('on $name', (kind) => {
         code: 0,
         out: `reset        yes
 domain       orders/eu
-before       2305843009213693952 (no date)
-now          ${TOKEN} (${DATE})
+before       2305843009213693952
+now          ${TOKEN}
 issuer       fencepost:prod
 incarnation  f00
 note         poisoned`,

@@ -11,13 +11,19 @@ export interface Client {
   on(event: 'error', listener: (error: Error) => void): unknown;
 }
 
-/** An admin connection to PostgreSQL. It wraps every failure in a `ResourceError`, with advice where possible. */
+/**
+ * An admin connection to PostgreSQL. It wraps every failure in a `ResourceError`, with advice where possible. Every
+ * statement runs in a transaction with local settings, because a pooler passes the session on to other clients.
+ */
 export class PostgresConnection {
   /** The address without credentials, for messages. */
   readonly displayAddress: string;
   readonly #client: Client;
+  readonly #timeoutMs: number;
+  #inTransaction = false;
 
-  constructor(client: Client, displayAddress: string) {
+  constructor(client: Client, displayAddress: string, timeoutMs: number) {
+    this.#timeoutMs = timeoutMs;
     this.#client = client;
     this.displayAddress = displayAddress;
     // An unhandled event would crash the process. The next query reports the lost connection.
@@ -33,8 +39,6 @@ export class PostgresConnection {
       throw new ResourceError('NO_CONNECTION', message, { cause: error });
     }
     try {
-      // Unqualified names then resolve only to the system catalog, and table names are printed with their schema.
-      await this.query('set search_path to pg_catalog');
       const [row] = await this.query("select current_setting('server_version') as version");
       return String(row?.['version']).split(' ')[0] ?? '';
     } catch (error) {
@@ -43,8 +47,28 @@ export class PostgresConnection {
     }
   }
 
-  /** Runs a statement and returns its rows. */
+  /** Runs a statement and returns its rows. Outside {@link transaction}, the statement must only read. */
   async query(sql: string, values: unknown[] = []): Promise<readonly Row[]> {
+    if (this.#inTransaction) return await this.#send(sql, values);
+    try {
+      await this.#begin();
+      return await this.#send(sql, values);
+    } finally {
+      await this.#rollBack();
+    }
+  }
+
+  async #begin(): Promise<void> {
+    // Unqualified names then resolve only to the system catalog, and table names are printed with their schema.
+    await this.#send(`begin; set local search_path to pg_catalog; set local statement_timeout to ${this.#timeoutMs}`);
+  }
+
+  async #rollBack(): Promise<void> {
+    // The rollback fails if the connection is lost, but then the server has already rolled back.
+    await this.#send('rollback').catch(() => undefined);
+  }
+
+  async #send(sql: string, values: unknown[] = []): Promise<readonly Row[]> {
     try {
       // Only a query without parameters may contain several statements, as a migration does.
       const { rows } = await (values.length === 0 ? this.#client.query(sql) : this.#client.query(sql, values));
@@ -68,17 +92,19 @@ export class PostgresConnection {
 
   /** Runs `work` in a transaction. If the commit fails, the error's outcome is `unknown`. */
   async transaction<T>(work: () => Promise<T>): Promise<T> {
-    await this.query('begin');
     let value: T;
+    this.#inTransaction = true;
     try {
+      await this.#begin();
       value = await work();
     } catch (error) {
-      // The rollback fails if the connection is lost, but then the server has already rolled back.
-      await this.query('rollback').catch(() => undefined);
+      await this.#rollBack();
       throw error;
+    } finally {
+      this.#inTransaction = false;
     }
     try {
-      await this.query('commit');
+      await this.#send('commit');
     } catch (error) {
       throw new ResourceError('REFUSED', `${driverMessage(error)}; check whether the change was committed`, {
         outcome: 'unknown',
@@ -97,6 +123,7 @@ export class PostgresConnection {
 /** Advice to append to an error, by SQLSTATE. */
 const ADVICE: Readonly<Record<string, string>> = {
   '25006': '; this server is a standby or is read-only: connect to the primary',
-  '42501': '; connect as the owner of the fencing schema, or as a superuser',
+  '42501':
+    '; connect as the owner of the fencing schema, or as a superuser. That owner can allow reading with fence migrate --grant ROLE',
   '57014': '; find the lock holder in pg_stat_activity, or raise --timeout-ms',
 };

@@ -13,26 +13,40 @@ import type {
   StoredFence,
   OpenOptions,
 } from '../../admin/store.js';
+import { literal } from '../transaction.js';
 import { diagnoseServer } from './check-server.js';
 import { diagnoseRoles, diagnoseTables } from './check-tables.js';
 import { type Client, PostgresConnection } from './connection.js';
 
 const DRIVER = 'pg';
+const MAX_ROLE_BYTES = 63;
 /** The number of fences read per query. */
 const PAGE = 1_000;
 const SELECT = `select f.domain, f.token::text as token, f.issuer, f.incarnation, ${iso('f.raised_at')} as raised_at from fencing.fence f`;
 
-/** PostgreSQL as a resource for `fencepost fence`. It connects through the `pg` package of the user's project. */
+/** PostgreSQL as a resource for `fencepost fence`. It connects through the `pg` package. */
 export const postgres: SchemaKind = {
   schemes: ['postgres', 'postgresql'],
   addressFormat: 'postgres://USER@HOST:PORT/DATABASE',
   migration: () => migrationOf(sqlFilesOf('postgres')),
+  grant: grantStatement,
   addressError: (address) => (URL.canParse(address) ? undefined : 'is not a URL; write special characters as %XX'),
   async open(address, options) {
-    const connection = new PostgresConnection(clientFor(address, options), displayAddressOf(address));
+    const connection = new PostgresConnection(
+      clientFor(address, options),
+      displayAddressOf(address),
+      options.timeoutMs,
+    );
     return new PostgresStore(connection, await connection.open());
   },
 };
+
+function grantStatement(role: string): string {
+  // The server would silently truncate a longer name, which may be the name of another role.
+  if (role === '' || Buffer.byteLength(role) > MAX_ROLE_BYTES)
+    throw new TypeError(`must be the name of a role, of 1 to ${MAX_ROLE_BYTES} bytes`);
+  return `select fencing.grant_access(${literal(role)});`;
+}
 
 function clientFor(address: string, { folder, timeoutMs }: OpenOptions): Client {
   const { Client } = loadDriver(DRIVER, folder) as { readonly Client?: new (config: object) => Client };
@@ -40,7 +54,6 @@ function clientFor(address: string, { folder, timeoutMs }: OpenOptions): Client 
   return new Client({
     connectionString: address,
     connectionTimeoutMillis: timeoutMs,
-    statement_timeout: timeoutMs,
     application_name: 'fencepost fence',
   });
 }
@@ -65,10 +78,11 @@ class PostgresStore implements FenceStore {
     this.name = `PostgreSQL ${version}, ${connection.displayAddress}`;
   }
 
-  async migrate() {
+  async migrate(grantee?: string) {
     return await this.#connection.transaction(async () => {
       const before = await this.#version();
       await this.#connection.query(postgres.migration().sql);
+      if (grantee !== undefined) await this.#connection.query(grantStatement(grantee));
       return before;
     });
   }

@@ -1,0 +1,101 @@
+/** Tests the setup of a PostgreSQL database as a team would do it: by `DATABASE_URL`, without a project, via a pooler. */
+import { tmpdir } from 'node:os';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { postgresFence } from '../../../src/guard/postgres/index.js';
+import { PGBOUNCER, PgBouncer } from '../../servers/pgbouncer.js';
+import { POSTGRES, PostgresServer } from '../../servers/postgres.js';
+import { run } from '../kit.js';
+
+const LEASE = { domain: 'orders/eu', token: 5n, cluster: 'prod', incarnation: 'a' };
+
+/** Runs `fencepost fence …` in a folder that has no driver. */
+const fence = (line: string, url?: string) =>
+  run(`fence ${line}`, undefined, { folder: tmpdir(), environment: { DATABASE_URL: url } });
+
+describe('without a server', () => {
+  it('migrate --print needs at most a scheme, and defaults to PostgreSQL', async () => {
+    const postgres = (await fence('migrate --print --at postgres://db/shop')).out;
+    const mysql = (await fence('migrate --print --at mysql://db/shop')).out;
+    expect(postgres).not.toBe(mysql);
+    expect(await fence('migrate --print')).toMatchObject({ code: 0, out: postgres });
+    expect(await fence('migrate --print --at mysql')).toMatchObject({ code: 0, out: mysql });
+    expect(await fence('migrate --print', 'mysql2://db/shop')).toMatchObject({ code: 0, out: mysql });
+    expect(await fence('migrate --print --at postgres', 'mysql://db/shop')).toMatchObject({ code: 0, out: postgres });
+  });
+
+  it.each([
+    ['show', undefined, '--at is missing: give the address of the resource'],
+    ['show', 'mongodb://ops:secret@db/shop', 'DATABASE_URL must be one of'],
+    ['migrate --print --at oracle', undefined, '--at must be one of'],
+    ['show --grant app', 'postgres://db/shop', '--grant applies only to migrate'],
+    ['migrate --grant app', 'redis://db', '--grant applies only to PostgreSQL, MySQL and MariaDB'],
+    [`migrate --grant ${'a'.repeat(64)}`, 'postgres://db/shop', '--grant must be the name of a role, of 1 to 63 bytes'],
+  ])('%s with %s is a usage error', async (line, url, problem) => {
+    const { code, err } = await fence(line, url);
+    expect(code).toBe(2);
+    expect(err).toContain(problem);
+    expect(err).not.toContain('secret');
+  });
+});
+
+const [kind] = POSTGRES;
+
+describe.skipIf(kind?.bin === undefined || !PGBOUNCER.isHere)(`on ${kind?.name} through ${PGBOUNCER.name}`, () => {
+  let server: PostgresServer;
+  let pooler: PgBouncer;
+
+  beforeAll(async () => {
+    if (kind === undefined) throw new Error('no server');
+    server = await PostgresServer.start(kind);
+    // With one server connection, the next client gets whatever the command has left behind.
+    pooler = await PgBouncer.start(server, 1);
+    await server.pool().query(`create role app login; create role "Odd';role" login`);
+  }, 120_000);
+  afterAll(async () => {
+    await pooler[Symbol.asyncDispose]();
+    await server[Symbol.asyncDispose]();
+  });
+
+  it('migrate --grant changes nothing for an unknown role', async () => {
+    const { code, err } = await fence('migrate --grant ap', pooler.url());
+    expect(code).toBe(3);
+    expect(err).toContain('role ap does not exist: create it first');
+    await expect(postgresFence(pooler.pool('app')).open(LEASE)).rejects.toMatchObject({ code: 'NOT_MIGRATED' });
+  });
+
+  it('migrate --grant lets the role use the guard and read the fences, but not lower one', async () => {
+    const guard = postgresFence(pooler.pool('app'));
+    await fence('migrate', pooler.url());
+    await expect(guard.open(LEASE)).rejects.toMatchObject({ code: 'NOT_GRANTED' });
+    const { out } = await fence(
+      'migrate --grant app --json',
+      pooler.url().replace('postgres:', 'postgresql+psycopg2:'),
+    );
+    expect(JSON.parse(out)).toMatchObject({ granted: 'app' });
+    expect((await guard.open(LEASE)).status).toBe('applied');
+    expect(await fence('show', pooler.url('app'))).toMatchObject({
+      code: 0,
+      out: expect.stringContaining('orders/eu') as string,
+    });
+    expect((await fence('reset orders/eu 1 --note x', pooler.url('app'))).err).toContain('permission denied');
+    await expect(pooler.pool('app').query('update fencing.fence set token = 1')).rejects.toThrow('permission denied');
+  });
+
+  it("migrate --print --grant prints SQL that treats the role's name as text", async () => {
+    await server.pool().query((await fence("migrate --print --grant Odd';role")).out);
+    expect((await postgresFence(server.pool({ user: "Odd';role" })).open(LEASE)).status).toBe('applied');
+  });
+
+  it("no subcommand changes the settings of the pooler's connection", async () => {
+    const pool = pooler.pool();
+    const settings = async () =>
+      (await pool.query<object>("select current_setting('search_path') a, current_setting('statement_timeout') b"))
+        .rows;
+    const before = await settings();
+    for (const line of ['migrate', 'show', 'reset orders/eu 4 --note x', 'doctor']) {
+      expect((await fence(line, pooler.url())).out).toMatch(/orders\/eu|PostgreSQL/);
+      expect(await settings()).toEqual(before);
+    }
+    expect(before).toEqual([{ a: '"$user", public', b: '0' }]);
+  });
+});
