@@ -106,9 +106,12 @@ const WAITS = 'echo $$ > "$DIR/pid"; while :; do sleep 0.02; done';
 
 describe('a command that ends by itself', () => {
   it('receives the domain and token, passes its exit code through, and frees the domain', async () => {
-    const run = sh('--holder worker-a', 'echo "$FENCING_DOMAIN $FENCING_TOKEN $FENCING_CLUSTER"; exit 7');
+    const run = sh(
+      '--holder worker-a',
+      'echo "$FENCING_DOMAIN $FENCING_TOKEN $FENCING_CLUSTER $FENCING_ISSUER"; exit 7',
+    );
     expect(await run.code).toBe(7);
-    expect(run.out).toMatch(new RegExp(`^${domain} \\d{16} test\\n$`));
+    expect(run.out).toMatch(new RegExp(`^${domain} \\d{16} test fencepost:test\\n$`));
     expect(run.err).toBe('');
     await take();
   });

@@ -17,6 +17,8 @@ if (domain === undefined || !/^\d+$/.test(steps) || rest.length > 0) {
 
 const client = connect({ endpoints: ENDPOINTS });
 const pool = new pg.Pool();
+// Without a listener, the loss of an idle connection ends the process.
+pool.on('error', console.warn);
 const fence = postgresFence(pool, { limitMs: TTL_MS });
 
 console.log(`waiting for ${domain}`);
