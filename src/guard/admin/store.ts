@@ -67,9 +67,10 @@ export interface FenceStore {
   readonly name: string;
   /**
    * Upgrades the schema to this package's version, and is idempotent. Returns the previous version, or undefined if
-   * there was no schema. Does nothing for resources that need no schema.
+   * there was no schema. Does nothing for resources that need no schema. Then applies
+   * {@link ResourceKind.grant} for `grantee`, if one is given.
    */
-  migrate(): Promise<number | undefined>;
+  migrate(grantee?: string): Promise<number | undefined>;
   /** Lists all fences, sorted by domain. */
   fences(): AsyncIterable<StoredFence>;
   /** Returns the domain's fence, or undefined if it has none. */
@@ -107,6 +108,11 @@ export interface ResourceKind {
   readonly addressFormat: string;
   /** Returns the SQL that `migrate` applies, or undefined if the resource needs no schema. */
   migration(): Migration | undefined;
+  /**
+   * Returns the SQL that grants a role what an application needs. Throws a TypeError for an unusable name. It is absent
+   * if the resource has no such privileges.
+   */
+  grant?(role: string): string;
   /** Validates an address that has one of `schemes`. Returns the problem, or undefined if the address is valid. */
   addressError(address: string): string | undefined;
   /** Connects to the resource. Rejects with a `ResourceError`. */
