@@ -15,7 +15,13 @@ import { MailServer } from '../support/mail-server.js';
 import { freePorts } from '../support/ports.js';
 import { snippetsIn, UserProject } from '../support/snippets.js';
 
-const PAGES = [...readdirSync('docs/guards').map((name) => `docs/guards/${name}`), 'README.md'].map((page) => ({
+/** The pages for ORMs have their own tests, beside those of their guards. */
+const PAGES = [
+  ...readdirSync('docs/guards')
+    .filter((name) => !name.endsWith('orms.md'))
+    .map((name) => `docs/guards/${name}`),
+  'README.md',
+].map((page) => ({
   page,
   text: readFileSync(page, 'utf8'),
 }));

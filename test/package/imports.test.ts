@@ -84,7 +84,7 @@ describe('the other exports', () => {
     ['postgres', 'outbox', 'create table if not exists fencing.outbox'],
     ['postgres', 'protect', 'create or replace function fencing.protect'],
     ['mysql', 'fencing', 'create table if not exists fencing_fence'],
-    ['mysql', 'protect', 'create or replace procedure fencing_protect'],
+    ['mysql', 'protect', '\nfencing_protect('],
   ])('guard/%s/%s.sql is exported and listed in the files of the package', (guard, name, line) => {
     const path = createRequire(import.meta.url).resolve(`fencepost/guard/${guard}/${name}.sql`);
     expect(readFileSync(path, 'utf8')).toContain(line);

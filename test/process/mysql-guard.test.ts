@@ -1,10 +1,10 @@
-/** Runs the stale-holder scenario of `database-guards.ts` on MariaDB. */
+/** Runs the stale-holder scenario of `database-guards.ts` on MariaDB and MySQL. */
 import { describe } from 'vitest';
 import { FencedDatabase } from '../guard/mysql/database.js';
-import { MARIADB } from '../servers/mariadb.js';
+import { MARIADB_AND_MYSQL } from '../servers/mariadb.js';
 import { describeStoppedWorker } from './database-guards.js';
 
-describe.each(MARIADB)('$name', (kind) => {
+describe.each(MARIADB_AND_MYSQL)('$name', (kind) => {
   describe.skipIf(kind.program === undefined)('mysqlFence, mysqlRows', () => {
     describeStoppedWorker('mysql-worker.mjs', 'ER_LOCK_WAIT_TIMEOUT', async () => {
       const db = await FencedDatabase.start(kind, []);

@@ -1,23 +1,24 @@
 /**
- * Runs Debian's MariaDB (`apt-get install mariadb-server`) for tests. Each server has its own folder and port. MariaDB
- * does not run as root, so under root it runs as the user `nobody`.
+ * Runs Debian's MariaDB (`apt-get install mariadb-server`) or MySQL 8 for tests. Each server has its own folder and
+ * port. Neither runs as root, so under root they run as the user `nobody`.
  */
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
+import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { chown, mkdtemp, rm } from 'node:fs/promises';
+import { chown, cp, mkdtemp, rename, rm, stat } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import type * as mysql2 from 'mysql2/promise';
 import { freePorts } from '../support/ports.js';
 
 export type { Pool, PoolConnection, PoolOptions } from 'mysql2/promise';
 
-/** A MariaDB installation, which may be missing. */
+/** A MariaDB or MySQL installation, which may be missing. */
 export interface MariadbKind {
   /** The name for test titles. It lists any missing dependency. */
   readonly name: string;
-  /** The path of `mariadbd`, or undefined if the server cannot run on this machine. */
+  readonly product: 'MariaDB' | 'MySQL';
+  /** The path of the server program, or undefined if the server cannot run on this machine. */
   readonly program: string | undefined;
 }
 
@@ -29,20 +30,68 @@ const ROOT = process.getuid?.() === 0;
 /** The limit for a server's start. Only a broken run reaches it. */
 const LIMIT_MS = 60_000;
 
-/** The only supported installation. It is listed even if it is missing. */
+/** MariaDB alone. It is listed even if it is missing. */
 export const MARIADB: readonly MariadbKind[] = [
   [PROGRAM, '/usr/bin/mariadb-install-db', '/usr/bin/mariadb', DRIVER].every((path) => existsSync(path))
-    ? { name: "Debian's MariaDB", program: PROGRAM }
+    ? { name: "Debian's MariaDB", product: 'MariaDB', program: PROGRAM }
     : {
         name: "Debian's MariaDB (missing: apt-get install mariadb-server, npm ci --prefix test/servers)",
+        product: 'MariaDB',
         program: undefined,
       },
+];
+
+const MYSQLD = join(process.env['FENCEPOST_MYSQL_BIN'] ?? '/nonexistent', 'mysqld');
+
+/** MySQL alone. It is listed even if it is missing. */
+export const MYSQL: MariadbKind = [MYSQLD, DRIVER].every((path) => existsSync(path))
+  ? { name: 'MySQL 8', product: 'MySQL', program: MYSQLD }
+  : {
+      name: 'MySQL 8 (missing: FENCEPOST_MYSQL_BIN, a world-readable folder with mysqld and mysql)',
+      product: 'MySQL',
+      program: undefined,
+    };
+
+/** Both servers that the guard supports. */
+export const MARIADB_AND_MYSQL: readonly MariadbKind[] = [...MARIADB, MYSQL];
+
+/** Settings that make MySQL start sooner, and keep it from opening the fixed port of its X protocol. */
+const MYSQL_FLAGS = [
+  '--mysqlx=OFF',
+  '--innodb-redo-log-capacity=8M',
+  '--innodb-doublewrite=OFF',
+  '--auto-generate-certs=OFF',
 ];
 
 /** Wraps a command so that it runs as a non-root user and is killed when this process exits for any reason. */
 function command(program: string, args: readonly string[]): [string, string[]] {
   const who = ROOT ? [`--reuid=${NOBODY}`, `--regid=${NOBODY}`, '--clear-groups'] : [];
   return ['setpriv', [...who, '--pdeathsig', 'KILL', '--', program, ...args]];
+}
+
+/** Runs a program that creates the data directory in `home`. */
+function install(home: string, program: string, more: readonly string[]): void {
+  const flags = ['--no-defaults', `--datadir=${join(home, 'data')}`, `--tmpdir=${home}`, ...more];
+  const { status, stdout, stderr } = spawnSync(...command(program, flags), { cwd: home, encoding: 'utf8' });
+  if (status !== 0) throw new Error(`${program} failed: ${stderr}${stdout}`);
+}
+
+/** Creates MySQL's data directory in `home`. That takes seconds, so later servers get a copy of the first one. */
+async function createMysqlData(home: string): Promise<void> {
+  const data = join(home, 'data');
+  const cached = resolve(import.meta.dirname, `../../.cache/mysql-data-${(await stat(MYSQLD)).size}`);
+  if (existsSync(cached)) {
+    await cp(cached, data, { recursive: true });
+    if (ROOT) execFileSync('chown', ['-R', `${NOBODY}:${NOBODY}`, data]);
+    return;
+  }
+  install(home, MYSQLD, [...MYSQL_FLAGS, '--initialize-insecure', '--innodb-flush-method=nosync']);
+  // This file holds the server's id, which must differ between a primary and its replica.
+  await rm(join(data, 'auto.cnf'));
+  const partial = `${cached}-${process.pid}`;
+  await cp(data, partial, { recursive: true });
+  // The rename fails if another test has filled the cache first.
+  await rename(partial, cached).catch(() => rm(partial, { recursive: true }));
 }
 
 /** A server. Use with `await using`. */
@@ -54,12 +103,18 @@ export class MariadbServer implements AsyncDisposable {
     readonly user: string;
     readonly database: string;
   };
+  /** The path of the server's own command-line client. */
+  readonly client: string;
+  readonly #program: string;
   readonly #home: string;
   readonly #flags: readonly string[];
   readonly #pools: mysql2.Pool[] = [];
   #child: ChildProcess | undefined;
 
-  private constructor(home: string, port: number, settings: readonly string[]) {
+  private constructor(program: string, home: string, port: number, settings: readonly string[]) {
+    const isMysql = program === MYSQLD;
+    this.client = isMysql ? join(dirname(program), 'mysql') : 'mariadb';
+    this.#program = program;
     this.#home = home;
     this.#flags = [
       '--no-defaults',
@@ -69,6 +124,7 @@ export class MariadbServer implements AsyncDisposable {
       '--bind-address=127.0.0.1',
       `--socket=${join(home, 'socket')}`,
       `--pid-file=${join(home, 'pid')}`,
+      ...(isMysql ? [...MYSQL_FLAGS, '--skip-log-bin'] : []),
       ...settings.map((each) => `--${each}`),
     ];
     this.connection = { host: '127.0.0.1', port, user: 'root', database: 'app' };
@@ -79,7 +135,7 @@ export class MariadbServer implements AsyncDisposable {
    * committed data survives a crash of the process but not of the machine.
    */
   static async start(
-    { name, program }: MariadbKind,
+    { name, product, program }: MariadbKind,
     settings: readonly string[] = ['innodb-flush-log-at-trx-commit=2'],
   ): Promise<MariadbServer> {
     if (program === undefined) throw new Error(name);
@@ -87,13 +143,9 @@ export class MariadbServer implements AsyncDisposable {
     if (ROOT) await chown(home, NOBODY, NOBODY);
     const [port = 0] = await freePorts(1);
     try {
-      const flags = ['--no-defaults', `--datadir=${join(home, 'data')}`, `--tmpdir=${home}`, '--skip-test-db'];
-      const made = spawnSync(
-        ...command('/usr/bin/mariadb-install-db', [...flags, '--auth-root-authentication-method=normal']),
-        { cwd: home, encoding: 'utf8' },
-      );
-      if (made.status !== 0) throw new Error(`mariadb-install-db failed: ${made.stderr}${made.stdout}`);
-      const server = new MariadbServer(home, port, settings);
+      if (product === 'MySQL') await createMysqlData(home);
+      else install(home, '/usr/bin/mariadb-install-db', ['--skip-test-db', '--auth-root-authentication-method=normal']);
+      const server = new MariadbServer(program, home, port, settings);
       await server.run();
       server.apply('create database app', '');
       return server;
@@ -105,7 +157,10 @@ export class MariadbServer implements AsyncDisposable {
 
   /** Starts the server on its existing data, for example after {@link kill}. */
   async run(): Promise<void> {
-    const child = spawn(...command(PROGRAM, this.#flags), { cwd: this.#home, stdio: ['ignore', 'ignore', 'pipe'] });
+    const child = spawn(...command(this.#program, this.#flags), {
+      cwd: this.#home,
+      stdio: ['ignore', 'ignore', 'pipe'],
+    });
     this.#child = child;
     await ready(child);
   }
@@ -115,12 +170,23 @@ export class MariadbServer implements AsyncDisposable {
     await this.#end('SIGKILL');
   }
 
-  /** Runs SQL as the superuser. It uses the `mariadb` command, which understands `delimiter`. */
-  apply(sql: string, database = this.connection.database): void {
+  /**
+   * Runs SQL as the superuser, through a command-line client, which understands `delimiter`. Returns the rows without
+   * headings. `client` is the program, followed by any further flags.
+   */
+  apply(
+    sql: string,
+    database = this.connection.database,
+    [client = this.client, ...more]: readonly string[] = [],
+  ): string {
     const { host, port, user } = this.connection;
-    const flags = ['--no-defaults', `--host=${host}`, `--port=${port}`, `--user=${user}`, '--protocol=tcp', database];
-    const { status, stderr } = spawnSync('mariadb', flags, { input: sql, encoding: 'utf8' });
-    if (status !== 0) throw new Error(`mariadb failed: ${stderr}`);
+    const flags = ['--no-defaults', `--host=${host}`, `--port=${port}`, `--user=${user}`, '--protocol=tcp', '-Nrs'];
+    const { status, stdout, stderr } = spawnSync(client, [...flags, ...more, database], {
+      input: sql,
+      encoding: 'utf8',
+    });
+    if (status !== 0) throw new Error(`${client} failed: ${stderr}`);
+    return stdout;
   }
 
   /** Creates a connection pool that is closed with the server. `more` holds extra driver options. */
@@ -155,17 +221,17 @@ async function ready(child: ChildProcess): Promise<void> {
   await new Promise<void>((done, fail) => {
     const timer = setTimeout(() => {
       child.kill('SIGKILL');
-      fail(new Error(`MariaDB did not start: ${log}`));
+      fail(new Error(`the server did not start: ${log}`));
     }, LIMIT_MS);
     child.once('error', fail);
     child.once('exit', () => {
       clearTimeout(timer);
-      fail(new Error(`MariaDB exited: ${log}`));
+      fail(new Error(`the server exited: ${log}`));
     });
     child.stderr?.setEncoding('utf8').on('data', (text: string) => {
-      if (log.includes('mariadbd: ready for connections')) return;
+      if (log.includes('d: ready for connections')) return;
       log += text;
-      if (!log.includes('mariadbd: ready for connections')) return;
+      if (!log.includes('d: ready for connections')) return;
       clearTimeout(timer);
       child.removeAllListeners('exit');
       done();

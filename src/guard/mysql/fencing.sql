@@ -1,9 +1,9 @@
--- Fencing for MariaDB 10.6 and later with InnoDB, for clients in any language. Version 1.
+-- Fencing for MySQL 8.0.29 and later and MariaDB 10.6 and later, with InnoDB, for clients in any language. Version 2.
 --
--- Apply this file to the database that holds the guarded tables, with a client that supports `delimiter`. It is
--- idempotent: it creates missing objects and replaces the procedures. It fails if a newer version is installed.
+-- `fencepost fence migrate` applies this file to the database that holds the guarded tables. So can any client that
+-- supports `delimiter`. The file is idempotent and keeps existing grants. It fails if a newer version is installed.
 -- To make tables reject unfenced writes, also apply protect.sql:
---   cat fencing.sql protect.sql | mariadb app
+--   cat fencing.sql protect.sql | mysql app
 -- The procedures run with the privileges of the account that applies the file. Do not use the account of the
 -- application.
 --
@@ -19,10 +19,19 @@
 --   FT004  The token equals the fence but is from another incarnation.
 --   FT005  The token is too far above the fence.
 --   FT006  fencing_advance was called outside a transaction.
+--
+-- Version comments hold the code for one server: those marked M! run only on MariaDB, and those marked !80029 only on
+-- MySQL. No server runs those marked !999999. Their quotes make a client take the statement for a string, because the
+-- client of MySQL 8.0 would otherwise remove MariaDB's comments. Such a statement must contain no other double quote.
+--
+-- MariaDB replaces existing procedures. MySQL keeps them: it can only drop one, which would revoke its grants.
 
 set @fencing_mode = @@session.sql_mode;
--- A procedure always runs in the SQL mode in which it was created, regardless of its caller.
-set session sql_mode = 'STRICT_ALL_TABLES,NO_ENGINE_SUBSTITUTION,ERROR_FOR_DIVISION_BY_ZERO';
+-- A procedure always runs in the SQL mode in which it was created, regardless of its caller. On an unsupported server
+-- the invalid mode stops the script before it creates anything; SIGNAL cannot be conditional outside a procedure.
+set session sql_mode = if(/*!999999 " */ /*M!100600 true or */ /*!80029 true or */ false /*!999999 " */,
+  'STRICT_ALL_TABLES,NO_ENGINE_SUBSTITUTION,ERROR_FOR_DIVISION_BY_ZERO',
+  'fencing needs MariaDB 10.6 or MySQL 8.0.29 or later and a client that sends version comments');
 
 create table if not exists fencing_settings (
   only_row tinyint not null default 1 primary key check (only_row = 1),
@@ -56,24 +65,33 @@ create table if not exists fencing_history (
   note text character set utf8mb4 not null
 ) engine = InnoDB;
 
--- The fences in readable form. Some clients display binary columns in hexadecimal.
-create or replace view fencing_fences as
-  select convert(domain using utf8mb4) collate utf8mb4_nopad_bin as domain, token, convert(issuer using utf8mb4) as issuer,
-    convert(incarnation using utf8mb4) as incarnation, raised_at
-  from fencing_fence where token > 0;
-
 delimiter //
 
 drop procedure if exists fencing_install //
 create procedure fencing_install()
 begin
-  if exists (select 1 from fencing_settings s where s.version > 1) then
+  if exists (select 1 from fencing_settings s where s.version > 2) then
     signal sqlstate '45000' set message_text = 'this database has a newer version of fencing: apply the newer file';
   end if;
-  insert into fencing_settings (version) values (1) on duplicate key update version = 1;
+  insert into fencing_settings (version) values (2) on duplicate key update version = 2;
 end //
 call fencing_install() //
 drop procedure fencing_install //
+
+-- The fences in readable form. Some clients display binary columns in hexadecimal.
+create or replace view fencing_fences as
+  select convert(domain using utf8mb4)
+      collate /*!999999 " */ /*M! utf8mb4_nopad_bin */ /*!80029 utf8mb4_0900_bin */ /*!999999 " */ as domain,
+    token, convert(issuer using utf8mb4) as issuer, convert(incarnation using utf8mb4) as incarnation, raised_at
+  from fencing_fence where token > 0 //
+
+-- Whether two issuers are the same; null if either is null. A bare cluster name, such as prod, means fencepost:prod.
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_same_issuer(p_one varbinary(2048), p_other varbinary(2048), out o_same boolean)
+begin
+  set o_same = if(locate(':', p_one) > 0, p_one, concat('fencepost:', p_one))
+    = if(locate(':', p_other) > 0, p_other, concat('fencepost:', p_other));
+end /*!999999 " */ //
 
 -- Raises the fence of a domain to this token, unless a higher token was accepted. The fence stays locked until the
 -- transaction ends. A rejection is reported in `o_status`, not as an error: the values are applied, stale, issuer,
@@ -82,13 +100,15 @@ drop procedure fencing_install //
 --
 -- The row is first written, which locks it, and then read. The affected-rows count is not used, because it depends on
 -- the connection flags of the client.
-create or replace procedure fencing_try_advance(
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_try_advance(
   p_domain varchar(255) character set utf8mb4, p_token bigint, p_issuer varchar(512) character set utf8mb4,
   p_incarnation varchar(512) character set utf8mb4,
   out o_status varchar(16), out o_token bigint, out o_issuer varbinary(512), out o_incarnation varbinary(512)
 )
 begin
   declare v_cap bigint;
+  declare v_same boolean;
   if p_domain is null or p_domain = '' or p_token is null or p_token < 1 then
     signal sqlstate '22023' set message_text = 'not a lease: domain must have 1 to 255 bytes, token must be 1 to 2^63 - 1';
   end if;
@@ -100,7 +120,8 @@ begin
     signal sqlstate '45000' set message_text = 'fencing_settings is empty: apply fencing.sql again';
   end if;
 
-  if o_issuer <> p_issuer then
+  call fencing_same_issuer(o_issuer, p_issuer, v_same);
+  if not v_same then
     set o_status = 'issuer';
   elseif o_token > p_token then
     set o_status = 'stale';
@@ -117,20 +138,66 @@ begin
       where f.domain = p_domain;
     end if;
   end if;
-end //
+end /*!999999 " */ //
 
--- Counts the statements that have begun or ended a transaction on this connection. An unchanged count identifies the
--- same transaction. DDL also ends a transaction, but is not counted.
-create or replace procedure fencing_count_ends(out o_ends varchar(64))
+-- Identifies the current transaction of this connection. MariaDB counts the statements that have begun or ended one;
+-- DDL also ends a transaction, but is not counted. MySQL has no such counters in a table, so there the Performance
+-- Schema gives the transaction's number. The result is `unknown` if that is off, or hidden from the owner.
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_count_ends(out o_ends varchar(64))
 begin
+  /*M!
   select concat(sum(s.variable_value), '/', @@session.autocommit) into o_ends from information_schema.session_status s
   where s.variable_name in ('COM_BEGIN', 'COM_COMMIT', 'COM_ROLLBACK', 'COM_XA_START', 'COM_XA_COMMIT', 'COM_XA_ROLLBACK');
-end //
+  */
+  /*!80029
+  declare continue handler for 1142, 1143 begin end;
+  set o_ends = 'unknown';
+  if @@global.performance_schema then
+    select coalesce(max(t.event_id), 'unknown') into o_ends from performance_schema.events_transactions_current t
+    where t.thread_id = ps_current_thread_id() and t.state = 'ACTIVE';
+  end if;
+  */
+end /*!999999 " */ //
+
+-- Discards the claims of earlier transactions. A claim tells the triggers of protected tables which token a domain was
+-- advanced to. Session variables outlive the transaction, so the claims are tagged with the current one.
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_tag_claims()
+begin
+  declare v_tag varbinary(64) default @fencing_claimed_in;
+  declare v_ends varbinary(64);
+  call fencing_count_ends(v_ends);
+  if v_tag is null or v_tag not in (v_ends, 'fencing_enter') then
+    set @fencing_claims = '{}', @fencing_claimed_in = v_ends;
+  end if;
+end /*!999999 " */ //
+
+-- Records a claim. MySQL fixes the type of a session variable at a statement's first run, so the procedures copy
+-- session variables into local ones or cast them.
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_claim(p_domain varchar(255) character set utf8mb4, p_token bigint)
+begin
+  declare v_claims longtext character set utf8mb4 default @fencing_claims;
+  set @fencing_claims = json_set(v_claims, concat('$.', json_quote(p_domain)), cast(p_token as char)),
+    @fencing_judged = null;
+end /*!999999 " */ //
+
+-- Fails with FT006 unless a transaction is open. MySQL has no variable for that, but both servers reject SET
+-- TRANSACTION inside a transaction, with error 1568.
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_require_transaction()
+begin
+  declare exit handler for 1568 begin end;
+  set transaction read write;
+  signal sqlstate 'FT006' set message_text = 'call fencing_advance inside a transaction, as its first statement';
+end /*!999999 " */ //
 
 -- Like fencing_try_advance, but raises an error unless the token is accepted. It must be the first statement of its
 -- transaction: an earlier read would fix a snapshot that misses the last commits of the previous holder. Concurrent
 -- first uses of a domain can deadlock (error 1213); retry the transaction in that case.
-create or replace procedure fencing_advance(
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_advance(
   p_domain varchar(255) character set utf8mb4, p_token bigint, p_issuer varchar(512) character set utf8mb4,
   p_incarnation varchar(512) character set utf8mb4
 )
@@ -139,9 +206,8 @@ begin
   declare v_token bigint;
   declare v_issuer, v_incarnation varbinary(512);
   declare v_message text character set utf8mb4;
-  declare v_ends varchar(64);
-  if @@session.in_transaction = 0 and @@session.autocommit = 1 then
-    signal sqlstate 'FT006' set message_text = 'call fencing_advance inside a transaction, as its first statement';
+  if @@session.autocommit = 1 then
+    call fencing_require_transaction();
   end if;
   call fencing_try_advance(p_domain, p_token, p_issuer, p_incarnation, v_status, v_token, v_issuer, v_incarnation);
   if v_status = 'stale' then
@@ -157,163 +223,47 @@ begin
     set v_message = left(concat('token ', p_token, ' is too far above the fence ', v_token, ' of ', p_domain), 128);
     signal sqlstate 'FT005' set message_text = v_message;
   end if;
-  -- Record the claim for the triggers of protected tables. Session variables outlive the transaction, so the claim is
-  -- tagged with the current transaction.
-  call fencing_count_ends(v_ends);
-  if not @fencing_claimed_in <=> v_ends then
-    set @fencing_claims = '{}', @fencing_claimed_in = v_ends;
-  end if;
-  set @fencing_claims = json_set(@fencing_claims, concat('$."', p_domain, '"'), cast(p_token as char)),
-    @fencing_judged = null;
-end //
+  call fencing_tag_claims();
+  call fencing_claim(p_domain, p_token);
+end /*!999999 " */ //
 
 -- Limits how long a transaction can block the next holder to `p_ms` milliseconds (at least 1500), even if the client
 -- hangs. The idle timeout is a third of `p_ms`, in whole seconds and at least one. Half of the remainder is the
 -- statement timeout. The other half, `o_work_ms`, is the time for the work, which the client must enforce itself.
 -- Existing lower limits are kept. The limits apply to this connection from its next statement on.
-create or replace procedure fencing_limit_transaction(p_ms integer, out o_work_ms integer)
+--
+-- MySQL has weaker means. Its idle timeout also closes a connection that idles outside a transaction. Its statement
+-- timeout covers only SELECT, so for other statements only each wait for a lock is limited.
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_limit_transaction(p_ms integer, out o_work_ms integer)
 begin
   declare v_idle integer default greatest(floor(p_ms / 3000), 1);
   if p_ms is null or p_ms < 1500 then
     signal sqlstate '22023' set message_text = 'fencing_limit_transaction: the limit must be at least 1500 milliseconds';
   end if;
   set o_work_ms = floor((p_ms - 1000 * v_idle) / 2);
-  set session
-    idle_transaction_timeout = if(@@session.idle_transaction_timeout between 1 and v_idle, @@session.idle_transaction_timeout, v_idle),
-    -- If set, these two override idle_transaction_timeout.
-    idle_write_transaction_timeout = if(@@session.idle_write_transaction_timeout between 1 and v_idle,
-      @@session.idle_write_transaction_timeout, v_idle),
-    idle_readonly_transaction_timeout = if(@@session.idle_readonly_transaction_timeout between 1 and v_idle,
-      @@session.idle_readonly_transaction_timeout, v_idle),
+  /*M!
+  -- Each of these timeouts overrides the more general ones, so it must not exceed them.
+  set v_idle = least(v_idle, coalesce(nullif(@@session.idle_transaction_timeout, 0), @@session.wait_timeout));
+  set session idle_transaction_timeout = v_idle,
+    idle_write_transaction_timeout = least(v_idle, coalesce(nullif(@@session.idle_write_transaction_timeout, 0), v_idle)),
+    idle_readonly_transaction_timeout = least(v_idle, coalesce(nullif(@@session.idle_readonly_transaction_timeout, 0), v_idle)),
     max_statement_time = if(@@session.max_statement_time > 0 and @@session.max_statement_time < o_work_ms / 1000,
       @@session.max_statement_time, o_work_ms / 1000);
-end //
+  */
+  /*!80029
+  set session wait_timeout = cast(least(@@session.wait_timeout, v_idle) as unsigned),
+    max_execution_time = cast(least(o_work_ms, coalesce(nullif(@@session.max_execution_time, 0), o_work_ms)) as unsigned),
+    innodb_lock_wait_timeout = cast(least(@@session.innodb_lock_wait_timeout, (o_work_ms + 999) div 1000) as unsigned),
+    lock_wait_timeout = cast(least(@@session.lock_wait_timeout, (o_work_ms + 999) div 1000) as unsigned);
+  */
+end /*!999999 " */ //
 
--- Begins a guarded transaction, which the client must end with fencing_leave. It waits up to `p_ms` for the fences,
--- advances them and limits the transaction to `p_ms`.
---
--- `p_leases` is a JSON array of objects with domain, token (as a string), issuer and incarnation. The domains must be
--- distinct, and all clients must list them in the same order to avoid deadlocks. Once the first fence is locked, the
--- wait for the others counts towards `p_ms`.
---
--- Returns one row. Names in it are hex-encoded, so the character set of the connection cannot alter them. Unless the
--- status is `applied`, the transaction has already been rolled back.
---
--- Transactions with an equal token run concurrently: they take a shared lock, and a raise takes an exclusive one.
--- InnoDB grants locks in request order, so a stream of stale holders cannot starve their successor. With Galera a lock
--- covers only one server, so there every transaction writes the fence row.
-create or replace procedure fencing_enter(
-  p_ms integer, p_isolation varchar(20), p_leases longtext character set utf8mb4
-)
-begin
-  declare v_count integer default json_length(p_leases);
-  declare v_at integer default 0;
-  declare v_domain varchar(255) character set utf8mb4;
-  declare v_token, v_fence bigint;
-  declare v_issuer, v_incarnation varchar(512) character set utf8mb4;
-  declare v_fence_issuer, v_fence_incarnation, v_earlier varbinary(512);
-  declare v_status varchar(16);
-  declare v_shared boolean default false;
-  declare v_work integer;
-  declare v_left integer default p_ms;
-  declare v_stood datetime(6);
-
-  -- Do not commit a transaction that a previous user left open on this connection.
-  rollback and no chain no release;
-  set @fencing_autocommit = @@session.autocommit,
-    @fencing_lock_wait = @@session.innodb_lock_wait_timeout,
-    @fencing_idle = @@session.idle_transaction_timeout,
-    @fencing_idle_write = @@session.idle_write_transaction_timeout,
-    @fencing_idle_readonly = @@session.idle_readonly_transaction_timeout,
-    @fencing_statement = @@session.max_statement_time,
-    -- These claims are valid until fencing_leave.
-    @fencing_claims = '{}', @fencing_claimed_in = 'fencing_enter', @fencing_judged = null;
-  -- A deadlock or DDL ends the transaction. With autocommit on, later statements would commit without a fence. With it
-  -- off they stay uncommitted, and fencing_leave rolls them back.
-  set session autocommit = 0;
-  set session innodb_lock_wait_timeout = least(@@session.innodb_lock_wait_timeout, ceil(p_ms / 1000));
-  if @fencing_local is null then
-    -- Cached for the session, because this query takes longer than the rest of the procedure.
-    select count(*) = 0 into @fencing_local from information_schema.global_variables g
-      where g.variable_name = 'WSREP_ON' and g.variable_value = 'ON';
-  end if;
-
-  -- A separate transaction chooses the lock mode, rejects stale tokens without waiting, and creates missing rows. Two
-  -- transactions that both lock a missing row would deadlock on inserting it. The isolation level is set explicitly,
-  -- because at read uncommitted this check could see a raise that is later rolled back.
-  set transaction isolation level read committed;
-  while v_at < v_count and v_status is null do
-    set v_domain = json_unquote(json_extract(p_leases, concat('$[', v_at, '].domain'))),
-      v_token = cast(json_unquote(json_extract(p_leases, concat('$[', v_at, '].token'))) as signed),
-      v_issuer = json_unquote(json_extract(p_leases, concat('$[', v_at, '].issuer'))),
-      v_incarnation = json_unquote(json_extract(p_leases, concat('$[', v_at, '].incarnation'))),
-      v_fence = null, v_fence_issuer = null, v_fence_incarnation = null;
-    select f.token, f.issuer, f.incarnation into v_fence, v_fence_issuer, v_fence_incarnation
-      from fencing_fence f where f.domain = v_domain;
-    if v_fence is null then
-      insert ignore into fencing_fence (domain, token) values (v_domain, 0);
-      commit and no chain no release;
-      set transaction isolation level read committed;
-    elseif v_fence > v_token and coalesce(v_fence_issuer, v_issuer) <=> v_issuer then
-      set v_status = 'stale';
-    end if;
-    set v_at = v_at + 1;
-  end while;
-  set v_shared = v_count = 1 and @fencing_local
-    and v_fence <=> v_token and v_fence_issuer <=> v_issuer and v_fence_incarnation <=> v_incarnation;
-  commit and no chain no release;
-
-  if p_isolation = 'serializable' then set transaction isolation level serializable;
-  elseif p_isolation = 'read committed' then set transaction isolation level read committed;
-  else set transaction isolation level repeatable read;
-  end if;
-  start transaction;
-  -- The savepoint disappears if the transaction ends early, which fencing_leave detects.
-  savepoint fencing_guard;
-  if v_shared and v_status is null then
-    select f.token, f.issuer, f.incarnation into v_fence, v_fence_issuer, v_fence_incarnation
-      from fencing_fence f where f.domain = v_domain lock in share mode;
-    if v_fence = v_token and v_fence_issuer <=> v_issuer and v_fence_incarnation <=> v_incarnation then
-      set v_status = 'applied', @fencing_claims = json_object(v_domain, cast(v_token as char));
-    end if;
-  end if;
-  if v_status is null then
-    set v_at = 0, v_status = 'applied';
-    while v_at < v_count and v_status = 'applied' do
-      set v_domain = json_unquote(json_extract(p_leases, concat('$[', v_at, '].domain'))),
-        v_token = cast(json_unquote(json_extract(p_leases, concat('$[', v_at, '].token'))) as signed),
-        v_issuer = json_unquote(json_extract(p_leases, concat('$[', v_at, '].issuer'))),
-        v_incarnation = json_unquote(json_extract(p_leases, concat('$[', v_at, '].incarnation')));
-      call fencing_try_advance(v_domain, v_token, v_issuer, v_incarnation, v_status, v_fence, v_fence_issuer,
-        v_fence_incarnation);
-      set @fencing_claims = json_set(@fencing_claims, concat('$."', v_domain, '"'), cast(v_token as char));
-      if v_earlier is null and v_status = 'applied' and v_fence_incarnation <> v_incarnation then
-        set v_earlier = v_fence_incarnation;
-      end if;
-      set v_at = v_at + 1;
-      if v_count > 1 and v_status = 'applied' then
-        set v_stood = coalesce(v_stood, sysdate(6)),
-          v_left = least(p_ms, p_ms - timestampdiff(microsecond, v_stood, sysdate(6)) div 1000);
-        if v_left < 1500 then
-          signal sqlstate 'HY000' set mysql_errno = 1205, message_text = 'fencing_enter: timed out waiting for the fences';
-        end if;
-        set session innodb_lock_wait_timeout = least(@@session.innodb_lock_wait_timeout, greatest((v_left - 1500) div 1000, 1));
-      end if;
-    end while;
-  end if;
-
-  if v_status = 'applied' then
-    call fencing_limit_transaction(v_left, v_work);
-  else
-    call fencing_leave(false);
-  end if;
-  select v_status as status, v_at - 1 as at, cast(v_fence as char) as fence, hex(v_fence_issuer) as issuer,
-    hex(v_fence_incarnation) as incarnation, hex(v_earlier) as earlier, v_work as work_ms;
-end //
-
--- Ends the transaction that fencing_enter began, and restores the settings of the connection. A commit fails with error
--- 1305 (no such savepoint) if a statement has already ended that transaction. Later writes are then not committed.
-create or replace procedure fencing_leave(p_commit boolean)
+-- Ends the transaction of fencing_enter or fencing_join, and restores the settings of the connection. A commit fails
+-- with error 1305 (no such savepoint) if a statement has already ended that transaction. Later writes are then not
+-- committed.
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_leave(p_commit boolean)
 begin
   if p_commit then
     release savepoint fencing_guard;
@@ -321,26 +271,245 @@ begin
   else
     rollback and no chain no release;
   end if;
-  set session autocommit = @fencing_autocommit,
-    innodb_lock_wait_timeout = @fencing_lock_wait,
-    idle_transaction_timeout = @fencing_idle,
-    idle_write_transaction_timeout = @fencing_idle_write,
-    idle_readonly_transaction_timeout = @fencing_idle_readonly,
-    max_statement_time = @fencing_statement;
-  set @fencing_claims = null, @fencing_claimed_in = null, @fencing_judged = null;
-end //
+  if @fencing_autocommit is not null then
+    set session autocommit = cast(@fencing_autocommit as unsigned),
+      innodb_lock_wait_timeout = cast(@fencing_lock_wait as unsigned);
+    /*M!
+    set session idle_transaction_timeout = @fencing_idle, idle_write_transaction_timeout = @fencing_idle_write,
+      idle_readonly_transaction_timeout = @fencing_idle_readonly, max_statement_time = @fencing_statement;
+    */
+    /*!80029
+    set session wait_timeout = cast(@fencing_idle as unsigned), max_execution_time = cast(@fencing_statement as unsigned),
+      lock_wait_timeout = cast(@fencing_table_wait as unsigned);
+    */
+  end if;
+  -- These are not saved if the transaction began under version 1, during an upgrade.
+  if @fencing_completion is not null then
+    set session completion_type = cast(@fencing_completion as char),
+      net_read_timeout = cast(@fencing_net_read as unsigned), net_write_timeout = cast(@fencing_net_write as unsigned);
+  end if;
+  set @fencing_autocommit = null, @fencing_completion = null,
+    @fencing_claims = null, @fencing_claimed_in = null, @fencing_judged = null;
+end /*!999999 " */ //
+
+-- Saves the settings that fencing_leave restores, and prepares the connection to wait up to `p_ms` for a fence.
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_prepare(p_ms integer)
+begin
+  /*M!
+  set @fencing_idle = @@session.idle_transaction_timeout, @fencing_idle_write = @@session.idle_write_transaction_timeout,
+    @fencing_idle_readonly = @@session.idle_readonly_transaction_timeout, @fencing_statement = @@session.max_statement_time;
+  */
+  /*!80029
+  set @fencing_idle = @@session.wait_timeout, @fencing_statement = @@session.max_execution_time,
+    @fencing_table_wait = @@session.lock_wait_timeout;
+  */
+  set @fencing_lock_wait = @@session.innodb_lock_wait_timeout, @fencing_autocommit = @@session.autocommit,
+    @fencing_net_read = @@session.net_read_timeout, @fencing_net_write = @@session.net_write_timeout,
+    @fencing_completion = @@session.completion_type,
+    -- These claims are valid until fencing_leave.
+    @fencing_claims = '{}', @fencing_claimed_in = 'fencing_enter', @fencing_judged = null;
+  -- A deadlock or DDL ends the transaction. With autocommit on, later statements would commit without a fence. With it
+  -- off they stay uncommitted, and fencing_leave rolls them back.
+  set session autocommit = 0;
+  set session innodb_lock_wait_timeout = cast(least(@@session.innodb_lock_wait_timeout, (p_ms + 999) div 1000) as unsigned);
+  -- Whether only this server accepts writes. Cached for the session, because the query is slow.
+  if @fencing_local is null then
+    select count(*) = 0 into @fencing_local from /*M! information_schema.global_variables */ /*!80029 performance_schema.global_variables */ g
+    where g.variable_name = 'wsrep_on' and g.variable_value = 'ON'
+      or g.variable_name = 'group_replication_single_primary_mode' and g.variable_value = 'OFF';
+  end if;
+end /*!999999 " */ //
+
+-- Reads the lease at index `p_at` of a JSON array.
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_lease_at(
+  p_leases longtext character set utf8mb4, p_at integer, out o_domain varchar(255) character set utf8mb4, out o_token bigint,
+  out o_issuer varchar(512) character set utf8mb4, out o_incarnation varchar(512) character set utf8mb4
+)
+begin
+  set o_domain = json_unquote(json_extract(p_leases, concat('$[', p_at, '].domain'))),
+    o_token = cast(json_unquote(json_extract(p_leases, concat('$[', p_at, '].token'))) as signed),
+    o_issuer = json_unquote(json_extract(p_leases, concat('$[', p_at, '].issuer'))),
+    o_incarnation = json_unquote(json_extract(p_leases, concat('$[', p_at, '].incarnation')));
+end /*!999999 " */ //
+
+-- Advances and claims the fences of `p_leases` up to the first rejection. `o_at` is the index of the last lease that
+-- was tried, and the next three outputs hold its previous fence. Unless `p_ms` is null, the transaction is then limited
+-- to `p_ms`; once the first fence is locked, the wait for the others counts towards that limit.
+--
+-- `p_raised` says that the fence is probably at the lease's token already. Such transactions take a shared lock and run
+-- concurrently, whereas a raise takes an exclusive one. New requests queue behind a waiting one, so a stream of stale
+-- holders cannot starve their successor. With several primaries a lock covers only one server, so there every
+-- transaction writes the fence row.
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_lock(
+  p_ms integer, p_raised boolean, p_leases longtext character set utf8mb4,
+  out o_status varchar(16), out o_at integer, out o_fence bigint, out o_issuer varbinary(512),
+  out o_incarnation varbinary(512), out o_earlier varbinary(512), out o_work_ms integer
+)
+begin
+  declare v_count integer default json_length(p_leases);
+  declare v_domain varchar(255) character set utf8mb4;
+  declare v_token bigint;
+  declare v_issuer, v_incarnation varchar(512) character set utf8mb4;
+  declare v_same boolean;
+  declare v_left integer default p_ms;
+  declare v_stood datetime(6);
+  set o_status = 'applied', o_at = -1;
+  while o_at < v_count - 1 and o_status = 'applied' do
+    set o_at = o_at + 1, v_same = false;
+    call fencing_lease_at(p_leases, o_at, v_domain, v_token, v_issuer, v_incarnation);
+    if p_raised and v_count = 1 and @fencing_local then
+      select f.token, f.issuer, f.incarnation into o_fence, o_issuer, o_incarnation
+        from fencing_fence f where f.domain = v_domain lock in share mode;
+      call fencing_same_issuer(o_issuer, v_issuer, v_same);
+      set v_same = coalesce(v_same, o_issuer <=> v_issuer);
+    end if;
+    if v_same and o_fence > v_token then
+      set o_status = 'stale';
+    elseif not (v_same and o_fence <=> v_token and o_incarnation <=> v_incarnation) then
+      call fencing_try_advance(v_domain, v_token, v_issuer, v_incarnation, o_status, o_fence, o_issuer, o_incarnation);
+    end if;
+    if o_status = 'applied' then
+      call fencing_claim(v_domain, v_token);
+      if o_earlier is null and o_incarnation <> v_incarnation then
+        set o_earlier = o_incarnation;
+      end if;
+      if v_count > 1 and p_ms is not null then
+        set v_stood = coalesce(v_stood, sysdate(6)),
+          v_left = least(p_ms, p_ms - timestampdiff(microsecond, v_stood, sysdate(6)) div 1000);
+        if v_left < 1500 then
+          signal sqlstate 'HY000' set mysql_errno = 1205, message_text = 'fencing_enter: timed out waiting for the fences';
+        end if;
+        set session innodb_lock_wait_timeout =
+          cast(least(@@session.innodb_lock_wait_timeout, greatest((v_left - 1500) div 1000, 1)) as unsigned);
+      end if;
+    end if;
+  end while;
+  if o_status = 'applied' and p_ms is not null then
+    call fencing_limit_transaction(v_left, o_work_ms);
+    -- A client that pauses in the middle of a statement or a result is not idle, so it needs these limits.
+    set session net_read_timeout = cast(least(@@session.net_read_timeout, greatest(v_left div 3000, 1)) as unsigned),
+      net_write_timeout = cast(least(@@session.net_write_timeout, greatest(v_left div 3000, 1)) as unsigned);
+  end if;
+end /*!999999 " */ //
+
+-- Begins a guarded transaction, which the client must end with fencing_leave. It waits up to `p_ms` for the fences,
+-- advances them and limits the transaction to `p_ms`.
+--
+-- `p_leases` is a JSON array of objects with domain, token (as a string), issuer and incarnation. The domains must be
+-- distinct, and all clients must list them in the same order to avoid deadlocks.
+--
+-- Returns one row. Names in it are hex-encoded, so the character set of the connection cannot alter them. Unless the
+-- status is `applied`, the transaction has already been rolled back.
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_enter(
+  p_ms integer, p_isolation varchar(20), p_leases longtext character set utf8mb4
+)
+begin
+  declare v_at integer default -1;
+  declare v_domain varchar(255) character set utf8mb4;
+  declare v_token, v_fence bigint;
+  declare v_issuer, v_incarnation varchar(512) character set utf8mb4;
+  declare v_fence_issuer, v_fence_incarnation, v_earlier varbinary(512);
+  declare v_status varchar(16);
+  declare v_same boolean;
+  declare v_work integer;
+  -- After an error, a client that pauses would keep the fences locked so far without a limit.
+  declare exit handler for sqlexception begin call fencing_leave(false); resignal; end;
+
+  -- Do not commit a transaction that a previous user left open on this connection.
+  rollback and no chain no release;
+  call fencing_prepare(p_ms);
+
+  -- A separate transaction chooses the lock mode, rejects stale tokens without waiting, and creates missing rows. Two
+  -- transactions that both lock a missing row would deadlock on inserting it. The isolation level is set explicitly,
+  -- because at read uncommitted this check could see a raise that is later rolled back.
+  commit and no chain no release;
+  set transaction isolation level read committed;
+  while v_at < json_length(p_leases) - 1 and v_status is null do
+    set v_at = v_at + 1, v_fence = null, v_fence_issuer = null, v_fence_incarnation = null;
+    call fencing_lease_at(p_leases, v_at, v_domain, v_token, v_issuer, v_incarnation);
+    select f.token, f.issuer, f.incarnation into v_fence, v_fence_issuer, v_fence_incarnation
+      from fencing_fence f where f.domain = v_domain;
+    call fencing_same_issuer(v_fence_issuer, v_issuer, v_same);
+    if v_fence is null then
+      insert ignore into fencing_fence (domain, token) values (v_domain, 0);
+      commit and no chain no release;
+      set transaction isolation level read committed;
+    elseif v_fence > v_token and (v_same or v_fence_issuer is null) then
+      set v_status = 'stale';
+    end if;
+  end while;
+  commit and no chain no release;
+
+  if v_status is null then
+    if p_isolation = 'serializable' then set transaction isolation level serializable;
+    elseif p_isolation = 'read committed' then set transaction isolation level read committed;
+    else set transaction isolation level repeatable read;
+    end if;
+    start transaction;
+    -- The savepoint disappears if the transaction ends early, which fencing_leave detects.
+    savepoint fencing_guard;
+    call fencing_lock(p_ms,
+      v_fence <=> v_token and coalesce(v_same, v_fence_issuer <=> v_issuer) and v_fence_incarnation <=> v_incarnation,
+      p_leases, v_status, v_at, v_fence, v_fence_issuer, v_fence_incarnation, v_earlier, v_work);
+  end if;
+  if v_status <> 'applied' then
+    call fencing_leave(false);
+  end if;
+  select v_status as status, v_at as at, cast(v_fence as char) as fence, hex(v_fence_issuer) as issuer,
+    hex(v_fence_incarnation) as incarnation, hex(v_earlier) as earlier, v_work as work_ms;
+end /*!999999 " */ //
+
+-- Like fencing_enter, for a transaction that a library such as an ORM has begun. Not every library can read the rows of
+-- a procedure, so the result is stored as JSON in @fencing_report. `p_raised` is described at fencing_lock.
+--
+-- If `p_ms` is null, no setting changes and nothing is rolled back, and the library ends the transaction. Otherwise
+-- fencing_leave must end it.
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_join(p_ms integer, p_raised boolean, p_leases longtext character set utf8mb4)
+begin
+  declare v_status varchar(16);
+  declare v_at, v_work integer;
+  declare v_fence bigint;
+  declare v_issuer, v_incarnation, v_earlier varbinary(512);
+  call fencing_require_transaction();
+  if p_ms is null then
+    call fencing_tag_claims();
+    call fencing_lock(null, false, p_leases, v_status, v_at, v_fence, v_issuer, v_incarnation, v_earlier, v_work);
+  else
+    begin
+      declare exit handler for sqlexception begin call fencing_leave(false); resignal; end;
+      call fencing_prepare(p_ms);
+      -- Some libraries roll back on their own, after a deadlock or a timeout, and return the connection to their pool.
+      -- This setting makes such a rollback close the connection, so that nobody inherits the changed settings.
+      set session completion_type = 'RELEASE';
+      savepoint fencing_guard;
+      call fencing_lock(p_ms, p_raised, p_leases, v_status, v_at, v_fence, v_issuer, v_incarnation, v_earlier, v_work);
+      if v_status <> 'applied' then
+        call fencing_leave(false);
+      end if;
+    end;
+  end if;
+  set @fencing_report = json_object('status', v_status, 'at', v_at, 'fence', cast(v_fence as char), 'issuer', hex(v_issuer),
+    'incarnation', hex(v_incarnation), 'earlier', hex(v_earlier));
+end /*!999999 " */ //
 
 -- Returns the fence of a domain, with hex-encoded names. Returns no row if the domain has no fence.
-create or replace procedure fencing_show(p_domain varchar(255) character set utf8mb4)
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_show(p_domain varchar(255) character set utf8mb4)
 begin
   select cast(f.token as char) as token, hex(f.issuer) as issuer, hex(f.incarnation) as incarnation
   from fencing_fence f where f.domain = p_domain and f.token > 0;
-end //
+end /*!999999 " */ //
 
 -- For operators: raises or lowers a fence, for example after it accepted a token that was never granted. Lowering it
 -- lets every holder of a token at or above the new value write again. `p_note` gives the reason. Returns one row with
 -- `token_before`, which is null if there was no fence. Runs in its own transaction.
-create or replace procedure fencing_reset(
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_reset(
   p_domain varchar(255) character set utf8mb4, p_token bigint, p_note text character set utf8mb4,
   p_issuer varchar(512) character set utf8mb4, p_incarnation varchar(512) character set utf8mb4
 )
@@ -360,12 +529,13 @@ begin
     values (session_user(), p_domain, nullif(v_token, 0), p_token, v_issuer, coalesce(p_issuer, v_issuer), p_note);
   commit;
   select cast(nullif(v_token, 0) as char) as token_before;
-end //
+end /*!999999 " */ //
 
--- For operators: makes the fence accept tokens only from this issuer (`fencepost:` followed by the cluster name). The
+-- For operators: makes the fence accept tokens only from this issuer (such as fencepost:prod or etcd:prod). The
 -- fence keeps its token, so the new issuer must grant higher ones. Returns one row with `done`, which is 0 if there is
 -- no fence. Runs in its own transaction.
-create or replace procedure fencing_allow_issuer(
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_allow_issuer(
   p_domain varchar(255) character set utf8mb4, p_issuer varchar(512) character set utf8mb4, p_note text character set utf8mb4
 )
 begin
@@ -384,13 +554,12 @@ begin
   end if;
   commit;
   select v_token is not null as done;
-end //
+end /*!999999 " */ //
 
 delimiter ;
 
 set session sql_mode = @fencing_mode;
 
--- Grant an application the procedures that it needs:
---   grant execute on procedure app.fencing_enter to app;
--- Do the same for fencing_leave, fencing_advance and fencing_show, and for fencing_limit_transaction if the application
--- calls it directly. Reserve fencing_reset, fencing_allow_issuer and the tables for the owner.
+-- `fencepost fence migrate --grant USER` grants an application what it needs: EXECUTE on fencing_enter, fencing_join,
+-- fencing_leave, fencing_advance, fencing_limit_transaction and fencing_show, and SELECT on fencing_fences and
+-- fencing_settings. Reserve the other procedures and tables for the owner.

@@ -1,13 +1,14 @@
 /**
- * Guards for InnoDB tables in MariaDB 10.6 and later, through `mysql2/promise`.
+ * Guards for InnoDB tables in MySQL 8.0.29 and later and MariaDB 10.6 and later.
  *
- * - {@link mysqlFence} keeps one fence per domain in a separate table, and guards any transaction. It needs the
- *   procedures from this package's `fencing.sql` in the same database.
+ * - {@link mysqlFence} keeps one fence per domain in a separate table, and guards any transaction on a pool of
+ *   `mysql2/promise`. It needs the procedures that `fencepost fence migrate` creates in the same database.
+ * - {@link mysqlTransactions} does the same for the transactions of another library, such as an ORM.
  * - {@link mysqlRows} keeps the fence in the guarded row. It is cheaper, but guards only single-row updates.
  *
  * These guards do not protect:
  *
- * - writes that bypass the guard, unless the table is protected with `fencing_protect`;
+ * - writes that bypass the guard, unless the table is protected (see `protect.sql`);
  * - reads outside a guarded transaction, and effects outside the database;
  * - tables with a non-transactional engine;
  * - two processes that share one token from each other;
@@ -16,7 +17,8 @@
  *
  * @packageDocumentation
  */
-import { admit, checkLease, type Fence, issuerOf, leasesOf, namedIssuer } from '../core/fence.js';
+import { checkLease, type Fence, issuerOf, leasesOf, namedIssuer } from '../core/fence.js';
+import { observerOf, type ObserverOptions } from '../core/observer.js';
 import { type Attempt, withRetries } from '../core/retry.js';
 import {
   checkOptions,
@@ -27,7 +29,9 @@ import {
   WorkTimeoutError,
 } from '../core/sql.js';
 import { openTenure } from '../core/tenure.js';
-import type { FencedLease, Outcome, Rejected, Stale } from '../core/types.js';
+import type { FencedLease, Outcome } from '../core/types.js';
+import { type EnterResult, leasesLiteral, MIN_LIMIT_MS, rejectionOutcome } from './enter.js';
+import { checkPool } from './pool.js';
 import {
   DOES_NOT_EXIST,
   errnoOf,
@@ -41,7 +45,12 @@ import {
   TransactionHandle,
 } from './transaction.js';
 
+export type { TransactionAdapter, TransactionFence, TransactionTenure, TransactionWork } from '../core/adapter.js';
 export type { Fence } from '../core/fence.js';
+export type { GuardEvent, ObserverOptions } from '../core/observer.js';
+export { FenceError, isStale, SetupError } from '../core/sql-errors.js';
+export { mysqlTransactions } from './adapter.js';
+export type { MysqlTransactionsOptions } from './adapter.js';
 export type {
   FencedTransaction,
   MysqlConnection,
@@ -56,18 +65,19 @@ export type { MysqlRows, RowChange, RowTable, RowTenure } from './rows.js';
 export type { Applied, FencedLease, Missing, Outcome, Rejected, Retry, Stale } from '../core/types.js';
 
 /** Options for {@link mysqlFence}. */
-export interface MysqlFenceOptions {
+export interface MysqlFenceOptions extends ObserverOptions {
   /**
    * How long a transaction may block the next holder once it has locked the fence, in milliseconds: an integer from
    * 2 000 to 3 600 000. Default: 3 000, the minimum lease TTL. Do not set it above your lease's TTL.
    *
-   * A third of it, rounded down to whole seconds but at least one, becomes `idle_transaction_timeout`. The server
-   * closes a connection that idles for that long in the transaction, even if this process is paused. Half of the
-   * remainder is the limit for the work, and also for each statement (`max_statement_time`).
+   * A third of it, rounded down to whole seconds but at least one, is the idle timeout. The server closes a connection
+   * that idles for that long in the transaction, even if this process is paused. Half of the remainder is the limit for
+   * the work, and also for each statement. MySQL can limit only a `select` and each wait for a lock, so a slow write
+   * can block the next holder for longer there.
    */
   readonly limitMs?: number;
   /**
-   * The isolation level of guarded transactions. Default: `repeatable read`, as in MariaDB. Every level is safe: the
+   * The isolation level of guarded transactions. Default: `repeatable read`, as in the server. Every level is safe: the
    * fence is locked before the work reads, so the work sees all commits of earlier holders.
    */
   readonly isolation?: 'read committed' | 'repeatable read' | 'serializable';
@@ -83,7 +93,7 @@ export interface MysqlTenure {
   run<T>(work: MysqlWork<T>): Promise<Outcome<T>>;
 }
 
-/** A guard for one MariaDB database, with one fence per domain. Create it with {@link mysqlFence}. */
+/** A guard for one MySQL or MariaDB database, with one fence per domain. Create it with {@link mysqlFence}. */
 export interface MysqlFence {
   /**
    * Starts a tenure by raising the fence to the lease's token. Call it before reading any data. Otherwise the previous
@@ -98,7 +108,8 @@ export interface MysqlFence {
    * `work`. The outcome is `retry` after five attempts, or if earlier holders lock the fence for longer than `limitMs`.
    *
    * If `work` throws or exceeds its time limit, or the database reports another error, `run` rolls back and throws.
-   * It throws a TypeError for an invalid lease. In two cases `run` throws although data may have been committed:
+   * It throws a TypeError for an invalid lease, and a {@link SetupError} if the database is not set up. In two cases
+   * `run` throws although data may have been committed:
    *
    * - The connection is lost or `max_statement_time` expires during the commit. Check the data before retrying.
    * - `work` commits indirectly, for example in a procedure. The writes before that commit persist and were fenced.
@@ -108,8 +119,9 @@ export interface MysqlFence {
   /** Returns the domain's fence, or undefined if it has none. SQL clients may have omitted issuer and incarnation. */
   fence(domain: string): Promise<Partial<Fence> | undefined>;
   /**
-   * Moves a domain to another cluster: its fence then accepts tokens only from `cluster`. The fence keeps its token, so
-   * the new cluster must issue higher ones; bootstrap it with `--floor`. Returns false if the domain has no fence.
+   * Moves a domain to another issuer: its fence then accepts tokens only from `cluster`, which is a cluster's name or a
+   * full issuer such as `etcd:prod`. The fence keeps its token, so the new issuer must grant higher ones; bootstrap a
+   * cluster with `--floor`. Returns false if the domain has no fence.
    *
    * This is an operator action and needs the privilege to call `fencing_allow_issuer`. `note` must not be empty; it is
    * recorded in `fencing_history` as the reason.
@@ -125,20 +137,22 @@ export interface MysqlFence {
   reset(lease: FencedLease, note: string): Promise<void>;
 }
 
-const MIN_LIMIT_MS = 2_000;
-
 /**
- * Creates a guard for the pool's database, with one fence per domain. Apply `fencing.sql` to the database first.
- * Throws a TypeError if an option is invalid.
+ * Creates a guard for the pool's database, with one fence per domain. Run `fencepost fence migrate` on the database
+ * first. Throws a TypeError if an option is invalid, or if `pool` is not a pool of `mysql2/promise`.
  */
 export function mysqlFence(pool: MysqlPool, options: MysqlFenceOptions = {}): MysqlFence {
   const { limitMs = DEFAULT_LIMIT_MS, isolation = 'repeatable read' } = options;
   checkOptions(limitMs, isolation, MIN_LIMIT_MS);
+  checkPool('mysqlFence', pool, ['getConnection', 'query']);
+  const observe = observerOf(options);
 
   const run = async <T>(given: FencedLease | readonly FencedLease[], work: MysqlWork<T>): Promise<Outcome<T>> => {
     const leases = leasesOf(given);
-    const begin = beginStatement(leases, limitMs, isolation);
-    return withRetries(() => runAttempt(pool, leases, begin, work, limitMs));
+    // A single call locks the fences and sets the time limits, so a client that pauses cannot hold a fence without a
+    // limit. It waits for the fence up to `limitMs`, the time that an earlier holder may need.
+    const begin = `call fencing_enter(${limitMs}, '${isolation}', ${leasesLiteral(leases)})`;
+    return observe(leases, await withRetries(() => runAttempt(pool, leases, begin, work, limitMs)));
   };
 
   return {
@@ -163,33 +177,6 @@ export function mysqlFence(pool: MysqlPool, options: MysqlFenceOptions = {}): My
   };
 }
 
-/**
- * Builds the statement that begins the transaction, locks the fences and sets the time limits. It is a single call, so
- * a client that pauses cannot hold a fence without a limit. It waits for the fence up to `limitMs`, the time that an
- * earlier holder may need.
- */
-function beginStatement(leases: readonly FencedLease[], limitMs: number, isolation: string): string {
-  const list = leases.map((lease) => ({
-    domain: lease.domain,
-    token: lease.token.toString(),
-    issuer: issuerOf(lease),
-    incarnation: lease.incarnation,
-  }));
-  return `call fencing_enter(${limitMs}, '${isolation}', ${literal(JSON.stringify(list))})`;
-}
-
-/** The row that `fencing_enter` returns. Issuer and incarnations are hex-encoded. */
-interface EnterResult {
-  readonly status: 'applied' | 'stale' | Rejected['reason'];
-  /** The index of the rejected lease. */
-  readonly at: number | string;
-  readonly fence: string;
-  readonly issuer: string | null;
-  readonly incarnation: string | null;
-  readonly earlier: string | null;
-  readonly work_ms: number | string;
-}
-
 async function runAttempt<T>(
   pool: MysqlPool,
   leases: readonly FencedLease[],
@@ -206,10 +193,12 @@ async function runAttempt<T>(
   try {
     const [row] = await rowsOf(connection, begin);
     begun = true;
-    const entered = row as unknown as EnterResult;
+    const entered = row as unknown as EnterResult & { readonly work_ms: number | string };
     if (entered.status !== 'applied') {
+      // This throws for a result that it cannot read, and the transaction may then be open.
+      const rejection = rejectionOutcome(entered, leases);
       reusable = true;
-      return rejectionOutcome(entered, leases);
+      return rejection;
     }
     const workMs = Number(entered.work_ms);
     const value = await runWork(() => work(handle.tx), workMs, limitMs).finally(() => {
@@ -245,25 +234,4 @@ async function runAttempt<T>(
     if (reusable) connection.release();
     else connection.destroy();
   }
-}
-
-/** Builds the outcome for a lease that the server rejected. It repeats the comparison to get the standard messages. */
-function rejectionOutcome(
-  { status, at, fence, issuer, incarnation }: EnterResult,
-  leases: readonly FencedLease[],
-): Stale | Rejected {
-  const lease = leases[Number(at)];
-  if (lease === undefined) throw new Error(`fencing_enter rejected lease ${at}, but was given only ${leases.length}`);
-  const stored = {
-    token: BigInt(fence),
-    issuer: decodeHex(issuer) ?? issuerOf(lease),
-    incarnation: decodeHex(incarnation) ?? lease.incarnation,
-  };
-  const verdict = admit(stored, lease);
-  if (verdict.status !== 'admitted') return verdict;
-  const message =
-    `token ${lease.token} of ${lease.domain} is further above its fence, ${fence}, than max_jump in fencing_settings allows. ` +
-    'If this really is the most recently granted lease, call reset with it.';
-  if (status === 'jump') return { status: 'rejected', reason: 'jump', message };
-  throw new Error(`fencing_enter rejected the lease of ${lease.domain} (${status}), although its fence allows it`);
 }

@@ -1,9 +1,12 @@
-/** The MariaDB guard that stores the fence in the guarded row. */
+/** The MySQL and MariaDB guard that stores the fence in the guarded row. */
+import { shortIssuer } from '../../base/issuer.js';
 import { serializable } from '../../base/json.js';
 import { MAX_JUMP, checkLease, copyLease, issuerOf } from '../core/fence.js';
+import { observerOf } from '../core/observer.js';
 import { retryOnError } from '../core/retry.js';
 import { admitToRow, type RowTable } from '../core/row-fence.js';
 import type { FencedLease, Outcome } from '../core/types.js';
+import { checkPool } from './pool.js';
 import { literal, isRetryable, type MysqlPool, type Row, rowsOf, decodeHex } from './transaction.js';
 
 export type { RowTable } from '../core/row-fence.js';
@@ -59,8 +62,13 @@ export interface MysqlRows {
  *   use {@link mysqlFence}.
  * - The row stores no incarnation, so an equal token from another incarnation is accepted.
  * - The pool must connect to the primary, with `autocommit` on (the default).
+ *
+ * Throws a TypeError if an option is invalid, or if `pool` is not from `mysql2/promise`.
  */
-export function mysqlRows(pool: MysqlPool, { table, key: keyColumn }: RowTable): MysqlRows {
+export function mysqlRows(pool: MysqlPool, options: RowTable): MysqlRows {
+  checkPool('mysqlRows', pool, ['query']);
+  const { table, key: keyColumn } = options;
+  const observe = observerOf(options);
   const name = table.split('.').map(identifier).join('.');
   const key = identifier(keyColumn);
 
@@ -80,13 +88,12 @@ export function mysqlRows(pool: MysqlPool, { table, key: keyColumn }: RowTable):
     return verdict === undefined || verdict.status === 'admitted' ? { status: 'missing' } : verdict;
   };
 
-  const change = async (
-    lease: FencedLease,
+  const update = async (
+    held: FencedLease,
     id: unknown,
     { set, where, values = [] }: RowChange,
   ): Promise<Outcome<undefined>> => {
-    checkLease(lease);
-    const held = copyLease(lease);
+    checkLease(held);
     const { token } = held;
     const issuer = literal(issuerOf(held));
     // `fence_writes` makes every update change the row. Otherwise a no-op update under an equal token would report
@@ -95,7 +102,7 @@ export function mysqlRows(pool: MysqlPool, { table, key: keyColumn }: RowTable):
       `update ${name} set ${set === '' ? '' : `${set}, `}fence_token = ${token}, fence_issuer = ${issuer}, ` +
       `fence_writes = fence_writes + 1 where ${where === undefined ? '' : `(${where}) and `}${key} = ? ` +
       `and fence_token between 0 and ${token} and (fence_token = 0 or ${token} - fence_token <= ${MAX_JUMP}) ` +
-      `and (fence_issuer is null or fence_issuer = ${issuer})`;
+      `and (fence_issuer is null or fence_issuer in (${issuer}, ${literal(shortIssuer(issuerOf(held)))}))`;
     return retryOnError(isRetryable, async (): Promise<Outcome<undefined>> => {
       const [given] = await pool.query({ sql }, [...values, id]);
       const { affectedRows } = given as { readonly affectedRows: number };
@@ -104,19 +111,28 @@ export function mysqlRows(pool: MysqlPool, { table, key: keyColumn }: RowTable):
     });
   };
 
+  const change: MysqlRows['change'] = async (given, id, next) => {
+    const lease = copyLease(given);
+    return observe([lease], await update(lease, id, next));
+  };
+
+  const open = async (lease: FencedLease, id: unknown): Promise<Outcome<RowTenure>> => {
+    const { token } = lease;
+    const raised = await update(lease, id, { set: '' });
+    if (raised.status !== 'applied') return raised;
+    // No lower token can change the row now. A higher token may have been accepted since the raise, so compare again.
+    const found = await read(id, lease);
+    if (found === undefined) return { status: 'missing' };
+    const { row, verdict } = found;
+    if (verdict.status !== 'admitted') return verdict;
+    return { ...raised, value: serializable({ row, token, change: (next) => change(lease, id, next) }) };
+  };
+
   return {
     change,
     async open(given, id) {
       const lease = copyLease(given);
-      const { token } = lease;
-      const raised = await change(lease, id, { set: '' });
-      if (raised.status !== 'applied') return raised;
-      // No lower token can change the row now. A higher token may have been accepted since the raise, so compare again.
-      const found = await read(id, lease);
-      if (found === undefined) return { status: 'missing' };
-      const { row, verdict } = found;
-      if (verdict.status !== 'admitted') return verdict;
-      return { ...raised, value: serializable({ row, token, change: (next) => change(lease, id, next) }) };
+      return observe([lease], await open(lease, id));
     },
   };
 }

@@ -1,4 +1,5 @@
-/** The driver interface of the MariaDB guards, the transaction handle passed to work, and error classification. */
+/** The driver interface of the MySQL guards, the transaction handle passed to work, and error classification. */
+import { codesOf, SetupError } from '../core/sql-errors.js';
 import { NoRowMatchedError } from '../core/sql.js';
 
 /** A statement with driver options that override the pool's. */
@@ -7,6 +8,8 @@ export interface MysqlStatement {
   sql: string;
   /** If false, rows are objects keyed by column name instead of arrays. */
   rowsAsArray?: boolean;
+  /** If false, the columns of a row are not grouped by table. */
+  nestTables?: boolean;
   /** Converts a column value to a JavaScript value. `next` applies the driver's default conversion. */
   typeCast?: (field: unknown, next: () => unknown) => unknown;
 }
@@ -59,7 +62,7 @@ export interface FencedTransaction {
    * Runs one statement in the transaction, and throws any database error.
    *
    * Throws a TypeError for statements that would end the transaction: transaction control, and DDL, which commits
-   * implicitly in MariaDB. Savepoints and temporary tables are allowed.
+   * implicitly. Savepoints and temporary tables are allowed.
    *
    * A failed statement rolls back only itself, so the work may continue. After a deadlock, a lock wait timeout or a
    * snapshot conflict, however, all further statements throw and the guard restarts the transaction.
@@ -74,6 +77,9 @@ export interface FencedTransaction {
 
 /** The work of a guarded transaction. It may be retried, so it must have no effects outside the transaction. */
 export type MysqlWork<T> = (tx: FencedTransaction) => Promise<T> | T;
+
+/** Overrides the options of a pool that change the shape of rows. */
+export const FLAT_ROWS = { rowsAsArray: false, nestTables: false } as const;
 
 /** Matches leading comments. Of an executable comment (`/*!`) it matches only the opener, since the rest is code. */
 const COMMENTS = /^(?:\s+|#[^\n]*(?:\n|$)|--(?:[ \t][^\n]*)?(?:\n|$)|\/\*(?!M?!)[^]*?\*\/|\/\*M?!\d*)+/;
@@ -114,7 +120,7 @@ export class TransactionHandle {
         throw new Error('this transaction is rolled back and accepts no more statements', { cause: this.failure });
       }
       try {
-        const [given] = await connection.query({ sql: text, rowsAsArray: false }, values && [...values]);
+        const [given] = await connection.query({ sql: text, ...FLAT_ROWS }, values && [...values]);
         return resultOf(given, statement);
       } catch (error) {
         if (isRetryable(error) || error instanceof MultiStatementError) this.failure = error as Error;
@@ -171,13 +177,13 @@ export async function rowsOf(
   sql: string,
   values?: unknown[],
 ): Promise<readonly Row[]> {
-  const statement: MysqlStatement = { sql, rowsAsArray: false, typeCast: (_, next) => next() };
+  const statement: MysqlStatement = { sql, ...FLAT_ROWS, typeCast: (_, next) => next() };
   const [given] = await withSetupAdvice(connection.query(statement, values));
   const [first] = Array.isArray(given) ? (given as readonly unknown[]) : [];
   return (Array.isArray(first) ? first : given) as readonly Row[];
 }
 
-/** Returns the MariaDB error number of `error`, or undefined if it has none. */
+/** Returns the server's error number of `error`, or undefined if it has none. */
 export function errnoOf(error: unknown): number | undefined {
   if (typeof error !== 'object' || error === null || !('errno' in error)) return undefined;
   return typeof error.errno === 'number' ? error.errno : undefined;
@@ -185,40 +191,41 @@ export function errnoOf(error: unknown): number | undefined {
 
 /** A lock wait timed out. */
 const LOCK_TIMEOUT = 1205;
-/** A deadlock, and a row that changed after the transaction's snapshot (`innodb_snapshot_isolation`). */
-const CONFLICTS = [1213, 1020];
-/** A statement exceeded `max_statement_time`. */
-const STATEMENT_TIMEOUT = 1969;
+/** A lock wait timeout, a deadlock, and a row that changed after the snapshot (`innodb_snapshot_isolation`). */
+export const CONTENTION = [LOCK_TIMEOUT, 1213, 1020];
+/** A lock wait timeout, and a statement that exceeded MariaDB's `max_statement_time`. */
+export const TIMEOUTS = [LOCK_TIMEOUT, 1969];
 
 /** Whether the error is due to contention, so that the whole transaction may be retried. */
 export function isRetryable(error: unknown): boolean {
-  const errno = errnoOf(error);
-  return errno === LOCK_TIMEOUT || CONFLICTS.includes(errno ?? 0);
+  return CONTENTION.includes(errnoOf(error) ?? 0);
 }
 
 /** Whether the error is a lock wait timeout or a statement timeout. */
 export function isTimeout(error: unknown): boolean {
-  const errno = errnoOf(error);
-  return errno === LOCK_TIMEOUT || errno === STATEMENT_TIMEOUT;
+  return TIMEOUTS.includes(errnoOf(error) ?? 0);
 }
 
 /** The error number for both a missing procedure and a missing savepoint. */
 export const DOES_NOT_EXIST = 1305;
 
-/** Awaits a query. Wraps errors about missing procedures or privileges in an error that gives the remedy. */
-async function withSetupAdvice<T>(response: Promise<T>): Promise<T> {
+/** The account may not call a procedure. The server also reports this for a missing one that it was not granted. */
+const EXECUTE_DENIED = 1370;
+const MIGRATE = 'run fencepost fence migrate --grant USER as the owner of the database';
+
+/** Awaits a query. Throws a {@link SetupError} if procedures or privileges are missing. */
+export async function withSetupAdvice<T>(response: PromiseLike<T>): Promise<T> {
   try {
     return await response;
   } catch (error) {
-    if (errnoOf(error) === DOES_NOT_EXIST && !String(error).includes('fencing_guard')) {
-      throw new Error('the fencing procedures in this database are missing or outdated: apply fencing.sql', {
-        cause: error,
-      });
+    const codes = codesOf(error);
+    if (codes.has(String(DOES_NOT_EXIST)) && !String(error).includes('fencing_guard')) {
+      const message = `the fencing procedures in this database are missing or outdated: ${MIGRATE}`;
+      throw new SetupError('NOT_MIGRATED', message, error);
     }
-    if (errnoOf(error) === 1370) {
-      throw new Error('this account may not call the fencing procedures: see the grants at the end of fencing.sql', {
-        cause: error,
-      });
+    if (codes.has(String(EXECUTE_DENIED))) {
+      const message = `this account may not call the fencing procedures, or they are missing: ${MIGRATE}. Only the owner may call reset and allowIssuer`;
+      throw new SetupError('NOT_GRANTED', message, error);
     }
     throw error;
   }

@@ -1,13 +1,12 @@
-/** Tests that `fencepost fence doctor` on MariaDB reports each problem only while it exists. */
+/** Tests that `fencepost fence doctor` on MariaDB and MySQL reports each problem only while it exists. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { FencedDatabase, MIGRATIONS } from '../../guard/mysql/database.js';
 import { until } from '../../process/cluster.js';
-import { MARIADB, MariadbServer } from '../../servers/mariadb.js';
+import { MARIADB_AND_MYSQL, type MariadbKind, MariadbServer } from '../../servers/mariadb.js';
 import { doctor, fence } from './support.js';
 
-const PROTECT = "call fencing_protect('stock', 'orders/eu')";
-/** The prefix of the trigger names, which contains a hash of the table name. */
-const TRIGGER = 'fencing_908880209a64ea539ae8dc5fdb7e0a91';
+/** Stands for the statements that protect `stock`. */
+const PROTECT = 'protect stock';
 /** The settings of a correctly configured server. */
 const SETTINGS = [
   'log-bin=binlog',
@@ -17,34 +16,69 @@ const SETTINGS = [
   'innodb-flush-log-at-trx-commit=1',
 ];
 
+const INSTRUMENT = 'update performance_schema.setup_instruments set enabled =';
+
+/** What the two servers spell differently. `trigger` is the prefix of the trigger names, with a hash of `stock`. */
+const DIALECTS = {
+  MariaDB: {
+    trigger: 'fencing_908880209a64ea539ae8dc5fdb7e0a91',
+    setDefiner: 'set user',
+    roleHost: '',
+    durableFlush: 3,
+    source: 'master',
+  },
+  MySQL: {
+    trigger: 'fencing_08c4242b5f585628bb8cef8ede40e989',
+    setDefiner: 'set_any_definer',
+    roleHost: '%',
+    durableFlush: 1,
+    source: 'source',
+  },
+};
+
+type Fault = readonly [make: string[], repair: string[], found: string[]];
+
+const MYSQL_FAULTS: readonly Fault[] = [
+  [
+    [`${INSTRUMENT} 'NO' where name = 'transaction'`],
+    [`${INSTRUMENT} 'YES' where name = 'transaction'`],
+    ['transactions-unknown performance_schema'],
+  ],
+];
+
 /** The statements that cause a problem, those that fix it, and the findings in between as `code subject`. */
-const FAULTS: readonly (readonly [make: string[], repair: string[], found: string[]])[] = [
-  [[`drop trigger ${TRIGGER}_insert`], [PROTECT], ['trigger-missing stock']],
-  [[`drop trigger ${TRIGGER}_update`, `drop trigger ${TRIGGER}_delete`], [PROTECT], ['trigger-missing stock']],
+const faultsOf = ({
+  trigger,
+  setDefiner,
+  roleHost,
+  durableFlush,
+}: (typeof DIALECTS)[MariadbKind['product']]): readonly Fault[] => [
+  [[`drop trigger ${trigger}_insert`], [PROTECT], ['trigger-missing stock']],
+  [[`drop trigger ${trigger}_update`, `drop trigger ${trigger}_delete`], [PROTECT], ['trigger-missing stock']],
   [['alter table stock engine = MyISAM'], ['alter table stock engine = InnoDB'], ['other-engine stock']],
   [
-    ['alter table fencing_history engine = Aria'],
+    ['alter table fencing_history engine = MyISAM'],
     ['alter table fencing_history engine = InnoDB'],
     ['other-engine fencing_history'],
   ],
   [
     [
       'create table parent (id int primary key)',
-      'alter table stock add parent int, add constraint of foreign key (parent) references parent (id) on delete cascade',
+      'alter table stock add parent int, add constraint fk foreign key (parent) references parent (id) on delete cascade',
     ],
-    ['alter table stock drop foreign key of', 'drop table parent'],
+    ['alter table stock drop foreign key fk', 'drop table parent'],
     ['cascade-unprotected stock'],
   ],
   [
     [
       'create table parent (id int primary key)',
-      'alter table stock add parent int, add constraint of foreign key (parent) references parent (id) on update set null',
+      'alter table stock add parent int, add constraint fk foreign key (parent) references parent (id) on update set null',
     ],
-    ['alter table stock drop foreign key of', 'drop table parent'],
+    ['alter table stock drop foreign key fk', 'drop table parent'],
     ['cascade-unprotected stock'],
   ],
   [['grant super on *.* to app'], ['revoke super on *.* from app'], ["account-superuser 'app'@'%'"]],
-  [['grant set user on *.* to app'], ['revoke set user on *.* from app'], ["account-superuser 'app'@'%'"]],
+  [[`grant ${setDefiner} on *.* to app`], [`revoke ${setDefiner} on *.* from app`], ["account-superuser 'app'@'%'"]],
   [['grant all on *.* to app'], ['revoke all, grant option from app'], ["account-superuser 'app'@'%'"]],
   [
     ['grant all on app.* to app'],
@@ -71,11 +105,11 @@ const FAULTS: readonly (readonly [make: string[], repair: string[], found: strin
   [
     ['create role keepers', 'grant delete on fencing_fence to keepers', 'grant keepers to app'],
     ['drop role keepers'],
-    ["account-writes-fences 'keepers'@''"],
+    [`account-writes-fences 'keepers'@'${roleHost}'`],
   ],
   [
     ['set global innodb_flush_log_at_trx_commit = 2'],
-    ['set global innodb_flush_log_at_trx_commit = 3'],
+    [`set global innodb_flush_log_at_trx_commit = ${durableFlush}`],
     ['not-durable innodb_flush_log_at_trx_commit'],
   ],
   [['set global sync_binlog = 0'], ['set global sync_binlog = 1'], ['not-durable sync_binlog']],
@@ -91,12 +125,12 @@ const FAULTS: readonly (readonly [make: string[], repair: string[], found: strin
   ],
   [
     ['update fencing_settings set version = 0'],
-    ['update fencing_settings set version = 1'],
+    ['update fencing_settings set version = 2'],
     ['version-behind fencing_settings'],
   ],
   [
     ['update fencing_settings set version = 99'],
-    ['update fencing_settings set version = 1'],
+    ['update fencing_settings set version = 2'],
     ['version-ahead fencing_settings'],
   ],
   [
@@ -106,12 +140,15 @@ const FAULTS: readonly (readonly [make: string[], repair: string[], found: strin
   ],
 ];
 
-describe.each(MARIADB)('fence doctor on $name', (kind) => {
+describe.each(MARIADB_AND_MYSQL)('fence doctor on $name', (kind) => {
   describe.skipIf(kind.program === undefined)('findings', () => {
     let db: FencedDatabase;
     let at: string;
+    const isMysql = kind.product === 'MySQL';
+    const dialect = DIALECTS[kind.product];
     const all = async (statements: readonly string[]): Promise<void> => {
-      for (const sql of statements) await db.pool.query(sql);
+      for (const sql of statements)
+        await (sql === PROTECT ? db.protect('fencing_protect', ['stock', 'orders/eu']) : db.pool.query(sql));
     };
 
     beforeAll(async () => {
@@ -122,7 +159,7 @@ describe.each(MARIADB)('fence doctor on $name', (kind) => {
 
     beforeEach(async () => {
       await db.clear();
-      await all(['create or replace user app', 'grant select on app.* to app', PROTECT]);
+      await all(['drop user if exists app', 'create user app', 'grant select on app.* to app', PROTECT]);
       await db.pool.query('grant execute on procedure fencing_enter to app');
     });
 
@@ -133,7 +170,7 @@ describe.each(MARIADB)('fence doctor on $name', (kind) => {
       expect(notes.filter((each) => !each.startsWith('account-superuser '))).toEqual(['truncate-unprotected TRUNCATE']);
     });
 
-    it.each(FAULTS)('%j', async (make, repair, found) => {
+    it.each([...faultsOf(dialect), ...(isMysql ? MYSQL_FAULTS : [])])('%j', async (make, repair, found) => {
       await all(make);
       expect(await doctor(at)).toMatchObject({ code: 1, faults: found });
       await all(repair);
@@ -164,11 +201,8 @@ describe.each(MARIADB)('fence doctor on $name', (kind) => {
     });
 
     it('with no protected table, another engine is only a note, and TRIGGER and DROP grants are ignored', async () => {
-      await all([
-        'create table log (id int) engine = Aria',
-        "call fencing_unprotect('stock')",
-        'grant trigger, drop on stock to app',
-      ]);
+      await all(['create table log (id int) engine = MyISAM', 'grant trigger, drop on stock to app']);
+      await db.protect('fencing_unprotect', ['stock']);
       const { code, notes } = await doctor(at);
       await db.pool.query('drop table log');
       expect(code).toBe(0);
@@ -179,46 +213,42 @@ describe.each(MARIADB)('fence doctor on $name', (kind) => {
       await using replica = await MariadbServer.start(kind, [...SETTINGS, 'server-id=2', 'relay-log=relay']);
       const lower = replica.pool();
       const below = `mysql://root@127.0.0.1:${replica.connection.port}/app`;
+      const { source } = dialect;
+      const semiSync = `rpl_semi_sync_${source}_enabled`;
       await lower.query(
-        `change master to master_host = '127.0.0.1', master_port = ${db.server.connection.port}, master_user = 'root', master_connect_retry = 1`,
+        `change ${isMysql ? 'replication ' : ''}${source} to ${source}_host = '127.0.0.1', ${source}_port = ${db.server.connection.port},
+          ${source}_user = 'root', ${source}_connect_retry = 1`,
       );
       // Every test server creates this database itself.
       await lower.query('drop database app');
-      await lower.query('start slave');
+      await lower.query('start replica');
       const replicas = async () =>
         Number(await db.one("select count(*) from information_schema.processlist where command like 'Binlog Dump%'"));
       await until('the primary to know it', async () => (await replicas()) === 1);
       expect(await doctor(at)).toMatchObject({
         code: 1,
-        faults: ['asynchronous-replication rpl_semi_sync_master_enabled'],
+        faults: [`asynchronous-replication ${semiSync}`],
       });
-      await db.pool.query('set global rpl_semi_sync_master_enabled = on');
+      if (isMysql) await db.pool.query("install plugin rpl_semi_sync_source soname 'semisync_source.so'");
+      await db.pool.query(`set global ${semiSync} = on`);
       const semi = await doctor(at);
-      await db.pool.query('set global rpl_semi_sync_master_enabled = off');
+      await db.pool.query(`set global ${semiSync} = off`);
       expect(semi).toMatchObject({ code: 0, faults: [] });
-      expect(semi.notes).toContain('semi-synchronous-replication rpl_semi_sync_master_enabled');
-      await until('the replica to have the fences', async () => {
-        const [rows] = await lower.query(
-          "select 1 from information_schema.views where table_name = 'fencing_protected'",
-        );
+      expect(semi.notes).toContain(`semi-synchronous-replication ${semiSync}`);
+      await db.pool.query('create table caught_up (id int)');
+      await until('the replica to be up to date', async () => {
+        const [rows] = await lower.query("show tables from app like 'caught_up'").catch(() => [[]]);
         return (rows as unknown[]).length === 1;
       });
-      await until('the replica to be up to date', async () => {
-        const gtid = await db.one('select @@gtid_binlog_pos');
-        const [[row]] = (await lower.query('select @@gtid_slave_pos as pos')) as unknown as [
-          [{ readonly pos: unknown }],
-        ];
-        return row.pos === gtid;
-      });
       expect(await doctor(below)).toMatchObject({ code: 1, faults: ['standby server'] });
-      await lower.query('stop slave');
-      await lower.query('reset slave all');
+      await lower.query('stop replica');
+      await lower.query('reset replica all');
       expect(await doctor(below)).toMatchObject({ code: 0, faults: [] });
       await until('the primary to forget it', async () => {
-        await db.pool.query('create or replace table tick (id int)');
+        await db.pool.query('insert into caught_up values (1)');
         return (await replicas()) === 0;
       });
-      await db.pool.query('drop table tick');
+      await db.pool.query('drop table caught_up');
       expect(await doctor(at)).toMatchObject({ code: 0, faults: [] });
     });
   });

@@ -28,9 +28,11 @@ describe('statementsOf', () => {
       line.replace(/(?:;| \/\/)$/, ''),
     );
     expect(statements.map((each) => each.split('\n')[0]?.replace(/;$/, ''))).toEqual(starts);
-    expect(statements.filter((each) => /^create.* procedure/.test(each)).every((each) => each.endsWith('end'))).toBe(
-      true,
-    );
+    expect(
+      statements
+        .filter((each) => /^create.* procedure .*\n/.test(each))
+        .every((each) => /\nend(?: \/\*.*\*\/)?$/.test(each)),
+    ).toBe(true);
     expect(statements.join()).not.toContain('delimiter //');
   });
 });

@@ -1,9 +1,9 @@
-/** `fencepost fence migrate | show | reset` on a real MariaDB server. */
+/** `fencepost fence migrate | show | reset` on real MariaDB and MySQL servers. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { mysql } from '../../../src/guard/mysql/admin/store.js';
 import { mysqlFence, type MysqlFence } from '../../../src/guard/mysql/index.js';
-import { D, FencedDatabase, lease, MIGRATIONS } from '../../guard/mysql/database.js';
-import { MARIADB } from '../../servers/mariadb.js';
+import { D, FencedDatabase, lease, MIGRATIONS, series } from '../../guard/mysql/database.js';
+import { MARIADB_AND_MYSQL } from '../../servers/mariadb.js';
 import { doctor, fence } from './support.js';
 
 const { version: VERSION } = mysql.migration();
@@ -12,7 +12,7 @@ const DATE = '2026-11-30T00:53:20.000Z';
 const ISSUER = 'fencepost:prod';
 const INCARNATION = 'a'.repeat(32);
 
-describe('without a MariaDB server', () => {
+describe('without a server', () => {
   it('migrate --print prints the packaged SQL files, fences first, without connecting', async () => {
     const { code, out } = await fence('migrate --print --at mysql://ops:secret@127.0.0.1:1/orders');
     expect({ code, out }).toEqual({ code: 0, out: MIGRATIONS.join('\n').trimEnd() });
@@ -27,7 +27,7 @@ describe('without a MariaDB server', () => {
   });
 });
 
-describe.each(MARIADB)('on $name', (kind) => {
+describe.each(MARIADB_AND_MYSQL)('on $name', (kind) => {
   describe.skipIf(kind.program === undefined)('fence', () => {
     let db: FencedDatabase;
     let guard: MysqlFence;
@@ -51,13 +51,13 @@ describe.each(MARIADB)('on $name', (kind) => {
       const first = await fence(`migrate --at ${bare}`);
       expect(first.code).toBe(0);
       expect(first.out).toMatch(
-        /^resource {8}MariaDB 1\d\.\d+\.\d+, mysql:\/\/127\.0\.0\.1:\d+\/bare\nversion before {2}none\nversion now {5}\d$/,
+        /^resource {8}(?:MariaDB 1\d|MySQL 8)\.\d+\.\d+, mysql:\/\/127\.0\.0\.1:\d+\/bare\nversion before {2}none\nversion now {5}\d$/,
       );
       const pool = db.server.pool({ database: 'bare' });
       const bareGuard = mysqlFence(pool);
       expect((await bareGuard.open(lease(TOKEN))).status).toBe('applied');
       await pool.query('create table stock (id int primary key)');
-      await pool.query("call fencing_protect('stock', 'orders/eu')");
+      await db.protect('fencing_protect', ['stock', D], pool);
       await expect(pool.query('insert into stock values (1)')).rejects.toThrow(/protected/);
       const written = bareGuard.run(lease(TOKEN), (tx) => tx.query('insert into stock values (1)'));
       expect((await written).status).toBe('applied');
@@ -73,13 +73,13 @@ describe.each(MARIADB)('on $name', (kind) => {
       await expect(bareGuard.fence(D)).rejects.toThrow(/fencing procedures in this database are missing/);
     });
 
-    it('migrate creates the same procedures as the mariadb client', async () => {
+    it('migrate creates the same procedures as the command-line client', async () => {
       const made = async (database: string): Promise<unknown> => {
         const sql = `select routine_name, routine_definition, sql_mode, security_type from information_schema.routines
           where routine_schema = ? order by 1`;
         const [rows] = await db.pool.query(sql, [database]);
         expect(rows).not.toHaveLength(0);
-        // The mariadb client strips comments.
+        // A client may strip comments.
         return JSON.parse(
           JSON.stringify(rows)
             .replaceAll(/--(?: .*?)?(?=\\n)/g, '')
@@ -102,7 +102,7 @@ describe.each(MARIADB)('on $name', (kind) => {
       )[0] as [{ readonly ahead: number }];
       const raisedAt = new Date(Date.UTC(2026, 11, 1, 10, 0, 0, 123) - zone.ahead * 1_000).toISOString();
       expect(JSON.parse(out)).toEqual({
-        resource: expect.stringContaining('MariaDB') as string,
+        resource: expect.stringContaining(kind.product) as string,
         fences: [
           { domain: 'b', token: '9223372036854775807', date: null, issuer: null, incarnation: null, raisedAt },
           {
@@ -120,7 +120,9 @@ describe.each(MARIADB)('on $name', (kind) => {
     });
 
     it('show lists more fences than it reads at once, in order', async () => {
-      await db.pool.query("insert into fencing_fence (domain, token) select concat('d/', seq), seq from seq_1_to_2500");
+      await db.pool.query(
+        `insert into fencing_fence (domain, token) select concat('d/', seq), seq from ${series(1, 2_500)}`,
+      );
       const { fences } = JSON.parse((await fence(`show --json --at ${at}`)).out) as {
         readonly fences: readonly { readonly domain: string }[];
       };
@@ -191,7 +193,9 @@ describe.each(MARIADB)('on $name', (kind) => {
       connection.release();
       expect(code).toBe(3);
       expect(JSON.parse(out)).toMatchObject({ error: { code: 'REFUSED', outcome: 'not-done' } });
-      expect(out).toMatch(/max_statement_time exceeded.*; find the lock holder in information_schema\.innodb_trx/);
+      expect(out).toMatch(
+        /(?:max_statement_time|Lock wait timeout) exceeded.*; find the lock holder in information_schema\.innodb_trx/,
+      );
       expect((await guard.fence(D))?.token).toBe(7n);
     });
 
@@ -211,12 +215,12 @@ describe.each(MARIADB)('on $name', (kind) => {
     });
 
     it('says how to migrate a database without the schema, and which account to use if access is denied', async () => {
-      await db.pool.query('create database empty');
-      const empty = at.replace(/app$/, 'empty');
+      await db.pool.query('create database blank');
+      const empty = at.replace(/app$/, 'blank');
       for (const line of ['show', 'show orders/eu', 'reset orders/eu 5 --note x']) {
         const { code, err } = await fence(`${line} --at ${empty}`);
         expect(code).toBe(3);
-        expect(err).toContain('/empty: this database has no fencing_settings table visible to this account: run');
+        expect(err).toContain('/blank: this database has no fencing_settings table visible to this account: run');
       }
       expect(await doctor(empty)).toMatchObject({
         code: 1,

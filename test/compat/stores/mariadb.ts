@@ -6,7 +6,7 @@ import { run } from '../build.js';
 import type { StoreKind } from './store.js';
 
 const FILE = 'dump.sql';
-const [KIND = { name: 'MariaDB', program: undefined }] = MARIADB;
+const [KIND = { name: 'MariaDB', product: 'MariaDB', program: undefined } as const] = MARIADB;
 
 /** One table for each kind of protection, and `account` for the row layout. */
 const TABLES = `

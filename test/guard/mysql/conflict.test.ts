@@ -1,11 +1,11 @@
-/** Tests the MariaDB guard under concurrency: which conflicts it retries, and when it gives up. */
+/** Tests the MySQL and MariaDB guard under concurrency: which conflicts it retries, and when it gives up. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { type FencedTransaction, mysqlFence, type MysqlFence } from '../../../src/guard/mysql/index.js';
 import { until } from '../../process/cluster.js';
-import { MARIADB, type Pool } from '../../servers/mariadb.js';
-import { D, FencedDatabase, lease } from './database.js';
+import { MARIADB_AND_MYSQL, type Pool } from '../../servers/mariadb.js';
+import { D, FencedDatabase, lease, series } from './database.js';
 
-describe.each(MARIADB)('$name', (kind) => {
+describe.each(MARIADB_AND_MYSQL)('$name', (kind) => {
   describe.skipIf(kind.program === undefined)('mysqlFence under concurrency', () => {
     let db: FencedDatabase;
     let pool: Pool;
@@ -44,7 +44,7 @@ describe.each(MARIADB)('$name', (kind) => {
       const other = await pool.getConnection();
       await other.query('start transaction');
       // This makes the transaction heavier, so the server picks the guarded one as the deadlock victim.
-      await other.query('insert into stock select seq, null, 0 from seq_100_to_400');
+      await other.query(`insert into stock select seq, null, 0 from ${series(100, 400)}`);
       await other.query(add(2));
       let calls = 0;
       const said: unknown[] = [];
@@ -65,22 +65,24 @@ describe.each(MARIADB)('$name', (kind) => {
       expect([calls, await qty()]).toEqual([2, 10]);
     });
 
-    it('checks the fence again when it retries after a snapshot conflict (1020), and returns stale', async () => {
-      const strict = db.server.pool({ connectionLimit: 1 });
-      await strict.query('set innodb_snapshot_isolation = 1');
-      await fence.open(lease(5));
-      let calls = 0;
-      const outcome = await mysqlFence(strict, { limitMs: 60_000 }).run(lease(5), async (tx) => {
-        calls++;
-        await tx.query('select * from stock');
-        await pool.query('update stock set qty = 77 where id = 1');
-        await tx.query(add(1)).finally(async () => {
-          // Once the transaction is rolled back, its successor can raise the fence.
-          await fence.open(lease(6));
+    // MySQL has no snapshot conflicts.
+    if (kind.product === 'MariaDB')
+      it('checks the fence again when it retries after a snapshot conflict (1020), and returns stale', async () => {
+        const strict = db.server.pool({ connectionLimit: 1 });
+        await strict.query('set innodb_snapshot_isolation = 1');
+        await fence.open(lease(5));
+        let calls = 0;
+        const outcome = await mysqlFence(strict, { limitMs: 60_000 }).run(lease(5), async (tx) => {
+          calls++;
+          await tx.query('select * from stock');
+          await pool.query('update stock set qty = 77 where id = 1');
+          await tx.query(add(1)).finally(async () => {
+            // Once the transaction is rolled back, its successor can raise the fence.
+            await fence.open(lease(6));
+          });
         });
+        expect([outcome, calls, await qty()]).toEqual([{ status: 'stale', fence: 6n }, 1, 77]);
       });
-      expect([outcome, calls, await qty()]).toEqual([{ status: 'stale', fence: 6n }, 1, 77]);
-    });
 
     it('makes five attempts when a lock wait of the work times out, then returns retry', async () => {
       const hasty = db.server.pool({ connectionLimit: 1 });
@@ -115,7 +117,10 @@ describe.each(MARIADB)('$name', (kind) => {
       const holder = await pool.getConnection();
       await holder.query('start transaction');
       await holder.query("call fencing_advance('orders/us', 5, null, null)");
-      const sql = 'select @@idle_transaction_timeout + 2 * @@max_statement_time as limited';
+      const sql =
+        kind.product === 'MySQL'
+          ? 'select @@wait_timeout + 2e-3 * @@max_execution_time as limited'
+          : 'select @@idle_transaction_timeout + 2 * @@max_statement_time as limited';
       const outcome = fence.run([lease(6), us], async (tx) => (await tx.query(sql)).rows[0]?.['limited']);
       await until('it waits', async () => (await db.waiting()) > 0);
       await holder.query('do sleep(0.2)');
@@ -133,7 +138,7 @@ describe.each(MARIADB)('$name', (kind) => {
       await other.query('start transaction');
       await other.query('call fencing_advance(?, 9, null, null)', [D]);
       const dirty = db.server.pool({ connectionLimit: 1 });
-      await dirty.query("set session tx_isolation = 'READ-UNCOMMITTED'");
+      await dirty.query('set session transaction isolation level read uncommitted');
       const outcome = mysqlFence(dirty, { limitMs: 60_000 }).run(lease(5), (tx) => tx.change(add(1)));
       let over = false;
       void outcome.finally(() => (over = true)).catch(() => undefined);
@@ -164,7 +169,7 @@ describe.each(MARIADB)('$name', (kind) => {
     });
 
     it('never writes a lower token after a higher one when holders race', async () => {
-      await pool.query('create or replace table parts (at int auto_increment primary key, token int)');
+      await pool.query('create table parts (at int auto_increment primary key, token int)');
       const append = (token: number) =>
         fence.run(lease(token), (tx) => tx.query('insert into parts (token) values (?)', [token]));
       for (let round = 0; round < 30; round++) {

@@ -11,7 +11,7 @@ import {
   type MysqlPool,
   type MysqlWork,
 } from '../../../src/guard/mysql/index.js';
-import { MARIADB } from '../../servers/mariadb.js';
+import { MARIADB_AND_MYSQL } from '../../servers/mariadb.js';
 import { describeConformance } from '../suite.js';
 import { FencedDatabase } from './database.js';
 
@@ -63,7 +63,7 @@ async function create(db: FencedDatabase): Promise<GuardedStore> {
   await db.pool.query(
     'create table item (domain varbinary(255), name varchar(64), value text, primary key (domain, name))',
   );
-  await db.pool.query("call fencing_protect_by_column('item', 'domain')");
+  await db.protect('fencing_protect_by_column', ['item', 'domain']);
   let pool = db.server.pool();
   let fence = mysqlFence(pool, { limitMs: LIMIT_MS });
   return {
@@ -117,14 +117,14 @@ async function create(db: FencedDatabase): Promise<GuardedStore> {
   };
 }
 
-describe.each(MARIADB)('$name', (kind) => {
+describe.each(MARIADB_AND_MYSQL)('$name', (kind) => {
   describe.skipIf(kind.program === undefined)('mysqlFence', () => {
     let db: FencedDatabase;
     beforeAll(async () => {
       db = await FencedDatabase.start(kind);
     }, 120_000);
     afterAll(() => db[Symbol.asyncDispose]());
-    const subject: GuardSubject = { name: 'MariaDB', create: () => create(db) };
+    const subject: GuardSubject = { name: kind.product, create: () => create(db) };
     describeConformance(subject);
   });
 });

@@ -1,4 +1,4 @@
-/** A MariaDB server with the fencing procedures and a small table, for tests that use plain SQL. */
+/** A MariaDB or MySQL server with the fencing procedures and a small table, for tests that use plain SQL. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { FencedLease } from '../../../src/guard/core/types.js';
@@ -18,11 +18,42 @@ export const lease = (token: number | bigint, more: Partial<FencedLease> = {}): 
   ...more,
 });
 
+/** Returns a table expression whose column `seq` holds the integers from `first` to `last`. */
+export function series(first: number, last: number): string {
+  const numbers = Array.from({ length: last - first + 1 }, (_, index) => first + index);
+  return `json_table('${JSON.stringify(numbers)}', '$[*]' columns (seq int path '$')) numbers`;
+}
+
+/** Returns a query for every session setting that a guard changes. */
+export function settingsSql({ product }: MariadbKind): string {
+  const own =
+    product === 'MySQL'
+      ? ['max_execution_time']
+      : [
+          'max_statement_time',
+          'idle_transaction_timeout',
+          'idle_write_transaction_timeout',
+          'idle_readonly_transaction_timeout',
+        ];
+  const shared = [
+    'autocommit',
+    'completion_type',
+    'innodb_lock_wait_timeout',
+    'lock_wait_timeout',
+    'net_read_timeout',
+    'net_write_timeout',
+    'wait_timeout',
+  ];
+  return `select concat_ws(' ', ${[...shared, ...own].map((name) => `@@session.${name}`).join(', ')}) as settings`;
+}
+
 export class FencedDatabase implements AsyncDisposable {
   readonly server: MariadbServer;
   readonly pool: Pool;
+  readonly #kind: MariadbKind;
 
-  private constructor(server: MariadbServer) {
+  private constructor(kind: MariadbKind, server: MariadbServer) {
+    this.#kind = kind;
     this.server = server;
     this.pool = server.pool();
   }
@@ -30,7 +61,7 @@ export class FencedDatabase implements AsyncDisposable {
   static async start(kind: MariadbKind, settings?: readonly string[]): Promise<FencedDatabase> {
     const server = await MariadbServer.start(kind, settings);
     server.apply(MIGRATION);
-    return new FencedDatabase(server);
+    return new FencedDatabase(kind, server);
   }
 
   /** Deletes all fences and recreates `stock`. */
@@ -45,6 +76,22 @@ export class FencedDatabase implements AsyncDisposable {
       await this.pool.query(sql);
   }
 
+  /** Calls a procedure that protects or unprotects a table. On MySQL, runs the statements of its `_sql` variant. */
+  async protect(procedure: string, values: readonly string[], pool = this.pool): Promise<void> {
+    if (this.#kind.product === 'MariaDB') {
+      await pool.query(`call ${procedure}(?)`, [values]);
+      return;
+    }
+    const connection = await pool.getConnection();
+    try {
+      const [results] = await connection.query(`call ${procedure}_sql(?)`, [values]);
+      for (const { statement } of (results as { readonly statement: string }[][])[0] ?? [])
+        await connection.query(statement);
+    } finally {
+      connection.destroy();
+    }
+  }
+
   /** Returns the first column of the first row. */
   async one(sql: string, values: unknown[] = []): Promise<unknown> {
     const [rows] = await this.pool.query(sql, values);
@@ -53,8 +100,8 @@ export class FencedDatabase implements AsyncDisposable {
 
   /** Returns the number of transactions that are waiting for a row lock. */
   async waiting(): Promise<number> {
-    const sql = 'select variable_value from information_schema.global_status where variable_name = ?';
-    return Number(await this.one(sql, ['INNODB_ROW_LOCK_CURRENT_WAITS']));
+    const [rows] = await this.pool.query("show global status like 'Innodb_row_lock_current_waits'");
+    return Number((rows as { readonly Value: string }[])[0]?.Value);
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -1,23 +1,27 @@
-/** Tests what is specific to the MariaDB guard with one fence per domain. The conformance kit tests the rest. */
+/** Tests what is specific to the MySQL and MariaDB guard with one fence per domain. The conformance kit tests the rest. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import {
   type FencedTransaction,
+  type GuardEvent,
   mysqlFence,
   type MysqlFence,
   type MysqlFenceOptions,
+  mysqlRows,
+  SetupError,
 } from '../../../src/guard/mysql/index.js';
 import { until } from '../../process/cluster.js';
-import { MARIADB, type Pool, type PoolOptions } from '../../servers/mariadb.js';
+import { MARIADB_AND_MYSQL, newPool, type Pool, type PoolOptions } from '../../servers/mariadb.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
 import { viaJson } from '../json.js';
-import { D, FencedDatabase, lease } from './database.js';
+import { D, FencedDatabase, lease, settingsSql } from './database.js';
 
 const set = (qty: number, id = 1) => `update stock set qty = ${qty} where id = ${id}`;
 const put = (qty: number) => (tx: FencedTransaction) => tx.query(set(qty)).then(() => undefined);
 const applied = { status: 'applied', value: undefined, earlierIncarnation: undefined };
 
 describe('validation', () => {
-  const pool = undefined as unknown as Pool;
+  const unused = () => Promise.reject(new Error('the database was used'));
+  const pool = { query: unused, getConnection: unused };
   it('rejects invalid options and lists every problem', () => {
     const wrong = { limitMs: 1_999, isolation: 'read uncommitted' as 'serializable' };
     expect(() => mysqlFence(pool, wrong)).toThrow(/limitMs must be .* not 1999; isolation must be one of/);
@@ -32,7 +36,7 @@ describe('validation', () => {
   });
 });
 
-describe.each(MARIADB)('$name', (kind) => {
+describe.each(MARIADB_AND_MYSQL)('$name', (kind) => {
   describe.skipIf(kind.program === undefined)('mysqlFence', () => {
     let db: FencedDatabase;
     let pool: Pool;
@@ -47,6 +51,8 @@ describe.each(MARIADB)('$name', (kind) => {
     beforeEach(() => db.clear());
 
     const qty = (id = 1) => db.one('select qty from stock where id = ?', [id]);
+    const statementLimit = (seconds: number) =>
+      kind.product === 'MySQL' ? `max_execution_time = ${seconds * 1_000}` : `max_statement_time = ${seconds}`;
     /** Returns a guard whose work does not time out on a slow machine. */
     const patient = (more: MysqlFenceOptions = {}, through = pool) => mysqlFence(through, { limitMs: 60_000, ...more });
 
@@ -58,6 +64,8 @@ describe.each(MARIADB)('$name', (kind) => {
         ['rows as lists', { rowsAsArray: true }],
         ['several statements', { multipleStatements: true }],
         ['values by its own rule', { typeCast: () => 'something' }],
+        ['rows nested by table', { nestTables: true }],
+        ['names prefixed by table', { nestTables: '_' }],
         ['latin1', { charset: 'LATIN1_SWEDISH_CI' }],
       ];
       it.each(options)('%s: accepts an equal token and rejects one that is lower by 1', async (_, more) => {
@@ -76,17 +84,38 @@ describe.each(MARIADB)('$name', (kind) => {
 
       it('restores the session settings, and discards a transaction that was left open', async () => {
         const one = db.server.pool({ connectionLimit: 1 });
-        await one.query('set autocommit = 0, innodb_lock_wait_timeout = 7, max_statement_time = 0.5');
+        await one.query(
+          `set autocommit = 0, innodb_lock_wait_timeout = 7, completion_type = 'CHAIN', ${statementLimit(20)}`,
+        );
+        const [before] = await one.query(settingsSql(kind));
         await one.query(set(99));
         expect(await mysqlFence(one).run(lease(5), put(5))).toEqual(applied);
         await mysqlFence(one).run(lease(4), put(4));
-        const [rows] = await one.query(
-          'select @@autocommit a, @@innodb_lock_wait_timeout l, @@max_statement_time s, @@idle_transaction_timeout i, ' +
-            '@@idle_write_transaction_timeout w, @@idle_readonly_transaction_timeout r, @@in_transaction t',
-        );
-        expect(rows).toEqual([{ a: 0, l: 7, s: 0.5, i: 0, w: 0, r: 0, t: 0 }]);
+        // This statement fails inside a transaction.
+        await one.query('set transaction read write');
+        expect((await one.query(settingsSql(kind)))[0]).toEqual(before);
         expect(await qty()).toBe(5);
       });
+    });
+
+    it('rolls back if it cannot read the result of fencing_enter', async () => {
+      const one = db.server.pool({ connectionLimit: 1, nestTables: true });
+      const [before] = await one.query(settingsSql(kind));
+      const ignoringOptions = mysqlFence({
+        query: ({ sql }) => one.query(sql),
+        async getConnection() {
+          const connection = await one.getConnection();
+          return {
+            query: ({ sql }) => connection.query(sql),
+            release: connection.release.bind(connection),
+            destroy: connection.destroy.bind(connection),
+          };
+        },
+      });
+      await expect(ignoringOptions.open(lease(5))).rejects.toThrow(/fencing_enter/);
+      expect((await one.query(settingsSql(kind)))[0]).toEqual(before);
+      await one.query(set(7));
+      expect([await qty(), await fence.fence(D)]).toEqual([7, undefined]);
     });
 
     describe('atomicity', () => {
@@ -121,8 +150,8 @@ describe.each(MARIADB)('$name', (kind) => {
       });
 
       it('statements return rows, counts and insert ids, and procedures their first result set', async () => {
-        await pool.query('create or replace table parts (id int auto_increment primary key, qty int)');
-        await pool.query("create or replace procedure two() begin select 1 as a; select 'b' as b; end");
+        await pool.query('create table parts (id int auto_increment primary key, qty int)');
+        await pool.query("create procedure two() begin select 1 as a; select 'b' as b; end");
         const work = async (tx: FencedTransaction) => [
           await tx.query('insert into parts (qty) values (?), (?)', [1, 2]),
           await tx.query('select * from parts order by id'),
@@ -163,7 +192,7 @@ describe.each(MARIADB)('$name', (kind) => {
       });
 
       it('a commit inside a procedure throws, and no later write is kept', async () => {
-        await pool.query('create or replace procedure sly() commit');
+        await pool.query('create procedure sly() commit');
         const done = patient().run(lease(5), async (tx) => {
           await tx.query(set(5));
           await tx.query('call sly()');
@@ -252,6 +281,8 @@ describe.each(MARIADB)('$name', (kind) => {
       it('the server ends a statement that takes too long, and the transaction is rolled back', async () => {
         const slow = patient({ limitMs: 2_000 }).run(lease(5), async (tx) => {
           await tx.query(set(5));
+          // MySQL interrupts this statement without an error.
+          await tx.query('select sleep(60)');
           await tx.query('select sleep(60)');
         });
         await expect(slow).rejects.toThrow();
@@ -277,18 +308,35 @@ describe.each(MARIADB)('$name', (kind) => {
       });
 
       it('the session timeouts in a run are derived from limitMs, and lower ones are kept', async () => {
-        const shown =
-          'select @@idle_transaction_timeout i, @@idle_write_transaction_timeout w, @@idle_readonly_transaction_timeout r, ' +
-          '@@max_statement_time s, @@innodb_lock_wait_timeout l';
-        const inside = async (one: Pool) =>
-          mysqlFence(one, { limitMs: 10_000 }).run(lease(5), async (tx) => (await tx.query(shown)).rows[0]);
-        expect(await inside(pool)).toMatchObject({ value: { i: 3, w: 3, r: 3, s: 3.5, l: 10 } });
-        const lower = db.server.pool({ connectionLimit: 1 });
-        await lower.query(
-          'set idle_transaction_timeout = 2, idle_write_transaction_timeout = 1, max_statement_time = 0.5',
-        );
-        await lower.query('set innodb_lock_wait_timeout = 1');
-        expect(await inside(lower)).toMatchObject({ value: { i: 2, w: 1, r: 3, s: 0.5, l: 1 } });
+        const isMysql = kind.product === 'MySQL';
+        const own = isMysql
+          ? '@@wait_timeout i, @@max_execution_time / 1e3 s, @@lock_wait_timeout t'
+          : '@@idle_transaction_timeout i, @@idle_write_transaction_timeout w, @@idle_readonly_transaction_timeout r, @@max_statement_time s';
+        const shown = `select ${own}, @@innodb_lock_wait_timeout l, @@net_write_timeout n`;
+        const inside = async (settings: string) => {
+          const one = db.server.pool({ connectionLimit: 1 });
+          await one.query(`set ${settings}`);
+          const done = await mysqlFence(one, { limitMs: 30_000 }).run(lease(5), (tx) => tx.query(shown));
+          return done.status === 'applied' ? done.value.rows[0] : done;
+        };
+        expect(await inside('wait_timeout = 1000')).toEqual({
+          i: 10,
+          s: 10,
+          n: 10,
+          ...(isMysql ? { t: 10, l: 10 } : { w: 10, r: 10, l: 30 }),
+        });
+        expect(await inside(`wait_timeout = 9, ${statementLimit(5)}, innodb_lock_wait_timeout = 1`)).toMatchObject({
+          i: 9,
+          s: 5,
+          l: 1,
+        });
+        // The two specific timeouts of MariaDB override the general one.
+        if (!isMysql)
+          expect(await inside('idle_transaction_timeout = 8, idle_write_transaction_timeout = 7')).toMatchObject({
+            i: 8,
+            w: 7,
+            r: 8,
+          });
       });
 
       it('a run whose connection is killed throws, writes nothing and does not crash the process', async () => {
@@ -305,21 +353,44 @@ describe.each(MARIADB)('$name', (kind) => {
       });
     });
 
-    it('says what to do when the procedures or their grants are missing', async () => {
-      db.server.apply(
-        'drop database if exists bare; create database bare; create or replace user stranger; grant select on app.stock to stranger',
-      );
-      await expect(mysqlFence(db.server.pool({ database: 'bare' })).open(lease(5))).rejects.toThrow(
-        /apply fencing.sql/,
-      );
+    it('throws a SetupError that names the command when the procedures or their grants are missing', async () => {
+      db.server.apply('create database bare; create user stranger; grant select on app.stock to stranger');
+      const message = expect.stringContaining('fencepost fence migrate --grant') as string;
+      const bare = mysqlFence(db.server.pool({ database: 'bare' }));
+      await expect(bare.open(lease(5))).rejects.toMatchObject({ code: 'NOT_MIGRATED', message });
+      await expect(bare.fence(D)).rejects.toThrow(SetupError);
       const stranger = mysqlFence(db.server.pool({ user: 'stranger' }));
-      await expect(stranger.open(lease(5))).rejects.toThrow(/see the grants at the end of fencing.sql/);
-      // The grants that the file names are enough.
+      await expect(stranger.open(lease(5))).rejects.toMatchObject({ code: 'NOT_GRANTED', message });
       for (const name of ['fencing_enter', 'fencing_leave', 'fencing_show'])
         db.server.apply(`grant execute on procedure app.${name} to stranger`);
       expect(await stranger.run(lease(5), () => undefined)).toEqual(applied);
       expect((await stranger.fence(D))?.token).toBe(5n);
-      await expect(stranger.reset(lease(4), 'no')).rejects.toThrow(/see the grants/);
+      await expect(stranger.reset(lease(4), 'no')).rejects.toThrow(/Only the owner may call reset/);
+    });
+
+    it('rejects a callback pool and a single connection at once', async () => {
+      const promised = newPool(db.server.connection);
+      const connection = await promised.getConnection();
+      const callbacks = promised.pool as unknown as Pool;
+      expect(() => mysqlFence(callbacks)).toThrow(/call promise\(\) on the pool/);
+      expect(() => mysqlRows(callbacks, { table: 'stock', key: 'id' })).toThrow(/call promise\(\) on the pool/);
+      expect(() => mysqlFence(connection as unknown as Pool)).toThrow(/not a single connection/);
+      expect(() => mysqlFence(undefined as unknown as Pool)).toThrow(/takes a pool of mysql2\/promise.*see the recipe/);
+      connection.release();
+      await promised.end();
+    });
+
+    it('accepts the tokens of another coordinator, and reports each outcome to the observer', async () => {
+      const events: GuardEvent[] = [];
+      const observed = patient({ observer: (event) => events.push(event) });
+      const etcd = (token: number) => lease(token, { issuer: 'etcd:prod' });
+      await observed.open(etcd(5));
+      await observed.run(etcd(4), put(4));
+      await observed.run(lease(6), put(6));
+      await observed.allowIssuer(D, 'zookeeper:prod', 'moved');
+      await observed.run(lease(6, { issuer: 'zookeeper:prod' }), put(7));
+      expect(events.map(({ outcome }) => outcome.status)).toEqual(['applied', 'stale', 'rejected', 'applied']);
+      expect([events[0]?.leases, await qty()]).toMatchObject([[etcd(5)], 7]);
     });
   });
 });

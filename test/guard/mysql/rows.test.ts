@@ -1,8 +1,8 @@
-/** Tests the MariaDB guard that keeps the fence in the row. */
+/** Tests the MySQL and MariaDB guard that keeps the fence in the row. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { type FencedLease, mysqlRows, type MysqlRows } from '../../../src/guard/mysql/index.js';
+import { type FencedLease, type GuardEvent, mysqlRows, type MysqlRows } from '../../../src/guard/mysql/index.js';
 import { until } from '../../process/cluster.js';
-import { MARIADB, type Pool, type PoolOptions } from '../../servers/mariadb.js';
+import { MARIADB_AND_MYSQL, type Pool, type PoolOptions } from '../../servers/mariadb.js';
 import { viaJson } from '../json.js';
 import { FencedDatabase, lease as leaseOf } from './database.js';
 
@@ -11,7 +11,7 @@ const applied = { status: 'applied', value: undefined, earlierIncarnation: undef
 const lease = (token: number | bigint, cluster = 'prod'): FencedLease =>
   leaseOf(token, { domain: 'account/1', cluster });
 
-describe.each(MARIADB)('$name', (kind) => {
+describe.each(MARIADB_AND_MYSQL)('$name', (kind) => {
   describe.skipIf(kind.program === undefined)('mysqlRows', () => {
     let db: FencedDatabase;
     let pool: Pool;
@@ -25,7 +25,8 @@ describe.each(MARIADB)('$name', (kind) => {
     afterAll(() => db[Symbol.asyncDispose]());
     beforeEach(() => {
       db.server.apply(`
-        create or replace table \`Account \`\`x\`\`\` (Id int primary key, balance int, fence_token bigint not null default 0,
+        drop table if exists \`Account \`\`x\`\`\`;
+        create table \`Account \`\`x\`\`\` (Id int primary key, balance int, fence_token bigint not null default 0,
           fence_issuer varbinary(512), fence_writes bigint unsigned not null default 0);
         insert into \`Account \`\`x\`\`\` (Id, balance) values (1, 100), (2, 200)`);
     });
@@ -42,6 +43,7 @@ describe.each(MARIADB)('$name', (kind) => {
       ['the default', {}],
       ['not found rows', { flags: ['-FOUND_ROWS'] }],
       ['rows as lists', { rowsAsArray: true }],
+      ['rows nested by table', { nestTables: true }],
       ['latin1', { charset: 'LATIN1_SWEDISH_CI' }],
     ];
     it.each(options)(
@@ -85,6 +87,38 @@ describe.each(MARIADB)('$name', (kind) => {
       expect(await add(2n ** 62n, 1)).toMatchObject({ status: 'rejected', reason: 'jump' });
       expect(await balance()).toBe(101);
       expect(await add(631_152_000_000_005n, 1)).toEqual(applied);
+    });
+
+    it('takes a stored cluster name for its issuer, and accepts another coordinator', async () => {
+      await pool.query("update `Account ``x``` set fence_token = 5, fence_issuer = 'prod' where Id = 1");
+      expect([await add(4, 1), await add(6, 1), await balance()]).toEqual([
+        { status: 'stale', fence: 5n },
+        applied,
+        101,
+      ]);
+      const etcd = { ...lease(7), issuer: 'etcd:prod' };
+      expect(await rows.change(etcd, 1, { set: 'balance = 0' })).toMatchObject({ reason: 'issuer' });
+      expect(await rows.change(etcd, 2, { set: 'balance = 0' })).toEqual(applied);
+      expect(await add(8, 1, 2)).toMatchObject({ reason: 'issuer' });
+    });
+
+    it('reports each operation to the observer once', async () => {
+      const events: GuardEvent[] = [];
+      const observed = mysqlRows(pool, { ...TABLE, observer: (event) => events.push(event) });
+      await observed.open(lease(5), 1);
+      await add(4, 1, 1, observed);
+      await add(5, 1, 99, observed);
+      expect(events.map(({ leases, outcome }) => `${leases[0]?.token} ${outcome.status}`)).toEqual([
+        '5 applied',
+        '4 stale',
+        '5 missing',
+      ]);
+    });
+
+    it('works on a single connection', async () => {
+      const connection = await pool.getConnection();
+      expect(await add(5, 1, 1, mysqlRows(connection as unknown as Pool, TABLE))).toEqual(applied);
+      connection.release();
     });
 
     it('raises the fence before a tenure reads the row', async () => {

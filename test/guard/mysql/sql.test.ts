@@ -1,8 +1,8 @@
-/** Tests the MariaDB procedures and protected tables through plain SQL, as a client in any language uses them. */
+/** Tests the procedures and protected tables through plain SQL, as a client in any language uses them. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { mysqlFence } from '../../../src/guard/mysql/index.js';
-import { MARIADB, type Pool, type PoolConnection } from '../../servers/mariadb.js';
-import { D, FencedDatabase, lease, MIGRATION, MIGRATIONS } from './database.js';
+import { MARIADB_AND_MYSQL, type Pool, type PoolConnection } from '../../servers/mariadb.js';
+import { D, FencedDatabase, lease, MIGRATION, MIGRATIONS, series } from './database.js';
 
 /** Returns the SQLSTATE of the error, or `passed`. */
 const stateOf = (work: Promise<unknown>): Promise<unknown> =>
@@ -11,7 +11,7 @@ const stateOf = (work: Promise<unknown>): Promise<unknown> =>
     (error: unknown) => (error as { sqlState?: unknown }).sqlState,
   );
 
-describe.each(MARIADB)('$name', (kind) => {
+describe.each(MARIADB_AND_MYSQL)('$name', (kind) => {
   describe.skipIf(kind.program === undefined)('fencing.sql', () => {
     let db: FencedDatabase;
     let pool: Pool;
@@ -49,11 +49,11 @@ describe.each(MARIADB)('$name', (kind) => {
       await advanced(5);
       db.server.apply(MIGRATION);
       expect(await highest()).toBe(5);
-      await pool.query('update fencing_settings set version = 2');
+      await pool.query('update fencing_settings set version = 99');
       expect(() => {
         db.server.apply(MIGRATION);
       }).toThrow(/newer version of fencing/);
-      await pool.query('update fencing_settings set version = 1');
+      await pool.query('update fencing_settings set version = 2');
       expect(await db.one('select max_jump from fencing_settings')).toBe(631_152_000_000_000);
     });
 
@@ -68,7 +68,7 @@ describe.each(MARIADB)('$name', (kind) => {
       expect(() => {
         db.server.apply(second);
       }).toThrow(refused);
-      await pool.query('update fencing_settings set version = 1');
+      await pool.query('update fencing_settings set version = 2');
       db.server.apply(`use plain\n${first}`);
       const plain = db.server.pool({ database: 'plain' });
       expect((await mysqlFence(plain).open(lease(5))).status).toBe('applied');
@@ -85,6 +85,17 @@ describe.each(MARIADB)('$name', (kind) => {
       // An omitted issuer or incarnation is not compared.
       expect(await stateOf(advanced(6))).toBe('passed');
       expect(await stateOf(advanced(6, D, 'fencepost:prod', 'a'))).toBe('passed');
+    });
+
+    it('takes a bare cluster name for its issuer, whichever client comes first', async () => {
+      const { incarnation } = lease(5);
+      const fence = mysqlFence(pool, { limitMs: 60_000 });
+      await advanced(5, D, 'prod', incarnation);
+      expect(await fence.open(lease(4))).toEqual({ status: 'stale', fence: 5n });
+      for (const token of [5, 6]) expect((await fence.open(lease(token))).status).toBe('applied');
+      expect(await stateOf(advanced(5, D, 'prod', incarnation))).toBe('FT001');
+      expect(await stateOf(advanced(7, D, 'prod', incarnation))).toBe('passed');
+      for (const other of ['dev', 'Prod', 'etcd:prod']) expect(await stateOf(advanced(8, D, other))).toBe('FT003');
     });
 
     it('rejects an advance outside a transaction, which would end at once', async () => {
@@ -132,7 +143,7 @@ describe.each(MARIADB)('$name', (kind) => {
     });
 
     describe('a protected table', () => {
-      beforeEach(() => pool.query("call fencing_protect('stock', ?)", [D]));
+      beforeEach(() => db.protect('fencing_protect', ['stock', D]));
       const write = () => stateOf(connection.query('update stock set qty = qty + 1 where id = 1'));
 
       it('rejects every kind of row write without an advance, even with IGNORE', async () => {
@@ -149,7 +160,7 @@ describe.each(MARIADB)('$name', (kind) => {
           expect(await stateOf(connection.query(sql)), sql).toBe('FT002');
         expect(await qty()).toBe(10);
         expect(await db.one('select count(*) from fencing_protected')).toBe(3);
-        await pool.query("call fencing_unprotect('stock')");
+        await db.protect('fencing_unprotect', ['stock']);
         expect(await write()).toBe('passed');
       });
 
@@ -159,7 +170,7 @@ describe.each(MARIADB)('$name', (kind) => {
         expect(await write()).toBe('FT002');
         await advance(5);
         expect([await write(), await write()]).toEqual(['passed', 'passed']);
-        await connection.query('insert into stock select seq, null, 0 from seq_10_to_20');
+        await connection.query(`insert into stock select seq, null, 0 from ${series(10, 20)}`);
         await connection.query('commit');
         expect(await qty()).toBe(12);
       });
@@ -191,11 +202,13 @@ describe.each(MARIADB)('$name', (kind) => {
         await connection.query('start transaction');
         await advance(5);
         // This statement commits the transaction implicitly.
-        await connection.query('create or replace table other (i int)');
-        expect(await write()).toBe('passed');
+        await connection.query('create table other (i int)');
+        // Only MySQL notices that.
+        const isMysql = kind.product === 'MySQL';
+        expect(await write()).toBe(isMysql ? 'FT002' : 'passed');
         await mysqlFence(pool).open(lease(6));
-        expect(await write()).toBe('FT001');
-        expect(await qty()).toBe(11);
+        expect(await write()).toBe(isMysql ? 'FT002' : 'FT001');
+        expect(await qty()).toBe(isMysql ? 10 : 11);
       });
 
       it('rejects writes on a connection after a mysqlFence run has ended', async () => {
@@ -210,7 +223,7 @@ describe.each(MARIADB)('$name', (kind) => {
       });
 
       it('with a domain column requires an advance of the old and new domain of each row', async () => {
-        await pool.query("call fencing_protect_by_column('stock', 'domain')");
+        await db.protect('fencing_protect_by_column', ['stock', 'domain']);
         await connection.query('start transaction');
         await advance(5);
         expect(await write()).toBe('passed');
@@ -223,7 +236,7 @@ describe.each(MARIADB)('$name', (kind) => {
       });
 
       it('with a domain column distinguishes case, accents and spaces within one statement', async () => {
-        await pool.query("call fencing_protect_by_column('stock', 'domain')");
+        await db.protect('fencing_protect_by_column', ['stock', 'domain']);
         await connection.query('start transaction');
         await advance(5);
         for (const other of ['ORDERS/EU', 'orders/eu ', 'orders/éu'])
@@ -233,6 +246,45 @@ describe.each(MARIADB)('$name', (kind) => {
           ])
             expect(await stateOf(connection.query(sql, [other])), `${sql} ${other}`).toBe('FT002');
       });
+
+      it.each(['virtual', 'stored'])('reads the domain from a %s generated column', async (storage) => {
+        const table = `${storage} \`parts\``;
+        await pool.query(
+          `create table ?? (region varchar(2), domain varchar(20) as (concat('orders/', region)) ${storage})`,
+          [table],
+        );
+        await db.protect('fencing_protect_by_column', [table, 'domain']);
+        await connection.query('start transaction');
+        await advance(5);
+        const state = (sql: string) => stateOf(connection.query(sql, [table]));
+        expect(await state("insert into ?? (region) values ('eu')")).toBe('passed');
+        expect(await state("update ?? set region = 'us'")).toBe('FT002');
+        expect(await state("update ?? set region = 'eu'")).toBe('passed');
+        expect(await state('delete from ??')).toBe('passed');
+        await connection.query('rollback');
+        await pool.query('drop table ??', [table]);
+      });
+
+      it('can be changed by piping the statements of the _sql procedures into a client', async () => {
+        const pipe = (call: string) => db.server.apply(db.server.apply(`call ${call}`));
+        pipe("fencing_unprotect_sql('stock')");
+        expect(await write()).toBe('passed');
+        pipe("fencing_protect_by_column_sql('stock', 'domain')");
+        expect(await write()).toBe('FT002');
+        expect(() => pipe("fencing_protect_by_column_sql('stock', 'typo')")).toThrow(/one of its columns/);
+        expect(() => pipe("fencing_protect_sql('stock', 'a b')")).toThrow(/valid Fencepost domain/);
+        pipe("fencing_protect_sql('stock', 'orders/us')");
+        await connection.query('start transaction');
+        await advance(5, 'orders/us');
+        expect([await write(), await db.one('select count(*) from fencing_protected')]).toEqual(['passed', 3]);
+      });
+
+      if (kind.product === 'MySQL')
+        it('names the _sql procedures, because those of MySQL cannot change triggers', async () => {
+          for (const call of ["protect('stock', 'a')", "protect_by_column('stock', 'domain')", "unprotect('stock')"])
+            await expect(pool.query(`call fencing_${call}`)).rejects.toThrow(`fencing_${call.split('(')[0]}_sql`);
+          expect(await write()).toBe('FT002');
+        });
 
       it('checks the fence even if the session clock is frozen', async () => {
         await connection.query('set timestamp = 1700000000');
@@ -246,11 +298,9 @@ describe.each(MARIADB)('$name', (kind) => {
       });
 
       it('does not cover TRUNCATE or foreign key cascades, as documented', async () => {
-        await pool.query(
-          'create or replace table child (id int, foreign key (id) references stock (id) on delete cascade)',
-        );
+        await pool.query('create table child (id int, foreign key (id) references stock (id) on delete cascade)');
         await pool.query('insert into child values (1)');
-        await pool.query("call fencing_protect('child', 'orders/us')");
+        await db.protect('fencing_protect', ['child', 'orders/us']);
         await connection.query('start transaction');
         await advance(5);
         expect(await stateOf(connection.query('delete from stock where id = 1'))).toBe('passed');

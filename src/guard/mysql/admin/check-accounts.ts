@@ -1,15 +1,23 @@
-/** The `fence doctor` checks for MariaDB accounts and roles that can bypass the protection. */
+/** The `fence doctor` checks for MySQL and MariaDB accounts and roles that can bypass the protection. */
 import { fault, note } from '../../admin/findings.js';
 import type { Finding } from '../../admin/store.js';
 import { PROTECTED } from './check-tables.js';
 import type { MysqlConnection, Row } from './connection.js';
+import type { Server } from './server.js';
+
+/** Lists the accounts that can log in, and the roles. A MySQL role is a locked account that was granted to another. */
+const UNLOCKED = {
+  MariaDB: `select g.user, g.host from mysql.global_priv g where coalesce(json_value(g.priv, '$.account_locked'), 0) = 0`,
+  MySQL: `select u.user, u.host from mysql.user u where u.account_locked = 'N'
+    union select e.from_user, e.from_host from mysql.role_edges e`,
+};
 
 /**
  * Collects the privileges of accounts and roles: global ones, those on this database (a grant may name it by pattern),
  * and those on a protected table or the fence table. Locked accounts are skipped: they may own procedures, but cannot
  * log in.
  */
-const ACCOUNTS = `
+const accountsSql = ({ product }: Server): string => `
   with protected as (select distinct p.relation from (${PROTECTED}) p),
   rights as (
     select u.grantee, u.privilege_type as what, null as relation from information_schema.user_privileges u
@@ -20,22 +28,19 @@ const ACCOUNTS = `
     union all select c.grantee, c.privilege_type, c.table_name from information_schema.column_privileges c
       where c.table_schema = database()
   ),
-  open as (
-    select concat('\\'', g.user, '\\'@\\'', g.host, '\\'') as grantee from mysql.global_priv g
-    where coalesce(json_value(g.priv, '$.account_locked'), 0) = 0
-  )
-  select r.grantee as account, max(r.what in ('SUPER', 'SET USER')) as superuser,
+  unlocked as (select concat('''', a.user, '''@''', a.host, '''') as grantee from (${UNLOCKED[product]}) a)
+  select r.grantee as account, max(r.what in ('SUPER', 'SET USER', 'SET_USER_ID', 'SET_ANY_DEFINER')) as superuser,
     max(r.what = 'TRIGGER' and if(r.relation is null, (select count(*) > 0 from protected), r.relation in (select * from protected)))
       as triggers,
     max(r.what = 'DROP' and if(r.relation is null, (select count(*) > 0 from protected), r.relation in (select * from protected)))
       as truncates,
     max(r.what in ('INSERT', 'UPDATE', 'DELETE', 'DROP', 'ALTER') and coalesce(r.relation, 'fencing_fence') = 'fencing_fence')
       as writes
-  from rights r join open o on o.grantee = r.grantee group by 1 order by 1`;
+  from rights r join unlocked o on o.grantee = r.grantee group by 1 order by 1`;
 
 /** Reports superusers, and accounts that can drop a trigger, truncate a protected table or write fences directly. */
-export async function diagnoseAccounts(connection: MysqlConnection): Promise<readonly Finding[]> {
-  return (await connection.query(ACCOUNTS)).flatMap(findingsOf);
+export async function diagnoseAccounts(connection: MysqlConnection, server: Server): Promise<readonly Finding[]> {
+  return (await connection.query(accountsSql(server))).flatMap(findingsOf);
 }
 
 function findingsOf({ account, ...privileges }: Row): readonly Finding[] {
@@ -45,7 +50,11 @@ function findingsOf({ account, ...privileges }: Row): readonly Finding[] {
       // Every installation has these accounts.
       /^'(?:root|mysql)'@/.test(String(account))
         ? note('account-superuser', account, 'is a superuser and can bypass fencing: applications must not use it')
-        : fault('account-superuser', account, 'has the SUPER or SET USER privilege and can bypass fencing: revoke it'),
+        : fault(
+            'account-superuser',
+            account,
+            'has SUPER, or a privilege to set any definer such as SET USER, and can bypass fencing: revoke it',
+          ),
     ];
   const findings: Finding[] = [];
   if (can('triggers'))

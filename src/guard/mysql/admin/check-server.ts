@@ -1,21 +1,32 @@
-/** The `fence doctor` checks for MariaDB server settings that can lose a committed raise of a fence. */
+/** The `fence doctor` checks for MySQL and MariaDB settings that can lose a committed raise of a fence. */
 import { fault, note } from '../../admin/findings.js';
 import type { Finding } from '../../admin/store.js';
 import type { MysqlConnection } from './connection.js';
+import type { Server } from './server.js';
 
 const SETTINGS = `
   select @@global.innodb_flush_log_at_trx_commit as flush, @@global.sync_binlog as sync_binlog, @@global.log_bin as log_bin,
-    @@global.binlog_format as format, @@global.rpl_semi_sync_master_enabled as semi_sync,
+    @@global.binlog_format as format,
     (select count(*) from information_schema.processlist p where p.command like 'Binlog Dump%') as replicas`;
 
+/** MySQL has this setting only while a plugin is loaded, and its two plugins name it differently. */
+const SEMI_SYNC = `show global variables
+  where variable_name in ('rpl_semi_sync_master_enabled', 'rpl_semi_sync_source_enabled') and value = 'ON'`;
+
+const DIALECTS = {
+  MariaDB: { sources: 'show all slaves status', semiSyncSetting: 'rpl_semi_sync_master_enabled' },
+  MySQL: { sources: 'show replica status', semiSyncSetting: 'rpl_semi_sync_source_enabled' },
+};
+
 /** Reports settings that lose commits on power failure, and replicas that may lack the latest raises. */
-export async function diagnoseServer(connection: MysqlConnection): Promise<readonly Finding[]> {
+export async function diagnoseServer(connection: MysqlConnection, { product }: Server): Promise<readonly Finding[]> {
+  const { sources, semiSyncSetting } = DIALECTS[product];
   const findings: Finding[] = [];
   const [settings] = await connection.query(SETTINGS);
-  const { flush, sync_binlog: sync, log_bin: logs, format, semi_sync: semiSync, replicas } = settings ?? {};
-  if ((await connection.query('show all slaves status')).length > 0)
+  const { flush, sync_binlog: sync, log_bin: logs, format, replicas } = settings ?? {};
+  if ((await connection.query(sources)).length > 0)
     findings.push(fault('standby', 'server', 'is a replica and may lag behind: connect to the primary'));
-  // The value 3 is durable too: it syncs at both prepare and commit.
+  // MariaDB's value 3 is durable too: it syncs at both prepare and commit.
   if (![1, 3].includes(Number(flush)))
     findings.push(
       fault(
@@ -46,15 +57,15 @@ export async function diagnoseServer(connection: MysqlConnection): Promise<reado
   const reopenAdvice = 'after a failover, have every holder call open again';
   if (Number(replicas) > 0)
     findings.push(
-      Number(semiSync) === 1
+      (await connection.query(SEMI_SYNC)).length > 0
         ? note(
             'semi-synchronous-replication',
-            'rpl_semi_sync_master_enabled',
+            semiSyncSetting,
             `is on, but falls back to asynchronous replication when no replica responds in time: ${reopenAdvice}`,
           )
         : fault(
             'asynchronous-replication',
-            'rpl_semi_sync_master_enabled',
+            semiSyncSetting,
             `is off, and the server has replicas (${Number(replicas)}): a promoted replica may lack the latest fence raises and accept stale tokens. Turn on semi-synchronous replication on the primary and the replicas; ${reopenAdvice}`,
           ),
     );

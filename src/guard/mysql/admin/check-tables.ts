@@ -1,4 +1,4 @@
-/** The `fence doctor` checks for MariaDB tables whose protection is incomplete. */
+/** The `fence doctor` checks for MySQL and MariaDB tables whose protection is incomplete. */
 import { fault, note } from '../../admin/findings.js';
 import type { Finding } from '../../admin/store.js';
 import type { MysqlConnection } from './connection.js';
@@ -11,12 +11,12 @@ const TRIGGERS = `
   select p.relation, group_concat(p.operation) as judged from (${PROTECTED}) p group by 1 order by 1`;
 
 const ENGINES = `
-  select t.table_name as relation, t.engine,
+  select t.table_name as relation, t.engine as engine,
     left(t.table_name, 8) = 'fencing_' or t.table_name in (select p.relation from (${PROTECTED}) p) as guarded
   from information_schema.tables t
   where t.table_schema = database() and t.table_type = 'BASE TABLE' and t.engine <> 'InnoDB' order by 1`;
 
-/** Finds foreign key actions that change protected tables. MariaDB fires no triggers for them. */
+/** Finds foreign key actions that change protected tables. They fire no triggers. */
 const CASCADES = `
   select r.table_name as relation, r.constraint_name as name from information_schema.referential_constraints r
   where r.constraint_schema = database() and r.table_name in (select p.relation from (${PROTECTED}) p)
@@ -34,7 +34,7 @@ export async function diagnoseTables(connection: MysqlConnection): Promise<reado
         fault(
           'trigger-missing',
           relation,
-          `has no trigger that checks ${unchecked.join(' and ')}: call fencing_protect again`,
+          `has no trigger that checks ${unchecked.join(' and ')}: protect the table again`,
         ),
       );
   }
@@ -60,11 +60,23 @@ export async function diagnoseTables(connection: MysqlConnection): Promise<reado
     );
   if (tables.length > 0)
     findings.push(
-      note(
-        'truncate-unprotected',
-        'TRUNCATE',
-        'fires no trigger in MariaDB: withhold the DROP privilege to prevent it',
-      ),
+      note('truncate-unprotected', 'TRUNCATE', 'fires no trigger: withhold the DROP privilege to prevent it'),
     );
   return findings;
+}
+
+/** Reports a MySQL server on which the triggers cannot tell whether an advance belongs to the current transaction. */
+export async function diagnoseClaims(connection: MysqlConnection): Promise<readonly Finding[]> {
+  if ((await connection.query(PROTECTED)).length === 0) return [];
+  for (const sql of ['start transaction', 'call fencing_count_ends(@fencing_ends)', 'rollback'])
+    await connection.query(sql);
+  const [row] = await connection.query('select @fencing_ends as ends');
+  if (String(row?.['ends']) !== 'unknown') return [];
+  return [
+    fault(
+      'transactions-unknown',
+      'performance_schema',
+      'does not show transactions to the owner of the procedures, so a connection that has advanced a fence can write to protected tables until a higher token is accepted: turn on performance_schema and its transaction events, and grant the owner SELECT on performance_schema.events_transactions_current',
+    ),
+  ];
 }

@@ -1,7 +1,8 @@
 import { loadDriver, unusableDriverError } from '../../admin/driver.js';
 import { codeOf, ResourceError, driverMessage } from '../../admin/resource-error.js';
 import type { OpenOptions } from '../../admin/store.js';
-import { errnoOf } from '../transaction.js';
+import { errnoOf, FLAT_ROWS, type MysqlStatement } from '../transaction.js';
+import { type Server, serverOf } from './server.js';
 
 const DRIVER = 'mysql2';
 
@@ -11,7 +12,7 @@ export type Row = Readonly<Record<string, unknown>>;
 /** The subset of `mysql2`'s promise connection that this module uses. */
 interface Client {
   connect(): Promise<unknown>;
-  query(sql: string): Promise<readonly [unknown, unknown]>;
+  query(statement: MysqlStatement): Promise<readonly [unknown, unknown]>;
   end(): Promise<void>;
 }
 
@@ -21,7 +22,7 @@ interface CallbackClient {
   promise(): Client;
 }
 
-/** An admin connection to MariaDB. It wraps every failure in a `ResourceError`, with advice where possible. */
+/** An admin connection to MySQL or MariaDB. It wraps every failure in a `ResourceError`, with advice where possible. */
 export class MysqlConnection {
   /** The address without credentials, for messages. */
   readonly displayAddress: string;
@@ -37,6 +38,8 @@ export class MysqlConnection {
     };
     if (createConnection === undefined) throw unusableDriverError(DRIVER, 'it has no createConnection');
     const client = createConnection({
+      // The driver reads the URL's parameters, such as `ssl`. The options below take precedence over them.
+      uri: address.href,
       // A URL has brackets around an IPv6 address, but the driver expects none.
       host: address.hostname.replace(/^\[(.*)\]$/, '$1'),
       port: address.port === '' ? 3306 : Number(address.port),
@@ -51,8 +54,8 @@ export class MysqlConnection {
     this.#client = client.promise();
   }
 
-  /** Connects and returns the server's version. */
-  async open(): Promise<string> {
+  /** Connects and returns the server's product and version. */
+  async open(): Promise<Server> {
     try {
       await this.#client.connect();
     } catch (error) {
@@ -60,13 +63,18 @@ export class MysqlConnection {
       throw new ResourceError('NO_CONNECTION', message, { cause: error });
     }
     try {
-      const seconds = Math.ceil(this.#timeoutMs / 1_000);
-      await this.query(
-        `set session max_statement_time = ${this.#timeoutMs / 1_000}, lock_wait_timeout = ${seconds},
-          innodb_lock_wait_timeout = ${seconds}, time_zone = '+00:00'`,
-      );
       const [row] = await this.query('select version() as version');
-      return String(row?.['version']).split('-')[0] ?? '';
+      const server = serverOf(String(row?.['version']));
+      const seconds = Math.ceil(this.#timeoutMs / 1_000);
+      const statementLimit =
+        server.product === 'MariaDB'
+          ? `max_statement_time = ${this.#timeoutMs / 1_000}`
+          : `max_execution_time = ${this.#timeoutMs}`;
+      await this.query(
+        `set session ${statementLimit}, lock_wait_timeout = ${seconds},
+          innodb_lock_wait_timeout = ${seconds}, time_zone = '+00:00', autocommit = 1`,
+      );
+      return server;
     } catch (error) {
       await this.close();
       throw error;
@@ -76,7 +84,7 @@ export class MysqlConnection {
   /** Runs one statement and returns its rows. For a procedure, returns the first result set. */
   async query(sql: string): Promise<readonly Row[]> {
     try {
-      const [given] = await this.#client.query(sql);
+      const [given] = await this.#client.query({ sql, ...FLAT_ROWS, typeCast: (_, next) => next() });
       if (!Array.isArray(given)) return [];
       const [first] = given as readonly unknown[];
       return (Array.isArray(first) ? first : given) as readonly Row[];
@@ -97,15 +105,19 @@ export class MysqlConnection {
 }
 
 const PRIVILEGE_ADVICE = '; connect as the owner of the fencing procedures, with read access to the mysql database';
+const ACCOUNT_ADVICE = '; the account of --grant must exist: create it, or name its host as USER@HOST';
 const LOCK_ADVICE = '; find the lock holder in information_schema.innodb_trx, or raise --timeout-ms';
 
-/** Advice to append to an error, by MariaDB error number. */
+/** Advice to append to an error, by the server's error number. */
 const ADVICE: Readonly<Record<number, string>> = {
   1044: PRIVILEGE_ADVICE,
+  1133: ACCOUNT_ADVICE,
   1142: PRIVILEGE_ADVICE,
   1205: LOCK_ADVICE,
   1227: PRIVILEGE_ADVICE,
   1290: '; this server is a replica or is read-only: connect to the primary',
   1370: PRIVILEGE_ADVICE,
+  1410: ACCOUNT_ADVICE,
   1969: LOCK_ADVICE,
+  3024: LOCK_ADVICE,
 };

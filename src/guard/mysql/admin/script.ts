@@ -1,4 +1,4 @@
-/** Splits a script written for the `mariadb` client into statements that a driver can send. */
+/** Splits a script written for the `mysql` or `mariadb` client into statements that a driver can send. */
 
 /** Matches a string, a quoted identifier or a comment. A delimiter inside one does not end the statement. */
 const QUOTED_OR_COMMENT = /'(?:[^'\\]|\\[^]|'')*'|"(?:[^"\\]|\\[^]|"")*"|`[^`]*`|(?:--(?=\s)|#)[^\n]*|\/\*[^]*?\*\//y;

@@ -1,4 +1,4 @@
-/** Implements `fencepost fence` for MariaDB. */
+/** Implements `fencepost fence` for MySQL and MariaDB. */
 import { fault } from '../../admin/findings.js';
 import { ResourceError } from '../../admin/resource-error.js';
 import { fenceOf, migrationOf, sqlFilesOf, versionFinding } from '../../admin/schema.js';
@@ -6,20 +6,23 @@ import type { Diagnosis, FenceStore, Finding, ResetRequest, SchemaKind, StoredFe
 import { literal } from '../transaction.js';
 import { diagnoseAccounts } from './check-accounts.js';
 import { diagnoseServer } from './check-server.js';
-import { diagnoseTables } from './check-tables.js';
+import { diagnoseClaims, diagnoseTables } from './check-tables.js';
 import { MysqlConnection } from './connection.js';
+import { grantCheckSql, grantSql } from './grant.js';
 import { statementsOf } from './script.js';
+import { type Server, versionProblem } from './server.js';
 
 /** The number of fences read per query. */
 const PAGE = 1_000;
 const SELECT = `select domain, cast(token as char) as token, issuer, incarnation,
   concat(left(date_format(raised_at, '%Y-%m-%dT%H:%i:%s.%f'), 23), 'Z') as raised_at from fencing_fences`;
 
-/** MariaDB as a resource for `fencepost fence`. It connects through the `mysql2` package of the user's project. */
+/** MySQL and MariaDB as a resource for `fencepost fence`. It connects through the `mysql2` package. */
 export const mysql: SchemaKind = {
   schemes: ['mysql', 'mariadb'],
   addressFormat: 'mysql://USER@HOST:PORT/DATABASE',
   migration: () => migrationOf(sqlFilesOf('mysql')),
+  grant: grantSql,
   addressError: (address) => {
     if (!URL.canParse(address)) return 'is not a URL; write special characters as %XX';
     const { hostname, pathname } = new URL(address);
@@ -35,14 +38,19 @@ export const mysql: SchemaKind = {
 class MysqlStore implements FenceStore {
   readonly name: string;
   readonly #connection: MysqlConnection;
+  readonly #server: Server;
 
-  constructor(connection: MysqlConnection, version: string) {
+  constructor(connection: MysqlConnection, server: Server) {
     this.#connection = connection;
-    this.name = `MariaDB ${version}, ${connection.displayAddress}`;
+    this.#server = server;
+    this.name = `${server.product} ${server.version}, ${connection.displayAddress}`;
   }
 
   /** Not atomic, because DDL commits implicitly. After a failure, `doctor` lists the gaps and a rerun fills them. */
-  async migrate() {
+  async migrate(grantee?: string) {
+    const unsupported = versionProblem(this.#server);
+    if (unsupported !== undefined)
+      throw new ResourceError('REFUSED', `${this.#connection.displayAddress}: ${unsupported}`);
     const { version, sql } = mysql.migration();
     const before = await this.#version();
     // Check first, so that no part of a newer schema is overwritten.
@@ -51,7 +59,8 @@ class MysqlStore implements FenceStore {
         'REFUSED',
         `${this.#connection.displayAddress}: ${versionFinding('fencing_settings', before, version).message}`,
       );
-    for (const statement of statementsOf(sql)) await this.#connection.query(statement);
+    const scripts = grantee === undefined ? [sql] : [grantCheckSql(grantee), sql, grantSql(grantee)];
+    for (const statement of scripts.flatMap(statementsOf)) await this.#connection.query(statement);
     return before;
   }
 
@@ -74,7 +83,7 @@ class MysqlStore implements FenceStore {
   }
 
   observed() {
-    // MariaDB has no observe mode.
+    // Only PostgreSQL has an observe mode.
     return Promise.resolve([]);
   }
 
@@ -104,8 +113,10 @@ class MysqlStore implements FenceStore {
     const missing = await this.#missing();
     findings.push(...missing.map(missingPart));
     findings.push(...(await diagnoseTables(this.#connection)));
-    findings.push(...(await diagnoseAccounts(this.#connection)));
-    findings.push(...(await diagnoseServer(this.#connection)));
+    if (this.#server.product === 'MySQL' && missing.length === 0)
+      findings.push(...(await diagnoseClaims(this.#connection)));
+    findings.push(...(await diagnoseAccounts(this.#connection, this.#server)));
+    findings.push(...(await diagnoseServer(this.#connection, this.#server)));
     return { findings, readable: !missing.includes('fencing_fences') };
   }
 
@@ -135,7 +146,7 @@ class MysqlStore implements FenceStore {
     );
     const there = new Set(rows.map(({ name }) => name));
     return sqlFilesOf('mysql').flatMap((sql, at) => {
-      const defined = [...sql.matchAll(/^create or replace (?:procedure|view) (\w+)/gm)].map(([, name]) =>
+      const defined = [...sql.matchAll(/^create (?:or replace view |.* procedure .*\n)(\w+)/gm)].map(([, name]) =>
         String(name),
       );
       const missing = defined.filter((name) => !there.has(name));

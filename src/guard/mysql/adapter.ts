@@ -1,0 +1,187 @@
+/** The MySQL and MariaDB guard for the transactions of another library, such as an ORM. */
+import {
+  checkAdapter,
+  RECIPES,
+  REPORT_PREFIX,
+  reportIn,
+  type TransactionAdapter,
+  type TransactionFence,
+  type TransactionTenure,
+  type TransactionWork,
+} from '../core/adapter.js';
+import { copyLease, leasesOf } from '../core/fence.js';
+import { observerOf, type ObserverOptions } from '../core/observer.js';
+import { type Attempt, withRetries } from '../core/retry.js';
+import { codesOf, FenceError } from '../core/sql-errors.js';
+import { checkOptions, DEFAULT_LIMIT_MS } from '../core/sql.js';
+import { withTenure } from '../core/tenure.js';
+import type { Applied, FencedLease, Outcome, Rejected, Stale } from '../core/types.js';
+import { type EnterResult, leasesLiteral, MIN_LIMIT_MS, rejectionOutcome } from './enter.js';
+import { CONTENTION, decodeHex, DOES_NOT_EXIST, TIMEOUTS, withSetupAdvice } from './transaction.js';
+
+/** Options for {@link mysqlTransactions}. */
+export interface MysqlTransactionsOptions extends ObserverOptions {
+  /**
+   * How long a paused holder may block the next one in `run`, in milliseconds: an integer from 2 000 to 3 600 000.
+   * Default: 3 000, the minimum lease TTL. Do not set it above your lease's TTL.
+   *
+   * A third of it, rounded down to whole seconds but at least one, limits each idle period of the transaction. Half of
+   * the remainder limits each statement; on MySQL, only each `select` and each wait for a lock. The server cannot limit
+   * a whole transaction, so one that stays busy can run longer.
+   */
+  readonly limitMs?: number;
+}
+
+/**
+ * Creates a guard for the transactions of your own library, such as Kysely, Drizzle or Prisma. It uses the same fences
+ * as {@link mysqlFence}. `docs/guards/mysql-orms.md` has an adapter for each library. Throws a TypeError if the adapter
+ * or an option is invalid.
+ *
+ * `run` commits as soon as the work resolves, so the adapter must begin a top-level transaction, never a nested one.
+ * `advance` sets no time limits, because these servers have no settings that end with the transaction.
+ */
+export function mysqlTransactions<Tx>(
+  adapter: TransactionAdapter<Tx>,
+  options: MysqlTransactionsOptions = {},
+): TransactionFence<Tx> {
+  checkAdapter('mysqlTransactions', adapter);
+  const { limitMs = DEFAULT_LIMIT_MS } = options;
+  checkOptions(limitMs, 'repeatable read', MIN_LIMIT_MS);
+  const observe = observerOf(options);
+
+  const run = async <T>(
+    given: FencedLease | readonly FencedLease[],
+    work: TransactionWork<Tx, T>,
+    raised: boolean,
+  ): Promise<Outcome<T>> => {
+    const leases = leasesOf(given);
+    return observe(leases, await withRetries(() => attempt(adapter, { leases, limitMs, raised }, work)));
+  };
+
+  return {
+    run: (lease, work) => run(lease, work, false),
+    async open(given) {
+      const lease = copyLease(given);
+      const inTenure: TransactionTenure<Tx>['run'] = (work) => run(lease, work, true);
+      return withTenure(await run(lease, () => undefined, false), lease, inTenure);
+    },
+    async advance(tx, given) {
+      const leases = leasesOf(given);
+      const outcome = observe(leases, await join(adapter, tx, { leases, limitMs: null, raised: false }));
+      if (outcome.status !== 'applied') throw new FenceError(outcome);
+    },
+  };
+}
+
+/** The arguments of `fencing_join`. */
+interface Request {
+  readonly leases: readonly FencedLease[];
+  /** Null leaves the session's settings and the end of the transaction to the library. */
+  readonly limitMs: number | null;
+  /** Whether `open` has raised the fence. A shared lock then suffices, so transactions run concurrently. */
+  readonly raised: boolean;
+}
+
+/** The progress of one attempt. The library may wrap or replace an error, so the attempt keeps its own record. */
+interface Progress<T> {
+  joined?: Applied<undefined> | Stale | Rejected;
+  failure?: { readonly error: unknown };
+  committed?: Applied<T>;
+}
+
+/** The error numbers of contention, and the code by which Prisma's models report a deadlock. */
+const RETRYABLE = [...CONTENTION, 'P2034'];
+/** The SQLSTATE of a call outside a transaction. */
+const NO_TRANSACTION = 'FT006';
+
+async function attempt<Tx, T>(
+  adapter: TransactionAdapter<Tx>,
+  request: Request,
+  work: TransactionWork<Tx, T>,
+): Promise<Attempt<T>> {
+  const progress: Progress<T> = {};
+  try {
+    await adapter.transaction((tx) => guarded(adapter, tx, request, work, progress));
+  } catch (thrown) {
+    const { joined, failure, committed } = progress;
+    // An error after the commit, such as that of a hook, must not repeat the work.
+    if (committed !== undefined) throw thrown;
+    if (joined !== undefined && joined.status !== 'applied') return joined;
+    // On a closed connection the library's rollback fails too, and some libraries report only that.
+    const cause = failure === undefined ? thrown : failure.error;
+    // The wait for a single fence used the whole limit, so it is not retried.
+    if (joined === undefined && hasCode(cause, TIMEOUTS))
+      return { status: 'again', cause, last: request.leases.length === 1 };
+    if (hasCode(cause, RETRYABLE)) return { status: 'again', cause, last: false };
+    throw cause;
+  }
+  if (progress.committed !== undefined) return progress.committed;
+  throw new TypeError(
+    `the adapter's transaction must begin a new transaction, await the work and pass its error on: see ${RECIPES}`,
+  );
+}
+
+/**
+ * Runs the work in the library's transaction, and ends that transaction. One call commits and restores the session's
+ * settings. If the library committed later, a holder that paused in between would lock the fence without a limit.
+ *
+ * Only the server limits the time. If a timer abandoned the work, the library would release the connection, and the
+ * work's next statement would run on it outside the transaction.
+ */
+async function guarded<Tx, T>(
+  adapter: TransactionAdapter<Tx>,
+  tx: Tx,
+  request: Request,
+  work: TransactionWork<Tx, T>,
+  progress: Progress<T>,
+): Promise<void> {
+  // Some libraries call the work again after an error.
+  if (progress.committed !== undefined) return;
+  delete progress.joined;
+  delete progress.failure;
+  const leave = async (commit: boolean): Promise<unknown> => adapter.execute(tx, `call fencing_leave(${commit})`);
+  try {
+    const joined = await join(adapter, tx, request);
+    progress.joined = joined;
+    if (joined.status !== 'applied') throw new FenceError(joined);
+    const value = await work(tx);
+    await leave(true).catch((cause: unknown) => {
+      if (!hasCode(cause, [DOES_NOT_EXIST])) throw cause;
+      const message =
+        'the transaction ended during the guarded work, and later writes were rolled back. Either the work caught a ' +
+        'deadlock, and nothing was written, or a statement such as DDL committed the earlier writes under the fence';
+      throw new Error(message, { cause });
+    });
+    progress.committed = { ...joined, value };
+  } catch (error) {
+    progress.failure = { error };
+    // If this fails, the connection is lost or the library's rollback closes it. No changed setting survives either.
+    await leave(false).catch(() => undefined);
+    throw error;
+  }
+}
+
+/** Checks, raises and locks the fences in the transaction of `tx`. */
+async function join<Tx>(
+  adapter: TransactionAdapter<Tx>,
+  tx: Tx,
+  { leases, limitMs, raised }: Request,
+): Promise<Applied<undefined> | Stale | Rejected> {
+  try {
+    await withSetupAdvice(adapter.execute(tx, `call fencing_join(${limitMs}, ${raised}, ${leasesLiteral(leases)})`));
+  } catch (cause) {
+    if (!hasCode(cause, [NO_TRANSACTION])) throw cause;
+    const message = `the adapter's execute must run on the handle of an open transaction, not on the pool: see ${RECIPES}`;
+    throw new TypeError(message, { cause });
+  }
+  // Without the cast, the binary collation of JSON makes some drivers return bytes.
+  const report = `select cast(concat('${REPORT_PREFIX}', @fencing_report) as char) as report`;
+  const result = reportIn(await adapter.execute(tx, report)) as EnterResult;
+  if (result.status !== 'applied') return rejectionOutcome(result, leases);
+  return { status: 'applied', value: undefined, earlierIncarnation: decodeHex(result.earlier) ?? undefined };
+}
+
+function hasCode(error: unknown, wanted: readonly (number | string)[]): boolean {
+  const codes = codesOf(error);
+  return wanted.some((code) => codes.has(String(code)));
+}

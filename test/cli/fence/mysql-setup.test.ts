@@ -1,0 +1,186 @@
+/** Tests how the fencing schema gets onto MariaDB and MySQL: clients, TLS, grants, upgrades and old servers. */
+import { chmod, mkdtemp, readFile, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { issue } from '../../../src/cli/cert/authority.js';
+import { serverOf, versionProblem } from '../../../src/guard/mysql/admin/server.js';
+import { mysql } from '../../../src/guard/mysql/admin/store.js';
+import { mysqlFence } from '../../../src/guard/mysql/index.js';
+import { D, lease, MIGRATION } from '../../guard/mysql/database.js';
+import { MARIADB, MARIADB_AND_MYSQL, MariadbServer, MYSQL } from '../../servers/mariadb.js';
+import { filesIn, SERVER, TEST_CA, UNTRUSTED_CA, writeCertificateFiles } from '../../support/certificates.js';
+import { doctor, fence, FOLDER } from './support.js';
+
+/** A database with version 1 of the procedures, and the protected table `stock`. */
+const RELEASED = 'test/compat/fixtures/format-1/fences/mariadb/dump.sql';
+
+describe('without a server', () => {
+  it.each([
+    ['5.7.44-log', 'MySQL 5.7.44 is not supported: upgrade the server to 8.0.29 or later'],
+    ['8.0.3', 'MySQL 8.0.3 is not supported: upgrade the server to 8.0.29 or later'],
+    ['10.5.27-MariaDB-log', 'MariaDB 10.5.27 is not supported: upgrade the server to 10.6 or later'],
+    ['8.0.29', undefined],
+    ['9.1.0-commercial', undefined],
+    ['10.11.6-MariaDB-0+deb12u1', undefined],
+  ])('the problem of version %s is %s', (version, problem) => {
+    expect(versionProblem(serverOf(version))).toBe(problem);
+  });
+
+  it.each(['', '@host', 'app@', 'a\nb', 'a\\b', 'a'.repeat(256)])('grant rejects the name %j', (name) => {
+    expect(() => mysql.grant?.(name)).toThrow(/must be USER or USER@HOST/);
+  });
+});
+
+describe.each(MARIADB)('on $name that reports an old version', (kind) => {
+  it.skipIf(kind.program === undefined)('migrate creates nothing', async () => {
+    await using server = await MariadbServer.start(kind, ['version=10.5.27-MariaDB']);
+    const { code, err } = await fence(`migrate --at mysql://root@127.0.0.1:${server.connection.port}/app`);
+    expect([code, server.apply('show tables')]).toEqual([3, '']);
+    expect(err).toContain('MariaDB 10.5.27 is not supported');
+  });
+});
+
+describe.each(MARIADB_AND_MYSQL)('on $name', (kind) => {
+  describe.skipIf(kind.program === undefined)('the setup', () => {
+    let server: MariadbServer;
+    let folder: string;
+
+    beforeAll(async () => {
+      folder = await mkdtemp(join(tmpdir(), 'fencepost-tls-'));
+      // The server may run as another user.
+      await chmod(folder, 0o755);
+      const { certFile, keyFile } = writeCertificateFiles(await issue(TEST_CA, SERVER), TEST_CA.cert, filesIn(folder));
+      server = await MariadbServer.start(kind, [`ssl-cert=${certFile}`, `ssl-key=${keyFile}`]);
+    }, 120_000);
+    afterAll(async () => {
+      await server[Symbol.asyncDispose]();
+      await rm(folder, { recursive: true });
+    });
+
+    const at = (database: string, user = 'root') =>
+      `mysql://${encodeURIComponent(user)}@127.0.0.1:${server.connection.port}/${database}`;
+    const guardOf = (database: string, user = 'root') =>
+      mysqlFence(server.pool({ database, user }), { limitMs: 60_000 });
+    async function migrate(database: string, grantee: string): Promise<void> {
+      const store = await mysql.open(at(database), { folder: FOLDER, timeoutMs: 60_000 });
+      await store.migrate(grantee).finally(() => store.close());
+    }
+
+    it('passes the parameters of the URL to the driver, so that TLS works and verifies the server', async () => {
+      server.apply('create database tls; create user secure require ssl; grant all on tls.* to secure');
+      const trusting = (ca: string) => `${at('tls', 'secure')}?ssl=${encodeURIComponent(JSON.stringify({ ca }))}`;
+      expect((await fence(`migrate --at ${at('tls', 'secure')}`)).err).toContain('Access denied');
+      expect((await fence(`migrate --at ${trusting(UNTRUSTED_CA.cert)}`)).err).toMatch(
+        /cannot be reached: .*certificate/,
+      );
+      expect(await fence(`migrate --at ${trusting(TEST_CA.cert)}`)).toMatchObject({ code: 0 });
+      await guardOf('tls').open(lease(5));
+      const shown = await fence(
+        `show --json --at ${trusting(TEST_CA.cert)}&nestTables=true&rowsAsArray=true&typeCast=false`,
+      );
+      expect(JSON.parse(shown.out)).toMatchObject({ fences: [{ domain: D, token: '5' }] });
+    });
+
+    it('grants an application the guard and fence show, but no operator action, and a rerun keeps that', async () => {
+      const user = "o'`; x@y";
+      server.apply(`create database shop; create user "${user}"@'%'`);
+      await migrate('shop', `${user}@%`);
+      expect(await fence(`migrate --at ${at('shop')}`)).toMatchObject({ code: 0 });
+      const guard = guardOf('shop', user);
+      expect((await guard.open(lease(5))).status).toBe('applied');
+      expect((await guard.fence(D))?.token).toBe(5n);
+      expect((await fence(`show --at ${at('shop', user)}`)).out).toContain(D);
+      await expect(guard.reset(lease(4), 'no')).rejects.toMatchObject({ code: 'NOT_GRANTED' });
+      const pool = server.pool({ database: 'shop', user });
+      await expect(pool.query('update fencing_fence set token = 1')).rejects.toThrow(/denied/);
+    });
+
+    it('works for an owner who has privileges only on the database', async () => {
+      server.apply(`create database owned; create user owner, worker; grant all on owned.* to owner with grant option;
+        create table owned.stock (qty int); grant insert on owned.stock to worker`);
+      const store = await mysql.open(at('owned', 'owner'), { folder: FOLDER, timeoutMs: 60_000 });
+      await store.migrate('worker').finally(() => store.close());
+      const as = (user: string, sql: string) => server.apply(sql, 'owned', [server.client, `--user=${user}`]);
+      as('owner', as('owner', `call fencing_protect_sql('stock', '${D}')`));
+      const insert = 'insert into stock values (1)';
+      const advanced = `start transaction; call fencing_advance('${D}', 5, null, null); ${insert}; commit`;
+      expect(() => as('worker', insert)).toThrow(/FT002/);
+      as('worker', advanced);
+      if (kind.product === 'MySQL') {
+        // Without this grant an advance outlives its transaction, but a stale token still fails.
+        expect((await doctor(at('owned'))).faults).toContain('transactions-unknown performance_schema');
+        const connection = await server
+          .pool({ database: 'owned', user: 'worker', multipleStatements: true })
+          .getConnection();
+        await connection.query(`${advanced}; ${insert}`);
+        await guardOf('owned').open(lease(6));
+        await expect(connection.query(insert)).rejects.toMatchObject({ sqlState: 'FT001' });
+        connection.destroy();
+        await guardOf('owned').reset(lease(5), 'for the next check');
+        server.apply('grant select on performance_schema.events_transactions_current to owner');
+      }
+      expect(() => as('worker', `${advanced}; ${insert}`)).toThrow(/FT002/);
+    });
+
+    it('changes nothing for an unknown account, and never creates it', async () => {
+      // In this mode, a plain grant on MariaDB creates the account.
+      server.apply("create database unknown; set global sql_mode = ''");
+      await expect(migrate('unknown', 'nobody')).rejects.toThrow(/the account of --grant must exist/);
+      expect(server.apply('show tables', 'unknown')).toBe('');
+      expect(() => server.apply(`${MIGRATION}${mysql.grant?.('nobody')}`, 'unknown')).toThrow(/user/);
+      expect(server.apply("select user from mysql.user where user = 'nobody'; set global sql_mode = default")).toBe('');
+    });
+
+    // With --skip-comments, the client of MySQL 8.4 behaves like that of 8.0.
+    const clients = [
+      ['mariadb'],
+      ...(MYSQL.program === undefined ? [] : [[join(dirname(MYSQL.program), 'mysql'), '--skip-comments']]),
+    ];
+    it.each(clients.map((client, index) => ({ client, database: `client${index}` })))(
+      'works with the printed SQL and the client $client.0',
+      async ({ client, database }) => {
+        server.apply(`create database ${database}; create user ${database}`);
+        for (const sql of [MIGRATION, String(mysql.grant?.(database)), MIGRATION]) server.apply(sql, database, client);
+        const limit = kind.product === 'MySQL' ? 'wait_timeout' : 'idle_transaction_timeout';
+        const done = await guardOf(database, database).run(lease(5), (tx) => tx.query(`select @@${limit} as idle`));
+        expect(done).toMatchObject({ value: { rows: [{ idle: 20 }] } });
+      },
+    );
+
+    it('stops the SQL before it creates anything if no version comment applies', () => {
+      server.apply('create database old');
+      const forOlderServer = MIGRATION.replaceAll(/\/\*(?:M!100600|!80029)/g, '/*!999999');
+      expect(() => server.apply(forOlderServer, 'old')).toThrow(/needs MariaDB 10.6 or MySQL 8.0.29 or later/);
+      expect(server.apply("show tables; show procedure status where db = 'old'", 'old')).toBe('');
+    });
+
+    // Version 1 ran only on MariaDB.
+    if (kind.product === 'MariaDB')
+      it('works with version 1, and an upgrade keeps fences, protected tables and grants', async () => {
+        server.apply(await readFile(RELEASED, 'utf8'));
+        server.apply(`create user app; grant insert on stock to app;
+          grant execute on procedure fencing_enter to app; grant execute on procedure fencing_leave to app;
+          start transaction; call fencing_advance('bare', 5, 'prod', null); commit`);
+        const guard = guardOf('app', 'app');
+        const upgraded = lease(5, { domain: 'upgraded' });
+        const bare = lease(6, { domain: 'bare' });
+        expect(await guard.open(bare)).toMatchObject({
+          reason: 'issuer',
+          message: expect.stringContaining('fence migrate') as string,
+        });
+        expect((await guard.open(upgraded)).status).toBe('applied');
+        // The upgrade happens while a transaction of version 1 is open. It would wait for one that raises a fence.
+        const during = await guard.run(upgraded, () => fence(`migrate --json --at ${at('app')}`));
+        expect(during).toMatchObject({ value: { out: expect.stringMatching(/"before": ?1/) as string } });
+        expect(await guard.open({ ...upgraded, token: 4n })).toEqual({ status: 'stale', fence: 5n });
+        expect((await guard.open(bare)).status).toBe('applied');
+        const insert = "insert into stock values ('upgraded', '')";
+        expect(() => server.apply(insert)).toThrow(/FT002/);
+        expect((await guard.run(upgraded, (tx) => tx.change(insert))).status).toBe('applied');
+        expect((await doctor(at('app'))).faults.filter((each) => /^(?:version|procedure|trigger)-/.test(each))).toEqual(
+          [],
+        );
+      });
+  });
+});

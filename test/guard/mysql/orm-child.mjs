@@ -1,0 +1,56 @@
+/** A holder that uses one recipe of `docs/guards/mysql-orms.md`. It performs the steps that the test names. */
+import process from 'node:process';
+import { isStale, mysqlFence, mysqlRows, mysqlTransactions } from 'fencepost/guard/mysql';
+
+const { recipe } = JSON.parse(process.argv[2]);
+const { begin, db, fence, raw, write } = await import(recipe);
+// An orphan must not outlive its test.
+process.on('disconnect', () => process.exit());
+
+const steps = {
+  open: (lease) => fence.open(lease),
+  run: (lease, qty) => fence.run(lease, (tx) => write(tx, qty)),
+  advance: (lease, qty) =>
+    begin(async (tx) => {
+      await fence.advance(tx, lease);
+      await write(tx, qty);
+    }),
+  callSql: (lease) => begin((tx) => raw(tx, `call fencing_advance('${lease.domain}', ${lease.token}, null, null)`)),
+  pauseInside: (lease, qty) =>
+    fence.run(lease, async (tx) => {
+      await write(tx, qty);
+      await new Promise((resume) => {
+        process.once('SIGCONT', resume);
+        process.send({ type: 'inside' });
+      });
+      await write(tx, qty);
+    }),
+  conflictOnce(lease, qty) {
+    let attempts = 0;
+    return fence.run(lease, (tx) => (++attempts === 1 ? raw(tx, 'call deadlock()') : write(tx, qty)));
+  },
+  swallowConflict: (lease, qty) =>
+    fence.run(lease, async (tx) => {
+      await Promise.resolve(raw(tx, 'call deadlock()')).catch(() => undefined);
+      await write(tx, qty);
+    }),
+  // Concurrent transactions visit several connections of the pool.
+  checkSettings: () => Promise.all([1, 2, 3].map(() => begin((tx) => raw(tx, 'call check_settings()')))),
+  misuseFence: () => mysqlFence(db),
+  misuseRows: () => mysqlRows(db, { table: 'stock', key: 'id' }),
+  misuseAdapter: () => mysqlTransactions(db),
+};
+
+async function perform({ step, token, qty }) {
+  try {
+    const lease = { domain: 'orders/eu', token: BigInt(token), cluster: 'prod', incarnation: 'a' };
+    return { status: (await steps[step](lease, qty))?.status ?? 'returned' };
+  } catch (error) {
+    return { status: 'threw', stale: isStale(error), message: error.message };
+  }
+}
+
+process.on('message', (task) => {
+  void perform(task).then((result) => process.send({ type: 'done', ...result }));
+});
+process.send({ type: 'ready' });

@@ -1,0 +1,199 @@
+/** Runs the text of each recipe in `docs/guards/mysql-orms.md` in a holder process that the test pauses. */
+import { execFile } from 'node:child_process';
+import { copyFile, readFile, symlink, writeFile } from 'node:fs/promises';
+import { join, resolve } from 'node:path';
+import { promisify } from 'node:util';
+import ts from 'typescript';
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { mysql } from '../../../src/guard/mysql/admin/store.js';
+import { mysqlFence } from '../../../src/guard/mysql/index.js';
+import { IpcChild } from '../../process/ipc-child.js';
+import { MARIADB_AND_MYSQL } from '../../servers/mariadb.js';
+import { UserProject } from '../../support/snippets.js';
+import { FencedDatabase, lease } from './database.js';
+
+const NPM = resolve('test/servers/node_modules');
+const PACKAGES = ['mysql2', 'drizzle-orm', 'kysely', 'knex', 'typeorm', 'sequelize', '@prisma'];
+const PAGE = await readFile('docs/guards/mysql-orms.md', 'utf8');
+
+const PRISMA_SCHEMA = `generator client {
+  provider = "prisma-client-js"
+  output   = "./generated"
+}
+datasource db {
+  provider = "mysql"
+}
+model stock {
+  id  Int @id
+  qty Int
+}`;
+
+/** `deadlock` does what the server does to the victim of a deadlock. `check_settings` fails on a changed session. */
+const PROCEDURES = `delimiter //
+create procedure deadlock() begin
+  rollback and no chain no release;
+  signal sqlstate '40001' set mysql_errno = 1213, message_text = 'Deadlock found';
+end //
+create procedure check_settings() begin
+  if @@session.autocommit = 0 or @@session.net_write_timeout <> @@global.net_write_timeout then
+    signal sqlstate '45000' set message_text = 'the settings are changed';
+  end if;
+end //
+grant execute on procedure deadlock to app //
+grant execute on procedure check_settings to app //`;
+
+/** For each library: the code that its recipe assumes, and how an application begins, writes and runs SQL with it. */
+const LIBRARIES = [
+  {
+    name: 'Drizzle',
+    given:
+      "import { int, mysqlTable } from 'drizzle-orm/mysql-core';\nconst stock = mysqlTable('stock', { qty: int() });\n",
+    begin: 'db.transaction(work)',
+    write: 'tx.update(stock).set({ qty })',
+    raw: 'tx.execute(sql.raw(text))',
+  },
+  {
+    name: 'Kysely',
+    given: 'interface Database { stock: { qty: number } }\n',
+    begin: 'db.transaction().execute(work)',
+    write: "tx.updateTable('stock').set({ qty }).execute()",
+    raw: 'sql.raw(text).execute(tx)',
+  },
+  { name: 'Knex', given: '', begin: 'db.transaction(work)', write: "tx('stock').update({ qty })", raw: 'tx.raw(text)' },
+  {
+    name: 'TypeORM',
+    given: '',
+    begin: 'db.transaction(work)',
+    write: "tx.createQueryBuilder().update('stock').set({ qty }).execute()",
+    raw: 'tx.query(text)',
+  },
+  {
+    name: 'Sequelize',
+    given: '',
+    begin: 'db.transaction(work)',
+    write: "db.getQueryInterface().bulkUpdate('stock', { qty }, {}, { transaction: tx })",
+    raw: 'db.query(text, { transaction: tx })',
+  },
+  {
+    name: 'Prisma',
+    given: '',
+    begin: 'db.$transaction(work)',
+    write: 'tx.stock.updateMany({ data: { qty } })',
+    raw: 'tx.$queryRawUnsafe(text)',
+  },
+].map(({ name, given, begin, write, raw }) => {
+  const [, recipe = ''] = /^```ts\n(.*?)^```$/ms.exec(PAGE.split(`### ${name}\n`)[1] ?? '') ?? [];
+  const code = `${given}${recipe}type Tx = Parameters<typeof fence.advance>[0];
+export { db, fence };
+export const begin = (work: (tx: Tx) => Promise<void>) => ${begin};
+export const write = (tx: Tx, qty: number) => ${write};
+export const raw = (tx: Tx, text: string) => ${raw};\n`;
+  return { name, recipe, code };
+});
+
+type Report =
+  { type: 'ready' } | { type: 'inside' } | { type: 'done'; status: string; stale?: boolean; message?: string };
+
+describe.skipIf(MARIADB_AND_MYSQL.every(({ program }) => program === undefined))('the recipes for MySQL', () => {
+  let project: UserProject;
+
+  beforeAll(async () => {
+    project = await UserProject.create();
+    for (const name of PACKAGES) await symlink(join(NPM, name), join(project.home, 'node_modules', name));
+    await copyFile(join(import.meta.dirname, 'orm-child.mjs'), join(project.home, 'child.mjs'));
+    await writeFile(join(project.home, 'schema.prisma'), PRISMA_SCHEMA);
+    // Generating a client needs no schema engine. Naming an existing program keeps Prisma from downloading one.
+    const env = { ...process.env, CHECKPOINT_DISABLE: '1', PRISMA_SCHEMA_ENGINE_BINARY: '/bin/true' };
+    await promisify(execFile)(join(NPM, '.bin/prisma'), ['generate'], { cwd: project.home, env });
+    const compilerOptions = { target: ts.ScriptTarget.ES2023, module: ts.ModuleKind.ESNext };
+    for (const { name, code } of LIBRARIES)
+      await writeFile(join(project.home, `${name}.mjs`), ts.transpileModule(code, { compilerOptions }).outputText);
+  }, 180_000);
+  afterAll(() => project[Symbol.asyncDispose]());
+
+  it('cover every block of the page, have at most ten lines each, and compile', { timeout: 300_000 }, async () => {
+    expect(PAGE.match(/^```ts$/gm)).toHaveLength(LIBRARIES.length);
+    for (const { recipe } of LIBRARIES) expect(recipe.trimEnd().split('\n').length).toBeLessThanOrEqual(10);
+    expect(await project.typeErrors(LIBRARIES.map(({ code }) => code))).toEqual(LIBRARIES.map(() => []));
+  });
+
+  for (const kind of MARIADB_AND_MYSQL)
+    describe.skipIf(kind.program === undefined)(`on ${kind.name}`, () => {
+      let db: FencedDatabase;
+
+      beforeAll(async () => {
+        db = await FencedDatabase.start(kind);
+        await db.clear();
+        db.server.apply(`create user app; grant select, update on stock to app;\n${mysql.grant?.('app')}${PROCEDURES}`);
+      }, 120_000);
+      afterAll(() => db[Symbol.asyncDispose]());
+      beforeEach(() => db.clear());
+
+      const stored = () => db.one('select qty from stock where id = 1');
+
+      /** Writes as the next holder, with token 6. It waits long enough for the server to end a paused transaction. */
+      async function succeed(): Promise<void> {
+        const successor = mysqlFence(db.pool, { limitMs: 60_000 });
+        const done = await successor.run(lease(6, { incarnation: 'a' }), (tx) => tx.query('update stock set qty = 6'));
+        expect(done.status).toBe('applied');
+      }
+
+      describe.each(LIBRARIES)('$name', ({ name }) => {
+        let holder: IpcChild<Report, { step: string; token: number; qty: number }>;
+
+        beforeAll(async () => {
+          const environment = { DATABASE_URL: `mysql://app@127.0.0.1:${db.server.connection.port}/app` };
+          holder = new IpcChild(
+            join(project.home, 'child.mjs'),
+            { recipe: join(project.home, `${name}.mjs`) },
+            environment,
+          );
+          await holder.next('ready');
+        });
+        afterAll(() => holder.kill());
+
+        /** Runs a step of the holder under token 5. */
+        function step(which: string, qty = 0) {
+          holder.tell({ step: which, token: 5, qty });
+          return holder.next('done');
+        }
+
+        it('rejects the writes of a holder that was paused between two transactions', async () => {
+          await db.protect('fencing_protect', ['stock', 'orders/eu']);
+          expect(await step('open')).toEqual({ type: 'done', status: 'applied' });
+          expect([(await step('run', 1)).status, await stored()]).toEqual(['applied', 1]);
+          expect([(await step('advance', 2)).status, await stored()]).toEqual(['returned', 2]);
+          holder.signal('SIGSTOP');
+          await succeed();
+          holder.signal('SIGCONT');
+          expect(await step('run', 3)).toMatchObject({ status: 'stale' });
+          expect(await step('advance', 4)).toMatchObject({ status: 'threw', stale: true });
+          expect(await step('callSql')).toMatchObject({ status: 'threw', stale: true });
+          expect(await stored()).toBe(6);
+        });
+
+        it('admits the successor of a holder that is paused inside a transaction, and that holder survives', async () => {
+          const paused = step('pauseInside', 1);
+          await holder.next('inside');
+          holder.signal('SIGSTOP');
+          await succeed();
+          holder.signal('SIGCONT');
+          expect(await paused).toMatchObject({ status: 'threw', stale: false });
+          expect(await step('run', 3)).toEqual({ type: 'done', status: 'stale' });
+          expect(await stored()).toBe(6);
+        });
+
+        it('retries a deadlock, throws if the work swallows one, and leaves no changed setting', async () => {
+          expect(await step('conflictOnce', 1)).toEqual({ type: 'done', status: 'applied' });
+          expect(await step('swallowConflict', 2)).toMatchObject({ status: 'threw', stale: false });
+          expect(await stored()).toBe(1);
+          expect(await step('checkSettings')).toEqual({ type: 'done', status: 'returned' });
+        });
+
+        it("names the recipe when a guard gets the library's own object", async () => {
+          for (const misuse of ['misuseFence', 'misuseRows', 'misuseAdapter'])
+            expect((await step(misuse)).message).toContain(`see the recipe for ${name} in docs/guards/`);
+        });
+      });
+    });
+});
