@@ -55,7 +55,8 @@ export function mysqlTransactions<Tx>(
     raised: boolean,
   ): Promise<Outcome<T>> => {
     const leases = leasesOf(given);
-    return observe(leases, await withRetries(() => attempt(adapter, { leases, limitMs, raised }, work)));
+    const attempts: Progress<T>[] = [];
+    return observe(leases, await withRetries(() => attempt(adapter, { leases, limitMs, raised }, work, attempts)));
   };
 
   return {
@@ -87,6 +88,8 @@ interface Progress<T> {
   joined?: Applied<undefined> | Stale | Rejected;
   failure?: { readonly error: unknown };
   committed?: Applied<T>;
+  /** Set if the guard could not end the transaction, so that the server closes the connection. */
+  closing?: true;
 }
 
 /** The error numbers of contention, and the code by which Prisma's models report a deadlock. */
@@ -94,12 +97,16 @@ const RETRYABLE = [...CONTENTION, 'P2034'];
 /** The SQLSTATE of a call outside a transaction. */
 const NO_TRANSACTION = 'FT006';
 
+/** Makes one attempt, and appends its progress to `attempts`. */
 async function attempt<Tx, T>(
   adapter: TransactionAdapter<Tx>,
   request: Request,
   work: TransactionWork<Tx, T>,
+  attempts: Progress<T>[],
 ): Promise<Attempt<T>> {
+  const previous = attempts.at(-1);
   const progress: Progress<T> = {};
+  attempts.push(progress);
   try {
     await adapter.transaction((tx) => guarded(adapter, tx, request, work, progress));
   } catch (thrown) {
@@ -109,6 +116,9 @@ async function attempt<Tx, T>(
     if (joined !== undefined && joined.status !== 'applied') return joined;
     // On a closed connection the library's rollback fails too, and some libraries report only that.
     const cause = failure === undefined ? thrown : failure.error;
+    // The library's pool may hand out the previous attempt's connection before it notices that it is closed.
+    if (previous?.closing && joined === undefined && failure === undefined)
+      return { status: 'again', cause, last: false };
     // The wait for a single fence used the whole limit, so it is not retried.
     if (joined === undefined && hasCode(cause, TIMEOUTS))
       return { status: 'again', cause, last: request.leases.length === 1 };
@@ -156,7 +166,9 @@ async function guarded<Tx, T>(
   } catch (error) {
     progress.failure = { error };
     // If this fails, the connection is lost or the library's rollback closes it. No changed setting survives either.
-    await leave(false).catch(() => undefined);
+    await leave(false).catch(() => {
+      progress.closing = true;
+    });
     throw error;
   }
 }

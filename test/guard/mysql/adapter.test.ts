@@ -138,6 +138,20 @@ describe.each(MARIADB_AND_MYSQL)('$name', (kind) => {
       expect(await qty()).toBe(10);
     });
 
+    it('retries if the pool hands out the connection that such a rollback has closed', async () => {
+      let begun = 0;
+      const slowToNotice = guardOf({
+        ...adapter,
+        transaction: (work) => (++begun === 2 ? Promise.reject(new Error('closed')) : adapter.transaction(work)),
+      });
+      const done = await slowToNotice.run(lease(5), async (tx) => {
+        if (begun > 1) return put(5)(tx);
+        await tx.query('rollback');
+        throw Object.assign(new Error('Deadlock found'), { errno: 1213 });
+      });
+      expect([done, begun, await qty()]).toEqual([applied, 3, 5]);
+    });
+
     it('throws and writes nothing if the work swallows a deadlock and continues', async () => {
       const other = await db.pool.getConnection();
       await other.query('start transaction');
