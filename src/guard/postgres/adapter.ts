@@ -39,6 +39,9 @@ export interface PostgresTransactionsOptions extends ObserverOptions {
   readonly limitMs?: number;
 }
 
+/** The SQLSTATEs of contention, and the code by which Prisma's models report it. */
+const RETRYABLE = [...CONTENTION, 'P2034'];
+
 /** The result of the guard's first statement in a transaction. */
 interface Entry {
   /** Whether the transaction's reads see every commit of earlier holders. */
@@ -118,7 +121,7 @@ class Transactions<Tx> {
       const rejection = progress.entry && firstRejection(progress.entry);
       if (rejection !== undefined) return rejection;
       const codes = codesOf(error);
-      if (CONTENTION.some((code) => codes.has(code))) return { status: 'again', cause: error, last: false };
+      if (RETRYABLE.some((code) => codes.has(code))) return { status: 'again', cause: error, last: false };
       // The wait for a single fence used the whole limit, so it is not retried.
       if (progress.entry === undefined && codes.has(LOCK_TIMEOUT))
         return { status: 'again', cause: error, last: leases.length === 1 };

@@ -144,7 +144,7 @@ describe.each(MARIADB_AND_MYSQL)('on $name', (kind) => {
       expect((await guard.open(lease(TOKEN))).status).toBe('stale');
       const done = await fence(`reset ${D} ${TOKEN} --note poison'd --at ${at}`);
       expect(done.code).toBe(0);
-      expect(done.out).toContain(`before       4611686018427387905 (no date)\nnow          ${TOKEN} (${DATE})`);
+      expect(done.out).toContain(`before       4611686018427387905\nnow          ${TOKEN}`);
       const sql = 'select cast(token_before as char) as t, note from fencing_history';
       expect((await db.pool.query(sql))[0]).toEqual([{ t: '4611686018427387905', note: "poison'd" }]);
       expect(await guard.fence(D)).toEqual({ token: TOKEN, issuer: ISSUER, incarnation: INCARNATION });
