@@ -1,4 +1,4 @@
-/** `fencepost fence` on Redis servers that the guard writes to, through either driver. */
+/** `fencepost fence` on Redis servers that the guard writes to, through each driver. */
 import { mkdirSync, symlinkSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -7,7 +7,15 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { redisFence, type RedisFence } from '../../../src/guard/redis/index.js';
 import { fenceKey } from '../../../src/guard/redis/script.js';
 import { until } from '../../process/cluster.js';
-import { REDIS_DRIVERS, REDIS_MISSING, type RedisConnection, RedisServer } from '../../servers/redis.js';
+import {
+  IOVALKEY,
+  NODE_REDIS_4,
+  REDIS_DRIVERS,
+  REDIS_MISSING,
+  type RedisConnection,
+  RedisServer,
+} from '../../servers/redis.js';
+import { freePort } from '../../support/ports.js';
 import { HEADER } from '../kit.js';
 import { doctor as doctorIn, fence as fenceIn, FOLDER } from './support.js';
 
@@ -32,18 +40,18 @@ describe('without a Redis server', () => {
     expect(JSON.parse(json.out)).toEqual({ version: null, sql: '' });
   });
 
-  it('the error names both driver packages when neither is installed', async () => {
+  it('the error names all driver packages when none is installed', async () => {
     const folder = await mkdtemp(join(tmpdir(), 'fencepost-no-driver-'));
     const { code, err } = await fenceIn('show --at redis://127.0.0.1:1', undefined, folder);
     await rm(folder, { recursive: true });
     expect(code).toBe(3);
-    expect(err).toContain(`NO_DRIVER: fence: the package ioredis or redis is not installed in ${folder}:`);
+    expect(err).toContain(`NO_DRIVER: fence: the package ioredis or redis or iovalkey is not installed in ${folder}:`);
   });
 });
 
 if (REDIS_MISSING !== undefined) it.skip(`fence on Redis (${REDIS_MISSING})`);
 else
-  describe.each(REDIS_DRIVERS)('fence on Redis through $name', (driver) => {
+  describe.each([...REDIS_DRIVERS, NODE_REDIS_4, IOVALKEY])('fence on Redis through $name', (driver) => {
     let server: RedisServer;
     let redis: RedisConnection;
     let guard: RedisFence;
@@ -59,9 +67,9 @@ else
     beforeAll(async () => {
       folder = await mkdtemp(join(tmpdir(), 'fencepost-driver-'));
       mkdirSync(join(folder, 'node_modules'));
-      const name = driver.name === 'ioredis' ? 'ioredis' : 'redis';
-      symlinkSync(join(FOLDER, 'node_modules', name), join(folder, 'node_modules', name));
-      server = await RedisServer.start();
+      symlinkSync(join(FOLDER, 'node_modules', driver.alias), join(folder, 'node_modules', driver.package));
+      // By default, a primary waits five seconds before it sends its data to a new replica.
+      server = await RedisServer.start(['--repl-diskless-sync-delay', '0']);
       redis = await driver.connect(server.port);
       guard = redisFence(redis.client);
       at = `redis://127.0.0.1:${server.port}`;
@@ -235,7 +243,12 @@ else
     });
 
     it('doctor reports a Redis Cluster node, and show reports its CLUSTERDOWN error', async () => {
-      await using node = await RedisServer.start(['--cluster-enabled', 'yes']);
+      await using node = await RedisServer.start([
+        '--cluster-enabled',
+        'yes',
+        '--cluster-port',
+        String(await freePort()),
+      ]);
       await using connection = await driver.connect(node.port);
       await connection.send('CLUSTER', 'ADDSLOTSRANGE', '0', '100');
       const address = `redis://127.0.0.1:${node.port}`;

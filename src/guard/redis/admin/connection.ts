@@ -92,13 +92,17 @@ function isReply(message: string): boolean {
   return /^[A-Z]+ /.test(message);
 }
 
+const SLOT_MOVING = "; resharding is moving the fence's hash slot: repeat the command when it has ended";
+
 /** Advice for the operator, keyed by the first word of the error reply. */
 const ADVICE: Readonly<Record<string, string>> = {
+  ASK: SLOT_MOVING,
   BUSY: '; a slow script is running: wait until it ends',
   MOVED: '; the fence is on that node of the Redis Cluster: connect to that node',
   NOAUTH: '; add the user and password to the address: redis://USER:PASSWORD@HOST:PORT',
   NOPERM: '; connect as a user that may run scripts on the keys fencepost:*, SCAN, INFO and CONFIG GET',
   READONLY: '; this is a replica: connect to the primary',
+  TRYAGAIN: SLOT_MOVING,
 };
 
 interface Ioredis {
@@ -111,14 +115,16 @@ interface Ioredis {
 interface NodeRedis {
   connect(): Promise<unknown>;
   sendCommand(args: string[]): Promise<unknown>;
-  destroy(): void;
+  /** Replaces `disconnect` from node-redis 5 on. */
+  destroy?(): void;
+  disconnect(): Promise<void>;
   readonly isOpen: boolean;
   on(event: 'error', listener: (error: Error) => void): unknown;
 }
 
 function driverFor(address: string, { folder }: OpenOptions): Driver {
-  const { name, driver } = loadOneOf(['ioredis', 'redis'], folder);
-  if (name === 'ioredis') {
+  const { name, driver } = loadOneOf(['ioredis', 'redis', 'iovalkey'], folder);
+  if (name !== 'redis') {
     const { Redis } = driver as { readonly Redis?: new (address: string, options: object) => Ioredis };
     if (Redis === undefined) throw unusableDriverError(name, 'it does not export Redis');
     return ofIoredis(
@@ -145,6 +151,8 @@ function ofIoredis(client: Ioredis): Driver {
       await client.connect().catch((error: unknown) => {
         throw reason ?? error;
       });
+      // iovalkey resolves `connect` even if the server has rejected the password.
+      if (reason !== undefined) throw reason;
     },
     send: (command, args) => client.call(command, args),
     close: () => {
@@ -160,7 +168,10 @@ function ofNodeRedis(client: NodeRedis): Driver {
     connect: () => client.connect(),
     send: (command, args) => client.sendCommand([command, ...args]),
     close: () => {
-      if (client.isOpen) client.destroy();
+      if (!client.isOpen) return;
+      if (client.destroy !== undefined) client.destroy();
+      // The command's result is already known, so a failure to disconnect must not replace it.
+      else client.disconnect().catch(() => undefined);
     },
   };
 }

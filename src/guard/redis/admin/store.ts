@@ -35,7 +35,7 @@ function historyKey(domain: string): string {
   return `fencepost:history:{${domain}}`;
 }
 
-/** Redis support for `fencepost fence`. It uses the user's own `ioredis` or node-redis package. */
+/** Redis support for `fencepost fence`. It uses the user's own `ioredis`, node-redis or `iovalkey` package. */
 export const redis: ResourceKind = {
   schemes: ['redis', 'rediss'],
   addressFormat: 'redis://HOST:PORT/DATABASE',
