@@ -7,7 +7,8 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { createTable, DYNAMODB, DynamoServer, openDynamo } from '../servers/dynamodb.js';
 import { MARIADB, MariadbServer } from '../servers/mariadb.js';
 import { POSTGRES, PostgresServer } from '../servers/postgres.js';
-import { REDIS_MISSING, RedisServer } from '../servers/redis.js';
+import { RedisCluster } from '../servers/redis-cluster.js';
+import { REDIS, REDIS_MISSING, RedisServer } from '../servers/redis.js';
 import { S3Fake } from '../servers/s3-fake.js';
 import { SQLITE } from '../servers/sqlite.js';
 import { type Need, type ExampleSetup, EXAMPLE_SETUPS } from '../support/guard-examples.js';
@@ -144,6 +145,9 @@ describe("the guards' pages and the README", () => {
     const redis = await RedisServer.start();
     running.push(redis);
     instead.set('new Redis({', `new Redis({ port: ${redis.port},`);
+    const cluster = await RedisCluster.start(REDIS);
+    running.push(cluster);
+    instead.set('port: 7000', `port: ${cluster.port}`);
   }
 
   async function startS3(): Promise<void> {

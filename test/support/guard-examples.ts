@@ -92,6 +92,13 @@ export const EXAMPLE_SETUPS: readonly ExampleSetup[] = [
     needs: 'redis',
   },
   {
+    block: 'redisClusterFence(cluster)',
+    given: '',
+    show: "console.log(done.status, await cluster.get('{orders/eu}:orders'));",
+    prints: /^applied 1$/,
+    needs: 'redis',
+  },
+  {
     block: 's3Fence(new S3(',
     given: `const before = s3Fence(new S3({}), { bucket: 'shop', prefix: 'orders/' });
 await before.run(lease, async (data) => {

@@ -1,5 +1,6 @@
 /** Runs scripts through either driver family, ioredis or node-redis. */
 import { createHash } from 'node:crypto';
+import { isUnknownScript } from './replies.js';
 
 /** A command argument that the driver sends unchanged. */
 export type RedisArgument = string | Buffer;
@@ -16,6 +17,8 @@ export interface IoredisClient {
   readonly options: {
     readonly maxRetriesPerRequest?: number | null | undefined;
     readonly retryDelayOnFailover?: number | undefined;
+    readonly clusterNodeRetryStrategy?: unknown;
+    readonly redisOptions?: { readonly maxRetriesPerRequest?: number | null | undefined } | undefined;
   };
 }
 
@@ -55,7 +58,7 @@ export function evaluatorOf(client: RedisClient): Evaluate {
     try {
       return await bySha(script.sha1, keys, args);
     } catch (error) {
-      if (!(error instanceof Error && error.message.startsWith('NOSCRIPT'))) throw error;
+      if (!isUnknownScript(error)) throw error;
       return bySource(script.lua, keys, args);
     }
   };
@@ -70,30 +73,13 @@ function callsOf(client: RedisClient): readonly [Call, Call] {
       (lua, keys, args) => client.eval(lua, { keys, arguments: args }),
     ];
   }
-  if (typeof (client as Partial<IoredisClient>).evalsha !== 'function') {
-    throw new TypeError('not a Redis client: it has neither evalsha (ioredis) nor evalSha (node-redis)');
-  }
-  checkSendsOnce(client);
   return [
     (sha1, keys, args) => client.evalsha(sha1, keys.length, ...keys, ...args),
     (lua, keys, args) => client.eval(lua, keys.length, ...keys, ...args),
   ];
 }
 
-/**
- * By default, ioredis and iovalkey resend the commands in flight after a reconnect. A guarded operation could then be
- * applied twice, or be reported as stale although its first copy was applied before the successor raised the fence.
- */
-function checkSendsOnce({ isCluster, options }: IoredisClient): void {
-  const [name, value] = isCluster
-    ? (['retryDelayOnFailover', options.retryDelayOnFailover] as const)
-    : (['maxRetriesPerRequest', options.maxRetriesPerRequest] as const);
-  if (value === 0) return;
-  const how = isCluster
-    ? 'new Cluster(nodes, { retryDelayOnFailover: 0 })'
-    : 'client.duplicate({ maxRetriesPerRequest: 0 })';
-  throw new TypeError(
-    `${name} of this client is ${value}: the client would resend an operation whose response was lost, which may ` +
-      `apply it twice. Set it to 0: ${how}`,
-  );
+/** Whether `client` is the cluster client of its driver. */
+export function isClusterClient(client: RedisClient): boolean {
+  return 'evalSha' in client ? 'masters' in client : client.isCluster;
 }

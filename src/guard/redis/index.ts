@@ -1,8 +1,8 @@
 /**
- * A guard for Redis 7 and later. The fence of a domain is a hash next to the data. Each operation is one Lua script
- * that atomically checks the fence, raises it and runs your commands. No lock is held between operations, so a paused
- * holder blocks no other holder. The guard works with `ioredis` and node-redis. Valkey and `iovalkey` have the same
- * interfaces but are not tested.
+ * A guard for Redis 7 or later and Valkey. The fence of a domain is a hash next to the data. Each operation is one Lua
+ * script that atomically checks the fence, raises it and runs your commands. No lock is held between operations, so a
+ * paused holder blocks no other holder. The guard works with `ioredis`, `iovalkey` and node-redis. Use
+ * {@link redisFence} for one server and {@link redisClusterFence} for a cluster.
  *
  * The server needs `appendonly yes` and `appendfsync always`, or a power failure can lower a fence. It also needs a
  * `maxmemory-policy` other than `allkeys-…`, such as `noeviction`, or it can evict fences. {@link fenceFaults} checks
@@ -16,10 +16,15 @@
  */
 import { serializable } from '../../base/json.js';
 import { admit, checkLease, copyLease, type Fence, fenceOf, leasesOf, namedIssuer } from '../core/fence.js';
+import { observerOf, type ObserverOptions } from '../core/observer.js';
+import { retryOnError } from '../core/retry.js';
 import { withTenure } from '../core/tenure.js';
-import type { Applied, FencedLease, Rejected, Stale } from '../core/types.js';
-import { evaluatorOf, type RedisArgument, type RedisClient, type Script } from './client.js';
+import type { Applied, FencedLease, Rejected, Retry, Stale } from '../core/types.js';
+import { checkClient } from './client-check.js';
+import { evaluatorOf, isClusterClient, type RedisArgument, type RedisClient, type Script } from './client.js';
+import { isRedirection, isSlotMoving } from './replies.js';
 import {
+  absentKey,
   ALLOW,
   fenceKey,
   type Prepared,
@@ -32,18 +37,25 @@ import {
 } from './script.js';
 
 export type { Fence } from '../core/fence.js';
+export type { GuardEvent, ObserverOptions } from '../core/observer.js';
 export type { IoredisClient, NodeRedisClient, RedisArgument, RedisClient } from './client.js';
 export { fenceFaults } from './server-check.js';
 export type { RedisServer } from './server-check.js';
 export { fencedScript } from './script.js';
 export type { FencedScript, RedisCommand, ScriptCall } from './script.js';
-export type { Applied, FencedLease, Rejected, Stale } from '../core/types.js';
+export type { Applied, FencedLease, Missing, Outcome, Rejected, Retry, Stale } from '../core/types.js';
 
 /**
  * The outcome of a guarded operation on Redis. `missing` does not occur: the replies show what your commands found.
  * `retry` does not occur, because the server runs operations one at a time.
  */
 export type RedisOutcome<T> = Applied<T> | Stale | Rejected;
+
+/**
+ * The outcome of a guarded operation on Redis Cluster. `retry` means that the domain's hash slot was moving between
+ * nodes during all five attempts. Nothing was changed.
+ */
+export type RedisClusterOutcome<T> = RedisOutcome<T> | Retry;
 
 /**
  * A command in a list failed. Redis does not roll back: the fence stays raised, and the earlier commands stay applied.
@@ -83,7 +95,7 @@ export interface RedisTenure {
   run(call: ScriptCall): Promise<RedisOutcome<unknown>>;
 }
 
-/** A guard for one Redis server or one Redis Cluster. */
+/** A guard whose operations never return `retry`. {@link redisFence} creates it. */
 export interface RedisFence {
   /**
    * Starts a tenure by raising the fence to the lease's token. Call this before you read. Otherwise the previous holder
@@ -115,9 +127,9 @@ export interface RedisFence {
   /** Returns the fence of a domain, or undefined if the domain has none. Throws if the stored fence is damaged. */
   fence(domain: string): Promise<Fence | undefined>;
   /**
-   * Operator command: makes the domain's fence accept tokens from `cluster` only. The fence keeps its token, so
-   * bootstrap the new cluster with a floor above that token. Resolves to false if the domain has no fence. Throws and
-   * changes nothing if the stored fence is damaged.
+   * Operator command: makes the domain's fence accept tokens from `cluster` only, which is a cluster's name or a full
+   * issuer such as `etcd:prod`. The fence keeps its token, so bootstrap the new cluster with a floor above that token.
+   * Resolves to false if the domain has no fence. Throws and changes nothing if the stored fence is damaged.
    */
   allowIssuer(domain: string, cluster: string): Promise<boolean>;
   /**
@@ -128,26 +140,86 @@ export interface RedisFence {
   reset(lease: FencedLease): Promise<void>;
 }
 
+/** A tenure on Redis Cluster. It is a {@link RedisTenure} whose operations may also return `retry`. */
+export interface RedisClusterTenure extends Omit<RedisTenure, 'run'> {
+  /** Runs a list of commands with the opened lease, like `run` of {@link RedisClusterFence}. */
+  run(commands: readonly RedisCommand[]): Promise<RedisClusterOutcome<readonly unknown[]>>;
+  /** Runs a script call with the opened lease, like `run` of {@link RedisClusterFence}. */
+  run(call: ScriptCall): Promise<RedisClusterOutcome<unknown>>;
+}
+
+/**
+ * A guard for one Redis Cluster. It is a {@link RedisFence} whose operations may also return `retry`. `reset` throws
+ * the driver's error instead, and changes nothing.
+ */
+export interface RedisClusterFence extends Omit<RedisFence, 'open' | 'run'> {
+  /** Starts a tenure, like `open` of {@link RedisFence}. It also works while the domain's hash slot moves. */
+  open(lease: FencedLease): Promise<RedisClusterOutcome<RedisClusterTenure>>;
+  /** Runs a list of commands, like `run` of {@link RedisFence}. No command runs while the domain's hash slot moves. */
+  run(
+    lease: FencedLease | readonly FencedLease[],
+    commands: readonly RedisCommand[],
+  ): Promise<RedisClusterOutcome<readonly unknown[]>>;
+  /** Runs a script, like `run` of {@link RedisFence}. The script does not start while the domain's hash slot moves. */
+  run(lease: FencedLease | readonly FencedLease[], call: ScriptCall): Promise<RedisClusterOutcome<unknown>>;
+}
+
 /**
  * Creates a guard that uses `client`. The guard stores fences without a TTL under keys that start with
  * `fencepost:fence:`. Do not write to those keys.
  *
- * Throws a TypeError if `client` is not a Redis client, or if it would resend an operation whose response was lost.
- * `ioredis` and `iovalkey` need `maxRetriesPerRequest: 0`, and their `Cluster` needs `retryDelayOnFailover: 0`.
+ * With a cluster client, the guard works like {@link redisClusterFence}, but throws the driver's error in place of the
+ * outcome `retry`.
+ *
+ * Throws a TypeError if an option is invalid, if `client` is not a Redis client, or if it would resend an operation
+ * whose response was lost. `ioredis` and `iovalkey` need `maxRetriesPerRequest: 0`. Their `Cluster` needs
+ * `retryDelayOnFailover: 0`, and with a `clusterNodeRetryStrategy` also `redisOptions.maxRetriesPerRequest: 0`.
  */
-export function redisFence(client: RedisClient): RedisFence {
-  const evaluate = evaluatorOf(client);
+export function redisFence(client: RedisClient, options: ObserverOptions = {}): RedisFence {
+  // A caller that does not expect `retry` could mistake it for success, so this guard throws.
+  return createGuard(client, options, 'throw') as RedisFence;
+}
 
-  /** Runs a script on the fences of these domains. Returns the reply: a status followed by its details. */
+/**
+ * Creates a guard for Redis Cluster or a Valkey cluster. `client` is a cluster client, or a connection to a proxy in
+ * front of the cluster. Every key of an operation must have the domain as its hash tag, as in `{orders/eu}:stock`.
+ *
+ * While resharding moves the domain's hash slot, an operation does not start. The guard makes five attempts and then
+ * returns `retry`. Throws a TypeError in the same cases as {@link redisFence}.
+ */
+export function redisClusterFence(client: RedisClient, options: ObserverOptions = {}): RedisClusterFence {
+  return createGuard(client, options, 'return');
+}
+
+/** A script's reply: a status followed by its details. */
+type Reply = readonly [string, ...unknown[]];
+
+function createGuard(client: RedisClient, options: ObserverOptions, onRetry: 'return' | 'throw'): RedisClusterFence {
+  checkClient(client);
+  const observe = observerOf(options);
+  const evaluate = evaluatorOf(client);
+  const followsRedirections = isClusterClient(client);
+  const isCluster = followsRedirections || onRetry === 'return';
+  const isRetryable = (error: unknown): boolean =>
+    (isCluster && isSlotMoving(error)) || (followsRedirections && isRedirection(error));
+  /** The keys that hold a script back while its slot moves. A single server gets none: its ACL may forbid them. */
+  const barrier = (domain: string): readonly string[] => (isCluster ? [absentKey(domain)] : []);
+
+  /** Runs a script on the fences of these domains. */
   const runScript = async (
     domains: readonly string[],
     script: Script,
     keys: readonly string[],
     args: readonly RedisArgument[],
-  ): Promise<readonly [string, ...unknown[]]> => {
+  ): Promise<Reply | Retry> => {
     const fences = domains.map(fenceKey);
     const sent = [String(domains.length), fences[0] ?? '', ...args];
-    const [status, ...details] = (await evaluate(script, [...fences, ...keys], sent)) as readonly unknown[];
+    const done = (await retryOnError(isRetryable, async () => {
+      const value = await evaluate(script, [...fences, ...keys], sent);
+      return { status: 'applied', value, earlierIncarnation: undefined };
+    })) as Applied<readonly unknown[]> | Retry;
+    if (done.status === 'retry') return done;
+    const [status, ...details] = done.value;
     if (String(status) === 'prefixed') {
       throw new TypeError(
         `this client writes ${String(details[0])} for ${fences[0] ?? ''}, but would prefix only some keys of an ` +
@@ -158,12 +230,30 @@ export function redisFence(client: RedisClient): RedisFence {
     return [String(status), ...details];
   };
 
-  const send = async (leases: readonly FencedLease[], work: Prepared): Promise<RedisOutcome<unknown>> => {
+  /** Runs an operator's script on one fence, and returns its value. */
+  const operate = async (
+    domain: string,
+    script: Script,
+    keys: readonly string[],
+    args: readonly RedisArgument[],
+  ): Promise<unknown> => {
+    const reply = await runScript([domain], script, keys, args);
+    if ('status' in reply) throw reply.cause;
+    return reply[2];
+  };
+
+  const send = async (leases: readonly FencedLease[], work: Prepared): Promise<RedisClusterOutcome<unknown>> => {
     const fences = leases
       .map(fenceOf)
       .flatMap(({ token, issuer, incarnation }) => [String(token), issuer, incarnation]);
     const domains = leases.map(({ domain }) => domain);
-    const [status, ...details] = await runScript(domains, work.script, work.keys, [...fences, ...work.args]);
+    const keys = work.isEmpty ? [] : [...work.keys, ...barrier(domains[0] ?? '')];
+    const reply = await runScript(domains, work.script, keys, [...fences, ...work.args]);
+    if ('status' in reply) {
+      if (onRetry === 'throw') throw reply.cause;
+      return reply;
+    }
+    const [status, ...details] = reply;
     if (status === 'applied') {
       const [earlier, value] = details as [readonly unknown[], unknown];
       return { status: 'applied', value, earlierIncarnation: earlier.map(String)[0] };
@@ -176,38 +266,43 @@ export function redisFence(client: RedisClient): RedisFence {
     return verdict;
   };
 
-  const run = async (
-    given: FencedLease | readonly FencedLease[],
-    work: readonly RedisCommand[] | ScriptCall,
-  ): Promise<RedisOutcome<unknown>> => {
-    const leases = leasesOf(given);
-    if (!isList(work)) return send(leases, preparedCall(work));
-    const outcome = await send(leases, preparedCommands(work));
+  const sendList = async (
+    leases: readonly FencedLease[],
+    commands: readonly RedisCommand[],
+  ): Promise<RedisClusterOutcome<unknown>> => {
+    const outcome = await send(leases, preparedCommands(commands));
     if (outcome.status !== 'applied') return outcome;
     const [replies, ...failure] = outcome.value as [readonly unknown[], ...unknown[]];
-    if (failure.length > 0) throw new RedisCommandError(work, replies, failure.map(String).join());
+    if (failure.length > 0) throw new RedisCommandError(commands, replies, failure.map(String).join());
     return { ...outcome, value: replies };
   };
 
+  const run = async (
+    given: FencedLease | readonly FencedLease[],
+    work: readonly RedisCommand[] | ScriptCall,
+  ): Promise<RedisClusterOutcome<unknown>> => {
+    const leases = leasesOf(given);
+    return observe(leases, await (isList(work) ? sendList(leases, work) : send(leases, preparedCall(work))));
+  };
+
   return {
-    run: run as RedisFence['run'],
+    run: run as RedisClusterFence['run'],
     async open(lease) {
       const opened = copyLease(lease);
       const runOpened = (work: readonly RedisCommand[] | ScriptCall) => run(opened, work);
-      return withTenure(await runOpened([]), opened, runOpened as RedisTenure['run']);
+      return withTenure(await runOpened([]), opened, runOpened as RedisClusterTenure['run']);
     },
     async fence(domain) {
-      const [, , stored] = (await runScript([domain], READ, [], [])) as [string, unknown, readonly unknown[]];
+      const stored = (await operate(domain, READ, [], [])) as readonly unknown[];
       return stored.length === 0 ? undefined : fenceFrom(stored);
     },
     async allowIssuer(domain, cluster) {
-      const [, , done] = await runScript([domain], ALLOW, [], [namedIssuer(cluster)]);
-      return Number(done) === 1;
+      return Number(await operate(domain, ALLOW, [], [namedIssuer(cluster)])) === 1;
     },
     async reset(lease) {
       checkLease(lease);
       const { token, issuer, incarnation } = fenceOf(lease);
-      await runScript([lease.domain], RESET, [], [String(token), issuer, incarnation]);
+      await operate(lease.domain, RESET, barrier(lease.domain), [String(token), issuer, incarnation]);
     },
   };
 }

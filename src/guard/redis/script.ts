@@ -1,4 +1,5 @@
 /** The Lua scripts of the guard. One script checks the fences, raises them and runs the caller's work. */
+import { clusterIssuer } from '../../base/issuer.js';
 import { MAX_JUMP, MAX_TOKEN } from '../core/fence.js';
 import { type RedisArgument, type Script, scriptOf } from './client.js';
 
@@ -8,6 +9,20 @@ export const PREFIX = 'fencepost:fence:';
 /** The key of a fence. The braces are a hash tag: Redis Cluster puts the fence in one slot with `{domain}` keys. */
 export function fenceKey(domain: string): string {
   return `${PREFIX}{${domain}}`;
+}
+
+/** Ends with a brace, so that an ACL pattern such as `~fencepost:fence:{orders/*}` also covers the absent key. */
+const ABSENT_SUFFIX = ':{absent}';
+
+/**
+ * A key in the fence's hash slot that never exists. Declared after a script's other keys, it keeps the script from
+ * starting while that slot moves between cluster nodes: a node rejects a multi-key request unless it has all keys.
+ *
+ * Declaring the keys of the data would not be enough. The server checks each command of a script again, so on the
+ * slot's old node a script would fail halfway if it deleted a key and then wrote to it.
+ */
+export function absentKey(domain: string): string {
+  return fenceKey(domain) + ABSENT_SUFFIX;
 }
 
 /** Detects a driver's `keyPrefix`. A driver prefixes KEYS, but not the keys of a command list, which travel in ARGV. */
@@ -37,6 +52,8 @@ end
  * Lua numbers are doubles, so each token is split into two exact halves of ten digits. `step`, the difference between
  * two tokens, is exact up to 2^53. A larger one is rounded, but its magnitude is still far above MAX_JUMP (6.3e14).
  *
+ * KEYS: the fences; the keys of the work; on a cluster, the {@link absentKey} of the first fence.
+ *
  * ARGV: the number of leases; the first key without any driver prefix; token, issuer and incarnation of each lease;
  * then the arguments of the work.
  */
@@ -65,7 +82,8 @@ for i = 1, count do
     local storedHigh, storedLow = halves(stored[1])
     local step = (high - storedHigh) * 1e10 + (low - storedLow)
     local same = incarnation == stored[3]
-    if issuer ~= stored[2] or step < 0 or step > ${MAX_JUMP} or (step == 0 and not same) then
+    local storedIssuer = string.find(stored[2], ':', 1, true) and stored[2] or '${clusterIssuer('')}' .. stored[2]
+    if issuer ~= storedIssuer or step < 0 or step > ${MAX_JUMP} or (step == 0 and not same) then
       return {'refused', i, stored[1], stored[2], stored[3]}
     end
     if step > 0 then
@@ -78,7 +96,8 @@ for _, i in ipairs(raised) do
   redis.call('HSET', KEYS[i], 'token', ARGV[3 * i], 'issuer', ARGV[3 * i + 1], 'incarnation', ARGV[3 * i + 2])
 end
 local keys, args = {}, {}
-for i = count + 1, #KEYS do keys[i - count] = KEYS[i] end
+local last = KEYS[#KEYS] == KEYS[1] .. '${ABSENT_SUFFIX}' and #KEYS - 1 or #KEYS
+for i = count + 1, last do keys[i - count] = KEYS[i] end
 for i = 3 * count + 3, #ARGV do args[i - 3 * count - 2] = ARGV[i] end
 local value = work(keys, args)
 if type(value) == 'table' and value.err then return value end
@@ -127,11 +146,14 @@ if damage then return {'damaged', 1, damage} end
 if stored then redis.call('HSET', KEYS[1], 'issuer', ARGV[3]) end
 return {'applied', {}, stored and 1 or 0}`,
 );
-/** Deletes the key first, which also removes a value of the wrong type and any TTL. */
-export const RESET = scriptOf(
-  `#!lua
-${KEY_PREFIX_CHECK}
-redis.call('DEL', KEYS[1])
+/**
+ * Deletes a damaged fence first, which removes a value of the wrong type and any TTL. An intact fence is overwritten,
+ * because a node from which the slot is moving could not create the key again.
+ */
+export const RESET = operatorScript(
+  '',
+  `local _, damage = look()
+if damage then redis.call('DEL', KEYS[1]) end
 redis.call('HSET', KEYS[1], 'token', ARGV[3], 'issuer', ARGV[4], 'incarnation', ARGV[5])
 return {'applied', {}}`,
 );
@@ -171,6 +193,8 @@ export interface Prepared {
   readonly script: Script;
   readonly keys: readonly string[];
   readonly args: readonly RedisArgument[];
+  /** Whether the run only checks and raises the fences. Such a run is safe while their hash slot moves. */
+  readonly isEmpty: boolean;
 }
 
 /** Commands that would delete or move the fences. */
@@ -193,7 +217,7 @@ export function preparedCommands(commands: readonly RedisCommand[]): Prepared {
   });
   checkSize(args, problems);
   if (problems.length > 0) throw new TypeError(`invalid Redis commands: ${problems.join('; ')}`);
-  return { script: COMMANDS, keys: [], args };
+  return { script: COMMANDS, keys: [], args, isEmpty: commands.length === 0 };
 }
 
 /** Encodes a script call. Throws a TypeError that lists every problem if a driver could not send the call. */
@@ -204,7 +228,7 @@ export function preparedCall({ script, keys, args }: ScriptCall): Prepared {
     if (typeof key !== 'string') problems.push(`KEYS[${at + 1}] must be a string`);
   checkSize([...keys, ...args], problems);
   if (problems.length > 0) throw new TypeError(`invalid script call: ${problems.join('; ')}`);
-  return { script, keys, args: sent };
+  return { script, keys, args: sent, isEmpty: false };
 }
 
 function checkSize({ length }: readonly unknown[], problems: string[]): void {

@@ -1,14 +1,28 @@
-/** Runs the conformance kit through both drivers, against Debian's server with every write synced. */
-import { afterAll, beforeAll, describe, it } from 'vitest';
+/** Runs the conformance kit on Redis and Valkey with every write synced: on one server, and on a resharding cluster. */
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { DOMAIN, retryUntilSettled } from '../../../src/guard/conformance/check.js';
 import type { GuardedStore, GuardSubject } from '../../../src/guard/conformance/index.js';
-import { type FencedLease, fencedScript, type RedisCommand, redisFence } from '../../../src/guard/redis/index.js';
-import { until } from '../../process/cluster.js';
 import {
-  REDIS_DRIVERS,
-  REDIS_MISSING,
+  type FencedLease,
+  fencedScript,
+  type RedisClient,
+  type RedisClusterFence,
+  redisClusterFence,
+  type RedisCommand,
+  redisFence,
+} from '../../../src/guard/redis/index.js';
+import { until } from '../../process/cluster.js';
+import { RedisCluster } from '../../servers/redis-cluster.js';
+import {
+  IOREDIS,
+  IOVALKEY,
+  NODE_REDIS,
+  REDIS,
   type RedisConnection,
   type RedisDriver,
+  type RedisKind,
   RedisServer,
+  VALKEY,
 } from '../../servers/redis.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
 import { describeConformance } from '../suite.js';
@@ -24,17 +38,72 @@ function put(leases: readonly FencedLease[], item: string, value: string): reado
 /** Writes and then loops forever. */
 const HANG = fencedScript("redis.call('SET', KEYS[1], ARGV[1]) while true do end");
 
-async function create(server: RedisServer, driver: RedisDriver): Promise<GuardedStore> {
-  let connection = await driver.connect(server.port);
-  let fence = redisFence(connection.client);
-  await connection.send('FLUSHALL');
+const SETTINGS = ['--busy-reply-threshold', '50'];
+
+/** One server or a cluster, as the kit's store uses it. */
+interface Deployment extends AsyncDisposable {
+  readonly servers: readonly RedisServer[];
+  guard(client: RedisClient): RedisClusterFence;
+  /** Connects to the deployment. With `detour`, the client reaches that server through that proxy. */
+  connect(detour?: { readonly server: RedisServer; readonly proxy: TcpProxy }): Promise<RedisConnection>;
+  /** Runs `work` on the server that has the kit's main domain. No slot moves meanwhile. */
+  withOwner<T>(work: (server: RedisServer) => Promise<T>): Promise<T>;
+  /** Waits until the deployment serves again after a restart. */
+  untilServing(): Promise<void>;
+}
+
+async function startServer(kind: RedisKind, driver: RedisDriver): Promise<Deployment> {
+  const server = await RedisServer.start(SETTINGS, kind);
+  return {
+    servers: [server],
+    guard: redisFence,
+    connect: (detour) => driver.connect((detour?.proxy ?? server).port),
+    withOwner: (work) => work(server),
+    untilServing: () => Promise.resolve(),
+    [Symbol.asyncDispose]: () => server[Symbol.asyncDispose](),
+  };
+}
+
+async function startCluster(kind: RedisKind, driver: RedisDriver): Promise<Deployment> {
+  const cluster = await RedisCluster.start(kind, SETTINGS);
+  cluster.keepResharding(DOMAIN);
+  return {
+    servers: cluster.nodes.map(({ server }) => server),
+    guard: redisClusterFence,
+    connect(detour) {
+      if (detour === undefined) return driver.connectCluster(cluster.port);
+      const { server, proxy } = detour;
+      return driver.connectCluster(proxy.port, {
+        [`127.0.0.1:${server.port}`]: { host: '127.0.0.1', port: proxy.port },
+      });
+    },
+    withOwner: (work) => cluster.betweenMoves(async () => work((await cluster.ownerOf(DOMAIN)).server)),
+    untilServing: () => cluster.untilSettled(),
+    async [Symbol.asyncDispose]() {
+      await cluster[Symbol.asyncDispose]();
+      expect(cluster.moves).toBeGreaterThan(0);
+    },
+  };
+}
+
+async function create(deployment: Deployment, driver: RedisDriver): Promise<GuardedStore> {
+  let connection = await deployment.withOwner(async () => {
+    for (const { port } of deployment.servers) {
+      await using direct = await driver.connect(port);
+      await direct.send('FLUSHALL');
+    }
+    return deployment.connect();
+  });
+  let fence = deployment.guard(connection.client);
 
   const read = async (domain: string, item: string): Promise<string | undefined> =>
     ((await connection.send('GET', keyOf(domain, item))) ?? undefined) as string | undefined;
-  const again = async (): Promise<void> => {
+  const startAgain = async (server: RedisServer): Promise<void> => {
     await connection[Symbol.asyncDispose]();
-    connection = await driver.connect(server.port);
-    fence = redisFence(connection.client);
+    await server.run();
+    await deployment.untilServing();
+    connection = await deployment.connect();
+    fence = deployment.guard(connection.client);
   };
   return {
     async open(lease) {
@@ -58,48 +127,54 @@ async function create(server: RedisServer, driver: RedisDriver): Promise<Guarded
     async close() {
       await connection[Symbol.asyncDispose]();
     },
-    remove: (lease, item) => fence.run(lease, [['DEL', keyOf(lease.domain, item)]]),
+    remove: (lease, item) => retryUntilSettled(() => fence.run(lease, [['DEL', keyOf(lease.domain, item)]])),
     writeAll: (leases, item, value) => fence.run(leases, put(leases, item, value)),
-    async writeAndCrash(lease, item, value) {
-      // This connection is opened first, because a busy server accepts no new ones.
-      await using other = await driver.connect(server.port);
-      const hanging = fence.run(lease, HANG([keyOf(lease.domain, item)], [value])).then(
-        () => 'came through',
-        () => 'failed',
-      );
-      await untilBusy(other);
-      await server.kill();
-      if ((await hanging) !== 'failed') throw new Error('the operation came through without its server');
-      await server.run();
-      await again();
-    },
-    async writeLosingResponse(lease, item, value) {
-      const proxy = await TcpProxy.start(server.port);
-      const lossy = await driver.connect(proxy.port);
-      try {
-        const through = redisFence(lossy.client);
-        // This run loads the script into the server.
-        await through.run(lease, []);
-        proxy.block('toClient');
-        const writing = through.run(lease, put([lease], item, value));
-        writing.catch(() => undefined);
-        await until('the write to be carried out', async () => (await read(lease.domain, item)) === value);
-        proxy.reset();
-        proxy.heal();
-        return await writing;
-      } finally {
-        await lossy[Symbol.asyncDispose]();
-        await proxy.close();
-      }
-    },
-    async restart() {
-      await server.kill();
-      await server.run();
-      await again();
-    },
-    age: () => evictWhatMayGo(connection),
+    writeAndCrash: (lease, item, value) =>
+      deployment.withOwner(async (server) => {
+        // This connection is opened first, because a busy server accepts no new ones.
+        await using other = await driver.connect(server.port);
+        const hanging = fence.run(lease, HANG([keyOf(lease.domain, item)], [value])).then(
+          () => 'came through',
+          () => 'failed',
+        );
+        await untilBusy(other);
+        await server.kill();
+        if ((await hanging) !== 'failed') throw new Error('the operation came through without its server');
+        await startAgain(server);
+      }),
+    writeLosingResponse: (lease, item, value) =>
+      deployment.withOwner(async (server) => {
+        const proxy = await TcpProxy.start(server.port);
+        const lossy = await deployment.connect({ server, proxy });
+        try {
+          const through = deployment.guard(lossy.client);
+          // This run loads the script into the server.
+          await through.run(lease, []);
+          proxy.block('toClient');
+          const writing = through.run(lease, put([lease], item, value));
+          writing.catch(() => undefined);
+          await until('the write to be carried out', async () => (await read(lease.domain, item)) === value);
+          proxy.reset();
+          proxy.heal();
+          return await writing;
+        } finally {
+          await lossy[Symbol.asyncDispose]();
+          await proxy.close();
+        }
+      }),
+    restart: () =>
+      deployment.withOwner(async (server) => {
+        await server.kill();
+        await startAgain(server);
+      }),
+    age: () =>
+      deployment.withOwner(async (server) => {
+        await using direct = await driver.connect(server.port);
+        await evictWhatMayGo(direct);
+      }),
     maxJump: 631_152_000_000_000n,
-    reset: (lease) => fence.reset(lease),
+    // A reset throws if its slot moves for too long.
+    reset: (lease) => deployment.withOwner(() => fence.reset(lease)),
     async allowIssuer(domain, cluster) {
       await fence.allowIssuer(domain, cluster);
     },
@@ -121,29 +196,40 @@ async function evictWhatMayGo(connection: RedisConnection): Promise<void> {
   await connection.send('CONFIG', 'SET', 'maxmemory-policy', 'volatile-random');
   await connection.send('CONFIG', 'SET', 'maxmemory', '4mb');
   for (let at = 0; !/evicted_keys:[1-9]/.test(String(await connection.send('INFO', 'stats'))); at++) {
-    await connection.send('SET', `filler:${at}`, 'x'.repeat(200_000), 'EX', '1000000');
+    await connection.send('SET', keyOf(DOMAIN, `filler:${at}`), 'x'.repeat(200_000), 'EX', '1000000');
   }
   await connection.send('CONFIG', 'SET', 'maxmemory', '0');
 }
 
-if (REDIS_MISSING !== undefined) it.skip(`Redis (${REDIS_MISSING})`);
-else
-  describe.each(REDIS_DRIVERS)('$name', (driver) => {
-    let server: RedisServer;
-    beforeAll(async () => {
-      server = await RedisServer.start(['--busy-reply-threshold', '50']);
+const SKIPS: GuardSubject['skips'] = {
+  'stale behind a raise': NO_WORK,
+  'raise during a stale write': NO_WORK,
+  'raise during the first write': NO_WORK,
+  'failed work': NO_WORK,
+  'write without a lease': 'the guard cannot see writes that bypass it',
+};
+const ONE_SERVER = { name: 'Redis', skips: SKIPS, start: startServer };
+const CLUSTER = {
+  name: 'Redis Cluster',
+  skips: { ...SKIPS, 'several domains in one mutation': 'the keys of one script must share a hash slot' },
+  start: startCluster,
+};
+
+for (const [kind, driver, { name, skips, start }, rounds] of [
+  [REDIS, IOREDIS, ONE_SERVER, 1_000],
+  [REDIS, NODE_REDIS, ONE_SERVER, 1_000],
+  [VALKEY, IOVALKEY, ONE_SERVER, 100],
+  [REDIS, IOREDIS, CLUSTER, 100],
+] as const) {
+  const title = `${kind.name} through ${driver.name}`;
+  if (kind.missing !== undefined) it.skip(`${title} (${kind.missing})`);
+  else
+    describe(title, () => {
+      let deployment: Deployment;
+      beforeAll(async () => {
+        deployment = await start(kind, driver);
+      });
+      afterAll(() => deployment[Symbol.asyncDispose]());
+      describeConformance({ name, skips, create: () => create(deployment, driver) }, { rounds });
     });
-    afterAll(() => server[Symbol.asyncDispose]());
-    const subject: GuardSubject = {
-      name: 'Redis',
-      create: () => create(server, driver),
-      skips: {
-        'stale behind a raise': NO_WORK,
-        'raise during a stale write': NO_WORK,
-        'raise during the first write': NO_WORK,
-        'failed work': NO_WORK,
-        'write without a lease': 'the guard cannot see writes that bypass it',
-      },
-    };
-    describeConformance(subject);
-  });
+}

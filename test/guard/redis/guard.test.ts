@@ -4,14 +4,14 @@ import { admit, fenceOf, MAX_JUMP } from '../../../src/guard/core/fence.js';
 import {
   type FencedLease,
   fencedScript,
-  type RedisClient,
+  type GuardEvent,
   type RedisCommand,
   RedisCommandError,
   redisFence,
   type RedisFence,
 } from '../../../src/guard/redis/index.js';
 import { until } from '../../process/cluster.js';
-import { newIoredis, REDIS_DRIVERS, REDIS_MISSING, type RedisConnection, RedisServer } from '../../servers/redis.js';
+import { REDIS_DRIVERS, REDIS_MISSING, type RedisConnection, RedisServer } from '../../servers/redis.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
 import { viaJson } from '../json.js';
 
@@ -256,6 +256,56 @@ else
       expect((await fence.run(lease(6, { cluster: 'next', incarnation: B }), [])).status).toBe('applied');
     });
 
+    it('accepts a lease of another kind of issuer, and keeps the issuers apart', async () => {
+      const etcd = (token: number) => lease(token, { issuer: 'etcd:prod' });
+      expect((await fence.run(etcd(6), [set('etcd')])).status).toBe('applied');
+      expect(await fence.fence(D)).toEqual({ token: 6n, issuer: 'etcd:prod', incarnation: A });
+      expect(await fence.run(etcd(5), [set('late')])).toEqual({ status: 'stale', fence: 6n });
+      expect(await fence.run(lease(7), [set('other')])).toMatchObject({ status: 'rejected', reason: 'issuer' });
+      await fence.allowIssuer(D, 'zookeeper:prod');
+      expect(await fence.run(etcd(7), [set('other')])).toMatchObject({ status: 'rejected', reason: 'issuer' });
+      expect(await stored()).toBe('etcd');
+      expect((await fence.open(lease(7, { issuer: 'zookeeper:prod' }))).status).toBe('applied');
+    });
+
+    it('treats a stored bare cluster name as a Fencepost issuer', async () => {
+      await redis.send('HSET', FENCE, 'token', '6', 'issuer', 'prod', 'incarnation', A);
+      expect(await fence.run(lease(5), [])).toEqual({ status: 'stale', fence: 6n });
+      for (const other of [{ issuer: 'etcd:prod' }, { cluster: 'next' }])
+        expect(await fence.run(lease(7, other), [])).toMatchObject({ status: 'rejected', reason: 'issuer' });
+      for (const token of [6, 7]) expect((await fence.run(lease(token), [set(token)])).status).toBe('applied');
+      expect(await fence.fence(D)).toEqual({ token: 7n, issuer: 'fencepost:prod', incarnation: A });
+    });
+
+    it('reports each outcome to the observer once, and no operation that throws', async () => {
+      const events: GuardEvent[] = [];
+      const observed = redisFence(redis.client, { observer: (event) => events.push(event) });
+      const opened = await observed.open(lease(6));
+      if (opened.status !== 'applied') throw new Error(opened.status);
+      await opened.value.run([set('text')]);
+      await expect(opened.value.run([['INCR', KEY]])).rejects.toThrow(RedisCommandError);
+      await observed.run(lease(5), fencedScript('return 1')([]));
+      await observed.run(lease(7, { cluster: 'next' }), []);
+      await observed.reset(lease(6));
+      const applied = { leases: [lease(6)], outcome: { status: 'applied', value: undefined } };
+      expect(events).toMatchObject([
+        applied,
+        applied,
+        { leases: [lease(5)], outcome: { status: 'stale', fence: 6n } },
+        { outcome: { status: 'rejected', reason: 'issuer' } },
+      ]);
+    });
+
+    it('needs no access to keys other than the fence and the data', async () => {
+      await redis.send('ACL', 'SETUSER', 'default', 'resetkeys', `~${FENCE}`, `~${KEY}`);
+      try {
+        await fence.reset(lease(5));
+        expect((await fence.run(lease(6), [set(1)])).status).toBe('applied');
+      } finally {
+        await redis.send('ACL', 'SETUSER', 'default', 'allkeys');
+      }
+    });
+
     it('throws when the response is lost, and applies the operation once', async () => {
       const proxy = await TcpProxy.start(server.port);
       const lossy = await driver.connect(proxy.port);
@@ -294,39 +344,3 @@ else
       expect(await redis.send('DBSIZE')).toBe(0);
     });
   });
-
-describe('the client check of redisFence', () => {
-  it('rejects an object that is not a Redis client', () => {
-    expect(() => redisFence({} as RedisClient)).toThrow(/not a Redis client/);
-  });
-
-  it.skipIf(REDIS_MISSING !== undefined)('rejects an ioredis client that would resend an operation', () => {
-    expect(() => redisFence(newIoredis(1, { maxRetriesPerRequest: 20 }))).toThrow(
-      'maxRetriesPerRequest of this client is 20: the client would resend an operation whose response was lost, which may ' +
-        'apply it twice. Set it to 0: client.duplicate({ maxRetriesPerRequest: 0 })',
-    );
-  });
-
-  it.skipIf(REDIS_MISSING !== undefined)(
-    'is needed, because such a client applies an increment twice if the response is lost',
-    async () => {
-      await using server = await RedisServer.start();
-      const proxy = await TcpProxy.start(server.port);
-      const client = newIoredis(proxy.port, { maxRetriesPerRequest: 20 });
-      const other = newIoredis(server.port);
-      try {
-        await client.connect();
-        proxy.block('toClient');
-        const counted = client.incr('n');
-        await until('the increment', async () => (await other.get('n')) === '1');
-        proxy.reset();
-        proxy.heal();
-        expect(await counted).toBe(2);
-      } finally {
-        client.disconnect();
-        other.disconnect();
-        await proxy.close();
-      }
-    },
-  );
-});

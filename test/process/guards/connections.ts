@@ -1,11 +1,12 @@
 /** A worker's connection to each kind of resource. */
 import { join } from 'node:path';
+import { retryUntilSettled } from '../../../src/guard/conformance/check.js';
 import type { FencedLease } from '../../../src/guard/core/types.js';
 import type * as grpc from '../../../src/guard/grpc/index.js';
 import type * as http from '../../../src/guard/http/index.js';
 import type * as redis from '../../../src/guard/redis/index.js';
 import { GrpcCaller } from '../../guard/grpc/service.js';
-import { REDIS_DRIVERS } from '../../servers/redis.js';
+import { ALL_REDIS_DRIVERS } from '../../servers/redis.js';
 import { toDynamo } from './dynamodb.js';
 import type { Connection, Status, ResourceAddress } from './resource.js';
 import { withoutS3Guard, throughS3Guard } from './s3.js';
@@ -20,7 +21,7 @@ export async function connectTo(where: ResourceAddress, guarded: boolean, path: 
     case 'grpc':
       return withMetadata(where.address, where.package, guarded);
     case 'redis':
-      return await toRedis(where.driver, where.port, guarded, path);
+      return await toRedis(where, guarded, path);
     case 's3':
       return guarded ? throughS3Guard(where.place) : withoutS3Guard(where.place);
     case 'dynamodb':
@@ -84,18 +85,22 @@ function toService(
 }
 
 /** Connects to Redis. Guarded and plain commands share one connection, as in a typical worker. */
-async function toRedis(name: string, port: number, guarded: boolean, path: string): Promise<Connection> {
+async function toRedis(
+  { driver: name, port, cluster }: Extract<ResourceAddress, { kind: 'redis' }>,
+  guarded: boolean,
+  path: string,
+): Promise<Connection> {
   const key = '{guarded}:text';
-  const driver = REDIS_DRIVERS.find((each) => each.name === name);
+  const driver = ALL_REDIS_DRIVERS.find((each) => each.name === name);
   if (driver === undefined) throw new Error(`unknown driver ${name}`);
-  const { redisFence } = (await import(join(path, 'dist/guard/redis/index.js'))) as typeof redis;
-  const connection = await driver.connect(port);
-  const fence = redisFence(connection.client);
+  const guards = (await import(join(path, 'dist/guard/redis/index.js'))) as typeof redis;
+  const connection = await (cluster ? driver.connectCluster(port) : driver.connect(port));
+  const fence = (cluster ? guards.redisClusterFence : guards.redisFence)(connection.client);
   return {
-    open: async (lease) => (guarded ? (await fence.open(lease)).status : 'applied'),
+    open: async (lease) => (guarded ? (await retryUntilSettled(() => fence.open(lease))).status : 'applied'),
     read: async () => ((await connection.send('GET', key)) ?? '') as string,
     async write(lease, value) {
-      if (guarded) return (await fence.run(lease, [['SET', key, value]])).status;
+      if (guarded) return (await retryUntilSettled(() => fence.run(lease, [['SET', key, value]]))).status;
       await connection.send('SET', key, value);
       return 'applied';
     },

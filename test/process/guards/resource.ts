@@ -20,7 +20,7 @@ export type ResourceAddress =
   | { readonly kind: 'http'; readonly url: string; readonly package: string }
   /** `package` is the root of the package whose gRPC client the worker uses. */
   | { readonly kind: 'grpc'; readonly address: string; readonly package: string }
-  | { readonly kind: 'redis'; readonly driver: string; readonly port: number }
+  | { readonly kind: 'redis'; readonly driver: string; readonly port: number; readonly cluster: boolean }
   | { readonly kind: 's3'; readonly place: S3Location }
   | { readonly kind: 'dynamodb'; readonly url: string };
 
