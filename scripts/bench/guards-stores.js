@@ -1,6 +1,6 @@
 /**
  * The subjects of `guards.js` that have no multi-request transactions. Each writer has its own domain, because writers
- * of one domain contend for its fence. DynamoDB Local and the S3 fake show only the number of requests and their local
+ * of one domain contend for its fence. DynamoDB Local and MinIO show only the number of requests and their local
  * work. They say nothing about the latency or the price of the real services.
  */
 import { runnerImport } from 'vite';
@@ -54,8 +54,7 @@ export async function openDynamo(lease) {
 export async function openS3(lease) {
   /** @type {{ module: any }} */
   const { module } = await runnerImport('./test/servers/s3.ts');
-  if (module.openS3 === undefined) throw new Error('S3: npm ci --prefix test/servers');
-  const store = await module.S3_STORES[0].start();
+  const store = await module.MINIO.start();
   const { config, bucket, prefix } = store.place();
   const s3 = module.openS3(config);
   const fence = s3Fence(s3, { bucket, prefix });
@@ -66,7 +65,7 @@ export async function openS3(lease) {
     'fenced put': (id) => fence.run({ ...lease, domain: `bench/${id}` }, (data) => data.put('account', body)),
   };
   return {
-    subjects: [{ name: 'S3 (fake)', ways, bases: { 'cost against plain': 'plain put' } }],
+    subjects: [{ name: 'S3 (MinIO)', ways, bases: { 'cost against plain': 'plain put' } }],
     async close() {
       s3.destroy();
       await store[Symbol.asyncDispose]();

@@ -1,5 +1,5 @@
 /** Type-checks the code blocks of the README and the guards' pages, and runs each on its real resource. */
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { mkdir, symlink, writeFile } from 'node:fs/promises';
 import { join, relative, resolve } from 'node:path';
 import { startTestServer, type TestServer } from 'fencepost/testing';
@@ -8,7 +8,7 @@ import { createTable, DYNAMODB, DynamoServer, openDynamo } from '../servers/dyna
 import { MARIADB, MariadbServer } from '../servers/mariadb.js';
 import { POSTGRES, PostgresServer } from '../servers/postgres.js';
 import { REDIS_MISSING, RedisServer } from '../servers/redis.js';
-import { S3Fake } from '../servers/s3-fake.js';
+import { MINIO } from '../servers/s3.js';
 import { SQLITE } from '../servers/sqlite.js';
 import { type Need, type ExampleSetup, EXAMPLE_SETUPS } from '../support/guard-examples.js';
 import { MailServer } from '../support/mail-server.js';
@@ -44,9 +44,7 @@ const missing: Readonly<Record<Need, string | undefined>> = {
   mariadb: mariadb?.program === undefined ? mariadb?.name : undefined,
   postgres: postgres?.bin === undefined ? postgres?.name : undefined,
   redis: REDIS_MISSING,
-  s3: existsSync(join(NPM, '@aws-sdk/client-s3'))
-    ? undefined
-    : 'the client of S3 (missing: npm ci --prefix test/servers)',
+  s3: MINIO.isHere ? undefined : MINIO.name,
   sqlite: sqlite?.open === undefined ? sqlite?.name : undefined,
 };
 
@@ -147,10 +145,11 @@ describe("the guards' pages and the README", () => {
   }
 
   async function startS3(): Promise<void> {
-    const s3 = await S3Fake.start();
+    if (missing.s3 !== undefined) return;
+    const s3 = await MINIO.start();
     running.push(s3);
-    instead.set("'shop'", `'${S3Fake.BUCKET}'`);
-    instead.set('new S3({})', `new S3({ endpoint: '${s3.url}', forcePathStyle: true, ${AWS} })`);
+    const { config, bucket } = s3.place();
+    instead.set("'shop'", `'${bucket}'`).set('new S3({})', `new S3(${JSON.stringify(config)})`);
   }
 
   async function startDynamo(): Promise<void> {

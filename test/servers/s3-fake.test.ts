@@ -1,7 +1,7 @@
 /** Checks, with the real AWS client, that the fake follows the S3 documentation on objects and conditional writes. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { S3Fake } from './s3-fake.js';
-import { fakePlace, openS3, type S3 } from './s3.js';
+import { fakeConfig, openS3, type S3 } from './s3.js';
 
 describe.skipIf(openS3 === undefined)('the S3 fake (npm ci --prefix test/servers)', () => {
   let fake: S3Fake;
@@ -19,12 +19,10 @@ describe.skipIf(openS3 === undefined)('the S3 fake (npm ci --prefix test/servers
 
   beforeAll(async () => {
     fake = await S3Fake.start();
-    const { config } = fakePlace(fake.url);
-    if (openS3 !== undefined) s3 = openS3(config);
+    if (openS3 !== undefined) s3 = openS3(fakeConfig(fake.url));
   });
   beforeEach(() => {
-    fake.onRequest = undefined;
-    for (const key of fake.keys) fake.set(key, undefined);
+    fake.clear();
   });
   afterAll(async () => {
     s3.destroy();

@@ -1,10 +1,12 @@
 /**
  * A small in-memory S3 server. It supports path-style keys, ETags and conditional writes, with the errors that the S3
- * documentation specifies. A test can inject lost responses and conflicts. Signatures are not checked.
+ * documentation specifies. It exists to inject faults: lost responses, conflicts and defective conditions. Tests without
+ * faults run on MinIO. Signatures are not checked.
  */
 import { createHash } from 'node:crypto';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
 
 /** A request, as {@link S3Fake.onRequest} sees it. */
 export interface S3Request {
@@ -23,6 +25,16 @@ export interface S3Request {
  * - `deny`: status 403.
  */
 export type S3Fault = 'lose before' | 'lose after' | 'conflict' | 'conflict after' | 'deny';
+
+/**
+ * A defect of a store's conditional writes. A store that `races` a header checks it, and writes only after a pause, so
+ * that concurrent writes all pass the check.
+ */
+export type S3Defect =
+  'ignores conditions' | 'races If-Match' | 'races If-None-Match' | 'rejects quoted ETags' | 'rejects all ETags';
+
+/** The pause of a store that `races` a header. */
+const RACE_MS = 250;
 
 interface S3Response {
   readonly status: number;
@@ -44,8 +56,8 @@ export class S3Fake implements AsyncDisposable {
   readonly url: string;
   /** Called before each request is served. Returns the fault to inject, or undefined for none. */
   onRequest: ((request: S3Request) => Promise<S3Fault | undefined> | S3Fault | undefined) | undefined;
-  /** Whether to ignore `If-Match` and `If-None-Match`, like a store without conditional writes. */
-  ignoresConditions = false;
+  /** The store's defect, or undefined for none. */
+  defect: S3Defect | undefined;
   readonly #server: Server;
   readonly #objects = new Map<string, Buffer>();
 
@@ -76,6 +88,13 @@ export class S3Fake implements AsyncDisposable {
     else this.#objects.set(key, Buffer.from(body));
   }
 
+  /** Removes all objects, faults and defects. */
+  clear(): void {
+    this.#objects.clear();
+    this.onRequest = undefined;
+    this.defect = undefined;
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
     const closed = new Promise((done) => this.#server.close(done));
     this.#server.closeAllConnections();
@@ -91,16 +110,17 @@ export class S3Fake implements AsyncDisposable {
     const fate = await this.onRequest?.({ method, key });
     const isDone = fate === undefined || fate === 'lose after' || fate === 'conflict after';
     const known = bucket === S3Fake.BUCKET;
-    const served = (): S3Response => (known ? this.#respond(request, key, Buffer.concat(chunks)) : noSuchBucket());
-    const answer = isDone ? served() : fate === 'deny' ? DENIED : CONFLICT;
+    const served = async (): Promise<S3Response> =>
+      known ? this.#respond(request, key, Buffer.concat(chunks)) : noSuchBucket();
+    const answer = isDone ? await served() : fate === 'deny' ? DENIED : CONFLICT;
     if (fate === 'lose before' || fate === 'lose after') request.socket.destroy();
     else send(response, fate === 'conflict after' ? CONFLICT : answer, method === 'HEAD');
   }
 
-  #respond({ method = '', headers }: IncomingMessage, key: string, body: Buffer): S3Response {
+  async #respond({ method = '', headers }: IncomingMessage, key: string, body: Buffer): Promise<S3Response> {
     const found = this.#objects.get(key);
     const etag = found && etagOf(found);
-    const match = this.ignoresConditions ? undefined : headers['if-match'];
+    const match = this.#misread(headers['if-match']);
     switch (method) {
       case 'GET':
       case 'HEAD':
@@ -110,12 +130,14 @@ export class S3Fake implements AsyncDisposable {
       case 'PUT': {
         if (headers['content-encoding']?.includes('aws-chunked') === true)
           return errorResponse(501, 'NotImplemented', 'chunks with signatures');
-        const noneMatch = this.ignoresConditions ? undefined : headers['if-none-match'];
+        const noneMatch = this.defect === 'ignores conditions' ? undefined : headers['if-none-match'];
         if (noneMatch !== undefined && noneMatch !== '*')
           return errorResponse(501, 'NotImplemented', 'If-None-Match of a write takes * only');
         if (noneMatch !== undefined && found !== undefined) return preconditionFailed();
         if (match !== undefined && found === undefined) return noSuchKey();
         if (match !== undefined && match !== etag) return preconditionFailed();
+        if (this.defect === 'races If-Match' && match !== undefined) await sleep(RACE_MS);
+        if (this.defect === 'races If-None-Match' && noneMatch !== undefined) await sleep(RACE_MS);
         this.#objects.set(key, body);
         return { status: 200, headers: { etag: etagOf(body) } };
       }
@@ -126,6 +148,13 @@ export class S3Fake implements AsyncDisposable {
       default:
         return errorResponse(501, 'NotImplemented', method);
     }
+  }
+
+  /** Returns the `If-Match` header as a store with this defect understands it. */
+  #misread(match: string | undefined): string | undefined {
+    if (match === undefined || this.defect === 'ignores conditions') return undefined;
+    if (this.defect === 'rejects all ETags') return 'no ETag';
+    return this.defect === 'rejects quoted ETags' ? `"${match}"` : match;
   }
 }
 

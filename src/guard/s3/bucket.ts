@@ -1,38 +1,9 @@
 /** The S3 guard's access to its bucket: data objects, and the conditional replacement of a manifest. */
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { getObject, responseMetadataOf, type S3Client, statusOf } from './client.js';
 import { decodeManifest, encodeManifest, folderOf, KEPT_WRITES, type Manifest } from './manifest.js';
-
-/** The part of an S3 client that the guard uses. The class `S3` of `@aws-sdk/client-s3` 3 implements it. */
-export interface S3Client {
-  /** Reads an object. Rejects with an error named `NoSuchKey` if the object does not exist. */
-  getObject(input: S3ObjectName): Promise<{
-    readonly Body?: { transformToByteArray(): Promise<Uint8Array> } | undefined;
-    readonly ETag?: string | undefined;
-  }>;
-  /** Writes an object, conditionally if the input has `IfMatch` or `IfNoneMatch`. */
-  putObject(input: S3PutInput): Promise<unknown>;
-  /** Deletes an object. Succeeds even if the object does not exist. */
-  deleteObject(input: S3ObjectName): Promise<unknown>;
-}
-
-/** The location of an S3 object. */
-export interface S3ObjectName {
-  /** The name of the bucket. */
-  readonly Bucket: string;
-  /** The full key, including the guard's prefix. */
-  readonly Key: string;
-}
-
-/** The input of a PutObject request. */
-export interface S3PutInput extends S3ObjectName {
-  /** The content of the object. */
-  readonly Body: Uint8Array;
-  /** Writes only if the existing object has this ETag. */
-  readonly IfMatch?: string;
-  /** If `*`, writes only if the object does not exist. */
-  readonly IfNoneMatch?: string;
-}
+import { type EtagSpelling, NotAtomic, probe } from './probe.js';
 
 /** A manifest and the ETag with which it was read. */
 export interface Version {
@@ -53,6 +24,8 @@ export interface Superseded {
 /** Maximum number of times that one replacement is sent while S3 reports a conflicting request (409). */
 const MAX_SENDS = 5;
 const PAUSE_MS = 20;
+/** The longest file name on common file systems. MinIO stores each segment of a key as a directory. */
+const MAX_SEGMENT_BYTES = 255;
 
 const MANIFEST_DELETED_ADVICE =
   'its fence is gone, and a stale holder could recreate it. Restore the manifest, or stop all writers and call reset ' +
@@ -62,7 +35,7 @@ export class Bucket {
   readonly #client: S3Client;
   readonly #bucket: string;
   readonly #prefix: string;
-  #probed: Promise<void> | undefined;
+  #probed: Promise<EtagSpelling> | undefined;
 
   constructor(client: S3Client, bucket: string, prefix: string) {
     this.#client = client;
@@ -78,7 +51,9 @@ export class Bucket {
   /** Reads the manifest of a domain. Returns undefined if the domain has none. */
   async read(domain: string): Promise<Version | undefined> {
     const key = this.#manifestKey(domain);
-    const found = await this.#get(key);
+    const found = await getObject(this.#client, { Bucket: this.#bucket, Key: key }).catch((error: unknown) => {
+      throw longKeyError(domain, key, error) ?? error;
+    });
     if (found === undefined) return undefined;
     if (found.etag === undefined) throw new Error(`S3 returned no ETag for ${key}`);
     return { manifest: decodeManifest(domain, key, found.bytes), etag: found.etag };
@@ -86,7 +61,7 @@ export class Bucket {
 
   /** Reads a data object. Returns undefined if it does not exist. */
   async object(key: string): Promise<Uint8Array | undefined> {
-    return (await this.#get(key))?.bytes;
+    return (await getObject(this.#client, { Bucket: this.#bucket, Key: key }))?.bytes;
   }
 
   async put(key: string, body: Uint8Array): Promise<void> {
@@ -99,22 +74,32 @@ export class Bucket {
     await Promise.allSettled(removed);
   }
 
+  /** Tests the store's conditional writes, unless an earlier test has decided. Throws if the store cannot be guarded. */
+  probe(): Promise<EtagSpelling> {
+    this.#probed ??= probe(this.#client, this.#bucket, this.#prefix).catch((error: unknown) => {
+      // A store without atomic conditions would pass a later probe by chance, so that result is final.
+      if (!(error instanceof NotAtomic)) this.#probed = undefined;
+      throw error;
+    });
+    return this.#probed;
+  }
+
   /**
    * Replaces the manifest with `next` if the stored manifest is still `base`.
    *
    * An error does not prove that the write failed: if the client resends a request whose response was lost, the second
-   * copy conflicts with the first. So after any error this method rereads the manifest and looks for its own write id.
+   * copy conflicts with the first. So after any error this method rereads the manifest and looks for its own write.
    * Throws if the result is unknown, and rethrows the error if S3 definitely rejected the request.
    */
   async replace(domain: string, base: Version | undefined, next: NextManifest): Promise<undefined | Superseded> {
-    await this.#probe();
+    const spell = await this.probe();
     const id = randomUUID();
     const writes = [id, ...(base?.manifest.writes ?? [])].slice(0, KEPT_WRITES);
     const input = {
       Bucket: this.#bucket,
       Key: this.#manifestKey(domain),
       Body: encodeManifest(domain, { ...next, writes }),
-      ...(base === undefined ? { IfNoneMatch: '*' } : { IfMatch: base.etag }),
+      ...(base === undefined ? { IfNoneMatch: '*' } : { IfMatch: spell(base.etag) }),
     };
     for (let sends = 1; ; sends++) {
       try {
@@ -122,10 +107,12 @@ export class Bucket {
         return undefined;
       } catch (cause) {
         const found = await this.#afterFailure(domain, cause);
-        if (found?.manifest.writes.includes(id) === true) return undefined;
+        if (found?.manifest.writes.includes(id) === true || listsUploadOf(next, found, base)) return undefined;
         if (found === undefined && base !== undefined) {
           throw new Error(`the manifest of ${domain} was deleted: ${MANIFEST_DELETED_ADVICE}`, { cause });
         }
+        // A request that was sent only once cannot have conflicted with its own copy, however many writes followed.
+        if (sends === 1 && isFirstAttemptRejected(cause)) return { status: 'again', cause, last: false };
         if (found?.etag === base?.etag) {
           // Resending the identical request is safe: the condition lets at most one copy succeed.
           if (statusOf(cause) !== 409 || sends === MAX_SENDS) throw replacementError(domain, cause);
@@ -144,52 +131,40 @@ export class Bucket {
     }
   }
 
-  async #get(key: string): Promise<{ readonly bytes: Uint8Array; readonly etag: string | undefined } | undefined> {
-    try {
-      const { Body: body, ETag: etag } = await this.#client.getObject({ Bucket: this.#bucket, Key: key });
-      return { bytes: (await body?.transformToByteArray()) ?? new Uint8Array(), etag };
-    } catch (error) {
-      // Test the name, not the status: a missing bucket is also a 404 and must not look like a missing object.
-      if (error instanceof Error && error.name === 'NoSuchKey') return undefined;
-      throw error;
-    }
-  }
-
   #manifestKey(domain: string): string {
     return `${folderOf(this.#prefix, domain)}manifest.json`;
   }
+}
 
-  /** Some S3-compatible stores silently ignore conditions, which would disable the guard. The check runs once. */
-  #probe(): Promise<void> {
-    this.#probed ??= this.#tryConditions().catch((error: unknown) => {
-      this.#probed = undefined;
-      throw error;
-    });
-    return this.#probed;
-  }
+/**
+ * Explains why a store rejected the key of a manifest, if the reason is its length. The guard does not switch to a
+ * shorter key: after a move to a store without the limit, guards would use two fences for the domain.
+ */
+function longKeyError(domain: string, key: string, cause: unknown): RangeError | undefined {
+  const longest = Math.max(...key.split('/').map((segment) => Buffer.byteLength(segment)));
+  if (statusOf(cause) !== 400 || longest <= MAX_SEGMENT_BYTES) return undefined;
+  return new RangeError(
+    `the store rejects the key of domain ${domain}: the key has ${longest} bytes between two slashes, and stores such ` +
+      `as MinIO allow ${MAX_SEGMENT_BYTES}. Nothing was changed. Shorten the domain or the prefix by ` +
+      `${longest - MAX_SEGMENT_BYTES} bytes`,
+    { cause },
+  );
+}
 
-  async #tryConditions(): Promise<void> {
-    const probe = { Bucket: this.#bucket, Key: `${this.#prefix}fencepost-probe`, Body: new Uint8Array() };
-    const isRejected = async (condition: Pick<S3PutInput, 'IfMatch' | 'IfNoneMatch'>): Promise<boolean> => {
-      try {
-        await this.#client.putObject({ ...probe, ...condition });
-        return false;
-      } catch (error) {
-        if ([409, 412].includes(statusOf(error) ?? 0)) return true;
-        throw error;
-      }
-    };
-    await isRejected({ IfNoneMatch: '*' });
-    const ignored = [
-      ...((await isRejected({ IfNoneMatch: '*' })) ? [] : ['If-None-Match: *']),
-      ...((await isRejected({ IfMatch: '"00000000000000000000000000000000"' })) ? [] : ['If-Match']),
-    ];
-    if (ignored.length === 0) return;
-    throw new Error(
-      `the store of bucket ${this.#bucket} ignores ${ignored.join(' and ')} on PutObject, so it cannot be guarded. ` +
-        'Use a store that supports conditional writes',
-    );
-  }
+/** Whether the store rejected the condition of the client's first attempt. A client that counts none may have resent. */
+function isFirstAttemptRejected(error: unknown): boolean {
+  const { httpStatusCode: status, attempts } = responseMetadataOf(error);
+  return status === 412 && attempts === 1;
+}
+
+/**
+ * Whether `found` lists an object that was uploaded for `next`. Keys are never reused, so `next` was then applied. This
+ * holds even if a proxy resent the request without the client's knowledge.
+ */
+function listsUploadOf(next: NextManifest, found: Version | undefined, base: Version | undefined): boolean {
+  return [...next.objects].some(
+    ([name, key]) => base?.manifest.objects.get(name) !== key && found?.manifest.objects.get(name) === key,
+  );
 }
 
 /** Whether `found` lists every write since `base`. If so, a write that it does not list was not applied. */
@@ -211,15 +186,4 @@ function replacementError(domain: string, cause: unknown): unknown {
   return new Error(`the result of replacing the manifest of ${domain} is unknown: read the data before you retry`, {
     cause,
   });
-}
-
-/** Returns the HTTP status of a client error, or undefined if no response arrived. */
-function statusOf(error: unknown): number | undefined {
-  return responseMetadataOf(error).httpStatusCode;
-}
-
-/** Returns the HTTP status and the number of attempts that the client recorded in an error. */
-function responseMetadataOf(error: unknown): { readonly httpStatusCode?: number; readonly attempts?: number } {
-  if (typeof error !== 'object' || error === null || !('$metadata' in error)) return {};
-  return error.$metadata ?? {};
 }

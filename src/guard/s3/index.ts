@@ -17,14 +17,17 @@
  * @packageDocumentation
  */
 import { admit, checkLease, type Fence, fenceOf, leasesOf, namedIssuer } from '../core/fence.js';
+import { observerOf, type ObserverOptions } from '../core/observer.js';
 import { type Attempt, withRetries } from '../core/retry.js';
 import { openTenure } from '../core/tenure.js';
 import type { Applied, FencedLease, Rejected, Retry, Stale } from '../core/types.js';
-import { Bucket, type NextManifest, type S3Client, type Version } from './bucket.js';
+import { Bucket, type NextManifest, type Version } from './bucket.js';
+import { checkClient, type S3Client } from './client.js';
 import { type FencedObjects, LostObject, Objects } from './objects.js';
 
 export type { Fence } from '../core/fence.js';
-export type { S3Client, S3ObjectName, S3PutInput } from './bucket.js';
+export type { GuardEvent, ObserverOptions } from '../core/observer.js';
+export type { S3Client, S3ObjectName, S3PutInput } from './client.js';
 export type { FencedObjects } from './objects.js';
 export type { Applied, FencedLease, Rejected, Retry, Stale } from '../core/types.js';
 
@@ -41,7 +44,7 @@ export type S3Outcome<T> = Applied<T> | Stale | Rejected | Retry;
 export type S3Work<T> = (data: FencedObjects) => Promise<T> | T;
 
 /** Options of {@link s3Fence}. */
-export interface S3FenceOptions {
+export interface S3FenceOptions extends ObserverOptions {
   /** The bucket that stores the manifests and the data. */
   readonly bucket: string;
   /**
@@ -81,7 +84,8 @@ export interface S3Fence {
    *
    * If a response is lost, the guard rereads the manifest, which records the ids of its last 16 writes. If that does
    * not settle the result, for example because S3 is unreachable, `run` throws: read the data before you retry. `run`
-   * also throws for other S3 errors and for a corrupt manifest.
+   * also throws for other S3 errors and for a corrupt manifest. It throws a RangeError before it calls `work` if the
+   * domain is too long for the store. MinIO allows 249 bytes.
    */
   run<T>(lease: FencedLease, work: S3Work<T>): Promise<S3Outcome<T>>;
   /**
@@ -92,8 +96,9 @@ export interface S3Fence {
   /** Returns the fence of a domain, or undefined if the domain has none. Throws if the manifest is corrupt. */
   fence(domain: string): Promise<Fence | undefined>;
   /**
-   * Operator command: makes the domain's fence accept tokens from `cluster` only. The fence keeps its token, so
-   * bootstrap the new cluster with a floor above that token. Resolves to false if the domain has no fence.
+   * Operator command: makes the domain's fence accept tokens from `cluster` only, which is a cluster's name or a full
+   * issuer such as `etcd:prod`. The fence keeps its token, so bootstrap the new cluster with a floor above that token.
+   * Resolves to false if the domain has no fence.
    */
   allowIssuer(domain: string, cluster: string): Promise<boolean>;
   /**
@@ -108,20 +113,25 @@ export interface S3Fence {
 const MAX_READS = 5;
 
 /**
- * Creates a guard that uses `client`, a `new S3(…)` from `@aws-sdk/client-s3`. Throws a TypeError for invalid options.
+ * Creates a guard that uses `client`, a `new S3(…)` from `@aws-sdk/client-s3`. Throws a TypeError for invalid options
+ * and for another kind of client, such as that package's `S3Client`.
  *
- * Before it first writes a manifest, the guard tests conditional writes on the object `fencepost-probe` under the
- * prefix. The operation throws if the store ignores the conditions.
+ * Before it first writes a manifest, the guard tests conditional writes on a temporary object under the prefix. That
+ * takes about 30 requests, so create the guard once and reuse it. The operation throws if the store ignores conditions
+ * or lets two racing writes win. The test can miss such a race, so it does not prove that conditions are atomic.
  *
  * The client needs the permissions `s3:GetObject`, `s3:PutObject`, `s3:DeleteObject` and `s3:ListBucket`. Without
  * `s3:ListBucket`, S3 does not reveal that an object is absent.
  */
-export function s3Fence(client: S3Client, { bucket: name, prefix = '' }: S3FenceOptions): S3Fence {
+export function s3Fence(client: S3Client, options: S3FenceOptions): S3Fence {
+  checkClient(client);
+  const { bucket: name, prefix = '' } = options;
   const problems: string[] = [];
   if (typeof name !== 'string' || name === '') problems.push('bucket must be the name of a bucket');
   if (typeof prefix !== 'string' || prefix.startsWith('/'))
     problems.push('prefix must be a string that does not start with a slash');
   if (problems.length > 0) throw new TypeError(problems.join('; '));
+  const observe = observerOf(options);
   const bucket = new Bucket(client, name, prefix);
 
   const attempt = async <T>(lease: FencedLease, work: S3Work<T>): Promise<Attempt<T>> => {
@@ -146,6 +156,10 @@ export function s3Fence(client: S3Client, { bucket: name, prefix = '' }: S3Fence
       await bucket.discard(objects.superseded);
       return applied;
     }
+    await bucket.probe().catch(async (error: unknown) => {
+      await bucket.discard(objects.uploaded);
+      throw error;
+    });
     const again = await bucket.replace(domain, base, { fence: fenceOf(lease), objects: objects.current });
     await bucket.discard(again === undefined ? objects.superseded : objects.uploaded);
     return again ?? applied;
@@ -158,7 +172,7 @@ export function s3Fence(client: S3Client, { bucket: name, prefix = '' }: S3Fence
     }
     const outcome = await withRetries(() => attempt(lease, work));
     if (outcome.status === 'missing') throw new Error('internal error: the S3 guard produced the outcome missing');
-    return outcome;
+    return observe([lease], outcome);
   };
 
   /** Changes only the fence, for operator commands. Returns false if `to` returns undefined. */

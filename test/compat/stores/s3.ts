@@ -1,29 +1,27 @@
 import { join } from 'node:path';
 import type * as guard from 'fencepost/guard/s3';
-import { S3Fake } from '../../servers/s3-fake.js';
-import { fakePlace, openS3 } from '../../servers/s3.js';
+import { keysOf, MINIO, openS3 } from '../../servers/s3.js';
 import { readJson, type StoreKind, writeJson } from './store.js';
 
 const FILE = 'objects.json';
-const MISSING = 'the S3 client (missing: npm ci --prefix test/servers)';
 /** Throws on an object that is not UTF-8, which the fixture could not hold. */
 const decoder = new TextDecoder('utf-8', { fatal: true });
 
-/** The fixture lists every object of the bucket. The store is the in-memory S3 server, behind the real client. */
+/** The fixture lists every object of the bucket. The store is MinIO, behind the real client. */
 export const s3: StoreKind = {
   name: 's3',
-  missing: openS3 === undefined ? MISSING : undefined,
+  missing: MINIO.isHere ? undefined : MINIO.name,
   async start(build) {
-    if (openS3 === undefined) throw new Error(MISSING);
+    if (openS3 === undefined) throw new Error(MINIO.name);
     const { s3Fence } = build.load('fencepost/guard/s3') as typeof guard;
-    const server = await S3Fake.start();
-    const { config, bucket } = fakePlace(server.url);
+    const server = await MINIO.start();
+    const { config, bucket } = server.place();
     const client = openS3(config);
     return {
       create: () => Promise.resolve(),
       async save(folder) {
         const objects: Record<string, string> = {};
-        for (const key of server.keys) {
+        for (const key of await keysOf(client, bucket)) {
           const { Body } = await client.getObject({ Bucket: bucket, Key: key });
           objects[key] = decoder.decode(await Body?.transformToByteArray());
         }
@@ -31,7 +29,8 @@ export const s3: StoreKind = {
       },
       async restore(folder) {
         const objects = (await readJson(join(folder, FILE))) as Record<string, string>;
-        for (const [key, body] of Object.entries(objects)) server.set(key, body);
+        for (const [key, body] of Object.entries(objects))
+          await client.putObject({ Bucket: bucket, Key: key, Body: body });
       },
       guards() {
         const fence = s3Fence(client, { bucket, prefix: 'shop/' });

@@ -24,7 +24,7 @@ function losing(s3: S3): S3Client {
     deleteObject: (input) => s3.deleteObject(input),
     async putObject(input) {
       await s3.putObject(input);
-      if (isLost || input.IfMatch === undefined || input.Key.endsWith('probe')) return;
+      if (isLost || input.IfMatch === undefined || input.Key.includes('fencepost-probe')) return;
       isLost = true;
       throw Object.assign(new Error('read ECONNRESET'), { code: 'ECONNRESET' });
     },
@@ -88,9 +88,9 @@ function create(open: NonNullable<typeof openS3>, { config, bucket, prefix }: S3
   };
 }
 
-describe.each(S3_STORES)('$name', ({ start }) => {
+describe.each(S3_STORES)('$name', ({ isHere, start }) => {
   const open = openS3;
-  describe.skipIf(open === undefined)('s3Fence (npm ci --prefix test/servers)', () => {
+  describe.skipIf(!isHere)('s3Fence', () => {
     let store: Awaited<ReturnType<typeof start>>;
     beforeAll(async () => {
       store = await start();

@@ -1,64 +1,70 @@
-/** Tests what is specific to S3: the bucket layout, lost responses, conflicts and stores that cannot be guarded. */
+/** Tests what is specific to S3 on MinIO: the bucket layout, concurrent runs, damaged state and invalid input. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { type FencedLease, s3Fence, type S3Fence } from '../../../src/guard/s3/index.js';
-import { S3Fake, type S3Fault, type S3Request } from '../../servers/s3-fake.js';
-import { fakePlace, openS3, type S3 } from '../../servers/s3.js';
+import {
+  type FencedLease,
+  type GuardEvent,
+  type S3Client,
+  s3Fence,
+  type S3Fence,
+} from '../../../src/guard/s3/index.js';
+import { keysOf, MINIO, openBareS3, openS3, type S3, type S3Store } from '../../servers/s3.js';
 import { viaJson } from '../json.js';
+import { INCARNATION, leaseOf, MANIFEST, textOf } from './support.js';
 
-const INCARNATION = 'a'.repeat(32);
-const MANIFEST = 'x/orders!eu.fence/manifest.json';
-
-function leaseOf(token: number, domain = 'orders/eu'): FencedLease {
-  return { domain, token: BigInt(token), cluster: 'test', incarnation: INCARNATION };
-}
-
-describe.skipIf(openS3 === undefined)('s3Fence (npm ci --prefix test/servers)', () => {
-  let fake: S3Fake;
+describe.skipIf(!MINIO.isHere)(`s3Fence on ${MINIO.name}`, () => {
+  let store: S3Store;
   let s3: S3;
+  let where: { readonly bucket: string; readonly prefix: string };
   let fence: S3Fence;
-  const where = { bucket: S3Fake.BUCKET, prefix: 'x/' };
+  /** A guard on the same objects, whose requests do not call `before`. */
+  let rival: S3Fence;
+  /** Runs before each request of `fence`, so that a test can order the steps of two runs. */
+  let before: ((method: 'GET' | 'PUT' | 'DELETE', key: string) => unknown) | undefined;
   const put = (token: number, name: string, value: string, by = fence) =>
     by.run(leaseOf(token), (data) => data.put(name, value));
-  const text = async (name: string, domain = 'orders/eu') => {
-    const body = await fence.read(domain, name);
-    return body && new TextDecoder().decode(body);
+  const text = (name: string, domain?: string) => textOf(fence, name, domain);
+  const keys = () => keysOf(s3, where.bucket);
+  const remove = (key: string) => s3.deleteObject({ Bucket: where.bucket, Key: key });
+  /** Runs one of these actions before each of the next manifest writes. */
+  const beforeWrites = (...next: (() => Promise<unknown>)[]): void => {
+    before = (method, key) => (method === 'PUT' && key === MANIFEST ? next.shift()?.() : undefined);
   };
-  /** Returns all keys except the probe's. */
-  const keys = () => fake.keys.filter((key) => key !== 'x/fencepost-probe');
-  /** Applies these faults or actions to the next manifest writes, one per write. */
-  const fates = (...next: (S3Fault | (() => Promise<unknown>) | undefined)[]): void => {
-    fake.onRequest = async ({ method, key }: S3Request) => {
-      if (method !== 'PUT' || key !== MANIFEST) return undefined;
-      const fate = next.shift();
-      if (typeof fate !== 'function') return fate;
-      const rest = fake.onRequest;
-      fake.onRequest = undefined;
-      await fate();
-      fake.onRequest = rest;
-      return undefined;
-    };
+  /** Changes fields of the stored manifest, or replaces it with a string. */
+  const editManifest = async (change: Record<string, unknown> | string): Promise<void> => {
+    const name = { Bucket: where.bucket, Key: MANIFEST };
+    const stored = JSON.parse((await (await s3.getObject(name)).Body?.transformToString()) ?? '') as object;
+    await s3.putObject({
+      ...name,
+      Body: typeof change === 'string' ? change : JSON.stringify({ ...stored, ...change }),
+    });
   };
 
   beforeAll(async () => {
-    fake = await S3Fake.start();
-    if (openS3 !== undefined) s3 = openS3(fakePlace(fake.url).config);
+    store = await MINIO.start();
+    const { config, bucket } = store.place();
+    if (openS3 !== undefined) s3 = openS3(config);
+    where = { bucket, prefix: 'x/' };
+    const ordered: S3Client = {
+      getObject: (input) => Promise.resolve(before?.('GET', input.Key)).then(() => s3.getObject(input)),
+      putObject: (input) => Promise.resolve(before?.('PUT', input.Key)).then(() => s3.putObject(input)),
+      deleteObject: (input) => Promise.resolve(before?.('DELETE', input.Key)).then(() => s3.deleteObject(input)),
+    };
+    [fence, rival] = [s3Fence(ordered, where), s3Fence(s3, where)];
   });
-  beforeEach(() => {
-    fake.onRequest = undefined;
-    fake.ignoresConditions = false;
-    for (const key of fake.keys) fake.set(key, undefined);
-    fence = s3Fence(s3, where);
+  beforeEach(async () => {
+    before = undefined;
+    await Promise.all((await keys()).map(remove));
   });
   afterAll(async () => {
     s3.destroy();
-    await fake[Symbol.asyncDispose]();
+    await store[Symbol.asyncDispose]();
   });
 
   describe('stored state', () => {
     it('is one manifest per domain, and each object under its own key that contains the token', async () => {
       await put(5, 'stock', 'one');
       await fence.run(leaseOf(6, '..'), (data) => data.put('stock', 'two'));
-      expect(keys()).toEqual([
+      expect(await keys()).toEqual([
         expect.stringMatching(/^x\/\.\.\.fence\/6\/[-0-9a-f]{36}$/),
         'x/...fence/manifest.json',
         expect.stringMatching(/^x\/orders!eu\.fence\/5\/[-0-9a-f]{36}$/),
@@ -77,16 +83,16 @@ describe.skipIf(openS3 === undefined)('s3Fence (npm ci --prefix test/servers)', 
         await data.put('c', '1');
         data.delete('c');
       });
-      const left = keys();
+      const left = await keys();
       expect(left).toHaveLength(2);
       const failed = fence.run(leaseOf(6), async (data) => {
         await data.put('d', '1');
         throw new Error('no');
       });
       await expect(failed).rejects.toThrow('no');
-      fates(() => fence.open(leaseOf(8)));
+      beforeWrites(() => rival.open(leaseOf(8)));
       expect(await put(7, 'e', '1')).toEqual({ status: 'stale', fence: 8n });
-      expect(keys()).toEqual(left);
+      expect(await keys()).toEqual(left);
       expect(await text('b')).toBe('2');
     });
 
@@ -99,9 +105,11 @@ describe.skipIf(openS3 === undefined)('s3Fence (npm ci --prefix test/servers)', 
 
     it('is not written by a run that only reads', async () => {
       await put(5, '__proto__', 'kept');
-      fake.onRequest = ({ method }) => (method === 'GET' ? undefined : 'deny');
+      const methods = new Set<string>();
+      before = (method) => methods.add(method);
       const read = await fence.run(leaseOf(5), async (data) => [data.names(), await data.get('__proto__')]);
       expect(read).toMatchObject({ status: 'applied', value: [['__proto__'], new TextEncoder().encode('kept')] });
+      expect([...methods]).toEqual(['GET']);
     });
   });
 
@@ -112,28 +120,40 @@ describe.skipIf(openS3 === undefined)('s3Fence (npm ci --prefix test/servers)', 
         return data.get('a');
       });
       expect(seen).toMatchObject({ value: new TextEncoder().encode('one') });
-      fake.onRequest = ({ key }) => (key.includes('/5/') ? 'deny' : undefined);
-      const forgotten = fence.run(leaseOf(5), (data) => {
-        data.put('b', 'two').catch(() => undefined);
-      });
-      await expect(forgotten).rejects.toMatchObject({ name: 'AccessDenied' });
     });
 
     it('is retried if another run creates the manifest first', async () => {
-      fake.set(MANIFEST, undefined);
-      fates(() => put(5, 'other', 'first'));
+      beforeWrites(() => put(5, 'other', 'first', rival));
       expect(await put(5, 'mine', 'second')).toMatchObject({ status: 'applied' });
       expect([await text('mine'), await text('other')]).toEqual(['second', 'first']);
     });
 
+    it.each([
+      ['an opened tenure', true],
+      ['the first run of a domain', false],
+    ])('ends as stale if it is paused while its successor writes many times: %s', async (_, isOpened) => {
+      if (isOpened) await fence.open(leaseOf(5));
+      beforeWrites(async () => {
+        for (let at = 0; at < 17; at++) await put(6, 'a', 'new', rival);
+      });
+      expect(await put(5, 'a', 'late')).toEqual({ status: 'stale', fence: 6n });
+      expect([await text('a'), await keys()]).toEqual(['new', [expect.stringContaining('/6/'), MANIFEST]]);
+    });
+
+    it('passes the probe while other guards probe the same prefix, and leaves no probe object', async () => {
+      const opened = await Promise.all(['a', 'b', 'c'].map((domain) => s3Fence(s3, where).open(leaseOf(5, domain))));
+      expect(opened.map(({ status }) => status)).toEqual(['applied', 'applied', 'applied']);
+      expect(await keys()).toEqual(['a', 'b', 'c'].map((domain) => `x/${domain}.fence/manifest.json`));
+    });
+
     it('leaves no object behind that it put and then deleted', async () => {
       await put(5, 'a', 'kept');
-      const before = keys();
+      const left = await keys();
       const back = await fence.run(leaseOf(5), async (data) => {
         await data.put('b', 'no');
         data.delete('b');
       });
-      expect([back.status, keys()]).toEqual(['applied', before]);
+      expect([back.status, await keys()]).toEqual(['applied', left]);
     });
 
     it('invalidates its handle when it ends', async () => {
@@ -151,114 +171,24 @@ describe.skipIf(openS3 === undefined)('s3Fence (npm ci --prefix test/servers)', 
     it('is retried for at most five attempts when another run with its token commits first', async () => {
       let other = 0;
       let calls = 0;
-      const first = () => put(5, 'other', String(++other));
+      const first = () => put(5, 'other', String(++other), rival);
       const count = () =>
         fence.run(leaseOf(5), (data) => {
           calls++;
           return data.put('mine', String(calls));
         });
       await fence.open(leaseOf(5));
-      fates(first, first);
+      beforeWrites(first, first);
       expect(await count()).toMatchObject({ status: 'applied' });
       expect([calls, await text('mine'), await text('other')]).toEqual([3, '3', '2']);
-      fates(first, first, first, first, first);
+      beforeWrites(first, first, first, first, first);
       const cause = expect.objectContaining({ name: 'PreconditionFailed' }) as unknown;
       expect(await count()).toEqual({ status: 'retry', attempts: 5, cause });
       expect([calls, await text('mine')]).toEqual([8, '3']);
     });
   });
 
-  describe('a response', () => {
-    let calls: string[] = [];
-    const once = (name: string) =>
-      fence.run(leaseOf(5), (data) => {
-        calls.push(name);
-        return data.put(name, 'done');
-      });
-    beforeEach(async () => {
-      await fence.open(leaseOf(5));
-      calls = [];
-    });
-
-    it('that is lost after the write makes the client retry, and the guard finds its own write', async () => {
-      fates('lose after');
-      expect(await once('a')).toMatchObject({ status: 'applied' });
-      expect([calls.length, await text('a')]).toEqual([1, 'done']);
-    });
-
-    it('that is lost for the very first write still ends as applied', async () => {
-      fake.set(MANIFEST, undefined);
-      fates('lose after');
-      expect(await once('a')).toMatchObject({ status: 'applied' });
-      expect([calls.length, await text('a')]).toEqual([1, 'done']);
-    });
-
-    it('that is lost still ends as applied if another write precedes the retry', async () => {
-      fates('lose after', () => put(5, 'other', 'on top'));
-      expect(await once('a')).toMatchObject({ status: 'applied' });
-      expect([calls.length, await text('a'), await text('other')]).toEqual([1, 'done', 'on top']);
-    });
-
-    it('that is lost throws an unknown result if too many writes precede the retry', async () => {
-      fates('lose after', async () => {
-        for (let at = 0; at < 16; at++) await put(6, 'other', String(at));
-      });
-      await expect(once('a')).rejects.toThrow('is unknown: read the data before you retry');
-      expect(await text('a')).toBe('done');
-    });
-
-    it('that is lost on every attempt throws an unknown result', async () => {
-      fates('lose before', 'lose before', 'lose before');
-      await expect(once('a')).rejects.toThrow('the result of replacing the manifest of orders/eu is unknown');
-      expect(await text('a')).toBeUndefined();
-    });
-
-    it('of 409 makes the guard resend the request, which takes effect once', async () => {
-      fates('conflict', 'conflict');
-      expect(await once('a')).toMatchObject({ status: 'applied' });
-      fates('conflict after');
-      expect(await once('b')).toMatchObject({ status: 'applied' });
-      expect([calls, await text('a'), await text('b')]).toEqual([['a', 'b'], 'done', 'done']);
-      fates('conflict', 'conflict', 'conflict', 'conflict', 'conflict');
-      await expect(once('c')).rejects.toThrow('is unknown');
-      expect(calls).toEqual(['a', 'b', 'c']);
-    });
-
-    it('of 403 to the retry after a lost response throws an unknown result', async () => {
-      await put(5, 'a', 'b');
-      fates('lose after', 'deny');
-      // Reads are denied too, because the manifest would otherwise reveal the result.
-      const [replaced] = [fake.onRequest];
-      let sent = 0;
-      fake.onRequest = async (request) => {
-        if (request.method === 'PUT' && request.key === MANIFEST) sent++;
-        if (request.method === 'GET' && sent > 0) return 'deny';
-        return replaced?.(request);
-      };
-      await expect(put(5, 'a', 'c')).rejects.toThrow('is unknown');
-      expect(sent).toBe(2);
-      fake.onRequest = undefined;
-      expect(await text('a')).toBe('c');
-    });
-
-    it('of 403 is thrown unchanged', async () => {
-      fates('deny');
-      await expect(once('a')).rejects.toMatchObject({ name: 'AccessDenied' });
-    });
-  });
-
   describe('rejects', () => {
-    it('a store that ignores conditions, before it writes a manifest', async () => {
-      fake.ignoresConditions = true;
-      await expect(put(5, 'a', 'b')).rejects.toThrow(
-        'ignores If-None-Match: * and If-Match on PutObject, so it cannot be guarded',
-      );
-      expect(fake.keys).not.toContain(MANIFEST);
-      // The guard probes again, because the store may have been fixed.
-      fake.ignoresConditions = false;
-      expect(await put(5, 'a', 'b')).toMatchObject({ status: 'applied' });
-    });
-
     it.each<[string, Record<string, unknown> | string, RegExp]>([
       ['no JSON', 'no', /it is not JSON\./],
       ['no object', 'null', /it is not a JSON object\./],
@@ -272,54 +202,24 @@ describe.skipIf(openS3 === undefined)('s3Fence (npm ci --prefix test/servers)', 
       ['an object twice', { objects: [['a', 'b'], ['a', 'c']] }, /it names an object twice/], // prettier-ignore
     ])('a corrupt manifest, and leaves it unchanged: %s', async (_, damage, message) => {
       await put(5, 'a', 'b');
-      const manifest = Buffer.from(
-        (await (await s3.getObject({ Bucket: S3Fake.BUCKET, Key: MANIFEST })).Body?.transformToByteArray()) ?? [],
-      ).toString();
-      const damaged =
-        typeof damage === 'string' ? damage : JSON.stringify({ ...(JSON.parse(manifest) as object), ...damage });
-      fake.set(MANIFEST, damaged);
-      const before = keys();
+      await editManifest(damage);
+      const left = await keys();
       await expect(put(6, 'a', 'c')).rejects.toThrow(message);
       await expect(fence.fence('orders/eu')).rejects.toThrow(`${MANIFEST} is not a valid manifest of orders/eu`);
-      expect(keys()).toEqual(before);
-    });
-
-    it('a write if the manifest is deleted during the run', async () => {
-      await put(5, 'a', 'b');
-      fates(() => {
-        fake.set(MANIFEST, undefined);
-        return Promise.resolve();
-      });
-      await expect(put(6, 'a', 'c')).rejects.toThrow('the manifest of orders/eu was deleted: its fence is gone');
-      expect(fake.keys).not.toContain(MANIFEST);
+      expect(await keys()).toEqual(left);
     });
 
     it('a read of an object deleted outside the guard, but rereads one that was replaced', async () => {
       await put(5, 'a', 'one');
-      let replaced = false;
-      fake.onRequest = async ({ method, key }) => {
-        if (method !== 'GET' || !key.includes('/5/') || replaced) return undefined;
-        replaced = true;
-        await put(5, 'a', 'two');
-        return undefined;
-      };
+      let replacements = 1;
+      before = (_, key) => (key.includes('/5/') && replacements-- > 0 ? put(5, 'a', 'two', rival) : undefined);
       expect(await text('a')).toBe('two');
-      const once = fake.onRequest;
-      fake.onRequest = async ({ method, key }) => {
-        if (method !== 'GET' || key === MANIFEST) return undefined;
-        const rest = fake.onRequest;
-        fake.onRequest = undefined;
-        await put(5, 'a', 'two');
-        fake.onRequest = rest;
-        return undefined;
-      };
+      replacements = 5;
       await expect(text('a')).rejects.toThrow('a of orders/eu was replaced during each of 5 attempts');
-      fake.onRequest = once;
-      replaced = false;
+      replacements = 1;
       const seen = await fence.run(leaseOf(5), (data) => data.get('a'));
       expect(seen).toMatchObject({ status: 'applied', value: new TextEncoder().encode('two') });
-      for (const key of keys()) if (key !== MANIFEST) fake.set(key, undefined);
-      replaced = true;
+      for (const key of await keys()) if (key !== MANIFEST) await remove(key);
       await expect(text('a')).rejects.toThrow('the manifest names "a", but its object x/orders!eu.fence/5/');
       await expect(fence.run(leaseOf(5), (data) => data.get('a'))).rejects.toThrow('does not exist');
     });
@@ -340,6 +240,35 @@ describe.skipIf(openS3 === undefined)('s3Fence (npm ci --prefix test/servers)', 
       expect(await text('a')).toBe('b');
     });
 
+    it.each([250, 255])('a domain of %i bytes, which MinIO cannot store, before the work runs', async (bytes) => {
+      const lease = leaseOf(5, 'a/'.padEnd(bytes, 'b'));
+      const guard = s3Fence(s3, where);
+      const work = (): never => expect.unreachable('the work ran');
+      for (const call of [() => guard.run(lease, work), () => guard.reset(lease), () => guard.fence(lease.domain)]) {
+        await expect(call()).rejects.toThrow(
+          `stores such as MinIO allow 255. Nothing was changed. Shorten the domain or the prefix by ${bytes - 249} bytes`,
+        );
+      }
+      expect(await keys()).toEqual([]);
+      const longest = leaseOf(5, lease.domain.slice(0, 249));
+      expect(await fence.run(longest, (data) => data.put('a', 'b'))).toMatchObject({ status: 'applied' });
+    });
+
+    it('another kind of client at once, and says what to pass', () => {
+      const method = (): undefined => undefined;
+      const version2 = {
+        getObject: method,
+        putObject: method,
+        deleteObject: method,
+        makeUnauthenticatedRequest: method,
+      };
+      for (const client of [openBareS3?.(store.place().config), version2, undefined]) {
+        const create = () => s3Fence(client as unknown as S3, where);
+        expect(create).toThrow(TypeError);
+        expect(create).toThrow('Pass new S3(config) from @aws-sdk/client-s3, not S3Client');
+      }
+    });
+
     it('leases of two domains, because it could check only one', async () => {
       await fence.open(leaseOf(6, 'orders/us'));
       const two = [leaseOf(5), leaseOf(5, 'orders/us')] as unknown as FencedLease;
@@ -358,9 +287,35 @@ describe.skipIf(openS3 === undefined)('s3Fence (npm ci --prefix test/servers)', 
     });
   });
 
+  it('reports each operation to the observer once, after its retries', async () => {
+    const events: GuardEvent[] = [];
+    const observed = s3Fence(s3, { ...where, observer: (event) => events.push(event) });
+    await observed.open(leaseOf(5));
+    await observed.run(leaseOf(5), async (data) => {
+      await rival.open(leaseOf(6));
+      await data.put('a', 'late');
+    });
+    expect(events).toEqual([
+      { leases: [leaseOf(5)], outcome: { status: 'applied' } },
+      { leases: [leaseOf(5)], outcome: { status: 'stale', fence: 6n } },
+    ]);
+  });
+
+  it('accepts a stored bare cluster name, and a lease of another issuer once it is allowed', async () => {
+    await fence.open(leaseOf(5));
+    await editManifest({ issuer: 'test' });
+    expect(await put(5, 'a', 'b')).toMatchObject({ status: 'applied' });
+    const foreign = { ...leaseOf(6), issuer: 'etcd:test' };
+    expect(await fence.open(foreign)).toMatchObject({ status: 'rejected', reason: 'issuer' });
+    await fence.allowIssuer('orders/eu', 'etcd:test');
+    expect(await fence.open(foreign)).toMatchObject({ status: 'applied' });
+    expect(await fence.fence('orders/eu')).toMatchObject({ token: 6n, issuer: 'etcd:test' });
+    expect(await put(7, 'a', 'c')).toMatchObject({ status: 'rejected', reason: 'issuer' });
+  });
+
   it('lets an operator read a fence, allow another issuer and reset the fence', async () => {
     expect([await fence.fence('orders/eu'), await fence.allowIssuer('orders/eu', 'other')]).toEqual([undefined, false]);
-    expect(fake.keys).toEqual([]);
+    expect(await keys()).toEqual([]);
     await put(5, 'a', 'kept');
     expect(await fence.allowIssuer('orders/eu', 'other')).toBe(true);
     expect(await fence.fence('orders/eu')).toEqual({ token: 5n, issuer: 'fencepost:other', incarnation: INCARNATION });

@@ -23,11 +23,11 @@ async function startS3(kind: S3Kind, open: NonNullable<typeof openS3>): Promise<
   };
 }
 
-const open = openS3;
-if (open === undefined) {
-  describe('S3', () => {
-    it.skip('a worker that was paused past its TTL (missing: npm ci --prefix test/servers)');
-  });
-} else {
-  for (const kind of S3_STORES) describeStaleHolder(kind.name, () => startS3(kind, open));
+for (const kind of S3_STORES) {
+  const open = openS3;
+  if (open !== undefined && kind.isHere) describeStaleHolder(kind.name, () => startS3(kind, open));
+  else
+    describe(kind.name, () => {
+      it.skip('a worker that was paused past its TTL');
+    });
 }

@@ -1,0 +1,74 @@
+/** The S3 guard's view of the AWS client: its methods and its errors. */
+import { checkAwsClient } from '../core/aws-client.js';
+
+/**
+ * The part of an S3 client that the guard uses. The class `S3` of `@aws-sdk/client-s3` 3 implements it. That package's
+ * class `S3Client` does not, because it has only `send`.
+ */
+export interface S3Client {
+  /** Reads an object. Rejects with an error named `NoSuchKey` if the object does not exist. */
+  getObject(input: S3ObjectName): Promise<{
+    readonly Body?: { transformToByteArray(): Promise<Uint8Array> } | undefined;
+    readonly ETag?: string | undefined;
+  }>;
+  /** Writes an object, conditionally if the input has `IfMatch` or `IfNoneMatch`. */
+  putObject(input: S3PutInput): Promise<unknown>;
+  /** Deletes an object. Succeeds even if the object does not exist. */
+  deleteObject(input: S3ObjectName): Promise<unknown>;
+}
+
+/** The location of an S3 object. */
+export interface S3ObjectName {
+  /** The name of the bucket. */
+  readonly Bucket: string;
+  /** The full key, including the guard's prefix. */
+  readonly Key: string;
+}
+
+/** The input of a PutObject request. */
+export interface S3PutInput extends S3ObjectName {
+  /** The content of the object. */
+  readonly Body: Uint8Array;
+  /** Writes only if the existing object has this ETag. */
+  readonly IfMatch?: string;
+  /** If `*`, writes only if the object does not exist. */
+  readonly IfNoneMatch?: string;
+}
+
+/** Throws a TypeError that says what to pass if `client` is of the wrong kind. */
+export function checkClient(client: S3Client): void {
+  checkAwsClient(client, {
+    guard: 's3Fence',
+    methods: ['getObject', 'putObject', 'deleteObject'],
+    advice: 'Pass new S3(config) from @aws-sdk/client-s3, not S3Client. Both classes take the same config',
+  });
+}
+
+/** The content of an object, and the ETag with which it was read. */
+export interface StoredObject {
+  readonly bytes: Uint8Array;
+  readonly etag: string | undefined;
+}
+
+/** Reads an object. Returns undefined if it does not exist. */
+export async function getObject(client: S3Client, name: S3ObjectName): Promise<StoredObject | undefined> {
+  try {
+    const { Body: body, ETag: etag } = await client.getObject(name);
+    return { bytes: (await body?.transformToByteArray()) ?? new Uint8Array(), etag };
+  } catch (error) {
+    // Test the name, not the status: a missing bucket is also a 404 and must not look like a missing object.
+    if (error instanceof Error && error.name === 'NoSuchKey') return undefined;
+    throw error;
+  }
+}
+
+/** Returns the HTTP status of a client error, or undefined if no response arrived. */
+export function statusOf(error: unknown): number | undefined {
+  return responseMetadataOf(error).httpStatusCode;
+}
+
+/** Returns the HTTP status and the number of attempts that the client recorded in an error. */
+export function responseMetadataOf(error: unknown): { readonly httpStatusCode?: number; readonly attempts?: number } {
+  if (typeof error !== 'object' || error === null || !('$metadata' in error)) return {};
+  return error.$metadata ?? {};
+}
