@@ -29,8 +29,17 @@ function missing(): string {
 /** Creates a client for the server at `endpoint`. */
 export function openDynamo(endpoint: string): sdk.DynamoDB {
   const { DynamoDB } = require('@aws-sdk/client-dynamodb') as typeof sdk;
-  const credentials = { accessKeyId: 'test', secretAccessKey: 'test' };
-  return new DynamoDB({ endpoint, region: 'local', credentials });
+  return new DynamoDB(configOf(endpoint));
+}
+
+/** Creates the SDK's client that has only `send`. */
+export function openBareDynamo(endpoint: string): sdk.DynamoDBClient {
+  const { DynamoDBClient } = require('@aws-sdk/client-dynamodb') as typeof sdk;
+  return new DynamoDBClient(configOf(endpoint));
+}
+
+function configOf(endpoint: string): sdk.DynamoDBClientConfig {
+  return { endpoint, region: 'local', credentials: { accessKeyId: 'test', secretAccessKey: 'test' } };
 }
 
 /** Creates a table with the string partition key `key` and, optionally, the string sort key `range`. */

@@ -1,5 +1,7 @@
 /** The DynamoDB guard's fence items, and the transaction actions that check and raise them. */
+import { fullIssuer, shortIssuer } from '../../base/issuer.js';
 import { serializable } from '../../base/json.js';
+import { checkAwsClient } from '../core/aws-client.js';
 import { type Fence, fenceOf, isToken } from '../core/fence.js';
 import type { FencedLease } from '../core/types.js';
 
@@ -19,6 +21,17 @@ export interface DynamoClient<W> {
     readonly TransactItems: W[] | undefined;
     readonly ClientRequestToken?: string | undefined;
   }): Promise<unknown>;
+}
+
+/** Throws a TypeError that says what to pass if `client` is of the wrong kind. */
+export function checkClient<W>(client: DynamoClient<W>): void {
+  checkAwsClient(client, {
+    guard: 'dynamoFence',
+    methods: ['getItem', 'transactWriteItems'],
+    advice:
+      'Pass new DynamoDB(config) from @aws-sdk/client-dynamodb, not DynamoDBClient or a document client. ' +
+      'DynamoDB takes the same config as DynamoDBClient',
+  });
 }
 
 /** The part of a transaction action that names its table. */
@@ -41,7 +54,7 @@ export interface DynamoWrite {
 
 /** Expressions need placeholders, because some attribute names are reserved words in DynamoDB. */
 const NAMES = { '#token': 'token', '#issuer': 'issuer', '#incarnation': 'incarnation' };
-const FENCE_MATCHES = '#token = :token and #issuer = :issuer and #incarnation = :incarnation';
+const FENCE_MATCHES = '#token = :token and #issuer in (:issuer, :short) and #incarnation = :incarnation';
 
 /** A DynamoDB attribute value. Numbers travel as strings, so a token keeps all its digits. */
 type Attribute = { readonly S: string } | { readonly N: string };
@@ -58,7 +71,10 @@ function conditionOf(fence: Fence | undefined): object {
     const names = { '#domain': 'domain' };
     return { ...common, ConditionExpression: 'attribute_not_exists(#domain)', ExpressionAttributeNames: names };
   }
-  const values = Object.entries(attributesOf(fence)).map(([name, value]) => [`:${name}`, value] as const);
+  // A client in another language may have stored a bare cluster name, which means the same issuer.
+  const issuer = fullIssuer(fence.issuer);
+  const attributes = { ...attributesOf({ ...fence, issuer }), short: { S: shortIssuer(issuer) } };
+  const values = Object.entries(attributes).map(([name, value]) => [`:${name}`, value] as const);
   return { ...common, ConditionExpression: FENCE_MATCHES, ExpressionAttributeValues: Object.fromEntries(values) };
 }
 
@@ -101,6 +117,13 @@ export function parseFence(table: string, domain: string, item: unknown): Fence 
       'Call reset with the most recently granted lease',
   );
 }
+
+/** The cancellation reasons that another attempt may avoid. The AWS client retries none of them. */
+export const CONTENTION: readonly string[] = [
+  'TransactionConflict',
+  'ThrottlingError',
+  'ProvisionedThroughputExceeded',
+];
 
 /** Returns the cancellation reason of each action of a cancelled transaction, or undefined for any other error. */
 export function reasonsOf(error: unknown): readonly { readonly Code?: string; readonly Item?: unknown }[] | undefined {

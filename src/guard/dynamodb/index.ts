@@ -15,10 +15,13 @@
  */
 import { randomUUID } from 'node:crypto';
 import { admitAll, checkLease, type Fence, fenceOf, leasesOf, namedIssuer } from '../core/fence.js';
+import { observerOf, type ObserverOptions } from '../core/observer.js';
 import { type Attempt, withRetries } from '../core/retry.js';
 import { openTenure } from '../core/tenure.js';
 import type { FencedLease, Outcome } from '../core/types.js';
 import {
+  checkClient,
+  CONTENTION,
   type DynamoClient,
   type DynamoWrite,
   parseFence,
@@ -29,10 +32,11 @@ import {
 
 export type { DynamoAction, DynamoClient, DynamoWrite } from './fences.js';
 export type { Fence } from '../core/fence.js';
+export type { GuardEvent, ObserverOptions } from '../core/observer.js';
 export type { Applied, FencedLease, Missing, Outcome, Rejected, Retry, Stale } from '../core/types.js';
 
 /** Options of {@link dynamoFence}. */
-export interface DynamoFenceOptions {
+export interface DynamoFenceOptions extends ObserverOptions {
   /**
    * The table that stores the fences and nothing else. Its partition key must be the string attribute `domain`. It must
    * have no sort key and no TTL.
@@ -82,8 +86,8 @@ export interface DynamoFence<W> {
   /**
    * Runs `work`, then sends its writes in one transaction that also checks and raises the fence. If `work` throws,
    * nothing is sent. If `work` adds no writes, `run` only checks and raises the fence. With several leases, one per
-   * domain, all fences are checked and raised, or none. After a conflict with other transactions, the guard resends the
-   * transaction up to five times and then returns `retry`.
+   * domain, all fences are checked and raised, or none. If DynamoDB cancels the transaction because of a conflict or
+   * throttling, the guard resends it up to five times and then returns `retry`.
    *
    * If a response is lost, the AWS client retries with the same request token, and DynamoDB applies the transaction
    * once. If the client gives up, `run` throws and the result is unknown: read the data before you retry. Other
@@ -93,8 +97,9 @@ export interface DynamoFence<W> {
   /** Returns the fence of a domain, or undefined if the domain has none. Throws if the stored fence is damaged. */
   fence(domain: string): Promise<Fence | undefined>;
   /**
-   * Operator command: makes the domain's fence accept tokens from `cluster` only. The fence keeps its token, so
-   * bootstrap the new cluster with a floor above that token. Resolves to false if the domain has no fence.
+   * Operator command: makes the domain's fence accept tokens from `cluster` only, which is a cluster's name or a full
+   * issuer such as `etcd:prod`. The fence keeps its token, so bootstrap the new cluster with a floor above that token.
+   * Resolves to false if the domain has no fence.
    */
   allowIssuer(domain: string, cluster: string): Promise<boolean>;
   /**
@@ -108,17 +113,21 @@ export interface DynamoFence<W> {
 /**
  * Creates a guard that uses `client`, a `new DynamoDB(…)` from `@aws-sdk/client-dynamodb`. The client needs the
  * permissions `dynamodb:GetItem`, `dynamodb:PutItem` and `dynamodb:ConditionCheckItem` on the fence table, and the
- * permissions for your own writes on the data tables. Throws a TypeError if `table` is not a non-empty string.
+ * permissions for your own writes on the data tables. Throws a TypeError for invalid options and for another kind of
+ * client, such as `DynamoDBClient` or `DynamoDBDocument`.
  */
 export function dynamoFence<W extends DynamoWrite>(
   client: DynamoClient<W>,
-  { table }: DynamoFenceOptions,
+  options: DynamoFenceOptions,
 ): DynamoFence<W> {
+  checkClient(client);
+  const { table } = options;
   if (typeof table !== 'string' || table === '') throw new TypeError('table must be the name of a table');
+  const observe = observerOf(options);
 
   /**
    * Sends the fence actions and the writes as one transaction. Returns undefined on success. After a failed condition
-   * or a conflict, returns the details, with the stored item of each fence that differed. Rethrows other errors.
+   * or contention, returns the details, with the stored item of each fence that differed. Rethrows other errors.
    */
   const transact = async (actions: readonly object[], writes: readonly W[]) => {
     // The guard's own actions are valid for every client. The tests check this against the SDK's real types.
@@ -129,13 +138,13 @@ export function dynamoFence<W extends DynamoWrite>(
     } catch (error) {
       const reasons = reasonsOf(error);
       const failed = reasons?.map(({ Code: code }) => code === 'ConditionalCheckFailed') ?? [];
-      const isConflict = reasons?.some(({ Code: code }) => code === 'TransactionConflict') ?? false;
+      const isContended = reasons?.some(({ Code: code = '' }) => CONTENTION.includes(code)) ?? false;
       const fences = actions.map((_, at) => (failed[at] === true ? { item: reasons?.[at]?.Item } : undefined));
-      if (!failed.includes(true) && !isConflict) throw error;
+      if (!failed.includes(true) && !isContended) throw error;
       const isConditionFailure = actions.every((_, at) =>
         ['None', 'ConditionalCheckFailed'].includes(reasons?.[at]?.Code ?? 'None'),
       );
-      return { fences, isConflict, isConditionFailure, cause: error };
+      return { fences, isContended, isConditionFailure, cause: error };
     }
   };
 
@@ -165,22 +174,21 @@ export function dynamoFence<W extends DynamoWrite>(
       });
       const failure = await transact(actions, writes);
       if (failure === undefined) return applied;
-      const { fences, isConflict, isConditionFailure, cause } = failure;
+      const { fences, isContended, isConditionFailure, cause } = failure;
       for (const [at, { domain }] of leases.entries()) {
         const now = fences[at];
         if (now !== undefined) seen.set(domain, parseFence(table, domain, now.item));
       }
       const isMoved = fences.some((now) => now !== undefined);
-      if (isMoved || isConflict) return { status: 'again', cause, last: false };
-      // A fence action was not evaluated, for example because of throttling. The lease may be stale, so `missing`
-      // could be wrong.
+      if (isMoved || isContended) return { status: 'again', cause, last: false };
+      // A fence action was not evaluated. The lease may be stale, so `missing` could be wrong.
       if (!isConditionFailure) throw cause;
       return { status: 'missing' };
     };
 
     const first = await attempt();
     // Every raise starts with a wrong assumption about the fence. That is not contention, so retry without a pause.
-    return first.status === 'again' ? withRetries(attempt) : first;
+    return observe(leases, first.status === 'again' ? await withRetries(attempt) : first);
   };
 
   return {
@@ -197,12 +205,21 @@ export function dynamoFence<W extends DynamoWrite>(
         return { status: 'applied', value: true, earlierIncarnation: undefined };
       });
       if (outcome.status === 'applied') return outcome.value;
-      throw new Error(`the fence of ${domain} kept changing concurrently, so its issuer was not changed: try again`);
+      throw new Error(
+        `the fence of ${domain} kept changing or was throttled, so its issuer was not changed: try again`,
+        outcome.status === 'retry' ? { cause: outcome.cause } : undefined,
+      );
     },
     async reset(lease) {
       checkLease(lease);
-      const failure = await transact([putFenceAction(table, lease.domain, fenceOf(lease))], []);
-      if (failure !== undefined) throw failure.cause;
+      const { domain } = lease;
+      const action = putFenceAction(table, domain, fenceOf(lease));
+      const outcome = await withRetries(async (): Promise<Attempt<undefined>> => {
+        const failure = await transact([action], []);
+        if (failure !== undefined) return { status: 'again', cause: failure.cause, last: false };
+        return { status: 'applied', value: undefined, earlierIncarnation: undefined };
+      });
+      if (outcome.status === 'retry') throw outcome.cause;
     },
   };
 }

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { dynamoFence, type DynamoFence, type FencedLease } from '../../../src/guard/dynamodb/index.js';
+import { dynamoFence, type DynamoFence, type FencedLease, type GuardEvent } from '../../../src/guard/dynamodb/index.js';
 import { DYNAMODB, type DynamoDB, DynamoServer, type TransactWriteItem } from '../../servers/dynamodb.js';
 import { viaJson } from '../json.js';
 import { FencedTables } from './tables.js';
@@ -45,6 +45,17 @@ describe.skipIf(!DYNAMODB.isHere)(DYNAMODB.name, () => {
       getItem: tables.db.getItem.bind(tables.db),
       transactWriteItems: send,
     } as unknown as DynamoDB);
+  /** Stores the lease's fence with the bare cluster name as its issuer. */
+  const storeBare = ({ domain, token, cluster, incarnation }: FencedLease) =>
+    tables.db.putItem({
+      TableName: tables.fences,
+      Item: {
+        domain: { S: domain },
+        token: { N: String(token) },
+        issuer: { S: cluster },
+        incarnation: { S: incarnation },
+      },
+    });
   const fresh = (token: number | bigint): FencedLease => leaseOf(token, `domain/${++domains}`);
 
   beforeAll(async () => {
@@ -117,8 +128,8 @@ describe.skipIf(!DYNAMODB.isHere)(DYNAMODB.name, () => {
     expect(await put(lease, 'one', 'y', met)).toEqual({ status: 'retry', attempts: 5, cause });
     expect(await tables.read(lease.domain, 'one')).toBe('x');
     // In the third error the fence was not checked, so the guard cannot report `missing`.
-    const unjudged = cancelled('ThrottlingError', 'ConditionalCheckFailed');
-    for (const error of [cancelled('None', 'ThrottlingError'), new Error('read ECONNRESET'), unjudged])
+    const unjudged = cancelled('ValidationError', 'ConditionalCheckFailed');
+    for (const error of [cancelled('None', 'ValidationError'), new Error('read ECONNRESET'), unjudged])
       await expect(
         put(
           lease,
@@ -232,6 +243,45 @@ describe.skipIf(!DYNAMODB.isHere)(DYNAMODB.name, () => {
     expect(await fence.fence(domain)).toEqual({ token: 4n, issuer: 'fencepost:test', incarnation: INCARNATION });
   });
 
+  it('treats a stored bare cluster name as the full issuer, in one transaction', async () => {
+    const lease = fresh(5);
+    await storeBare(lease);
+    let sent = 0;
+    const counted = sending((input) => {
+      sent++;
+      return tables.db.transactWriteItems(input);
+    });
+    expect([(await put(lease, 'one', 'x', counted)).status, sent]).toEqual(['applied', 1]);
+    expect(await put({ ...lease, token: 4n }, 'one', 'y')).toEqual({ status: 'stale', fence: 5n });
+    expect(await put({ ...lease, issuer: 'etcd:test' }, 'one', 'y')).toMatchObject({ reason: 'issuer' });
+    expect(await put({ ...lease, token: 6n }, 'one', 'z')).toMatchObject({ status: 'applied' });
+    expect(await fence.fence(lease.domain)).toMatchObject({ token: 6n, issuer: 'fencepost:test' });
+  });
+
+  it('accepts a lease of another issuer once it is allowed', async () => {
+    const lease = fresh(5);
+    const foreign = { ...lease, token: 6n, issuer: 'etcd:test' };
+    await storeBare(lease);
+    await fence.allowIssuer(lease.domain, 'etcd:test');
+    for (const value of ['x', 'y']) expect(await put(foreign, 'one', value)).toMatchObject({ status: 'applied' });
+    expect(await fence.fence(lease.domain)).toMatchObject({ token: 6n, issuer: 'etcd:test' });
+    expect(await put({ ...lease, token: 6n }, 'one', 'z')).toMatchObject({ status: 'rejected', reason: 'issuer' });
+  });
+
+  it('reports each operation to the observer once, after its retries', async () => {
+    const events: GuardEvent[] = [];
+    const observed = dynamoFence(tables.db, { table: tables.fences, observer: (event) => events.push(event) });
+    const lease = fresh(5);
+    const next = { ...lease, token: 6n };
+    await observed.open(lease);
+    for (const each of [next, lease]) await put(each, 'one', 'x', observed);
+    expect(events).toEqual([
+      { leases: [lease], outcome: { status: 'applied' } },
+      { leases: [next], outcome: { status: 'applied' } },
+      { leases: [lease], outcome: { status: 'stale', fence: 6n } },
+    ]);
+  });
+
   it('decides like the update expression that is documented for other languages', async () => {
     const [, set = '', condition = ''] =
       /\n```text\n(SET #token[^\n]+)\n\n([^`]+)\n```/.exec(readFileSync('docs/guards/dynamodb.md', 'utf8')) ?? [];
@@ -241,6 +291,7 @@ describe.skipIf(!DYNAMODB.isHere)(DYNAMODB.name, () => {
         ':token': { N: token.toString() },
         ':floor': { N: (token - 631_152_000_000_000n).toString() },
         ':issuer': { S: `fencepost:${cluster}` },
+        ':cluster': { S: cluster },
         ':incarnation': { S: incarnation },
       };
       try {
@@ -272,6 +323,8 @@ describe.skipIf(!DYNAMODB.isHere)(DYNAMODB.name, () => {
     for (const each of given) ends.push(await advance(...each));
     ends.push(await advance(token + 631_152_000_000_001n), await advance(token + 631_152_000_000_000n));
     expect(ends).toEqual(['applied', refused, refused, refused, refused, 'applied']);
+    await storeBare(fenceOf);
+    expect([await advance(token + 1n, 'other'), await advance(token + 1n)]).toEqual([refused, 'applied']);
   });
 
   it('keeps fence and data across a server restart', { timeout: 120_000 }, async () => {
