@@ -9,12 +9,18 @@ export interface SqliteConnection extends SqliteDatabase {
   close(): unknown;
 }
 
+/** The settings of a connection. */
+export interface SqliteOptions {
+  /** Whether statements return each row as an array. */
+  readonly returnArrays?: boolean;
+}
+
 /** A SQLite client library. */
 export interface SqliteDriver {
   /** The name for test titles. It lists any missing dependency. */
   readonly name: string;
   /** Opens or creates a database file. Undefined if the driver is not installed. */
-  readonly open: ((file: string) => SqliteConnection) | undefined;
+  readonly open: ((file: string, options?: SqliteOptions) => SqliteConnection) | undefined;
 }
 
 const BETTER = 'better-sqlite3';
@@ -33,15 +39,32 @@ function better(): SqliteDriver {
   } catch {
     return { name: `${BETTER} (missing: npm ci --prefix test/servers, and a compiler)`, open: undefined };
   }
-  return { name: BETTER, open: (file) => new Database(file) };
+  return {
+    name: BETTER,
+    open: (file, options) => (options?.returnArrays === true ? withArrays(new Database(file)) : new Database(file)),
+  };
+}
+
+/** `better-sqlite3` has this setting only for single statements. */
+function withArrays(db: BetterSqlite.Database): SqliteConnection {
+  return {
+    exec: (sql) => db.exec(sql),
+    close: () => db.close(),
+    prepare(sql) {
+      const statement = db.prepare(sql);
+      return statement.reader ? statement.raw() : statement;
+    },
+  };
 }
 
 function builtin(): SqliteDriver {
-  const { DatabaseSync } = require(BUILTIN) as { DatabaseSync: new (file: string) => SqliteConnection };
+  const { DatabaseSync } = require(BUILTIN) as {
+    DatabaseSync: new (file: string, options: SqliteOptions) => SqliteConnection;
+  };
   return {
     name: BUILTIN,
-    open(file) {
-      const db = new DatabaseSync(file);
+    open(file, options = {}) {
+      const db = new DatabaseSync(file, options);
       // This matches the default of better-sqlite3.
       db.exec('pragma busy_timeout = 5000');
       return db;

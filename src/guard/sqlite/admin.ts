@@ -1,8 +1,7 @@
 /** Implements `fencepost fence` for a SQLite file. */
 import { existsSync } from 'node:fs';
-import { loadDriver, unusableDriverError } from '../admin/driver.js';
 import { fault, note } from '../admin/findings.js';
-import { codeOf, ResourceError, driverMessage } from '../admin/resource-error.js';
+import { ResourceError, driverMessage } from '../admin/resource-error.js';
 import type {
   Diagnosis,
   FenceStore,
@@ -12,9 +11,9 @@ import type {
   StoredFence,
   OpenOptions,
 } from '../admin/store.js';
-import { FENCE_TABLE } from './file.js';
+import { type Database, isCorrupt, loadSqlite } from './admin/driver.js';
+import { FENCE_TABLE, SYNC_COMMITS } from './file.js';
 
-const DRIVER = 'better-sqlite3';
 /** The file stores no version: the fence table has had only one layout, which the guard also creates. */
 const VERSION = 1;
 /** Records each `fence reset` with the operator's note. The guard does not use this table. */
@@ -29,22 +28,7 @@ const COLUMNS = ['domain TEXT', 'token INTEGER', 'issuer TEXT', 'incarnation TEX
 // The token is read as text, because the driver would convert an integer to a double.
 const SELECT = 'select domain, cast(token as text) as token, issuer, incarnation from fencepost_fence';
 
-interface Statement {
-  get(...values: unknown[]): unknown;
-  all(...values: unknown[]): unknown[];
-  iterate(...values: unknown[]): IterableIterator<unknown>;
-  run(...values: unknown[]): unknown;
-}
-
-interface Database {
-  prepare(sql: string): Statement;
-  exec(sql: string): unknown;
-  close(): unknown;
-}
-
-type Constructor = new (file: string, options: { readonly fileMustExist: true; readonly timeout: number }) => Database;
-
-/** SQLite as a resource for `fencepost fence`. It uses the `better-sqlite3` package of the user's project. */
+/** SQLite as a resource for `fencepost fence`. It uses the project's `better-sqlite3`, or else `node:sqlite`. */
 export const sqlite: SchemaKind = {
   schemes: ['sqlite'],
   addressFormat: 'sqlite:FILE',
@@ -63,23 +47,21 @@ function fileOf(address: string): string {
 }
 
 function open(file: string, { folder, timeoutMs }: OpenOptions): FenceStore {
-  const Database = loadDriver(DRIVER, folder) as Constructor;
+  const connect = loadSqlite(folder);
   if (!existsSync(file)) {
     const next = 'correct the path, or let the application create the file first';
     throw new ResourceError('NO_CONNECTION', `${file} cannot be opened: there is no such file; ${next}`);
   }
   let db: Database;
   try {
-    db = new Database(file, { fileMustExist: true, timeout: timeoutMs });
+    db = connect(file);
   } catch (error) {
-    // Any error other than these two comes from the native addon, usually one built for another Node version.
-    if (codeOf(error).startsWith('SQLITE_')) throw failure('NO_CONNECTION', file, error);
-    if (error instanceof TypeError && error.message.includes('directory')) throw failure('NO_CONNECTION', file, error);
-    throw unusableDriverError(DRIVER, error);
+    throw failure('NO_CONNECTION', file, error);
   }
   try {
+    db.exec(`pragma busy_timeout = ${timeoutMs}`);
     // A reset must survive a power failure, like a raise.
-    db.exec('pragma synchronous = full');
+    db.exec(SYNC_COMMITS);
     const { version } = db.prepare('select sqlite_version() as version').get() as { readonly version: string };
     return new SqliteStore(db, file, `SQLite ${version}, ${file}`);
   } catch (error) {
@@ -205,7 +187,7 @@ class SqliteStore implements FenceStore {
       const rows = this.#db.prepare("pragma integrity_check('fencepost_fence')").all();
       return rows.map((row) => String(Object.values(row as object)[0])).filter((text) => text !== 'ok');
     } catch (error) {
-      if (codeOf(error).startsWith('SQLITE_CORRUPT')) return [driverMessage(error)];
+      if (isCorrupt(error)) return [driverMessage(error)];
       throw error;
     }
   }

@@ -26,22 +26,45 @@ export const FENCE_TABLE = `create table if not exists fencepost_fence (
   incarnation text not null
 ) strict, without rowid`;
 
-/** The lowest value of `PRAGMA synchronous` at which a commit survives a power failure. */
+/** The lowest value of `PRAGMA synchronous` at which SQLite syncs every commit. */
 const FULL = 2;
 
 /**
- * Throws if the connection's settings could lose or tear a commit, and with it a raise of the fence. Otherwise pins
- * `synchronous` at its current value. In-memory databases are exempt.
+ * Makes commits survive a power failure in every journal mode. In the default mode, DELETE, removing the journal is the
+ * commit, and only EXTRA syncs that removal. In the other modes EXTRA does the same as FULL.
+ */
+export const SYNC_COMMITS = 'pragma synchronous = extra';
+
+/** Throws a TypeError that says what to pass unless `db` is a connection of a synchronous driver. */
+export function checkDatabase(db: SqliteDatabase): void {
+  if (hasMethod(db, 'exec') && hasMethod(db, 'prepare')) {
+    // Asynchronous drivers have the same methods, but return no row from them.
+    const statement = db.prepare('select 1 as one');
+    if (hasMethod(statement, 'get') && Number(columnOf(statement.get(), 'one', 0)) === 1) return;
+  }
+  throw new TypeError(
+    'the connection of sqliteFence has no synchronous exec and prepare. Pass new Database(file) from better-sqlite3 ' +
+      'or new DatabaseSync(file) from node:sqlite, not a file name, an ORM or a connection of the sqlite3 package',
+  );
+}
+
+function hasMethod(value: unknown, name: string): boolean {
+  return typeof (value as Readonly<Record<string, unknown>> | null | undefined)?.[name] === 'function';
+}
+
+/**
+ * Throws if the connection's settings could lose or tear a commit, and with it a raise of the fence. Otherwise sets
+ * `synchronous` to EXTRA. In-memory databases are exempt.
  */
 export function requireDurability(db: SqliteDatabase): void {
-  if (pragma(db, 'database_list', 'file') === '') return;
+  if (columnOf(db.prepare('pragma database_list').get(), 'file', 2) === '') return;
   const problems: string[] = [];
-  const synchronous = Number(pragma(db, 'synchronous', 'synchronous'));
+  const synchronous = Number(pragma(db, 'synchronous'));
   if (!(synchronous >= FULL))
     problems.push(
       'a power failure could undo the latest commits and let a stale holder write: set PRAGMA synchronous = FULL',
     );
-  const journal = String(pragma(db, 'journal_mode', 'journal_mode'));
+  const journal = String(pragma(db, 'journal_mode'));
   if (journal === 'off' || journal === 'memory')
     problems.push(
       `a crash could leave a transaction half written (journal_mode is ${journal}): set PRAGMA journal_mode = WAL`,
@@ -49,13 +72,13 @@ export function requireDurability(db: SqliteDatabase): void {
   if (problems.length > 0)
     throw new Error(`this SQLite connection cannot store fences durably: ${problems.join('; ')}`);
   // Some builds lower the default when any connection switches the file to WAL mode. An explicit value is kept.
-  db.exec(`pragma synchronous = ${synchronous}`);
+  db.exec(SYNC_COMMITS);
 }
 
 /** Parses a row of the fence table. Throws an Error that lists every problem if the row is invalid. */
 export function parseFence(domain: string, row: unknown): Fence | undefined {
   if (row === undefined || row === null) return undefined;
-  const { token, issuer, incarnation } = row as Readonly<Record<keyof Fence, unknown>>;
+  const [token, issuer, incarnation] = ['token', 'issuer', 'incarnation'].map((name, at) => columnOf(row, name, at));
   const problems: string[] = [];
   if (!isToken(token)) problems.push('token is not an integer from 1 to 2^63 - 1');
   if (typeof issuer !== 'string' || issuer === '') problems.push('issuer is not a non-empty string');
@@ -73,9 +96,14 @@ export function parseFence(domain: string, row: unknown): Fence | undefined {
   );
 }
 
-function pragma(db: SqliteDatabase, name: string, column: string): unknown {
-  const row = db.prepare(`pragma ${name}`).get();
-  return typeof row === 'object' && row !== null ? (row as Record<string, unknown>)[column] : undefined;
+function pragma(db: SqliteDatabase, name: string): unknown {
+  return columnOf(db.prepare(`pragma ${name}`).get(), name, 0);
+}
+
+/** Reads a column by its name, or by its position if the connection returns rows as arrays. */
+function columnOf(row: unknown, name: string, position: number): unknown {
+  if (Array.isArray(row)) return row[position];
+  return typeof row === 'object' && row !== null ? (row as Record<string, unknown>)[name] : undefined;
 }
 
 /** Whether the error is SQLITE_BUSY, as reported by either driver. */

@@ -12,11 +12,13 @@
  * @packageDocumentation
  */
 import { admitAll, checkLease, copyLease, type Fence, fenceOf, leasesOf, namedIssuer } from '../core/fence.js';
+import { observerOf, type ObserverOptions } from '../core/observer.js';
 import { withTenure } from '../core/tenure.js';
 import type { Applied, FencedLease, Rejected, Retry, Stale } from '../core/types.js';
-import { FENCE_TABLE, parseFence, isBusy, requireDurability, type SqliteDatabase } from './file.js';
+import { checkDatabase, FENCE_TABLE, parseFence, isBusy, requireDurability, type SqliteDatabase } from './file.js';
 
 export type { Fence } from '../core/fence.js';
+export type { GuardEvent, ObserverOptions } from '../core/observer.js';
 export type { SqliteDatabase, SqliteStatement } from './file.js';
 export type { Applied, FencedLease, Rejected, Retry, Stale } from '../core/types.js';
 
@@ -68,9 +70,9 @@ export interface SqliteFence<D> {
   /** Returns the domain's fence, or undefined if it has none. Throws if the stored row is invalid. */
   fence(domain: string): Fence | undefined;
   /**
-   * An operator action that moves a domain to another cluster: its fence then accepts tokens only from `cluster`. The
-   * fence keeps its token, so the new cluster must issue higher ones; bootstrap it with `--floor`. Returns false if the
-   * domain has no fence.
+   * An operator action that moves a domain to another cluster: its fence then accepts tokens only from `cluster`, which
+   * is a cluster's name or a full issuer such as `etcd:prod`. The fence keeps its token, so the new cluster must issue
+   * higher ones; bootstrap it with `--floor`. Returns false if the domain has no fence.
    */
   allowIssuer(domain: string, cluster: string): boolean;
   /**
@@ -88,9 +90,13 @@ export interface SqliteFence<D> {
  * The guard covers only the main database file, not files added with `ATTACH`. In WAL mode SQLite commits each file
  * separately, so a power failure could keep a write to an attached file and lose the raise of the fence.
  *
- * Throws if the connection could lose commits in a crash or power failure. The message names the pragma to set.
+ * Throws if `synchronous` is below FULL, or if `journal_mode` is OFF or MEMORY. The message names the pragma to set.
+ * Otherwise the guard sets `synchronous` to EXTRA, which the default journal mode needs to survive a power failure.
+ * Throws a TypeError for an invalid option, and if `db` is not a connection of a synchronous driver.
  */
-export function sqliteFence<D extends SqliteDatabase>(db: D): SqliteFence<D> {
+export function sqliteFence<D extends SqliteDatabase>(db: D, options: ObserverOptions = {}): SqliteFence<D> {
+  checkDatabase(db);
+  const observe = observerOf(options);
   requireDurability(db);
   db.exec(FENCE_TABLE);
   // Tokens are passed as text in both directions, because the drivers convert integers to doubles by default.
@@ -117,8 +123,7 @@ export function sqliteFence<D extends SqliteDatabase>(db: D): SqliteFence<D> {
     }
   };
 
-  const run = <T>(given: FencedLease | readonly FencedLease[], work: SqliteWork<D, T>): SqliteOutcome<T> => {
-    const leases = leasesOf(given);
+  const transact = <T>(leases: readonly FencedLease[], work: SqliteWork<D, T>): SqliteOutcome<T> => {
     try {
       db.exec('begin immediate');
     } catch (error) {
@@ -157,6 +162,11 @@ export function sqliteFence<D extends SqliteDatabase>(db: D): SqliteFence<D> {
       throw error;
     }
     return { status: 'applied', value, earlierIncarnation };
+  };
+
+  const run = <T>(given: FencedLease | readonly FencedLease[], work: SqliteWork<D, T>): SqliteOutcome<T> => {
+    const leases = leasesOf(given);
+    return observe(leases, transact(leases, work));
   };
 
   return {

@@ -1,6 +1,7 @@
 /** `fencepost fence` on a SQLite file that the guard writes to. */
 import { closeSync, existsSync, openSync, writeFileSync, writeSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
+import { isBuiltin } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -8,7 +9,8 @@ import { sqliteFence } from '../../../src/guard/sqlite/index.js';
 import { SQLITE } from '../../servers/sqlite.js';
 import { doctor, fence } from './support.js';
 
-const [driver] = SQLITE;
+/** The command also prefers the first driver that works. */
+const driver = SQLITE.find(({ open }) => open !== undefined) ?? SQLITE[0];
 const TOKEN = 1_796_000_000_000_041n;
 const lease = (token: bigint, incarnation = 'f00') => ({ domain: 'orders/eu', token, cluster: 'prod', incarnation });
 
@@ -84,6 +86,25 @@ describe.skipIf(driver?.open === undefined)(`fence on SQLite through ${driver?.n
       "select group_concat(note || ' ' || token_before) as notes from fencepost_fence_history",
     );
     expect(notes.get()).toEqual({ notes: `poisoned 4611686018427387905,restored ${TOKEN}` });
+  });
+
+  it('reset syncs the removal of the journal', async () => {
+    raised(TOKEN);
+    const db = open();
+    // The setting belongs to a connection, and a trigger runs on the command's connection.
+    db.exec(`create table seen (synchronous);
+      create trigger spy after update on fencepost_fence begin insert into seen select * from pragma_synchronous; end`);
+    expect(await fence(`reset orders/eu 5 --note x --at ${at}`)).toMatchObject({ code: 0 });
+    expect(db.prepare('select * from seen').get()).toEqual({ synchronous: 3 });
+  });
+
+  it('uses node:sqlite outside a project, or names both remedies if this Node lacks it', async () => {
+    raised(TOKEN);
+    const shown = await fence(`show --json --at ${at}`, undefined, folder);
+    const [code, part] = isBuiltin('node:sqlite')
+      ? [0, new RegExp(`"token": ?"${TOKEN}"`)]
+      : [3, /NO_DRIVER.*npm install better-sqlite3.*Node 22\.13 or later needs no package/s];
+    expect([shown.code, shown.out]).toEqual([code, expect.stringMatching(part)]);
   });
 
   it('show and reset exit with 1 for a domain without a fence, and reset creates none', async () => {

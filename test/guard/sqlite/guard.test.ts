@@ -3,7 +3,13 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, expectTypeOf, it } from 'vitest';
-import { type Fenced, type FencedLease, sqliteFence, type SqliteFence } from '../../../src/guard/sqlite/index.js';
+import {
+  type Fenced,
+  type FencedLease,
+  type GuardEvent,
+  sqliteFence,
+  type SqliteFence,
+} from '../../../src/guard/sqlite/index.js';
 import { SQLITE, type SqliteConnection } from '../../servers/sqlite.js';
 import { viaJson } from '../json.js';
 
@@ -161,6 +167,33 @@ describe.each(SQLITE)('$name', ({ open }) => {
       expect(stock()).toBe('3');
     });
 
+    it('accepts a stored bare cluster name, and a lease of another issuer once it is allowed', () => {
+      put(lease(5), '1');
+      db.exec("update fencepost_fence set issuer = 'prod'");
+      expect([put(lease(5), '2').status, put(lease(4), 'late').status]).toEqual(['applied', 'stale']);
+      const foreign = lease(6, { issuer: 'etcd:prod' });
+      expect(put(foreign, '3')).toMatchObject({ status: 'rejected', reason: 'issuer' });
+      fence.allowIssuer('orders/eu', 'etcd:prod');
+      expect(put(foreign, '3').status).toBe('applied');
+      expect(fence.fence('orders/eu')).toMatchObject({ token: 6n, issuer: 'etcd:prod' });
+      expect(put(lease(7), '4')).toMatchObject({ status: 'rejected', reason: 'issuer' });
+    });
+
+    it('reports each outcome to the observer', () => {
+      const events: GuardEvent[] = [];
+      fence = sqliteFence(db, { observer: (event) => events.push(event) });
+      fence.open(lease(6));
+      put(lease(5), 'late');
+      db.exec('pragma busy_timeout = 0');
+      connect().exec('begin immediate');
+      put(lease(6), 'blocked');
+      expect(events).toMatchObject([
+        { leases: [lease(6)], outcome: { status: 'applied' } },
+        { leases: [lease(5)], outcome: { status: 'stale', fence: 6n } },
+        { leases: [lease(6)], outcome: { status: 'retry' } },
+      ]);
+    });
+
     it.each([
       ['synchronous = normal', 'PRAGMA synchronous = FULL'],
       ['synchronous = off', 'PRAGMA synchronous = FULL'],
@@ -178,7 +211,7 @@ describe.each(SQLITE)('$name', ({ open }) => {
       expect(() => sqliteFence({ exec: (sql: string) => db.exec(sql), prepare })).toThrow('journal_mode is off');
     });
 
-    it('keeps synchronous = FULL when another connection later switches the file to WAL', () => {
+    it('keeps syncing commits when another connection later switches the file to WAL', () => {
       db.exec('pragma journal_mode = delete');
       // A connection without settings defaults to FULL, which some drivers lower in WAL mode.
       const bare = open?.(file);
@@ -187,7 +220,7 @@ describe.each(SQLITE)('$name', ({ open }) => {
       const guard = sqliteFence(bare);
       db.exec('pragma journal_mode = wal');
       expect(guard.open(lease(5)).status).toBe('applied');
-      expect(bare.prepare('pragma synchronous').get()).toEqual({ synchronous: 2 });
+      expect(bare.prepare('pragma synchronous').get()).toEqual({ synchronous: 3 });
     });
 
     it.each([
@@ -247,6 +280,9 @@ describe.each(SQLITE)('$name', ({ open }) => {
         expect(fence.fence('there')).toEqual(fence.fence('here'));
       }
       expect(fence.fence('there')?.token).toBe(BigInt(6 + far));
+      db.exec("update fencepost_fence set issuer = 'prod'");
+      const next = lease(7 + far, { domain: 'there' });
+      expect([statement({ ...next, cluster: 'staging' }), statement(next)]).toEqual(['refused', 'applied']);
     });
 
     it('brands the connection type within a run, so that a function can require it', () => {
