@@ -40,12 +40,12 @@ describe('without a Redis server', () => {
     expect(JSON.parse(json.out)).toEqual({ version: null, sql: '' });
   });
 
-  it('the error names all driver packages when none is installed', async () => {
+  it("uses the package's own driver when the project has none", async () => {
     const folder = await mkdtemp(join(tmpdir(), 'fencepost-no-driver-'));
     const { code, err } = await fenceIn('show --at redis://127.0.0.1:1', undefined, folder);
     await rm(folder, { recursive: true });
     expect(code).toBe(3);
-    expect(err).toContain(`NO_DRIVER: fence: the package ioredis or redis or iovalkey is not installed in ${folder}:`);
+    expect(err).toMatch(/^NO_CONNECTION: /);
   });
 });
 
@@ -126,7 +126,7 @@ else
       expect((await guard.open(lease(TOKEN))).status).toBe('stale');
       const done = await fence(`reset orders/eu ${TOKEN} --note poisoned --at ${at}`);
       expect(done.code).toBe(0);
-      expect(done.out).toContain(`before       4611686018427387905 (no date)\nnow          ${TOKEN} (${DATE})`);
+      expect(done.out).toContain(`before       4611686018427387905\nnow          ${TOKEN}`);
       expect(await guard.fence('orders/eu')).toEqual({ token: TOKEN, issuer: 'fencepost:prod', incarnation: 'f00' });
       expect((await guard.open(lease(TOKEN - 1n))).status).toBe('stale');
       expect((await guard.open(lease(TOKEN))).status).toBe('applied');

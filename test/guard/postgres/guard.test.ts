@@ -22,7 +22,8 @@ const set = (qty: number, id = 1) => `update stock set qty = ${qty} where id = $
 const put = (qty: number) => (tx: FencedTransaction) => tx.query(set(qty)).then(() => undefined);
 
 describe('validation', () => {
-  const pool = undefined as unknown as Pool;
+  const unreachable = () => Promise.reject(new Error('the database must not be reached'));
+  const pool: PostgresPool = { connect: unreachable, query: unreachable };
   it('rejects invalid options and lists every problem', () => {
     const wrong = { limitMs: 99, isolation: 'read uncommitted' as 'serializable' };
     expect(() => postgresFence(pool, wrong)).toThrow(/limitMs must be .* not 99; isolation must be one of/);

@@ -46,7 +46,8 @@ class Receiver {
 }
 
 describe('validation before any query', () => {
-  const pool = undefined as unknown as PostgresPool;
+  const unreachable = () => Promise.reject(new Error('the database must not be reached'));
+  const pool: PostgresPool = { connect: unreachable, query: unreachable };
   const deliver = () => Promise.resolve();
   it.each([
     [{ queue: 'a b', deliver }, /queue must be segments/],
