@@ -29,7 +29,7 @@ export type { Fence } from '../core/fence.js';
 export type { GuardEvent, ObserverOptions } from '../core/observer.js';
 export type { S3Client, S3ObjectName, S3PutInput } from './client.js';
 export type { FencedObjects } from './objects.js';
-export type { Applied, FencedLease, Rejected, Retry, Stale } from '../core/types.js';
+export type { Applied, FencedLease, Missing, Outcome, Rejected, Retry, Stale } from '../core/types.js';
 
 /**
  * The outcome of a guarded operation on S3. `retry` means that concurrent writers replaced the manifest during every

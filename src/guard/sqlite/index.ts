@@ -20,7 +20,7 @@ import { checkDatabase, FENCE_TABLE, parseFence, isBusy, requireDurability, type
 export type { Fence } from '../core/fence.js';
 export type { GuardEvent, ObserverOptions } from '../core/observer.js';
 export type { SqliteDatabase, SqliteStatement } from './file.js';
-export type { Applied, FencedLease, Rejected, Retry, Stale } from '../core/types.js';
+export type { Applied, FencedLease, Missing, Outcome, Rejected, Retry, Stale } from '../core/types.js';
 
 /**
  * The result of a guarded SQLite operation. `retry` means that another connection held a lock for longer than this

@@ -74,9 +74,7 @@ describe.skipIf(driver?.open === undefined)(`fence on SQLite through ${driver?.n
     expect(guard.open(lease(TOKEN)).status).toBe('stale');
     const done = await fence(`reset orders/eu ${TOKEN} --note poisoned --at ${at}`);
     expect(done.code).toBe(0);
-    expect(done.out).toContain(
-      'before       4611686018427387905\nnow          1796000000000041\n',
-    );
+    expect(done.out).toContain('before       4611686018427387905\nnow          1796000000000041\n');
     expect(guard.fence('orders/eu')).toEqual({ token: TOKEN, issuer: 'fencepost:prod', incarnation: 'f00' });
     expect(guard.open(lease(TOKEN - 1n)).status).toBe('stale');
     expect(guard.open(lease(TOKEN)).status).toBe('applied');

@@ -4,6 +4,7 @@ import {
   type FencedLease,
   type FencedTransaction,
   postgresFence,
+  type PostgresPool,
   type PostgresFence,
 } from '../../../src/guard/postgres/index.js';
 import { until } from '../../process/cluster.js';
