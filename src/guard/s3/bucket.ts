@@ -1,7 +1,7 @@
 /** The S3 guard's access to its bucket: data objects, and the conditional replacement of a manifest. */
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { getObject, responseMetadataOf, type S3Client, statusOf } from './client.js';
+import { getObject, isConnectionReset, resending, responseMetadataOf, type S3Client, statusOf } from './client.js';
 import { decodeManifest, encodeManifest, folderOf, KEPT_WRITES, type Manifest } from './manifest.js';
 import { type EtagSpelling, NotAtomic, probe } from './probe.js';
 
@@ -21,8 +21,8 @@ export interface Superseded {
   readonly last: false;
 }
 
-/** Maximum number of times that one replacement is sent while S3 reports a conflicting request (409). */
-const MAX_SENDS = 5;
+/** Maximum number of times that one replacement is sent after a conflict (409) or a closed connection. */
+const MAX_SENDS = 8;
 const PAUSE_MS = 20;
 /** The longest file name on common file systems. MinIO stores each segment of a key as a directory. */
 const MAX_SEGMENT_BYTES = 255;
@@ -65,12 +65,14 @@ export class Bucket {
   }
 
   async put(key: string, body: Uint8Array): Promise<void> {
-    await this.#client.putObject({ Bucket: this.#bucket, Key: key, Body: body });
+    await resending(() => this.#client.putObject({ Bucket: this.#bucket, Key: key, Body: body }));
   }
 
   /** Deletes unreferenced objects. Failures are ignored, because a leftover object only costs storage. */
   async discard(keys: Iterable<string>): Promise<void> {
-    const removed = [...keys].map((key) => this.#client.deleteObject({ Bucket: this.#bucket, Key: key }));
+    const removed = [...keys].map((key) =>
+      resending(() => this.#client.deleteObject({ Bucket: this.#bucket, Key: key })),
+    );
     await Promise.allSettled(removed);
   }
 
@@ -115,7 +117,8 @@ export class Bucket {
         if (sends === 1 && isFirstAttemptRejected(cause)) return { status: 'again', cause, last: false };
         if (found?.etag === base?.etag) {
           // Resending the identical request is safe: the condition lets at most one copy succeed.
-          if (statusOf(cause) !== 409 || sends === MAX_SENDS) throw replacementError(domain, cause);
+          const isTransient = statusOf(cause) === 409 || isConnectionReset(cause);
+          if (!isTransient || sends === MAX_SENDS) throw replacementError(domain, cause);
         } else if (listsAllWritesSince(found, base)) return { status: 'again', cause, last: false };
         else throw replacementError(domain, cause);
       }

@@ -1,4 +1,5 @@
 /** The S3 guard's view of the AWS client: its methods and its errors. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { checkAwsClient } from '../core/aws-client.js';
 
 /**
@@ -50,10 +51,34 @@ export interface StoredObject {
   readonly etag: string | undefined;
 }
 
+const MAX_RESENDS = 6;
+/** The pause before the first resend, in which the client can notice its other closed connections. It then doubles. */
+const RESEND_PAUSE_MS = 20;
+
+/** Whether the connection was closed before a response arrived. */
+export function isConnectionReset(error: unknown): boolean {
+  return error instanceof Error && 'code' in error && (error.code === 'ECONNRESET' || error.code === 'EPIPE');
+}
+
+/**
+ * Sends a request that is safe to repeat, and sends it again if the connection was closed. MinIO closes a connection
+ * without notice after each 412. After a race, the client's own retries can therefore all hit closed connections.
+ */
+export async function resending<T>(send: () => Promise<T>): Promise<T> {
+  for (let resends = 0; ; resends++) {
+    try {
+      return await send();
+    } catch (error) {
+      if (!isConnectionReset(error) || resends === MAX_RESENDS) throw error;
+    }
+    await sleep(RESEND_PAUSE_MS * 2 ** resends);
+  }
+}
+
 /** Reads an object. Returns undefined if it does not exist. */
 export async function getObject(client: S3Client, name: S3ObjectName): Promise<StoredObject | undefined> {
   try {
-    const { Body: body, ETag: etag } = await client.getObject(name);
+    const { Body: body, ETag: etag } = await resending(() => client.getObject(name));
     return { bytes: (await body?.transformToByteArray()) ?? new Uint8Array(), etag };
   } catch (error) {
     // Test the name, not the status: a missing bucket is also a 404 and must not look like a missing object.

@@ -1,6 +1,6 @@
 /** Tests a store's conditional writes before the S3 guard relies on them. */
 import { randomUUID } from 'node:crypto';
-import { getObject, type S3Client, type S3ObjectName, type S3PutInput, statusOf } from './client.js';
+import { getObject, resending, type S3Client, type S3ObjectName, type S3PutInput, statusOf } from './client.js';
 
 /** Converts an ETag, as the store returned it, to the value of `If-Match` that the store accepts. */
 export type EtagSpelling = (etag: string) => string;
@@ -35,7 +35,7 @@ export async function probe(client: S3Client, bucket: string, prefix: string): P
     return await new Probe(client, name).run();
   } finally {
     // A leftover object only costs storage.
-    await Promise.allSettled([client.deleteObject(name)]);
+    await Promise.allSettled([resending(() => client.deleteObject(name))]);
   }
 }
 
@@ -96,7 +96,8 @@ class Probe {
   /** Writes unique content, so that the ETag changes. */
   async #put(condition: Condition): Promise<PutResult> {
     try {
-      await this.#client.putObject({ ...this.#name, Body: new TextEncoder().encode(randomUUID()), ...condition });
+      const input = { ...this.#name, Body: new TextEncoder().encode(randomUUID()), ...condition };
+      await resending(() => this.#client.putObject(input));
       return 'accepted';
     } catch (error) {
       if (statusOf(error) === 412) return 'rejected';

@@ -86,8 +86,14 @@ describe.skipIf(openS3 === undefined)('s3Fence (npm ci --prefix test/servers)', 
       expect([calls.length, await text('a')]).toEqual([1, 'done']);
     });
 
-    it('that is lost on every attempt throws an unknown result', async () => {
+    it("that is lost on all of the client's attempts makes the guard resend the request", async () => {
       fates('lose before', 'lose before', 'lose before');
+      expect(await once('a')).toMatchObject({ status: 'applied' });
+      expect([calls.length, await text('a')]).toEqual([1, 'done']);
+    });
+
+    it('that is lost on every attempt throws an unknown result', async () => {
+      fates(...Array<S3Fault>(100).fill('lose before'));
       await expect(once('a')).rejects.toThrow('the result of replacing the manifest of orders/eu is unknown');
       expect(await text('a')).toBeUndefined();
     });
@@ -98,7 +104,7 @@ describe.skipIf(openS3 === undefined)('s3Fence (npm ci --prefix test/servers)', 
       fates('conflict after');
       expect(await once('b')).toMatchObject({ status: 'applied' });
       expect([calls, await text('a'), await text('b')]).toEqual([['a', 'b'], 'done', 'done']);
-      fates('conflict', 'conflict', 'conflict', 'conflict', 'conflict');
+      fates(...Array<S3Fault>(8).fill('conflict'));
       await expect(once('c')).rejects.toThrow('is unknown');
       expect(calls).toEqual(['a', 'b', 'c']);
     });

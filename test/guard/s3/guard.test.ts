@@ -146,6 +146,16 @@ describe.skipIf(!MINIO.isHere)(`s3Fence on ${MINIO.name}`, () => {
       expect(await keys()).toEqual(['a', 'b', 'c'].map((domain) => `x/${domain}.fence/manifest.json`));
     });
 
+    it('survives the connections that MinIO closes after each 412, without the retries of the client', async () => {
+      const impatient = openS3?.({ ...store.place().config, maxAttempts: 1 });
+      if (impatient === undefined) throw new Error('no client');
+      for (const token of [5, 6, 7]) {
+        const runs = ['a', 'b', 'c'].map((name) => put(token, name, 'new', s3Fence(impatient, where)));
+        expect((await Promise.all(runs)).map(({ status }) => status)).toEqual(['applied', 'applied', 'applied']);
+      }
+      impatient.destroy();
+    });
+
     it('leaves no object behind that it put and then deleted', async () => {
       await put(5, 'a', 'kept');
       const left = await keys();
