@@ -105,7 +105,7 @@ export class TransactionHandle {
       } catch (error) {
         this.failure ??= error;
         if (error instanceof MultiStatementError) this.fatal = error;
-        else if (mayCommit(text, values) && this.#open && (await isOutsideTransaction(connection)))
+        else if (mayCommit(text, values) && (await isOutsideTransaction(connection)))
           this.fatal = controlError('COMMIT or ROLLBACK', error);
         throw this.fatal instanceof MultiStatementError ? this.fatal : error;
       }

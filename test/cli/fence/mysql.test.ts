@@ -236,7 +236,7 @@ describe.each(MARIADB_AND_MYSQL)('on $name', (kind) => {
         expect(code).toBe(3);
         expect(err).toMatch(/^REFUSED: fence: .*denied.*; connect as the owner of the fencing procedures/);
       }
-      expect((await fence(`show --at ${at.replace('root@', 'nobody:secret@')}`)).err).toMatch(
+      expect((await fence(`show --at ${at.replace('root@', 'app:wrong@')}`)).err).toMatch(
         /cannot be reached: Access denied/,
       );
     });

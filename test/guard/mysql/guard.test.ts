@@ -272,7 +272,9 @@ describe.each(MARIADB_AND_MYSQL)('$name', (kind) => {
           await new Promise<void>((done) => (release = done));
           await tx.query(set(55));
         });
-        await expect(slow).rejects.toThrow(/did not finish within 500 ms \(limitMs is 2000\)/);
+        await expect(slow).rejects.toThrow(
+          /did not finish within 500 ms \(limitMs is 2000, of which the work gets only a share/,
+        );
         release?.();
         expect((await fence.run(lease(6), put(6))).status).toBe('applied');
         expect(await qty()).toBe(6);

@@ -54,7 +54,11 @@ describe.each(POSTGRES)('$name', (kind) => {
 
     it('advance at a stricter level needs an opened lease', async () => {
       const adapter = pgAdapter(db.pool, 'repeatable read');
-      const write = () => adapter.transaction((tx) => fence.advance(tx, lease(5)).then(() => void put(5)(tx)));
+      const write = () =>
+        adapter.transaction(async (tx) => {
+          await fence.advance(tx, lease(5));
+          await put(5)(tx);
+        });
       await expect(write()).rejects.toThrow(/call open with the lease before the transaction begins/);
       await fence.open(lease(5));
       await write();

@@ -1,14 +1,16 @@
 /** A holder of an etcd lock. It renews its etcd lease, opens the fence, and writes when the test tells it to. */
+import process from 'node:process';
+import { setInterval } from 'node:timers';
 import { postgresFence } from 'fencepost/guard/postgres';
 import pg from 'pg';
-import { lockInEtcd } from './lock.mjs';
 
-const { url, connection, qty } = JSON.parse(process.argv[2]);
+const { url, connection, qty, recipe } = JSON.parse(process.argv[2]);
+const { lockInEtcd } = await import(recipe);
 // An orphan must not outlive its test.
 process.on('disconnect', () => process.exit());
 
 const call = async (path, body) =>
-  (await fetch(`${url}/v3/${path}`, { method: 'POST', body: JSON.stringify(body) })).json();
+  (await globalThis.fetch(`${url}/v3/${path}`, { method: 'POST', body: JSON.stringify(body) })).json();
 const fence = postgresFence(new pg.Pool(connection), { limitMs: 60_000 });
 const { ID } = await call('lease/grant', { TTL: 5 });
 setInterval(() => void call('lease/keepalive', { ID }).catch(() => undefined), 500);

@@ -19,12 +19,13 @@ it.skipIf(postgres?.bin === undefined || !ETCD.isHere)(
     await using project = await UserProject.create();
     await db.clear();
     const [lock] = snippetsIn(await readFile('docs/guards/other-issuers.md', 'utf8'));
-    await writeFile(join(project.home, 'lock.mjs'), `export ${lock?.code}`);
+    const recipe = join(project.home, 'lock.mjs');
+    await writeFile(recipe, `export ${lock?.code}`);
     await symlink(resolve('node_modules/pg'), join(project.home, 'node_modules/pg'));
     await copyFile(join(import.meta.dirname, 'etcd-child.mjs'), join(project.home, 'child.mjs'));
     const holders: IpcChild<{ type: 'opened'; status: string } | { type: 'wrote'; status: string }, object>[] = [];
     const start = (qty: number) => {
-      const config = { url: etcd.url, connection: db.server.connection, qty };
+      const config = { url: etcd.url, connection: db.server.connection, qty, recipe };
       const holder: (typeof holders)[number] = new IpcChild(join(project.home, 'child.mjs'), config);
       holders.push(holder);
       return holder;

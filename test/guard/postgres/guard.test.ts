@@ -134,8 +134,8 @@ describe.each(POSTGRES)('$name', (kind) => {
       await holder.query("select fencing.advance('orders/us', 5)");
       const short = await postgresFence(pool, { limitMs: 400 }).run(leases, () => undefined);
       expect(short).toMatchObject({ status: 'retry', attempts: 5, cause: { code: '55P03' } });
-      const sql =
-        "select min(setting::int) as limited from pg_settings where name in ('statement_timeout', 'transaction_timeout') and setting <> '0'";
+      // Another call returns the time that is left for the work.
+      const sql = "select (fencing.enter(60000, 'orders/us', 6, null, null) ->> 'work_ms')::int as limited";
       const outcome = postgresFence(pool, { limitMs: 60_000 }).run(
         leases,
         async (tx) => (await tx.query(sql)).rows[0]?.['limited'],
@@ -149,7 +149,7 @@ describe.each(POSTGRES)('$name', (kind) => {
       const { rows } = await pool.query<{ whole: boolean }>(
         "select current_setting('server_version_num')::int >= 170000 as whole",
       );
-      expect(done.value).toBeLessThan(rows[0]?.whole === true ? 60_000 : 20_000);
+      expect(done.value).toBeLessThan(rows[0]?.whole === true ? 59_900 : 19_967);
     });
 
     it('locks several domains in a fixed order, whatever the order of the leases', async () => {

@@ -1,4 +1,5 @@
 /** A holder that uses one recipe of `docs/guards/orms.md`. The test names a step, and the holder reports its result. */
+import process from 'node:process';
 import { isStale, postgresFence, postgresTransactions } from 'fencepost/guard/postgres';
 
 const { recipe } = JSON.parse(process.argv[2]);
