@@ -24,7 +24,10 @@ const createConnection = ({ user, host, database }) => ({
   on() {},
   promise: () => ({ connect: () => fail([user, host, database].join(' ')) }),
 });
-module.exports = { Client, Redis: Client, createConnection };
+class Database {
+  close() {}
+}
+module.exports = Object.assign(Database, { Client, Redis: Client, createConnection });
 `;
 const folder = mkdtempSync(join(tmpdir(), 'fencepost-secrets-'));
 for (const name of ['pg', 'mysql2', 'ioredis', 'better-sqlite3']) {

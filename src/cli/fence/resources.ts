@@ -4,7 +4,7 @@ import type { FenceStore, ResourceKind, OpenOptions } from '../../guard/admin/st
 import { mysql } from '../../guard/mysql/admin/store.js';
 import { postgres } from '../../guard/postgres/admin/store.js';
 import { redis } from '../../guard/redis/admin/store.js';
-import { sqlite } from '../../guard/sqlite/admin.js';
+import { sqlite } from '../../guard/sqlite/admin/store.js';
 import type { Input } from '../input.js';
 import type { Io } from '../io.js';
 

@@ -1,7 +1,7 @@
 /** Implements `fencepost fence` for a SQLite file. */
 import { existsSync } from 'node:fs';
-import { fault, note } from '../admin/findings.js';
-import { ResourceError, driverMessage } from '../admin/resource-error.js';
+import { fault, note } from '../../admin/findings.js';
+import { ResourceError, driverMessage } from '../../admin/resource-error.js';
 import type {
   Diagnosis,
   FenceStore,
@@ -10,9 +10,9 @@ import type {
   SchemaKind,
   StoredFence,
   OpenOptions,
-} from '../admin/store.js';
-import { type Database, isCorrupt, loadSqlite } from './admin/driver.js';
-import { FENCE_TABLE, SYNC_COMMITS } from './file.js';
+} from '../../admin/store.js';
+import { type Database, isCorrupt, loadSqlite } from './driver.js';
+import { FENCE_TABLE, SYNC_COMMITS } from '../file.js';
 
 /** The file stores no version: the fence table has had only one layout, which the guard also creates. */
 const VERSION = 1;
