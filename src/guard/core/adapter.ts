@@ -1,4 +1,5 @@
 /** The parts that the PostgreSQL and MySQL guards share for transactions of another library, such as an ORM. */
+import { errorMessage } from '../../base/error-message.js';
 import type { FencedLease, Outcome } from './types.js';
 
 /** Tells a guard how to use your database library. `Tx` is the library's handle of a transaction. */
@@ -37,11 +38,12 @@ export interface TransactionFence<Tx> {
    * stale or rejected, `work` is not called. With several leases, one per domain, either all fences are raised or none.
    *
    * Contention, such as a deadlock, restarts the transaction, including `work`. The outcome is `retry` after five
-   * attempts, or if earlier holders lock the fence for longer than `limitMs`.
+   * attempts, or if earlier holders lock the fence for longer than `limitMs` or the session's own lock timeout.
    *
    * If `work` throws, or the server ends the transaction at its time limit, `run` throws and nothing is written. It
    * throws a TypeError for an invalid lease or adapter, and a {@link SetupError} if the database is not set up. If the
-   * connection is lost during the commit, `run` throws although the transaction may have committed.
+   * connection is lost during the commit, `run` throws although the transaction may have committed. The same holds if
+   * a hook of the library throws after the commit, unless the guard knows of that commit and returns `applied`.
    */
   run<T>(lease: FencedLease | readonly FencedLease[], work: TransactionWork<Tx, T>): Promise<Outcome<T>>;
   /**
@@ -54,8 +56,15 @@ export interface TransactionFence<Tx> {
   advance(tx: Tx, lease: FencedLease | readonly FencedLease[]): Promise<void>;
 }
 
-/** The page with an adapter for each library. */
+/** The page with a PostgreSQL adapter for each library. It links to {@link MYSQL_RECIPES}. */
 export const RECIPES = 'docs/guards/orms.md in the fencepost package';
+/** The page with a MySQL adapter for each library. */
+export const MYSQL_RECIPES = 'docs/guards/mysql-orms.md in the fencepost package';
+
+/** Reports a library's error that follows a commit. Throwing it would make the caller believe that the write failed. */
+export function warnAfterCommit(error: unknown): void {
+  process.emitWarning(`a fenced transaction was committed, but its library then failed: ${errorMessage(error)}`);
+}
 
 /** For each library, a method that identifies its main object. */
 const LIBRARY_METHODS = {
@@ -79,16 +88,18 @@ export function libraryOf(value: unknown): string | undefined {
 }
 
 /** Returns the pointer to the recipe for the library of `value`, for an error message. */
-export function recipeFor(value: unknown): string {
+export function recipeFor(value: unknown, page = RECIPES): string {
   const library = libraryOf(value);
-  return `see the recipe for ${library ?? 'your library'} in ${RECIPES}`;
+  return `see the recipe for ${library ?? 'your library'} in ${page}`;
 }
 
 /** Throws a TypeError that names the recipe unless `adapter` is a {@link TransactionAdapter}. */
-export function checkAdapter(guard: string, adapter: unknown): void {
+export function checkAdapter(guard: string, adapter: unknown, page = RECIPES): void {
   // Drizzle's database object has both methods, with other meanings.
   if (libraryOf(adapter) === undefined && hasMethod(adapter, 'transaction') && hasMethod(adapter, 'execute')) return;
-  throw new TypeError(`${guard} takes an adapter with the functions transaction and execute: ${recipeFor(adapter)}`);
+  throw new TypeError(
+    `${guard} takes an adapter with the functions transaction and execute: ${recipeFor(adapter, page)}`,
+  );
 }
 
 /** The guard's statements return one string: this prefix, followed by JSON. */

@@ -1,13 +1,14 @@
 /** The MySQL and MariaDB guard for the transactions of another library, such as an ORM. */
 import {
   checkAdapter,
-  RECIPES,
+  MYSQL_RECIPES,
   REPORT_PREFIX,
   reportIn,
   type TransactionAdapter,
   type TransactionFence,
   type TransactionTenure,
   type TransactionWork,
+  warnAfterCommit,
 } from '../core/adapter.js';
 import { copyLease, leasesOf } from '../core/fence.js';
 import { observerOf, type ObserverOptions } from '../core/observer.js';
@@ -44,7 +45,7 @@ export function mysqlTransactions<Tx>(
   adapter: TransactionAdapter<Tx>,
   options: MysqlTransactionsOptions = {},
 ): TransactionFence<Tx> {
-  checkAdapter('mysqlTransactions', adapter);
+  checkAdapter('mysqlTransactions', adapter, MYSQL_RECIPES);
   const { limitMs = DEFAULT_LIMIT_MS } = options;
   checkOptions(limitMs, 'repeatable read', MIN_LIMIT_MS);
   const observe = observerOf(options);
@@ -90,12 +91,18 @@ interface Progress<T> {
   committed?: Applied<T>;
   /** Set if the guard could not end the transaction, so that the server closes the connection. */
   closing?: true;
+  /** Set if the work's transaction had already ended when a statement timed out. */
+  endedEarly?: boolean;
 }
 
 /** The error numbers of contention, and the code by which Prisma's models report a deadlock. */
 const RETRYABLE = [...CONTENTION, 'P2034'];
 /** The SQLSTATE of a call outside a transaction. */
 const NO_TRANSACTION = 'FT006';
+
+const ENDED_EARLY =
+  'the transaction ended during the guarded work. Either the server rolled it back and nothing was written, or a ' +
+  'statement such as DDL committed some of the writes. Check the data before you retry';
 
 /** Makes one attempt, and appends its progress to `attempts`. */
 async function attempt<Tx, T>(
@@ -111,8 +118,11 @@ async function attempt<Tx, T>(
     await adapter.transaction((tx) => guarded(adapter, tx, request, work, progress));
   } catch (thrown) {
     const { joined, failure, committed } = progress;
-    // An error after the commit, such as that of a hook, must not repeat the work.
-    if (committed !== undefined) throw thrown;
+    if (committed !== undefined) {
+      warnAfterCommit(thrown);
+      return committed;
+    }
+    if (progress.endedEarly) throw new Error(ENDED_EARLY, { cause: thrown });
     if (joined !== undefined && joined.status !== 'applied') return joined;
     // On a closed connection the library's rollback fails too, and some libraries report only that.
     const cause = failure === undefined ? thrown : failure.error;
@@ -127,7 +137,7 @@ async function attempt<Tx, T>(
   }
   if (progress.committed !== undefined) return progress.committed;
   throw new TypeError(
-    `the adapter's transaction must begin a new transaction, await the work and pass its error on: see ${RECIPES}`,
+    `the adapter's transaction must begin a new transaction, await the work and pass its error on: see ${MYSQL_RECIPES}`,
   );
 }
 
@@ -157,14 +167,18 @@ async function guarded<Tx, T>(
     const value = await work(tx);
     await leave(true).catch((cause: unknown) => {
       if (!hasCode(cause, [DOES_NOT_EXIST])) throw cause;
-      const message =
-        'the transaction ended during the guarded work, and later writes were rolled back. Either the work caught a ' +
-        'deadlock, and nothing was written, or a statement such as DDL committed the earlier writes under the fence';
-      throw new Error(message, { cause });
+      throw new Error(ENDED_EARLY, { cause });
     });
     progress.committed = { ...joined, value };
   } catch (error) {
     progress.failure = { error };
+    // DDL commits before it waits for a lock. A retry after its timeout would repeat the committed writes.
+    if (progress.joined?.status === 'applied' && hasCode(error, TIMEOUTS)) {
+      progress.endedEarly = await adapter.execute(tx, 'rollback to savepoint fencing_guard').then(
+        () => false,
+        (cause: unknown) => hasCode(cause, [DOES_NOT_EXIST]),
+      );
+    }
     // If this fails, the connection is lost or the library's rollback closes it. No changed setting survives either.
     await leave(false).catch(() => {
       progress.closing = true;
@@ -183,7 +197,7 @@ async function join<Tx>(
     await withSetupAdvice(adapter.execute(tx, `call fencing_join(${limitMs}, ${raised}, ${leasesLiteral(leases)})`));
   } catch (cause) {
     if (!hasCode(cause, [NO_TRANSACTION])) throw cause;
-    const message = `the adapter's execute must run on the handle of an open transaction, not on the pool: see ${RECIPES}`;
+    const message = `the adapter's execute must run on the handle of an open transaction, not on the pool: see ${MYSQL_RECIPES}`;
     throw new TypeError(message, { cause });
   }
   // Without the cast, the binary collation of JSON makes some drivers return bytes.

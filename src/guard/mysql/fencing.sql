@@ -133,7 +133,9 @@ begin
     set o_status = 'applied';
     if o_token < p_token or o_issuer is null and p_issuer is not null
       or o_incarnation is null and p_incarnation is not null then
-      update fencing_fence f set f.token = p_token, f.issuer = coalesce(p_issuer, f.issuer),
+      -- A bare name does not replace the full spelling, which guards of the first release compare exactly.
+      update fencing_fence f set f.token = p_token,
+        f.issuer = coalesce(if(locate(':', p_issuer) > 0, p_issuer, f.issuer), p_issuer),
         f.incarnation = p_incarnation, f.raised_at = current_timestamp(6)
       where f.domain = p_domain;
     end if;
@@ -290,6 +292,12 @@ begin
   end if;
   set @fencing_autocommit = null, @fencing_completion = null,
     @fencing_claims = null, @fencing_claimed_in = null, @fencing_judged = null;
+  -- The library still treats its transaction as open, and failed work may have statements in flight. Without a new
+  -- transaction for the library to roll back, those statements would commit outside the fence.
+  if @fencing_joined and not p_commit then
+    start transaction;
+  end if;
+  set @fencing_joined = null;
 end /*!999999 " */ //
 
 -- Saves the settings that fencing_leave restores, and prepares the connection to wait up to `p_ms` for a fence.
@@ -484,8 +492,9 @@ begin
       declare exit handler for sqlexception begin call fencing_leave(false); resignal; end;
       call fencing_prepare(p_ms);
       -- Some libraries roll back on their own, after a deadlock or a timeout, and return the connection to their pool.
-      -- This setting makes such a rollback close the connection, so that nobody inherits the changed settings.
+      -- This setting makes such a rollback close the connection, so that no later user inherits the changed settings.
       set session completion_type = 'RELEASE';
+      set @fencing_joined = true;
       savepoint fencing_guard;
       call fencing_lock(p_ms, p_raised, p_leases, v_status, v_at, v_fence, v_issuer, v_incarnation, v_earlier, v_work);
       if v_status <> 'applied' then

@@ -1,5 +1,5 @@
 /** Rejects database clients that the guards for `mysql2/promise` cannot use. */
-import { hasMethod, libraryOf, recipeFor } from '../core/adapter.js';
+import { hasMethod, libraryOf, MYSQL_RECIPES, recipeFor } from '../core/adapter.js';
 import type { MysqlPool } from './transaction.js';
 
 /** Throws a TypeError that says what to pass unless `pool` has the `needed` methods of a `mysql2/promise` pool. */
@@ -7,7 +7,7 @@ export function checkPool(guard: string, pool: unknown, needed: readonly (keyof 
   const mistake = mistakeOf(pool, needed);
   if (mistake === undefined) return;
   throw new TypeError(
-    `${guard} takes a pool of mysql2/promise${mistake}. For another library, use mysqlTransactions: ${recipeFor(pool)}`,
+    `${guard} takes a pool of mysql2/promise${mistake}. For another library, use mysqlTransactions: ${recipeFor(pool, MYSQL_RECIPES)}`,
   );
 }
 

@@ -8,6 +8,7 @@ import {
   type TransactionFence,
   type TransactionTenure,
   type TransactionWork,
+  warnAfterCommit,
 } from '../core/adapter.js';
 import { leasesOf } from '../core/fence.js';
 import { observerOf, type ObserverOptions } from '../core/observer.js';
@@ -121,11 +122,15 @@ class Transactions<Tx> {
       const rejection = progress.entry && firstRejection(progress.entry);
       if (rejection !== undefined) return rejection;
       const codes = codesOf(error);
-      if (RETRYABLE.some((code) => codes.has(code))) return { status: 'again', cause: error, last: false };
       // The wait for a single fence used the whole limit, so it is not retried.
       if (progress.entry === undefined && codes.has(LOCK_TIMEOUT))
         return { status: 'again', cause: error, last: leases.length === 1 };
-      throw error;
+      if (!RETRYABLE.some((code) => codes.has(code))) throw error;
+      // After the work, the error comes either from the commit or from a hook that ran after it.
+      const status = progress.entry && progress.done ? await this.#statusOf(progress.entry) : 'aborted';
+      if (status === 'aborted') return { status: 'again', cause: error, last: false };
+      if (status !== 'committed') throw error;
+      warnAfterCommit(error);
     }
     if (progress.done === undefined) {
       throw new TypeError(
@@ -189,6 +194,19 @@ class Transactions<Tx> {
     const results = `json_build_array(${leases.map((lease) => enterCall(lease, this.#limitMs)).join(', ')})`;
     const entry = `json_build_object('current', ${current}, 'results', ${results}, 'xid', pg_current_xact_id()::text)`;
     return (await withSetupAdvice(this.#select(tx, entry))) as Entry;
+  }
+
+  /** Returns `committed` or `aborted` for a transaction that has ended, and another value if that is unknown. */
+  async #statusOf({ xid }: Entry): Promise<unknown> {
+    let status: unknown;
+    try {
+      await this.#adapter.transaction(async (tx) => {
+        status = await this.#select(tx, `to_json(pg_xact_status(${literal(xid)}::xid8))`);
+      });
+    } catch {
+      // The same hook may fail again, after the status has been read.
+    }
+    return status;
   }
 
   /** Throws unless `tx` is still in the transaction of `entry`, and that transaction can commit. */

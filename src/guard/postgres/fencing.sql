@@ -188,7 +188,9 @@ begin
     insert into fencing.fence as f (domain, token, issuer, incarnation)
       values (try_advance.domain, try_advance.token, try_advance.issuer, try_advance.incarnation)
       on conflict on constraint fence_pkey do update set token = excluded.token,
-        issuer = coalesce(excluded.issuer, f.issuer),
+        -- A bare name does not replace the full spelling, which guards of the first release compare exactly.
+        issuer = case when strpos(excluded.issuer, ':') > 0 then excluded.issuer
+          else coalesce(f.issuer, excluded.issuer) end,
         incarnation = excluded.incarnation, raised_at = excluded.raised_at
       where f.token <= excluded.token;
     if not found then

@@ -87,7 +87,7 @@ export interface PostgresFence {
    * `work` is not called. With several leases, one per domain, either all fences are raised or none.
    *
    * A serialization failure or a deadlock restarts the transaction, including `work`. The outcome is `retry` after five
-   * attempts, or if earlier holders lock the fence for longer than `limitMs`.
+   * attempts, or if earlier holders lock the fence for longer than `limitMs` or a lower `lock_timeout`.
    *
    * If `work` throws or exceeds its time limit, or the database reports another error, `run` rolls back and throws.
    * It throws a TypeError for an invalid lease, and a {@link SetupError} if the database is not set up. If the

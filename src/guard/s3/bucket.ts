@@ -108,7 +108,7 @@ export class Bucket {
         await this.#client.putObject(input);
         return undefined;
       } catch (cause) {
-        const found = await this.#afterFailure(domain, cause);
+        const found = await this.#afterFailure(domain, cause, sends);
         if (found?.manifest.writes.includes(id) === true || listsUploadOf(next, found, base)) return undefined;
         if (found === undefined && base !== undefined) {
           throw new Error(`the manifest of ${domain} was deleted: ${MANIFEST_DELETED_ADVICE}`, { cause });
@@ -118,19 +118,19 @@ export class Bucket {
         if (found?.etag === base?.etag) {
           // Resending the identical request is safe: the condition lets at most one copy succeed.
           const isTransient = statusOf(cause) === 409 || isConnectionReset(cause);
-          if (!isTransient || sends === MAX_SENDS) throw replacementError(domain, cause);
+          if (!isTransient || sends === MAX_SENDS) throw replacementError(domain, cause, sends);
         } else if (listsAllWritesSince(found, base)) return { status: 'again', cause, last: false };
-        else throw replacementError(domain, cause);
+        else throw replacementError(domain, cause, sends);
       }
       await sleep(Math.random() * PAUSE_MS * sends);
     }
   }
 
-  async #afterFailure(domain: string, cause: unknown): Promise<Version | undefined> {
+  async #afterFailure(domain: string, cause: unknown, sends: number): Promise<Version | undefined> {
     try {
       return await this.read(domain);
     } catch {
-      throw replacementError(domain, cause);
+      throw replacementError(domain, cause, sends);
     }
   }
 
@@ -180,12 +180,12 @@ function listsAllWritesSince(found: Version | undefined, base: Version | undefin
 
 /**
  * Chooses the error for a failed replacement. A rejection proves that nothing was written only if the request was sent
- * once. If the client resent it, an earlier copy may have been applied.
+ * once. If the client or the guard resent it, an earlier copy may have been applied.
  */
-function replacementError(domain: string, cause: unknown): unknown {
+function replacementError(domain: string, cause: unknown, sends: number): unknown {
   const { httpStatusCode: status, attempts = 1 } = responseMetadataOf(cause);
   const isRejection = status !== undefined && status >= 400 && status < 500 && ![404, 408, 409, 412].includes(status);
-  if (isRejection && attempts === 1) return cause;
+  if (isRejection && attempts === 1 && sends === 1) return cause;
   return new Error(`the result of replacing the manifest of ${domain} is unknown: read the data before you retry`, {
     cause,
   });

@@ -27,6 +27,7 @@ describe('without a server', () => {
     ['show', undefined, '--at is missing: give the address of the resource'],
     ['show', 'mongodb://ops:secret@db/shop', 'DATABASE_URL must be one of'],
     ['migrate --print --at oracle', undefined, '--at must be one of'],
+    ['show', 'mysql://ops:secret@db/shop?ssl-mode=REQUIRED', 'DATABASE_URL has a TLS parameter that mysql2 ignores'],
     ['show --grant app', 'postgres://db/shop', '--grant applies only to migrate'],
     ['migrate --grant app', 'redis://db', '--grant applies only to PostgreSQL, MySQL and MariaDB'],
     [`migrate --grant ${'a'.repeat(64)}`, 'postgres://db/shop', '--grant must be the name of a role, of 1 to 63 bytes'],

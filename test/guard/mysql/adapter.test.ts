@@ -190,8 +190,40 @@ describe.each(MARIADB_AND_MYSQL)('$name', (kind) => {
         ...adapter,
         transaction: (work) => adapter.transaction(work).then(() => Promise.reject(deadlock)),
       });
-      await expect(hooked.run(lease(5), (tx) => tx.query('update stock set qty = qty + 1'))).rejects.toBe(deadlock);
+      expect((await hooked.run(lease(5), (tx) => tx.query('update stock set qty = qty + 1'))).status).toBe('applied');
       expect(await qty()).toBe(11);
+    });
+
+    it('rolls back a statement that failed work sends late', async () => {
+      const late = guardOf({
+        ...adapter,
+        transaction: (work) => adapter.transaction((tx) => work(tx).finally(() => put(1)(tx))),
+      });
+      await expect(late.run(lease(5), () => Promise.reject(new Error('failed')))).rejects.toThrow('failed');
+      expect(await qty()).toBe(10);
+    });
+
+    it('does not repeat writes that DDL committed before it timed out', async () => {
+      const reader = await db.pool.getConnection();
+      await reader.query('start transaction');
+      await reader.query('select * from stock');
+      const run = guardOf(adapterOf(db.server.pool())).run(lease(5), async (tx) => {
+        await tx.query('set lock_wait_timeout = 1');
+        await tx.query('update stock set qty = qty + 1');
+        await tx.query('truncate stock');
+      });
+      await expect(run).rejects.toThrow(/ended during the guarded work/);
+      await reader.query('rollback');
+      reader.release();
+      expect(await qty()).toBe(11);
+    });
+
+    it('keeps the full spelling of an issuer when an SQL client gives the bare name', async () => {
+      await fence.open(lease(5));
+      await adapter.transaction(async (tx) => {
+        await tx.query("call fencing_advance(?, 6, 'prod', null)", [D]);
+      });
+      expect(await db.one('select issuer from fencing_fences')).toBe('fencepost:prod');
     });
 
     it('returns retry when a predecessor locks the fence for too long', async () => {

@@ -192,7 +192,7 @@ describe.skipIf(MARIADB_AND_MYSQL.every(({ program }) => program === undefined))
 
         it("names the recipe when a guard gets the library's own object", async () => {
           for (const misuse of ['misuseFence', 'misuseRows', 'misuseAdapter'])
-            expect((await step(misuse)).message).toContain(`see the recipe for ${name} in docs/guards/`);
+            expect((await step(misuse)).message).toContain(`see the recipe for ${name} in docs/guards/mysql-orms.md`);
         });
       });
     });

@@ -108,6 +108,28 @@ describe.each(POSTGRES)('$name', (kind) => {
       expect(await qty()).toBe(10);
     });
 
+    it('never repeats work that has been committed', async () => {
+      const adapter = pgAdapter(db.pool);
+      const deadlock = Object.assign(new Error('a hook failed'), { code: '40P01' });
+      const hooked = postgresTransactions<PostgresConnection>(
+        { ...adapter, transaction: (work) => adapter.transaction(work).then(() => Promise.reject(deadlock)) },
+        { limitMs },
+      );
+      expect((await hooked.run(lease(5), (tx) => tx.query('update stock set qty = qty + 1'))).status).toBe('applied');
+      expect(await qty()).toBe(11);
+    });
+
+    it('repeats work whose commit failed with a serialization failure', async () => {
+      await db.pool.query(`create sequence commits;
+        create function fail_once() returns trigger language plpgsql as $$
+          begin if nextval('commits') = 1 then raise serialization_failure; end if; return null; end $$;
+        create constraint trigger fail_once after update on stock initially deferred
+          for each row execute function fail_once()`);
+      let attempts = 0;
+      expect((await fence.run(lease(5), (tx) => put(++attempts)(tx))).status).toBe('applied');
+      expect(await qty()).toBe(2);
+    });
+
     it('throws if the work ends its own transaction', async () => {
       await expect(fence.run(lease(5), (tx) => tx.query('rollback'))).rejects.toThrow(/ended its transaction/);
     });

@@ -137,6 +137,7 @@ describe.each(POSTGRES)('$name', (kind) => {
       expect((await fence.open(lease(4))).status).toBe('stale');
       expect((await fence.open(lease(6))).status).toBe('applied');
       expect(await db.tryAdvance(7, 'prod', 'a')).toMatchObject({ status: 'applied' });
+      expect((await fence.fence(D))?.issuer).toBe('fencepost:prod');
       for (const other of ['staging', 'etcd:prod'])
         expect(await db.tryAdvance(8, other, 'a')).toMatchObject({ status: 'issuer' });
     });
