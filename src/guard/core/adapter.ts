@@ -102,6 +102,14 @@ export function checkAdapter(guard: string, adapter: unknown, page = RECIPES): v
   );
 }
 
+/** Throws if the work returned a Kysely or TypeORM query that was never sent. `applied` would hide that mistake. */
+export function checkExecuted(value: unknown): void {
+  if (hasMethod(value, 'execute') && (hasMethod(value, 'compile') || hasMethod(value, 'getQuery')))
+    throw new TypeError(
+      'the guarded work returned a query that has not run: end it with .execute(). Nothing was written',
+    );
+}
+
 /** The guard's statements return one string: this prefix, followed by JSON. */
 export const REPORT_PREFIX = 'fencepost-report ';
 

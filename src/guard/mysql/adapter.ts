@@ -1,6 +1,7 @@
 /** The MySQL and MariaDB guard for the transactions of another library, such as an ORM. */
 import {
   checkAdapter,
+  checkExecuted,
   MYSQL_RECIPES,
   REPORT_PREFIX,
   reportIn,
@@ -165,6 +166,7 @@ async function guarded<Tx, T>(
     progress.joined = joined;
     if (joined.status !== 'applied') throw new FenceError(joined);
     const value = await work(tx);
+    checkExecuted(value);
     await leave(true).catch((cause: unknown) => {
       if (!hasCode(cause, [DOES_NOT_EXIST])) throw cause;
       throw new Error(ENDED_EARLY, { cause });

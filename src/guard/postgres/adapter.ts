@@ -1,6 +1,7 @@
 /** The PostgreSQL guard for the transactions of another library, such as an ORM. */
 import {
   checkAdapter,
+  checkExecuted,
   RECIPES,
   REPORT_PREFIX,
   reportIn,
@@ -180,6 +181,7 @@ class Transactions<Tx> {
       }
       if (!entry.current) return;
       const value = await work(tx);
+      checkExecuted(value);
       // The commit of a failed transaction silently rolls back, and libraries report that as success.
       await this.#checkInside(tx, entry, 'the guarded work ended its transaction: any later writes were not fenced');
       progress.done = { value };

@@ -51,7 +51,7 @@ begin
   code := fencing.error_code(claim ->> 'status');
   detail := jsonb_build_object('domain', judge.domain, 'presented', claim -> 'presented', 'highest', claim -> 'highest');
   message := coalesce(claim ->> 'message', format('%s of %s is protected: call fencing.advance(%L, token) first in the '
-    'same transaction', judge.operation, judge.relation, coalesce(judge.domain, 'the domain')));
+    'same transaction. With a guard, write through its transaction, under a lease on that domain', judge.operation, judge.relation, coalesce(judge.domain, 'the domain')));
   if mode = 'enforce' then
     raise exception using errcode = code, message = message, detail = detail;
   end if;

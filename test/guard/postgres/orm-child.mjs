@@ -46,6 +46,7 @@ const steps = {
       await write(tx, qty);
       await Promise.resolve(raw(tx, 'select 1 / 0')).catch(() => undefined);
     }),
+  forgetExecute: (lease, qty) => fence.run(lease, (tx) => tx.updateTable('stock').set({ qty })),
   misusePool: () => postgresFence(db),
   misuseAdapter: () => postgresTransactions(db),
 };

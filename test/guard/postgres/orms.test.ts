@@ -224,6 +224,12 @@ describe.skipIf(newer?.bin === undefined || !PGBOUNCER.isHere)(
         expect(await stored()).toBe(1);
       });
 
+      if (name === 'Kysely') {
+        it('throws if the work returns a query that has not run', async () => {
+          expect((await step('forgetExecute', 1)).message).toContain('end it with .execute()');
+        });
+      }
+
       it("names the recipe when a guard gets the library's own object", async () => {
         for (const misuse of ['misusePool', 'misuseAdapter'])
           expect((await step(misuse)).message).toContain(`see the recipe for ${name} in docs/guards/orms.md`);
