@@ -120,7 +120,7 @@ class Transactions<Tx> {
       // The first transaction has only committed the raise. The snapshot of the second is taken after it.
       if (progress.entry?.current === false) await this.#transaction(leases, work, progress);
     } catch (error) {
-      const rejection = progress.entry && firstRejection(progress.entry);
+      const rejection = progress.entry && rejectionOf(progress.entry.results);
       if (rejection !== undefined) return rejection;
       const codes = codesOf(error);
       // The wait for a single fence used the whole limit, so it is not retried.
@@ -144,11 +144,11 @@ class Transactions<Tx> {
   /** Fences the caller's transaction. If a lease is not accepted, the server also aborts that transaction. */
   async advance(tx: Tx, leases: readonly FencedLease[]): Promise<Applied<undefined> | Stale | Rejected> {
     const entry = await this.#enter(tx, leases);
-    const rejection = firstRejection(entry);
+    const rejection = rejectionOf(entry.results);
     if (rejection !== undefined) {
       // A caller that catches the error must not be able to write. This statement fails, which aborts the transaction.
       const calls = leases.map((lease) => `fencing.advance(${leaseArguments(lease)})`);
-      await this.#select(tx, `json_build_array(${calls.join(', ')})`).catch(() => undefined);
+      await this.#select(tx, jsonArray(calls)).catch(() => undefined);
       return rejection;
     }
     await this.#checkInside(tx, entry, `advance needs the handle of an open transaction: see ${RECIPES}`);
@@ -172,7 +172,7 @@ class Transactions<Tx> {
       delete progress.done;
       const entry = await this.#enter(tx, leases);
       progress.entry = entry;
-      const rejection = firstRejection(entry);
+      const rejection = rejectionOf(entry.results);
       if (rejection !== undefined) throw new FenceError(rejection);
       progress.earlierIncarnation ??= earlierIncarnationOf(entry.results);
       if (!this.#verified) {
@@ -193,7 +193,7 @@ class Transactions<Tx> {
     // only if it already contains the raise.
     const raised = leases.map(({ domain, token }) => `fencing.highest(${literal(domain)}) = ${token}`).join(' and ');
     const current = `current_setting('transaction_isolation') = 'read committed' or coalesce(${raised}, false)`;
-    const results = `json_build_array(${leases.map((lease) => enterCall(lease, this.#limitMs)).join(', ')})`;
+    const results = jsonArray(leases.map((lease) => enterCall(lease, this.#limitMs)));
     const entry = `json_build_object('current', ${current}, 'results', ${results}, 'xid', pg_current_xact_id()::text)`;
     return (await withSetupAdvice(this.#select(tx, entry))) as Entry;
   }
@@ -225,6 +225,7 @@ class Transactions<Tx> {
   }
 }
 
-function firstRejection({ results }: Entry): Stale | Rejected | undefined {
-  return results.map(rejectionOf).find((rejection) => rejection !== undefined);
+/** Returns the SQL for a JSON array. `json_build_array` would not do, because a function takes at most 100 arguments. */
+function jsonArray(expressions: readonly string[]): string {
+  return `to_json(array[${expressions.join(', ')}])`;
 }

@@ -52,7 +52,7 @@ export async function runAttempt<T>(
       // The driver returns an array of results for a multi-statement query.
       const results = (await withSetupAdvice(connection.query(statements))) as unknown as readonly PostgresResult[];
       entered = Object.values(results.at(-1)?.rows[0] ?? {}).map((json) => JSON.parse(String(json)) as EnterResult);
-      const rejection = entered.map(rejectionOf).find((each) => each !== undefined);
+      const rejection = rejectionOf(entered);
       if (rejection !== undefined) {
         await connection.query('rollback');
         reusable = true;

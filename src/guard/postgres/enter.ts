@@ -31,11 +31,13 @@ export function enterCall(lease: FencedLease, limitMs: number): string {
   return `fencing.enter(${limitMs}, ${leaseArguments(lease)})`;
 }
 
-/** Returns the outcome for a lease that the server did not accept, or undefined if it accepted the lease. */
-export function rejectionOf({ status, fence, message }: EnterResult): Stale | Rejected | undefined {
-  if (status === 'applied') return undefined;
-  if (status === 'stale') return serializable({ status, fence: BigInt(fence) });
-  return { status: 'rejected', reason: status, message };
+/** Returns the outcome for the first lease that the server did not accept, or undefined if it accepted all. */
+export function rejectionOf(results: readonly EnterResult[]): Stale | Rejected | undefined {
+  for (const { status, fence, message } of results) {
+    if (status === 'stale') return serializable({ status, fence: BigInt(fence) });
+    if (status !== 'applied') return { status: 'rejected', reason: status, message };
+  }
+  return undefined;
 }
 
 /** Returns the previous incarnation of the first fence whose incarnation changed. */

@@ -130,6 +130,17 @@ describe.each(POSTGRES)('$name', (kind) => {
       expect(await qty()).toBe(2);
     });
 
+    it('takes more leases than a PostgreSQL function takes arguments', async () => {
+      const leases = (token: number) => Array.from({ length: 150 }, (_, at) => lease(token, { domain: `d/${at}` }));
+      expect((await fence.run(leases(6), put(6))).status).toBe('applied');
+      const careless = pgAdapter(db.pool).transaction(async (tx) => {
+        await expect(fence.advance(tx, leases(5))).rejects.toMatchObject({ code: 'FT001' });
+        await put(5)(tx);
+      });
+      await expect(careless).rejects.toMatchObject({ code: '25P02' });
+      expect(await qty()).toBe(6);
+    });
+
     it('throws if the work ends its own transaction', async () => {
       await expect(fence.run(lease(5), (tx) => tx.query('rollback'))).rejects.toThrow(/ended its transaction/);
     });
