@@ -23,6 +23,10 @@ describe('without a server', () => {
     expect(await fence('migrate --print --at postgres', 'mysql://db/shop')).toMatchObject({ code: 0, out: postgres });
   });
 
+  it.each(['ssl-mode=DISABLED', 'sslmode=disable', 'useSSL=false'])('a MySQL address may have %s', async (off) => {
+    expect((await fence('migrate --print', `mysql://db/shop?${off}`)).code).toBe(0);
+  });
+
   it.each([
     ['show', undefined, '--at is missing: give the address of the resource'],
     ['show', 'mongodb://ops:secret@db/shop', 'DATABASE_URL must be one of'],

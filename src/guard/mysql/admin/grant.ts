@@ -39,7 +39,7 @@ function quotedAccount(account: string): string {
   const parts = host === undefined ? [user] : [user, host];
   if (!parts.every((part) => USABLE_PART.test(part)))
     throw new TypeError(
-      'the account must be USER or USER@HOST, each of 1 to 255 characters without backslashes or control characters',
+      'must be USER or USER@HOST, each of 1 to 255 characters without backslashes or control characters',
     );
   return parts.map((part) => `\`${part.replaceAll('`', '``')}\``).join('@');
 }

@@ -27,7 +27,9 @@ export const mysql: SchemaKind = {
     if (!URL.canParse(address)) return 'is not a URL; write special characters as %XX';
     const { hostname, pathname, searchParams } = new URL(address);
     // The driver would ignore the TLS parameters of other clients, and connect without TLS.
-    if (!searchParams.has('ssl') && [...searchParams.keys()].some((name) => /^(?:ssl|usessl|requiressl)/i.test(name)))
+    const asksForTls = ([name, value]: [string, string]): boolean =>
+      /^(?:ssl|usessl|requiressl)/i.test(name) && !/^(?:disabled?|false|0)$/i.test(value);
+    if (!searchParams.has('ssl') && [...searchParams].some(asksForTls))
       return 'has a TLS parameter that mysql2 ignores: use ?ssl={"rejectUnauthorized":true} for TLS, or remove it';
     if (hostname === '') return 'names no host: mysql://USER@HOST:PORT/DATABASE';
     return /^\/[^/]+$/.test(pathname) ? undefined : 'names no database: mysql://USER@HOST:PORT/DATABASE';
