@@ -1,5 +1,6 @@
 /** The parts that the PostgreSQL and MySQL guards share for transactions of another library, such as an ORM. */
 import { errorMessage } from '../../base/error-message.js';
+import { hasMethod } from './has-method.js';
 import type { FencedLease, Outcome } from './types.js';
 
 /** Tells a guard how to use your database library. `Tx` is the library's handle of a transaction. */
@@ -76,11 +77,6 @@ const LIBRARY_METHODS = {
   Knex: 'queryBuilder',
   'postgres.js': 'unsafe',
 };
-
-/** Whether `value` has a method of this name. */
-export function hasMethod(value: unknown, name: string): boolean {
-  return typeof (value as Readonly<Record<string, unknown>> | null | undefined)?.[name] === 'function';
-}
 
 /** Returns the name of the library whose main object `value` is, or undefined if it is none of the known ones. */
 export function libraryOf(value: unknown): string | undefined {

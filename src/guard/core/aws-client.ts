@@ -1,4 +1,5 @@
 /** Checks the client that the S3 and DynamoDB guards are given. */
+import { hasMethod } from './has-method.js';
 
 /** The client that a guard needs. */
 export interface AwsClientKind {
@@ -12,11 +13,9 @@ export interface AwsClientKind {
 
 /** Throws a TypeError if `client` lacks a method of `kind`, or is from version 2 of the AWS SDK. */
 export function checkAwsClient(client: unknown, { guard, methods, advice }: AwsClientKind): void {
-  const has = (method: string): boolean =>
-    typeof (client as Readonly<Record<string, unknown>> | null | undefined)?.[method] === 'function';
-  const lacking = methods.filter((method) => !has(method));
+  const lacking = methods.filter((method) => !hasMethod(client, method));
   if (lacking.length > 0) throw new TypeError(`the client of ${guard} has no method ${lacking.join(', ')}. ${advice}`);
   // Version 2 has the same methods, but they return a request without sending it. A write would seem to succeed.
-  if (has('makeUnauthenticatedRequest'))
+  if (hasMethod(client, 'makeUnauthenticatedRequest'))
     throw new TypeError(`the client of ${guard} is from version 2 of the AWS SDK. ${advice}`);
 }

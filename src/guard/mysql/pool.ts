@@ -1,5 +1,6 @@
 /** Rejects database clients that the guards for `mysql2/promise` cannot use. */
-import { hasMethod, libraryOf, MYSQL_RECIPES, recipeFor } from '../core/adapter.js';
+import { libraryOf, MYSQL_RECIPES, recipeFor } from '../core/adapter.js';
+import { hasMethod } from '../core/has-method.js';
 import type { MysqlPool } from './transaction.js';
 
 /** Throws a TypeError that says what to pass unless `pool` has the `needed` methods of a `mysql2/promise` pool. */

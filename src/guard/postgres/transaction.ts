@@ -1,5 +1,6 @@
 /** The driver interface of the PostgreSQL guards, the transaction handle passed to work, and error classification. */
-import { hasMethod, libraryOf, RECIPES, recipeFor } from '../core/adapter.js';
+import { libraryOf, RECIPES, recipeFor } from '../core/adapter.js';
+import { hasMethod } from '../core/has-method.js';
 import { codesOf, SetupError } from '../core/sql-errors.js';
 import { NoRowMatchedError } from '../core/sql.js';
 

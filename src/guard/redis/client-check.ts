@@ -1,5 +1,5 @@
 /** Rejects clients that cannot run the guard's scripts, or that could run one twice. */
-import { hasMethod } from '../core/adapter.js';
+import { hasMethod } from '../core/has-method.js';
 import type { IoredisClient, RedisClient } from './client.js';
 
 const WANTED =

@@ -1,6 +1,7 @@
 /** The SQLite guard's driver interface, fence table and durability check. */
 import { serializable } from '../../base/json.js';
 import { type Fence, isToken } from '../core/fence.js';
+import { hasMethod } from '../core/has-method.js';
 
 /** The part of a driver's prepared statement that the guard uses. */
 export interface SqliteStatement {
@@ -46,10 +47,6 @@ export function checkDatabase(db: SqliteDatabase): void {
     'the connection of sqliteFence has no synchronous exec and prepare. Pass new Database(file) from better-sqlite3 ' +
       'or new DatabaseSync(file) from node:sqlite, not a file name, an ORM or a connection of the sqlite3 package',
   );
-}
-
-function hasMethod(value: unknown, name: string): boolean {
-  return typeof (value as Readonly<Record<string, unknown>> | null | undefined)?.[name] === 'function';
 }
 
 /**
