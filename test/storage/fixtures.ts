@@ -1,3 +1,4 @@
+import { readdirSync, statSync } from 'node:fs';
 import { cp, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -205,7 +206,20 @@ export async function removePaths(): Promise<void> {
 
 /** Copies a data directory as it is now, which is the state that a killed process would leave. */
 export async function copyOf(path: string): Promise<string> {
-  const copy = await freshPath();
-  await cp(path, copy, { recursive: true });
-  return copy;
+  // LevelDB compacts in the background. A copy that overlaps a compaction is no state that a kill could leave.
+  for (;;) {
+    const before = listingOf(path);
+    const copy = await freshPath();
+    const failure = await cp(path, copy, { recursive: true }).catch((error: unknown) => ({ error }));
+    if (listingOf(path) !== before) continue;
+    if (failure !== undefined) throw failure.error;
+    return copy;
+  }
+}
+
+/** Returns the names and sizes of all files below `path`. */
+function listingOf(path: string): string {
+  return readdirSync(path, { recursive: true, encoding: 'utf8' })
+    .map((name) => `${name} ${statSync(join(path, name), { throwIfNoEntry: false })?.size}`)
+    .join();
 }
