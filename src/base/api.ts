@@ -16,6 +16,8 @@ export interface LeaseRef {
 
 /** Key-value pairs with unique keys, sorted by key so that every replica has the same order. */
 export type Metadata = readonly (readonly [key: string, value: string])[];
+/** Most leases have no metadata. They share this list, which saves an allocation that would last as long as they do. */
+export const NO_METADATA: Metadata = [];
 
 /** A lease as clients see it. */
 export interface LeaseView {

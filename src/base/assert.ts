@@ -10,7 +10,8 @@ export class AssertionFailed extends Error {
 
 /**
  * Throws {@link AssertionFailed} unless `condition` holds. Pass a function for a message that contains values:
- * formatting a revision costs more than most of the checks.
+ * formatting a revision costs more than most of the checks. Even that function is allocated at each call, so code that
+ * runs for every log entry throws {@link AssertionFailed} itself.
  */
 export function assert(condition: boolean, message: string | (() => string)): asserts condition {
   if (!condition) throw new AssertionFailed(typeof message === 'string' ? message : message());

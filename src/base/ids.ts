@@ -34,10 +34,16 @@ export function isHexId(text: string): boolean {
   return HEX_128.test(text);
 }
 
+/** Whether `text` is a request id in its canonical lower-case form. */
+export function isRequestId(text: string): text is RequestId {
+  return UUID.test(text);
+}
+
 /** Returns the request id in its canonical lower-case form, or undefined if `text` is not a UUID. */
 export function parseRequestId(text: string): RequestId | undefined {
+  if (isRequestId(text)) return text;
   const lower = text.toLowerCase();
-  return UUID.test(lower) ? (lower as RequestId) : undefined;
+  return isRequestId(lower) ? lower : undefined;
 }
 
 /** Returns the subject alternative name that identifies a member in its certificate. */

@@ -8,7 +8,6 @@ import { acquire } from './acquire.js';
 import { checkpoint, endCoolDown, endGrantFreeze, clearCheckpoints } from './checkpoint.js';
 import type { Command } from './commands.js';
 import { changeLimits } from './limits.js';
-import { finishedLease } from './lookup.js';
 import { evictOldest } from './mutate.js';
 import { endWait, expire, forceRelease, release, withdraw } from './release.js';
 import type { State } from './state.js';
@@ -95,18 +94,18 @@ function check(state: State, { granted, ended, queued, left, closed }: ApplyEffe
     }
   }
   for (const { lease } of ended) {
-    const request = finishedLease(state, lease);
-    if (request?.finishedAt !== revision || state.leases.get(lease.domain) === lease) {
+    const endedAt = state.requests.finished.leaseEndedAt(lease.domain, lease.token);
+    if (endedAt !== revision || state.leases.get(lease.domain) === lease) {
       throw new AssertionFailed(
         `the end of lease ${lease.token} of ${lease.domain} at revision ${revision} does not match the state`,
       );
     }
   }
-  if (queued !== undefined && state.requests.known.get(queued.requestId) !== queued) {
+  if (queued !== undefined && state.requests.open.get(queued.requestId) !== queued) {
     throw new AssertionFailed(`request ${queued.requestId} was queued at revision ${revision} but is not waiting`);
   }
   for (const waiter of left) {
-    if (state.requests.known.get(waiter.requestId) === waiter) {
+    if (state.requests.open.get(waiter.requestId) === waiter) {
       throw new AssertionFailed(`request ${waiter.requestId} left its queue at revision ${revision} but still waits`);
     }
   }

@@ -21,14 +21,9 @@ const CHARACTER_BYTES = 2;
 export type RequestFields = Pick<Lease, 'domain' | 'requestId' | 'holder' | 'metadata' | 'owner' | 'principal'>;
 
 /** A lease or a waiter in the state. */
-export function requestFootprint(request: RequestFields): number {
-  return INDEX_BYTES + bareFootprint(request);
-}
-
-/** A lease that no index refers to. */
-export function bareFootprint({ domain, requestId, holder, metadata, owner, principal }: RequestFields): number {
+export function requestFootprint({ domain, requestId, holder, metadata, owner, principal }: RequestFields): number {
   const characters = domain.length + holder.length + owner.length + principal.length;
-  return OBJECT_BYTES + requestId.length + CHARACTER_BYTES * characters + metadataFootprint(metadata);
+  return OBJECT_BYTES + INDEX_BYTES + requestId.length + CHARACTER_BYTES * characters + metadataFootprint(metadata);
 }
 
 /** The metadata of a lease, a waiter or a call. */

@@ -1,7 +1,7 @@
 /** Handoff: the entry that frees a domain also grants it to the next waiter. That entry's revision is the new token. */
 import { nameOf } from '../base/domain.js';
 import type { Domain, RequestId } from '../base/ids.js';
-import type { SkipList } from './commands.js';
+import type { SkipList, Timestamped } from './commands.js';
 import { grant, leaveQueue } from './mutate.js';
 import { firstNotSkipped } from './queue.js';
 import { firstFree } from './slots.js';
@@ -9,11 +9,15 @@ import type { State } from './state.js';
 import type { ApplyEffects, Lease, Waiter } from './types.js';
 
 /**
- * Grants the free domain or slots of `name` to its waiters in FIFO order, lowest slot first. The `skipped` waiters are
+ * Grants the free domain or slots of `name` to its waiters in FIFO order, lowest slot first. The `detached` waiters are
  * disconnected and would not learn of a grant; they keep their queue positions. If all waiters are skipped, the domain
  * stays free, and the next Acquire for it is granted.
  */
-export function grantNext(
+export function grantNext(state: State, name: Domain, command: SkipList & Timestamped, effects: ApplyEffects): void {
+  if (state.queues.has(name)) grantWaiters(state, name, new Set(command.detached), command.atUnixMs, effects);
+}
+
+function grantWaiters(
   state: State,
   name: Domain,
   skipped: ReadonlySet<RequestId>,
@@ -45,7 +49,7 @@ export function grantNextAll(
   const wanted = new Set(freed.map(nameOf).filter((name) => state.queues.has(name)));
   if (wanted.size === 0) return;
   const skipped = new Set(lists.flatMap(({ detached }) => detached));
-  for (const name of wanted) grantNext(state, name, skipped, atUnixMs, effects);
+  for (const name of wanted) grantWaiters(state, name, skipped, atUnixMs, effects);
 }
 
 /** Removes `waiter` from its queue and grants it `target`, a free domain or slot. Returns the lease. */

@@ -4,7 +4,6 @@
  * Records are immutable, so a reference keeps the old value.
  */
 import type { Domain } from '../base/ids.js';
-import { from } from './fifo.js';
 import { namesFrom } from './names.js';
 import type { HashScan, State } from './state.js';
 
@@ -23,7 +22,7 @@ export function createScan(state: State): HashScan {
     waiters: [],
     coolDowns: [],
     semaphores: Array.from(state.slots.values(), ({ semaphore }) => semaphore),
-    finished: from(state.requests.order, 0),
+    finished: state.requests.finished.slice(0),
   };
 }
 

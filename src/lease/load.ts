@@ -1,13 +1,13 @@
 /** Builds the state from its records, at startup or from a received snapshot. Inconsistent records are rejected. */
-import { BigMap } from '../base/big-map.js';
+import { StringMap } from '../base/collections/string-map.js';
 import { leasedDomainProblem, MAX_SLOTS, prefixProblem, slotOf } from '../base/domain.js';
 import type { History, Revision } from '../base/revision.js';
-import { createFifo, push } from './fifo.js';
+import { createFifo, push } from '../base/collections/fifo.js';
 import { coolDownFootprint, requestFootprint, semaphoreFootprint } from './footprint.js';
 import { addName } from './names.js';
 import { enqueue } from './queue.js';
 import { count, countSemaphore, createCounts } from './quotas.js';
-import { createRequests, finishedByLease, markHolding, markFinished, markWaiting } from './requests.js';
+import { createRequests, isKnown, markHolding, markFinished, markWaiting } from './requests.js';
 import { recordBytes } from './size.js';
 import { createSlots, setTaken } from './slots.js';
 import type { State } from './state.js';
@@ -88,9 +88,9 @@ export function* loadInSteps(
     history,
     limits,
     holding,
-    leases: new BigMap(),
+    leases: new StringMap(),
     queues: new Map(),
-    coolDowns: new BigMap(),
+    coolDowns: new StringMap(),
     slots: new Map(),
     names: [],
     requests: createRequests(forgotten),
@@ -190,7 +190,7 @@ function loadLease(state: State, key: string, lease: Lease): void {
   check(!state.leases.has(domain), () => `there are two records of domain ${domain}`);
   checkDomain(state, domain);
   checkRevision(state, token, () => `domain ${domain} is held by token ${token}`);
-  check(!state.requests.known.has(requestId), () => `request ${requestId} holds two domains, including ${domain}`);
+  check(!isKnown(state.requests, requestId), () => `request ${requestId} holds two domains, including ${domain}`);
   state.leases.set(domain, lease);
   markHolding(state.requests, requestId, domain);
   setTaken(state, domain, true);
@@ -232,7 +232,7 @@ function* loadWaiters(state: State, waiters: Sorted['waiters'][number][]): Gener
     check(queuedAt === key, () => `the waiter record ${key} holds a waiter queued at ${queuedAt}`);
     check(key !== waiters[position - 1]?.[0], () => `there are two waiters queued at ${key}`);
     checkRevision(state, queuedAt, () => `request ${requestId} was queued at ${queuedAt}`);
-    check(!state.requests.known.has(requestId), () => `waiting request ${requestId} appears twice`);
+    check(!isKnown(state.requests, requestId), () => `waiting request ${requestId} appears twice`);
     check(
       slotOf(domain) === undefined && slots === (state.slots.get(domain)?.semaphore.slots ?? 1),
       () => `request ${requestId} waits for one of ${slots} slots of ${domain}, which has a different slot count`,
@@ -285,11 +285,11 @@ function* loadFinished(state: State, requests: FinishedRequest[]): Generator<num
       finishedAt <= state.revision,
       () => `request ${requestId} finished at ${finishedAt}, above the applied revision ${state.revision}`,
     );
-    check(!state.requests.known.has(requestId), () => `finished request ${requestId} appears twice`);
+    check(!isKnown(state.requests, requestId), () => `finished request ${requestId} appears twice`);
     if (token !== undefined) {
       check(token < finishedAt, () => `request ${requestId} finished at ${finishedAt}, not after its token ${token}`);
       check(
-        state.leases.get(domain)?.token !== token && finishedByLease(state.requests, domain, token) === undefined,
+        state.leases.get(domain)?.token !== token && state.requests.finished.byLease(domain, token) === undefined,
         () => `token ${token} of ${domain} was granted twice, once to request ${requestId}`,
       );
     }

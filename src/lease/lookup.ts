@@ -7,7 +7,6 @@ import { type Revision, ZERO_REVISION } from '../base/revision.js';
 import type { LeaseKey } from './commands.js';
 import { namesFrom } from './names.js';
 import { indexOfWaiter, type Queue } from './queue.js';
-import { finishedByLease, isFinished } from './requests.js';
 import { slotDomain } from './slots.js';
 import type { State } from './state.js';
 import type { AcquireTerms, CoolDown, FinishedRequest, Lease, Waiter } from './types.js';
@@ -46,9 +45,11 @@ export function currentToken(state: State, domain: Domain): Revision {
 
 /** Returns the request with this id, or undefined if it never took effect or its record was evicted. */
 export function findRequest(state: State, id: RequestId): FoundRequest | undefined {
-  const known = state.requests.known.get(id);
-  if (known === undefined) return undefined;
-  if (isFinished(known)) return { type: 'finished', request: known };
+  const known = state.requests.open.get(id);
+  if (known === undefined) {
+    const request = state.requests.finished.byId(id);
+    return request === undefined ? undefined : { type: 'finished', request };
+  }
   if (typeof known === 'object') return { type: 'waiting', waiter: known };
   const lease = state.leases.get(known);
   if (lease?.requestId !== id) throw new AssertionFailed(`request ${id} should hold ${known} but does not`);
@@ -57,7 +58,7 @@ export function findRequest(state: State, id: RequestId): FoundRequest | undefin
 
 /** Returns the finished request that held the lease (domain, token), unless its record was evicted. */
 export function finishedLease(state: State, { domain, token }: LeaseKey): FinishedRequest | undefined {
-  return finishedByLease(state.requests, domain, token);
+  return state.requests.finished.byLease(domain, token);
 }
 
 /** Returns the terms of the Acquire that created a live lease. */

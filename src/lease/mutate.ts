@@ -2,21 +2,19 @@
  * The functions through which commands modify the state. Each updates all indexes and marks the records that the next
  * snapshot must write. They assert their preconditions; `apply.ts` asserts the postconditions.
  */
-import { assert, AssertionFailed } from '../base/assert.js';
+import { AssertionFailed } from '../base/assert.js';
 import type { Domain, RequestId } from '../base/ids.js';
-import { at, shift } from './fifo.js';
+import { at, shift } from '../base/collections/fifo.js';
 import { coolDownFootprint, requestFootprint, semaphoreFootprint } from './footprint.js';
 import { beforeChange } from './hash-scan.js';
 import { addName, removeName } from './names.js';
 import { dequeue, enqueue } from './queue.js';
 import { count, countSemaphore, recountPrefixes } from './quotas.js';
-import { finishedByLease, evict, markHolding, markFinished, markWaiting } from './requests.js';
+import { evict, markHolding, markFinished, markWaiting } from './requests.js';
 import { recordBytes } from './size.js';
 import { createSlots, setTaken } from './slots.js';
 import type { State } from './state.js';
 import type { AcquireTerms, CoolDown, Semaphore, FinishedRequest, Lease, StateLimits, Waiter } from './types.js';
-
-// These checks run for every entry, so their messages are built only on failure.
 
 /** Makes `lease` the live lease of its domain, at the revision that is being applied. */
 export function grant(state: State, lease: Lease): void {
@@ -30,7 +28,7 @@ export function grant(state: State, lease: Lease): void {
   }
   if (state.coolDowns.has(domain)) throw new AssertionFailed(`${domain} is granted at ${token} during its cool-down`);
   // Two grants of one domain at one revision would create two leases with the same token.
-  if (finishedByLease(state.requests, domain, token) !== undefined) {
+  if (state.requests.finished.byLease(domain, token) !== undefined) {
     throw new AssertionFailed(`${domain} is granted at ${token} a second time`);
   }
   beforeChange(state, domain);
@@ -76,11 +74,10 @@ export function end(
   note = '',
 ): void {
   const { domain, token, requestId, owner } = lease;
-  assert(
-    state.leases.get(domain) === lease,
-    () => `lease ${token} of ${domain} ends at ${state.revision}, but is not live`,
-  );
-  assert(token < state.revision, () => `lease ${token} of ${domain} ends at ${state.revision}, not after its grant`);
+  if (state.leases.get(domain) !== lease)
+    throw new AssertionFailed(`lease ${token} of ${domain} ends at ${state.revision}, but is not live`);
+  if (token >= state.revision)
+    throw new AssertionFailed(`lease ${token} of ${domain} ends at ${state.revision}, not after its grant`);
   beforeChange(state, domain);
   state.footprint -= requestFootprint(lease);
   markDirty(state, state.changes.dirty.domain, domain, true, recordBytes.domainKey(domain));
@@ -134,7 +131,7 @@ export function finishUngranted(
   reason: 'withdrawn' | 'left_queue',
 ): void {
   const { requestId, domain, owner } = request;
-  const held = state.requests.known.get(requestId);
+  const held = state.requests.open.get(requestId);
   if (typeof held === 'string')
     throw new AssertionFailed(`request ${requestId} holds ${held} but ends without a grant`);
   const finishedAt = state.revision;
@@ -194,10 +191,10 @@ export function setLimits(state: State, limits: StateLimits): void {
 /** Evicts the oldest finished requests above the limit. Called once for each command, after it is applied. */
 export function evictOldest(state: State): void {
   const { changes, requests, limits } = state;
-  if (requests.order.length <= limits.finishedRequests) return;
-  evict(requests, limits.finishedRequests, (request) => {
-    if (request.finishedAt > changes.takenAt) changes.bytes -= recordBytes.finished(request);
-  });
+  if (requests.finished.length <= limits.finishedRequests) return;
+  for (const unsaved of evict(requests, limits.finishedRequests, changes.takenAt)) {
+    changes.bytes -= recordBytes.finished(unsaved);
+  }
   for (let key = at(changes.batches, 0); key !== undefined && key <= requests.forgotten; key = at(changes.batches, 0)) {
     shift(changes.batches);
     changes.outdated.push(key);

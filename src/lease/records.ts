@@ -6,7 +6,8 @@
  * one revision, however long its write waits. If later changes leaked into it, replaying the log would diverge.
  */
 import type { Revision } from '../base/revision.js';
-import { at, type Fifo, from, push } from './fifo.js';
+import { push } from '../base/collections/fifo.js';
+import type { FinishedRequests } from './finished.js';
 import { type State, summaryOf } from './state.js';
 import type { FinishedRequest, RecordKey, StateChanges, StateRecord } from './types.js';
 
@@ -38,10 +39,10 @@ export function takeChanges(state: State): StateChanges {
   }
   for (const [waiter, { stored }] of dirty.waiter) {
     const { queuedAt } = waiter;
-    if (state.requests.known.get(waiter.requestId) === waiter) put.push({ type: 'waiter', queuedAt, waiter });
+    if (state.requests.open.get(waiter.requestId) === waiter) put.push({ type: 'waiter', queuedAt, waiter });
     else if (stored) remove.push({ type: 'waiter', queuedAt });
   }
-  const batch = finishedAbove(requests.order, changes.takenAt);
+  const batch = finishedAbove(requests.finished, changes.takenAt);
   const last = batch.at(-1);
   if (last !== undefined) {
     put.push({ type: 'finished', lastRevision: last.finishedAt, requests: batch });
@@ -71,7 +72,7 @@ export function* allRecords(state: State): Iterable<StateRecord> {
     for (const waiter of queue) yield { type: 'waiter', queuedAt: waiter.queuedAt, waiter };
   }
   let requests: FinishedRequest[] = [];
-  for (const request of from(state.requests.order, 0)) {
+  for (const request of state.requests.finished.slice(0)) {
     const last = requests.at(-1);
     // The key is a revision, so the requests of one revision stay in one record.
     if (last !== undefined && requests.length >= REQUESTS_PER_RECORD && last.finishedAt !== request.finishedAt) {
@@ -84,8 +85,8 @@ export function* allRecords(state: State): Iterable<StateRecord> {
   if (last !== undefined) yield { type: 'finished', lastRevision: last.finishedAt, requests };
 }
 
-function finishedAbove(order: Fifo<FinishedRequest>, revision: Revision): FinishedRequest[] {
-  let position = order.length;
-  while (position > 0 && (at(order, position - 1)?.finishedAt ?? 0) > revision) position -= 1;
-  return from(order, position);
+function finishedAbove(finished: FinishedRequests, revision: Revision): FinishedRequest[] {
+  let position = finished.length;
+  while ((finished.finishedAt(position - 1) ?? 0) > revision) position -= 1;
+  return finished.slice(position);
 }

@@ -22,7 +22,7 @@ export function release(state: State, command: CommandOf<'release'>, effects: Ap
   if (lease !== undefined) {
     if (hasOtherOwner(lease, command)) return { type: 'reused', difference: 'owner' };
     endLease(state, lease, 'released', effects);
-    grantNext(state, nameOf(lease.domain), new Set(command.detached), command.atUnixMs, effects);
+    grantNext(state, nameOf(lease.domain), command, effects);
     return { type: 'released', released: true, ended: undefined };
   }
   const finished = finishedLease(state, command);
@@ -48,7 +48,7 @@ export function withdraw(state: State, command: CommandOf<'withdraw'>, effects: 
   if (found.type === 'waiting') endWaiter(state, found.waiter, 'withdrawn', effects);
   if (found.type === 'live') {
     endLease(state, found.lease, 'withdrawn', effects);
-    grantNext(state, domain, new Set(command.detached), command.atUnixMs, effects);
+    grantNext(state, domain, command, effects);
   }
   return { type: 'withdrawn' };
 }
@@ -61,7 +61,7 @@ export function forceRelease(state: State, command: CommandOf<'forceRelease'>, e
   const lease = liveLease(state, command);
   if (lease !== undefined) {
     endLease(state, lease, 'force_released', effects, command.by, command.note);
-    grantNext(state, nameOf(lease.domain), new Set(command.detached), command.atUnixMs, effects);
+    grantNext(state, nameOf(lease.domain), command, effects);
   }
   const now = lease === undefined ? currentToken(state, command.domain) : ZERO_REVISION;
   return { type: 'forceReleased', released: lease !== undefined, currentToken: now };

@@ -10,98 +10,77 @@
  * as its peers. Requests that finished at one revision are evicted together, because `forgotten` cannot separate them.
  */
 import { AssertionFailed } from '../base/assert.js';
-import { BigMap } from '../base/big-map.js';
+import { StringMap } from '../base/collections/string-map.js';
 import type { Domain, RequestId } from '../base/ids.js';
 import type { Revision } from '../base/revision.js';
-import { addByLease, type ByLease, findByLease, removeByLease } from './by-lease.js';
-import { at, createFifo, type Fifo, push, shift } from './fifo.js';
+import { FinishedRequests } from './finished.js';
 import type { FinishedRequest, Waiter } from './types.js';
 
 /** Only the functions of this file modify the table. */
 export interface RequestTable {
-  /**
-   * Maps an id to the domain that it holds, its waiter or its finished request. One map means one lookup per Acquire.
-   */
-  readonly known: BigMap<RequestId, Domain | Waiter | FinishedRequest>;
-  /** The finished requests, ascending by `finishedAt`. */
-  readonly order: Fifo<FinishedRequest>;
-  /** The finished requests that had a lease. */
-  readonly byLease: ByLease;
+  /** Maps each id that has not finished to the domain that it holds, or to its waiter. */
+  readonly open: StringMap<RequestId, Domain | Waiter>;
+  /** Ascending by `finishedAt`. */
+  readonly finished: FinishedRequests;
   /** The highest `finishedAt` that was evicted. */
   forgotten: Revision;
 }
 
 /** Returns an empty table in which all requests up to revision `forgotten` count as evicted. */
 export function createRequests(forgotten: Revision): RequestTable {
-  return { known: new BigMap(), order: createFifo(), byLease: new Map(), forgotten };
+  return { open: new StringMap(), finished: new FinishedRequests(), forgotten };
 }
 
-/** Whether an entry of `known` is a finished request. */
-export function isFinished(known: Domain | Waiter | FinishedRequest | undefined): known is FinishedRequest {
-  return typeof known === 'object' && 'finishedAt' in known;
-}
-
-/** Returns the finished request that held the lease (domain, token), unless it was evicted. */
-export function finishedByLease(table: RequestTable, domain: Domain, token: Revision): FinishedRequest | undefined {
-  return findByLease(table.byLease, domain, token);
+/** Whether the id holds a lease, waits, or has finished and is not evicted. */
+export function isKnown(table: RequestTable, requestId: RequestId): boolean {
+  return table.open.has(requestId) || table.finished.byId(requestId) !== undefined;
 }
 
 /** Records that `requestId` holds `domain`. The id must be unknown or waiting. */
 export function markHolding(table: RequestTable, requestId: RequestId, domain: Domain): void {
-  const known = table.known.get(requestId);
-  if (typeof known === 'string' || isFinished(known)) {
+  if (typeof table.open.get(requestId) === 'string' || table.finished.byId(requestId) !== undefined) {
     throw new AssertionFailed(`request ${requestId} is granted a second time, in ${domain}`);
   }
-  table.known.set(requestId, domain);
+  table.open.set(requestId, domain);
 }
 
 /** Records that `waiter` waits. Its id must be unknown. */
 export function markWaiting(table: RequestTable, waiter: Waiter): void {
-  if (table.known.has(waiter.requestId)) {
+  if (isKnown(table, waiter.requestId)) {
     throw new AssertionFailed(`request ${waiter.requestId} is already known but is queued for ${waiter.domain}`);
   }
-  table.known.set(waiter.requestId, waiter);
+  table.open.set(waiter.requestId, waiter);
 }
 
 /**
  * Records a finished request. It must not have finished before, and must not be older than any request in the table.
  */
-export function markFinished(table: RequestTable, request: FinishedRequest): void {
-  const { requestId, finishedAt, token } = request;
-  const newest = at(table.order, table.order.length - 1);
-  if (newest !== undefined && newest.finishedAt > finishedAt) {
-    throw new AssertionFailed(
-      `request ${requestId} finished at ${finishedAt}, before the newest at ${newest.finishedAt}`,
-    );
+export function markFinished({ open, finished }: RequestTable, request: FinishedRequest): void {
+  const { requestId, finishedAt } = request;
+  const newest = finished.finishedAt(finished.length - 1);
+  if (newest !== undefined && newest > finishedAt) {
+    throw new AssertionFailed(`request ${requestId} finished at ${finishedAt}, before the newest at ${newest}`);
   }
-  if (isFinished(table.known.get(requestId))) {
+  if (finished.byId(requestId) !== undefined) {
     throw new AssertionFailed(`request ${requestId} finishes a second time at ${finishedAt}`);
   }
-  if (token !== undefined) addByLease(table.byLease, token, request);
-  table.known.set(requestId, request);
-  push(table.order, request);
+  open.delete(requestId);
+  finished.push(request);
 }
 
 /**
- * Evicts the oldest requests, one whole revision at a time, as long as at least `keep` (1 or more) remain. Calls
- * `evicted` for each. Takes amortised constant time.
+ * Evicts the oldest requests, one whole revision at a time, as long as at least `keep` (1 or more) remain. Returns the
+ * evicted requests that finished above `reportAbove`. Takes amortised constant time.
  */
-export function evict(table: RequestTable, keep: number, evicted: (request: FinishedRequest) => void): void {
-  for (;;) {
-    const oldest = at(table.order, 0);
-    // `behind` is the oldest request that must stay. The oldest revision can be evicted only if `behind` is newer.
-    const behind = at(table.order, table.order.length - keep);
-    if (oldest === undefined || behind === undefined || behind.finishedAt === oldest.finishedAt) return;
-    for (
-      let next: FinishedRequest | undefined = oldest;
-      next?.finishedAt === oldest.finishedAt;
-      next = at(table.order, 0)
-    ) {
-      shift(table.order);
-      table.known.delete(next.requestId);
-      if (next.token !== undefined) removeByLease(table.byLease, next.domain, next.token);
-      evicted(next);
-    }
-    table.forgotten = oldest.finishedAt;
+export function evict(table: RequestTable, keep: number, reportAbove: Revision): FinishedRequest[] {
+  const { finished } = table;
+  const reported: FinishedRequest[] = [];
+  // The oldest request that must stay. Only earlier revisions than its own can be evicted.
+  const keptAt = finished.finishedAt(finished.length - keep) ?? 0;
+  for (let oldest = finished.finishedAt(0); oldest !== undefined && oldest < keptAt; oldest = finished.finishedAt(0)) {
+    if (oldest > reportAbove) reported.push(...finished.slice(0, 1));
+    finished.shift();
+    table.forgotten = oldest;
   }
+  return reported;
 }

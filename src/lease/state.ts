@@ -2,10 +2,10 @@
  * The replicated state: live leases, waiters and finished requests. It is held in memory. `mutate.ts` modifies it,
  * `records.ts` converts it to records for the disk, and `load.ts` rebuilds it from those records.
  */
-import type { BigMap } from '../base/big-map.js';
+import type { StringMap } from '../base/collections/string-map.js';
 import type { Domain } from '../base/ids.js';
 import type { History, Revision } from '../base/revision.js';
-import type { Fifo } from './fifo.js';
+import type { Fifo } from '../base/collections/fifo.js';
 import type { Names } from './names.js';
 import type { Queue } from './queue.js';
 import type { RequestTable } from './requests.js';
@@ -21,11 +21,11 @@ export interface State {
   /** True during the grant freeze, which an EndHold ends. The freeze lets leases of an earlier incarnation run out. */
   holding: boolean;
   /** By domain, or by slot. */
-  readonly leases: BigMap<Domain, Lease>;
+  readonly leases: StringMap<Domain, Lease>;
   /** By domain or semaphore. No queue is empty. */
   readonly queues: Map<Domain, Queue>;
   /** By domain, or by slot. */
-  readonly coolDowns: BigMap<Domain, CoolDown>;
+  readonly coolDowns: StringMap<Domain, CoolDown>;
   /** The semaphores, by name. */
   readonly slots: Map<Domain, Slots>;
   /** The sorted keys of `leases`, `queues` and `coolDowns`, for List. */

@@ -1,6 +1,8 @@
 /** Runs a node as a process: signal handling and exit codes. */
+import { randomInt } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { logVerbosity, setLogVerbosity } from '@grpc/grpc-js';
+import { seedHashes } from '../base/collections/hash.js';
 import { isDiskFull } from '../storage/database.js';
 import { DirectoryRefused, CHECK_DISK } from '../storage/refused.js';
 import type { NodeConfig } from './config/types.js';
@@ -33,6 +35,7 @@ const NO_ACCESS = 'this user may not read and write the data directory';
 export async function runNode(config: NodeConfig, warnings: readonly string[]): Promise<never> {
   // grpc-js would write plain text between our JSON lines. Its callbacks report the same errors.
   setLogVerbosity(logVerbosity.NONE);
+  seedHashes(randomInt(2 ** 32));
   const log = createLog(config.logLevel, { node: config.nodeId });
   let finish: (ending: Ending) => void = () => undefined;
   const ended = new Promise<Ending>((resolve) => {

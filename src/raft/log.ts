@@ -1,4 +1,4 @@
-import { assert } from '../base/assert.js';
+import { assert, AssertionFailed } from '../base/assert.js';
 import type { Entry, Position } from './types.js';
 
 /** The in-memory log after the compaction point. Only compaction after a snapshot limits its size. */
@@ -41,9 +41,11 @@ export function isUpToDate(other: Position, own: Position): boolean {
 
 /** Adds one entry at the end. */
 export function appendEntry(log: Log, entry: Entry): void {
-  const last = lastPosition(log);
-  assert(entry.index === last.index + 1, () => `entry ${entry.index} does not follow the last entry ${last.index}`);
-  assert(entry.term >= last.term, () => `entry ${entry.index} has term ${entry.term} after term ${last.term}`);
+  const last: Position = log.entries.at(-1) ?? log.compactionPoint;
+  if (entry.index !== last.index + 1)
+    throw new AssertionFailed(`entry ${entry.index} does not follow the last entry ${last.index}`);
+  if (entry.term < last.term)
+    throw new AssertionFailed(`entry ${entry.index} has term ${entry.term} after term ${last.term}`);
   log.entries.push(entry);
 }
 

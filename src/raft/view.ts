@@ -104,3 +104,9 @@ export function followers(raft: Raft): readonly FollowerView[] {
     voter,
   }));
 }
+
+/** Whether any follower of this leader has reported low disk space. */
+export function someDiskLow({ role }: Raft): boolean {
+  if (role.type === 'leader') for (const { diskLow } of role.peers.values()) if (diskLow) return true;
+  return false;
+}

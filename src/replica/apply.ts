@@ -1,5 +1,5 @@
 /** Applies committed entries. A leader then responds to the requests for which it proposed them in its current term. */
-import { assert } from '../base/assert.js';
+import { assert, AssertionFailed } from '../base/assert.js';
 import { revisionAt } from '../base/revision.js';
 import { apply } from '../lease/apply.js';
 import { requestFootprint } from '../lease/footprint.js';
@@ -49,7 +49,8 @@ export function restore(context: Context, meta: SnapshotMeta): void {
 }
 
 function applyEntry(context: Context, entry: Entry): void {
-  assert(entry.index === context.applied + 1, () => `entry ${entry.index} follows applied ${context.applied}`);
+  if (entry.index !== context.applied + 1)
+    throw new AssertionFailed(`entry ${entry.index} follows applied ${context.applied}`);
   const { leadership } = context;
   const pending = takePending(leadership, entry);
   const command = entry.kind === 'command' ? (pending?.command ?? context.codec.decode(entry.payload)) : undefined;
@@ -64,7 +65,7 @@ function applyEntry(context: Context, entry: Entry): void {
   if (leadership === undefined) return;
   if (leadership.ready !== undefined) afterApply(context, leadership, applied, pending, entry.index);
   else if (entry.term === leadership.term) {
-    assert(entry.kind === 'noop', () => `the first entry of term ${entry.term} is a ${entry.kind}`);
+    if (entry.kind !== 'noop') throw new AssertionFailed(`the first entry of term ${entry.term} is a ${entry.kind}`);
     becomeReady(context, leadership);
   }
   audit(context, command, applied, revision);
@@ -73,10 +74,8 @@ function applyEntry(context: Context, entry: Entry): void {
 function takePending(leadership: Leadership | undefined, entry: Entry): PendingEntry | undefined {
   const pending = leadership?.pending.get(entry.index);
   if (leadership === undefined || pending === undefined) return undefined;
-  assert(
-    pending.term === entry.term,
-    () => `entry ${entry.index} of term ${entry.term} was proposed in term ${pending.term}`,
-  );
+  if (pending.term !== entry.term)
+    throw new AssertionFailed(`entry ${entry.index} of term ${entry.term} was proposed in term ${pending.term}`);
   leadership.pending.delete(entry.index);
   if (pending.command.type === 'acquire') leadership.proposedFootprint -= requestFootprint(pending.command);
   return pending;
@@ -95,7 +94,10 @@ function afterApply(
 ): void {
   if (pending !== undefined) measure(context, leadership, applied, pending);
   countFreeing(leadership, pending?.frees ?? [], -1);
-  const released = applied.ended.flatMap(({ lease }) => stopTimer(leadership.clock, lease.domain, lease.token));
+  const released: (() => void)[] = [];
+  for (const { lease } of applied.ended) {
+    for (const resume of stopTimer(leadership.clock, lease.domain, lease.token)) released.push(resume);
+  }
   // A waiter's TTL starts at the grant, because its call may have arrived long before.
   const { nowMs } = context.time;
   const from = applied.left.length > 0 ? nowMs : (pending?.request?.arrivedAt ?? nowMs);
@@ -105,7 +107,8 @@ function afterApply(
   if (pending !== undefined) {
     const { command } = pending;
     if (command.type === 'expire' || command.type === 'checkpoint') leadership.leasesInFlight -= command.leases.length;
-    assert(leadership.leasesInFlight >= 0, () => `the count of leases in flight is ${leadership.leasesInFlight}`);
+    if (leadership.leasesInFlight < 0)
+      throw new AssertionFailed(`the count of leases in flight is ${leadership.leasesInFlight}`);
     respondToEntry(context, leadership, pending, applied);
     pending.resume?.();
     checkSeenRevision(context, pending);

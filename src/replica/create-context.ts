@@ -1,5 +1,6 @@
 /** Builds a member's in-memory state from the contents of its disk. */
 import { assert } from '../base/assert.js';
+import { IntegerMap } from '../base/collections/integer-map.js';
 import { createRandom, nextUint32 } from '../base/random.js';
 import { revisionAt } from '../base/revision.js';
 import { createState } from '../lease/load.js';
@@ -46,7 +47,7 @@ export function createContext(
     appliedTerm: snapshot.term,
     time: { nowMs: 0, unixMs: 0 },
     out: [],
-    calls: new Map(),
+    calls: new IntegerMap(),
     callsDue: createTimerWheel(),
     parked: 0,
     callFootprint: 0,

@@ -3,7 +3,8 @@
  * applied. All of it is discarded at step-down, so no timer or request survives into a later term.
  */
 import { assert } from '../base/assert.js';
-import { BigMap } from '../base/big-map.js';
+import { IntegerMap } from '../base/collections/integer-map.js';
+import { StringMap } from '../base/collections/string-map.js';
 import { MIN_REVISION_HEADROOM_US } from '../base/limits.js';
 import { revisionAt } from '../base/revision.js';
 import { leaseOf, liveLeases } from '../lease/lookup.js';
@@ -22,6 +23,7 @@ import { scanCoolDowns, inheritCoolDowns } from './expiry/cool-down.js';
 import { isCheckpointed } from './expiry/renewal.js';
 import { inheritedChange } from './membership/change.js';
 import { returnRequests, serveWaiting } from './requests/dispatch.js';
+import { OpenRequests } from './requests/open-requests.js';
 import { createPacedQueue, waitingSince } from './requests/pacing.js';
 import { proposeInternal } from './requests/propose.js';
 import { type Context, type Leadership, log } from './state.js';
@@ -59,8 +61,8 @@ export function syncLeadership(context: Context): void {
     context.leadership = {
       term,
       ready: undefined,
-      requests: new Map(),
-      pending: new Map(),
+      requests: new OpenRequests(),
+      pending: new IntegerMap(),
       rounds: [],
       clock: createClock(),
       leasesInFlight: 0,
@@ -71,7 +73,7 @@ export function syncLeadership(context: Context): void {
       otherCalls: createPacedQueue(context.options.stepBudget),
       proposedFootprint: 0,
       waits: createWaits(),
-      coolDownTimers: new BigMap(),
+      coolDownTimers: new StringMap(),
       coolDownsDue: createTimerWheel(),
       inheritedCoolDowns: undefined,
       endHoldProposed: false,

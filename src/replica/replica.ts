@@ -43,7 +43,7 @@ import {
   snapshotSent,
   handleChunk,
 } from './snapshot/transfer.js';
-import { type Context, log, originKey, type LeaderRequest } from './state.js';
+import { type Context, log, type LeaderRequest } from './state.js';
 import type { Effect, Event, Loaded, ReplicaOptions, Time } from './types.js';
 import { deliverChanges } from './watch/delivery.js';
 import { endWatchers, openWatch, scanWatchers, stoppingWatch, watchClosed, watchReady } from './watch/subscriptions.js';
@@ -112,11 +112,11 @@ function handleEvent(context: Context, event: Exclude<Event, { type: 'tick' }>):
       handleForwarded(context, event);
       return;
     case 'forwardCancelled':
-      dropForwarded(context, originKey({ type: 'peer', node: event.from, id: event.id }));
+      dropForwarded(context, { type: 'peer', node: event.from, id: event.id });
       return;
     case 'forwarderLost':
-      for (const [key, { origin }] of context.leadership?.requests ?? []) {
-        if (origin.type === 'peer' && origin.node === event.node) dropForwarded(context, key);
+      for (const { origin } of context.leadership?.requests.values() ?? []) {
+        if (origin.type === 'peer' && origin.node === event.node) dropForwarded(context, origin);
       }
       return;
     case 'forwardResult':
@@ -309,8 +309,8 @@ function handleForwarded(context: Context, event: Extract<Event, { type: 'forwar
   else serve(context, context.leadership, request);
 }
 
-function dropForwarded(context: Context, key: string): void {
-  const request = context.leadership?.requests.get(key);
+function dropForwarded(context: Context, origin: LeaderRequest['origin']): void {
+  const request = context.leadership?.requests.get(origin);
   if (request !== undefined) abandon(context, request);
 }
 

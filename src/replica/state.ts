@@ -3,7 +3,8 @@
  * monotonic milliseconds unless a name says otherwise.
  */
 import type { ChangeMembersCall, ForwardableCall } from '../base/api.js';
-import type { BigMap } from '../base/big-map.js';
+import type { IntegerMap } from '../base/collections/integer-map.js';
+import type { StringMap } from '../base/collections/string-map.js';
 import type { Failure } from '../base/errors.js';
 import type { BootId, DirectoryId, Domain, NodeId, RequestId } from '../base/ids.js';
 import type { Revision } from '../base/revision.js';
@@ -16,6 +17,7 @@ import type { Configuration, Member, SnapshotMeta } from '../raft/types.js';
 import type { ExpiryClock, LeaseTimer } from './expiry/clock.js';
 import type { Meter } from './metrics.js';
 import type { EntryCodec } from './ports.js';
+import type { OpenRequests, Origin } from './requests/open-requests.js';
 import type { PacedQueue } from './requests/pacing.js';
 import type { Scheduled, TimerWheel } from './timer-wheel.js';
 import type {
@@ -60,9 +62,7 @@ export interface ClientRequest extends Scheduled {
 
 /** A call that this node handles as leader. It exists until the call is completed or the node steps down. */
 export interface LeaderRequest {
-  readonly origin:
-    | { readonly type: 'own'; readonly id: CallId }
-    | { readonly type: 'peer'; readonly node: NodeId; readonly id: CallId };
+  readonly origin: Origin;
   readonly principal: Principal;
   readonly call: ForwardableCall;
   /** The time at which it reached this leader. A renewal counts from it. */
@@ -102,10 +102,10 @@ export interface Leadership {
   readonly term: number;
   /** Set when the leader's no-op is applied. No request starts before that. */
   ready: { readonly since: number } | undefined;
-  /** The open requests, by {@link originKey}. */
-  readonly requests: Map<string, LeaderRequest>;
+  /** The open requests, by origin. */
+  readonly requests: OpenRequests<LeaderRequest>;
   /** The proposed entries that are not applied yet, by log index. */
-  readonly pending: Map<number, PendingEntry>;
+  readonly pending: IntegerMap<PendingEntry>;
   /** The callbacks that wait for a ReadIndex round, in round order. */
   readonly rounds: RoundWaiter[];
   readonly clock: ExpiryClock;
@@ -123,7 +123,7 @@ export interface Leadership {
   proposedFootprint: number;
   readonly waits: Waits;
   /** The cool-down timers, by domain or slot. */
-  readonly coolDownTimers: BigMap<Domain, CoolDownTimer>;
+  readonly coolDownTimers: StringMap<Domain, CoolDownTimer>;
   readonly coolDownsDue: TimerWheel<CoolDownTimer>;
   /** The inherited cool-downs that have no timer yet; undefined once all have one. */
   inheritedCoolDowns: InheritedCoolDowns | undefined;
@@ -181,12 +181,12 @@ export interface InheritedCoolDowns {
 
 /** The leader's state for all waiters. */
 export interface Waits {
-  readonly tracked: BigMap<RequestId, TrackedWaiter>;
+  readonly tracked: StringMap<RequestId, TrackedWaiter>;
   /** The inherited waiters that are not tracked yet; undefined once all are. */
   found: InheritedWaiters | undefined;
   readonly due: TimerWheel<TrackedWaiter>;
   /** By name, the maximum number of domains or slots that the entries in flight may free. */
-  readonly freeing: Map<Domain, number>;
+  readonly freeing: StringMap<Domain, number>;
   /** The domains and semaphores for which `offer` in `waiters/queue.ts` has to run again. */
   readonly unoffered: Set<Domain>;
   offeredAgainAt: number;
@@ -278,7 +278,7 @@ export interface Context {
   time: Time;
   /** The effects of the current step. */
   out: Effect[];
-  readonly calls: Map<CallId, ClientRequest>;
+  readonly calls: IntegerMap<ClientRequest>;
   readonly callsDue: TimerWheel<ClientRequest>;
   /** The number of `calls` that are parked until a leader is known. */
   parked: number;
@@ -338,11 +338,6 @@ export interface WatchdogState {
   readonly writes: Map<string, number>;
   lastStepAt: number | undefined;
   stalled: boolean;
-}
-
-/** Returns the key of an open request at the leader. */
-export function originKey(origin: LeaderRequest['origin']): string {
-  return origin.type === 'own' ? `own/${origin.id}` : `${origin.node}/${origin.id}`;
 }
 
 /** Wraps a failure as the result of a call. */

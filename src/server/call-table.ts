@@ -1,6 +1,7 @@
 /** The open calls of this node's clients. Each call gets one response, unless its client cancels it. */
 import type { Call, Header } from '../base/api.js';
 import { assert } from '../base/assert.js';
+import { IntegerMap } from '../base/collections/integer-map.js';
 import type { ClientPort } from '../replica/ports.js';
 import type { CallId, CallResult, Event, Principal } from '../replica/types.js';
 
@@ -9,7 +10,7 @@ export type ResultCallback = (header: Header, result: CallResult) => void;
 
 /** Assigns call ids, dispatches calls to the replica, and routes the responses back. */
 export class CallTable implements ClientPort {
-  readonly #open = new Map<CallId, ResultCallback>();
+  readonly #open = new IntegerMap<ResultCallback>();
   #dispatch: ((event: Event) => void) | undefined;
   #last = 0;
 
@@ -51,9 +52,7 @@ export class CallTable implements ClientPort {
 
   /** Ends every open call with `result`. The replica sees each call as cancelled. */
   endAll(header: Header, result: CallResult): void {
-    for (const [id, onResult] of [...this.#open]) {
-      // A callback may cause its pipeline stream to cancel other calls.
-      if (!this.#open.has(id)) continue;
+    for (const [id, onResult] of this.#open) {
       this.cancel(id);
       onResult(header, result);
     }

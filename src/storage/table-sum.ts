@@ -1,11 +1,17 @@
 /** A table's record count and order-independent digest sum, which reveal lost, stale or damaged records. */
-import { BigMap } from '../base/big-map.js';
+import { StringMap } from '../base/collections/string-map.js';
 import { addDigest, digestBytes, subtractDigest, ZERO_DIGEST, type Digest } from '../base/digest.js';
 import { pooledBytes } from './format/sealed.js';
 
+/** A digest as two signed words. V8 stores those in place, but gives an unsigned word from 2^31 on its own object. */
+interface PackedDigest {
+  readonly signedHigh: number;
+  readonly signedLow: number;
+}
+
 /** Keeps the digest of each record, so that a snapshot can update the sum without reading the table. */
 export class TableSum {
-  readonly #digests = new BigMap<string, Digest>();
+  readonly #digests = new StringMap<string, PackedDigest>();
   #sum = ZERO_DIGEST;
 
   /** The number of records in the table. */
@@ -23,7 +29,7 @@ export class TableSum {
     const name = nameOf(key);
     this.#drop(name);
     const digest = recordDigest(key, value);
-    this.#digests.set(name, digest);
+    this.#digests.set(name, { signedHigh: digest.high | 0, signedLow: digest.low | 0 });
     this.#sum = addDigest(this.#sum, digest);
   }
 
@@ -36,7 +42,7 @@ export class TableSum {
     const digest = this.#digests.get(name);
     if (digest === undefined) return;
     this.#digests.delete(name);
-    this.#sum = subtractDigest(this.#sum, digest);
+    this.#sum = subtractDigest(this.#sum, { high: digest.signedHigh >>> 0, low: digest.signedLow >>> 0 });
   }
 }
 

@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import { type Revision, ZERO_REVISION } from '../../src/base/revision.js';
-import { at, createFifo, from, push, shift } from '../../src/lease/fifo.js';
 import { findRequest } from '../../src/lease/lookup.js';
 import { createRequests, markHolding, markFinished } from '../../src/lease/requests.js';
 import type { FinishedRequest } from '../../src/lease/types.js';
@@ -18,32 +17,6 @@ import {
   rev,
   withdraw,
 } from './kit.js';
-
-describe('the FIFO ring buffer', () => {
-  it('keeps its order when it grows and wraps around', () => {
-    const fifo = createFifo<number>();
-    const model: number[] = [];
-    for (let i = 0; i < 500; i++) {
-      push(fifo, i);
-      model.push(i);
-      if (i % 3 !== 0) expect(shift(fifo)).toBe(model.shift());
-      expect(from(fifo, 0)).toEqual(model);
-      expect(at(fifo, 0)).toBe(model[0]);
-      expect(at(fifo, model.length - 1)).toBe(model.at(-1));
-    }
-    expect(from(fifo, 5)).toEqual(model.slice(5));
-  });
-
-  it('holds no item outside its length', () => {
-    const fifo = createFifo<number>();
-    expect(shift(fifo)).toBeUndefined();
-    push(fifo, 1);
-    shift(fifo);
-    expect(at(fifo, 0)).toBeUndefined();
-    expect(at(fifo, -1)).toBeUndefined();
-    expect(fifo.ring).not.toContain(1);
-  });
-});
 
 describe('the request table', () => {
   const over = (request: number, finishedAt: Revision): FinishedRequest => {
@@ -92,10 +65,10 @@ describe('eviction', () => {
     next(state, expire(leases));
     next(state, withdraw('d', 4));
     next(state, withdraw('d', 5));
-    expect(state.requests.order.length).toBe(5);
+    expect(state.requests.finished.length).toBe(5);
     expect(state.requests.forgotten).toBe(0);
     next(state, withdraw('d', 6));
-    expect(state.requests.order.length).toBe(3);
+    expect(state.requests.finished.length).toBe(3);
     expect(state.requests.forgotten).toBe(rev(4));
   });
 
@@ -103,9 +76,9 @@ describe('eviction', () => {
     const state = emptyState({ keep: 3 });
     const leases = Array.from({ length: 10 }, (_, i) => granted(state, `a/${i}`, i));
     next(state, expire(leases));
-    expect(state.requests.order.length).toBe(10);
+    expect(state.requests.finished.length).toBe(10);
     next(state, withdraw('d', 100));
-    expect(state.requests.order.length).toBe(11);
+    expect(state.requests.finished.length).toBe(11);
   });
 
   it('keeps every structure the same size after 60 000 requests as after the first thousand', () => {
@@ -113,10 +86,8 @@ describe('eviction', () => {
     const table = createTable(state);
     const sizes = (): number[] => [
       state.leases.size,
-      state.requests.order.length,
-      state.requests.order.ring.length,
-      state.requests.known.size,
-      state.requests.byLease.size,
+      state.requests.finished.length,
+      state.requests.open.size,
       state.changes.dirty.domain.size,
       state.changes.outdated.length,
       state.changes.batches.ring.length,
@@ -136,9 +107,8 @@ describe('eviction', () => {
   it('bounds the request table even if no snapshot is ever saved', () => {
     const state = emptyState({ keep: 100 });
     others(state, 10_000, 0);
-    expect(state.requests.order.length).toBe(100);
-    expect(state.requests.known.size).toBe(100);
-    expect(state.requests.byLease.size).toBe(100);
+    expect(state.requests.finished.length).toBe(100);
+    expect(state.requests.open.size).toBe(0);
     // The dirty set has one entry per domain, and each request here used its own domain.
     next(state, release(granted(state, 'other/0', 20_000)));
     expect(state.changes.dirty.domain.size).toBe(10_000);

@@ -5,8 +5,8 @@
  * The timers use only the monotonic clock. They report which leases are due for a Checkpoint or an Expire; a lease ends
  * only when the Expire is applied. See docs/internals/leases.md.
  */
-import { assert } from '../../base/assert.js';
-import { BigMap } from '../../base/big-map.js';
+import { AssertionFailed } from '../../base/assert.js';
+import { StringMap } from '../../base/collections/string-map.js';
 import type { Domain } from '../../base/ids.js';
 import { CLOCK_DRIFT, EXPIRY_MARGIN_MS } from '../../base/limits.js';
 import type { Revision } from '../../base/revision.js';
@@ -45,7 +45,7 @@ interface InheritedLeases {
  * All lease timers of one leader. A renewal does not reorder the heap; a timer that is checked too early is requeued.
  */
 export interface ExpiryClock {
-  readonly timers: BigMap<Domain, LeaseTimer>;
+  readonly timers: StringMap<Domain, LeaseTimer>;
   /** A binary heap by `queuedAt`. It contains each live timer exactly once, unless an Expire of it is in flight. */
   queue: LeaseTimer[];
   /** The number of ended timers in the heap. They are swept once they are the majority, so long TTLs leak no memory. */
@@ -57,7 +57,7 @@ export interface ExpiryClock {
 
 /** A clock without leases. */
 export function createClock(): ExpiryClock {
-  return { timers: new BigMap(), queue: [], dead: 0, sweepAt: 0, inherited: undefined };
+  return { timers: new StringMap(), queue: [], dead: 0, sweepAt: 0, inherited: undefined };
 }
 
 /**
@@ -90,10 +90,11 @@ export function timerOf(clock: ExpiryClock, lease: Lease): LeaseTimer {
   const { timers, inherited } = clock;
   const known = timers.get(lease.domain);
   if (known === undefined) {
-    assert(inherited !== undefined, () => `the live lease of ${lease.domain} has no timer`);
+    if (inherited === undefined) throw new AssertionFailed(`the live lease of ${lease.domain} has no timer`);
     return startTimer(clock, lease, inherited.from, inheritedTtl(lease));
   }
-  assert(known.token === lease.token, () => `lease ${lease.token} of ${lease.domain} has the timer of ${known.token}`);
+  if (known.token !== lease.token)
+    throw new AssertionFailed(`lease ${lease.token} of ${lease.domain} has the timer of ${known.token}`);
   return known;
 }
 
@@ -114,7 +115,7 @@ function inheritedTtl({ ttlMs, checkpointLeftMs }: Lease): number {
 
 /** Starts the timer of a granted or inherited lease. The lease expires `leftMs` after `from`. */
 export function startTimer(clock: ExpiryClock, lease: Lease, from: number, leftMs: number): LeaseTimer {
-  assert(clock.timers.get(lease.domain) === undefined, () => `domain ${lease.domain} already has a timer`);
+  if (clock.timers.has(lease.domain)) throw new AssertionFailed(`domain ${lease.domain} already has a timer`);
   const timer: LeaseTimer = {
     domain: lease.domain,
     token: lease.token,
@@ -134,7 +135,8 @@ export function startTimer(clock: ExpiryClock, lease: Lease, from: number, leftM
 
 /** Records a renewal that arrived at `at`. It never shortens the lease. No Expire of the lease may be in flight. */
 export function renewTimer(timer: LeaseTimer, at: number): void {
-  assert(timer.expiring === undefined, () => `lease ${timer.domain} is renewed while its Expire is in flight`);
+  if (timer.expiring !== undefined)
+    throw new AssertionFailed(`lease ${timer.domain} is renewed while its Expire is in flight`);
   timer.deadline = Math.max(timer.deadline, at + leaderTtl(timer.ttlMs));
   timer.renewedAt = Math.max(timer.renewedAt, at);
 }

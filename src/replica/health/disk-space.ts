@@ -1,11 +1,12 @@
 /** The check for low disk space. Every member stores the same data, so the leader considers every voter's disk. */
 import { step } from '../../raft/raft.js';
-import { followers } from '../../raft/view.js';
+import { followers, someDiskLow } from '../../raft/view.js';
 import { type Context, log } from '../state.js';
 
 /** Whether to reject new acquires: the leader, or at least half of the voters, has less than `diskFloorBytes` free. */
 export function diskIsLow(context: Context): boolean {
   if (ownDiskLow(context)) return true;
+  if (!someDiskLow(context.raft)) return false;
   const voters = followers(context.raft).filter((each) => each.voter);
   const low = voters.filter((each) => each.diskLow).length;
   const all = voters.length + 1;

@@ -6,7 +6,7 @@ import { revisionAt } from '../../base/revision.js';
 import { step } from '../../raft/raft.js';
 import type { Member } from '../../raft/types.js';
 import { leaderOf } from '../../raft/view.js';
-import { type Context, failed, log, originKey, type LeaderRequest, type TransferWaiter } from '../state.js';
+import { type Context, failed, log, type LeaderRequest, type TransferWaiter } from '../state.js';
 import { currentConfiguration } from './current.js';
 
 /** Starts a transfer. {@link newLeaderApplied} responds once this node applies an entry of the new leader. */
@@ -99,6 +99,6 @@ function finishTransfer(
   assert(request.call.type === 'transferLeadership', () => `expected a leadership transfer, got ${request.call.type}`);
   if (request.done) return;
   request.done = true;
-  context.leadership?.requests.delete(originKey(request.origin));
+  context.leadership?.requests.delete(request.origin);
   context.completed.push({ request, result });
 }

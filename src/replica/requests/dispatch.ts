@@ -19,7 +19,7 @@ import { overMemoryQuota } from '../health/memory.js';
 import { stateChange } from '../limits.js';
 import { changeMembers } from '../membership/change.js';
 import { transferTo } from '../membership/leader-transfer.js';
-import { type Context, type Leadership, originKey, type PendingEntry, type LeaderRequest } from '../state.js';
+import { type Context, type Leadership, type PendingEntry, type LeaderRequest } from '../state.js';
 import { startLongPoll } from '../waiters/queue.js';
 import { waitersToSkip } from '../waiters/skip.js';
 import { getResponse, listResponse } from './local-responses.js';
@@ -30,7 +30,7 @@ import { belongsToOther, leaseState, renewedState } from './views.js';
 
 /** Accepts a request. It gets exactly one result through `context.completed`, unless it is cancelled. */
 export function serve(context: Context, leadership: Leadership, request: LeaderRequest): void {
-  leadership.requests.set(originKey(request.origin), request);
+  leadership.requests.add(request);
   if (leadership.ready === undefined) leadership.waiting.push(request);
   else start(context, leadership, request);
 }
@@ -96,14 +96,12 @@ function startNow(context: Context, leadership: Leadership, request: LeaderReque
       });
       return;
     }
-    case 'release':
-      propose(
-        context,
-        leadership,
-        { type: 'release', ...call.lease, owner, ...handoffFields(context, leadership, call.lease.domain) },
-        request,
-      );
+    case 'release': {
+      const { domain, token } = call.lease;
+      const { detached, atUnixMs } = handoffFields(context, leadership, domain);
+      propose(context, leadership, { type: 'release', domain, token, owner, detached, atUnixMs }, request);
       return;
+    }
     case 'withdraw': {
       const { domain, requestId } = call;
       const command = {

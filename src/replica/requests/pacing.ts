@@ -4,7 +4,7 @@
  * a microsecond on a slow core.
  */
 import type { Call, GetAnswer, LeaseView, ListAnswer } from '../../base/api.js';
-import { at, createFifo, type Fifo, push, shift } from '../../lease/fifo.js';
+import { at, createFifo, type Fifo, push, shift } from '../../base/collections/fifo.js';
 
 /** A call is large when it has more leases or metadata pairs than this. */
 const BULK_LEASES = 20;

@@ -1,6 +1,6 @@
 /** Completes requests at the leader. Each request gets at most one result, through `context.completed`. */
 import type { EndedView, NotGrantedReason } from '../../base/api.js';
-import { assert } from '../../base/assert.js';
+import { assert, AssertionFailed } from '../../base/assert.js';
 import { failure, type Reason } from '../../base/errors.js';
 import { revisionAt } from '../../base/revision.js';
 import { leaseOf, queueOf } from '../../lease/lookup.js';
@@ -8,7 +8,7 @@ import type { Lease, Result } from '../../lease/types.js';
 import { coolDownLeftMs } from '../expiry/cool-down.js';
 import { renewConfirmed } from '../expiry/renewal.js';
 import { sharedLimits } from '../limits.js';
-import { type Context, failed, type Leadership, originKey, type LeaderRequest } from '../state.js';
+import { type Context, failed, type Leadership, type LeaderRequest } from '../state.js';
 import type { CallResult } from '../types.js';
 import { removeLongPoll } from '../waiters/tracker.js';
 import { leaseState, leaseView } from './views.js';
@@ -25,7 +25,7 @@ export function abandon(context: Context, request: LeaderRequest): void {
   request.done = true;
   const { leadership } = context;
   if (leadership === undefined) return;
-  leadership.requests.delete(originKey(request.origin));
+  leadership.requests.delete(request.origin);
   removeLongPoll(context, leadership, request);
 }
 
@@ -49,7 +49,7 @@ type AcquireOutcome = Extract<Extract<CallResult, { type: 'answer' }>['answer'],
 
 /** Responds to an acquire. */
 export function respondToAcquire(context: Context, request: LeaderRequest, outcome: AcquireOutcome): void {
-  assert(request.call.type === 'acquire', () => `expected an acquire, got ${request.call.type}`);
+  if (request.call.type !== 'acquire') throw new AssertionFailed(`expected an acquire, got ${request.call.type}`);
   respond(context, request, { type: 'acquire', requestId: request.call.requestId, outcome });
 }
 

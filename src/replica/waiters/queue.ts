@@ -6,7 +6,7 @@
  *  - While a waiter's EndWait is in flight (see `timeouts.ts`), its calls get no response, because the EndWait revokes
  *    any grant made in the meantime.
  */
-import { BigMap } from '../../base/big-map.js';
+import { StringMap } from '../../base/collections/string-map.js';
 import { nameOf } from '../../base/domain.js';
 import type { Domain, RequestId } from '../../base/ids.js';
 import { currentToken, blockingLease, queueOf, queues } from '../../lease/lookup.js';
@@ -26,10 +26,10 @@ const RETRY_OFFER_MS = 20;
 /** Returns the state for a leader that tracks no waiters yet. */
 export function createWaits(): Waits {
   return {
-    tracked: new BigMap(),
+    tracked: new StringMap(),
     found: undefined,
     due: createTimerWheel(),
-    freeing: new Map(),
+    freeing: new StringMap(),
     unoffered: new Set(),
     offeredAgainAt: 0,
   };

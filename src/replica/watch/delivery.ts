@@ -7,18 +7,10 @@ import { assert } from '../../base/assert.js';
 import { WATCH_HISTORY_HEAP_BYTES } from '../../base/limits.js';
 import type { Revision } from '../../base/revision.js';
 import type { ChangeView } from '../../base/watch.js';
-import { at } from '../../lease/fifo.js';
 import type { Applied } from '../../lease/types.js';
 import type { Context } from '../state.js';
-import {
-  bytesOf,
-  changesOf,
-  changeView,
-  clearRing,
-  positionOf,
-  remember,
-  type RevisionChanges,
-} from './event-buffer.js';
+import { changesOf, changeView } from './changes.js';
+import type { ChangeRing } from './ring.js';
 import { next, type Watcher, type WatchState } from './state.js';
 import { appliedRevision, sendMessage } from './subscriptions.js';
 
@@ -32,7 +24,7 @@ export function noteChanges(context: Context, revision: Revision, applied: Appli
   const changes = changesOf(lease, applied);
   if (changes.length === 0) return;
   const maxFootprint = Math.min(WATCH_HISTORY_HEAP_BYTES, options.memoryQuotaBytes);
-  remember(watching.ring, { revision, changes }, options.watch.ringBytes, maxFootprint);
+  watching.ring.append(revision, changes, options.watch.ringBytes, maxFootprint);
   if (watching.watchers.size === 0) return;
   for (const { domain } of changes) {
     for (const length of watching.prefixLengths.keys()) {
@@ -44,7 +36,7 @@ export function noteChanges(context: Context, revision: Revision, applied: Appli
 
 /** Handles an installed snapshot at `revision`. The events up to it are unknown, so watchers that need them end. */
 export function changesLost({ watching }: Context, revision: Revision): void {
-  clearRing(watching.ring, next(revision));
+  watching.ring.clear(next(revision));
   for (const watcher of watching.watchers.values()) {
     // A watcher that starts after the snapshot has missed nothing.
     if (!watcher.behind && watcher.from <= revision) setBehind(watching, watcher);
@@ -54,6 +46,7 @@ export function changesLost({ watching }: Context, revision: Revision): void {
 /** Sends pending events to the watchers that are ready. Called at the end of each step. */
 export function deliverChanges(context: Context): void {
   const { due } = context.watching;
+  if (due.size === 0) return;
   let left = READ_A_STEP;
   for (const watcher of [...due]) {
     if (left <= 0) return;
@@ -89,20 +82,21 @@ function deliver(context: Context, watcher: Watcher): number {
   const events: ChangeView[] = [];
   let bytes = 0;
   let read = 0;
-  for (let position = positionOf(ring, watcher.from); read < READ_A_TURN; position++, read++) {
-    const of = at(ring.recent, position);
-    if (of === undefined) {
+  for (let start = ring.positionOf(watcher.from); read < READ_A_TURN; read++) {
+    if (start === ring.end) {
       watcher.behind = false;
       break;
     }
-    const skip = of.revision === watcher.from ? watcher.skip : 0;
-    const found = matching(of, watcher.prefix, skip);
+    const revision = ring.revisionAt(start);
+    const end = ring.endOfRevision(start);
+    const found = matching(ring, revision === watcher.from ? start + watcher.skip : start, end, watcher.prefix);
     if (bytes > 0 && bytes + found.bytes > batchBytes) break;
-    if (found.bytes > messageBytes) return sendPart(context, watcher, of, skip) + read;
-    for (const change of found.changes) events.push(changeView(of.revision, change));
+    if (found.bytes > messageBytes) return sendPart(context, watcher, start, found.positions) + read;
+    for (const position of found.positions) events.push(changeView(revision, ring.changeAt(position)));
     bytes += found.bytes;
-    watcher.from = next(of.revision);
+    watcher.from = next(revision);
     watcher.skip = 0;
+    start = end;
   }
   const complete = watcher.behind ? ((watcher.from - 1) as Revision) : appliedRevision(context);
   if (events.length > 0) sendMessage(context, watcher, complete, { type: 'events', events });
@@ -110,33 +104,40 @@ function deliver(context: Context, watcher: Watcher): number {
 }
 
 /**
- * Sends part of a revision that exceeds one message. The header names the previous revision, as this one is incomplete.
+ * Sends the first of `positions`, which belong to the revision that begins at `start` and exceed one message. The header
+ * names the previous revision, as this one is incomplete.
  */
-function sendPart(context: Context, watcher: Watcher, of: RevisionChanges, skip: number): number {
+function sendPart(context: Context, watcher: Watcher, start: number, positions: readonly number[]): number {
+  const { ring } = context.watching;
+  const revision = ring.revisionAt(start);
   const events: ChangeView[] = [];
   let bytes = 0;
-  let read = skip;
-  for (; read < of.changes.length; read++) {
-    const change = of.changes[read];
-    if (!change?.domain.startsWith(watcher.prefix)) continue;
-    const more = bytesOf(change);
-    if (bytes > 0 && bytes + more > context.options.watch.messageBytes) break;
-    events.push(changeView(of.revision, change));
-    bytes += more;
+  for (const position of positions) {
+    bytes += ring.bytesAt(position);
+    if (events.length > 0 && bytes > context.options.watch.messageBytes) break;
+    events.push(changeView(revision, ring.changeAt(position)));
   }
-  assert(read < of.changes.length, () => `revision ${of.revision} was split although it fits into one message`);
-  watcher.from = of.revision;
-  watcher.skip = read;
-  sendMessage(context, watcher, (of.revision - 1) as Revision, { type: 'events', events });
+  const unsent = positions[events.length];
+  assert(unsent !== undefined, () => `revision ${revision} was split although it fits into one message`);
+  watcher.from = revision;
+  watcher.skip = unsent - start;
+  sendMessage(context, watcher, (revision - 1) as Revision, { type: 'events', events });
   return 1;
 }
 
-/** Returns the changes of one revision that match `prefix`, from index `skip` on, and their size in bytes. */
+/** Returns the positions from `start` to `end - 1` whose changes match `prefix`, and their size in bytes. */
 function matching(
-  { changes }: RevisionChanges,
+  ring: ChangeRing,
+  start: number,
+  end: number,
   prefix: string,
-  skip: number,
-): { changes: RevisionChanges['changes']; bytes: number } {
-  const found = changes.filter(({ domain }, number) => number >= skip && domain.startsWith(prefix));
-  return { changes: found, bytes: found.reduce((sum, change) => sum + bytesOf(change), 0) };
+): { positions: number[]; bytes: number } {
+  const positions: number[] = [];
+  let bytes = 0;
+  for (let position = start; position < end; position++) {
+    if (!ring.domainAt(position).startsWith(prefix)) continue;
+    positions.push(position);
+    bytes += ring.bytesAt(position);
+  }
+  return { positions, bytes };
 }

@@ -2,7 +2,7 @@
 import { assert } from '../../base/assert.js';
 import type { Revision } from '../../base/revision.js';
 import type { WatchId, WatchLimits } from '../types.js';
-import { type ChangeRing, createRing } from './event-buffer.js';
+import { ChangeRing } from './ring.js';
 
 /** One active watch. */
 export interface Watcher {
@@ -47,7 +47,7 @@ export function createWatchState(applied: Revision, { batchBytes, messageBytes }
     () => `a batch of ${batchBytes} bytes does not fit into a message of ${messageBytes}`,
   );
   return {
-    ring: createRing(next(applied)),
+    ring: new ChangeRing(next(applied)),
     watchers: new Map(),
     streams: new Map(),
     principals: new Map(),

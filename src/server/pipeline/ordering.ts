@@ -1,3 +1,5 @@
+import { StringMap } from '../../base/collections/string-map.js';
+
 /** An operation in a {@link DomainOrder}. Only that class writes to `blockers`. */
 export interface Ordered {
   /** The distinct domains that the operation touches. A slot is represented by the name of its semaphore. */
@@ -16,7 +18,7 @@ export interface Ordered {
  */
 export class DomainOrder<T extends Ordered> {
   /** The unfinished operations by name, in arrival order. Only the first of each queue may be in flight. */
-  readonly #queues = new Map<string, T[]>();
+  readonly #queues = new StringMap<string, T[]>();
 
   /** Appends an operation to its queues. Returns true if it may start immediately. */
   enter(operation: T): boolean {
@@ -38,8 +40,11 @@ export class DomainOrder<T extends Ordered> {
       const queue = this.#queues.get(name) ?? [];
       const position = queue.indexOf(operation);
       if (position < 0) continue;
+      if (queue.length === 1) {
+        this.#queues.delete(name);
+        continue;
+      }
       queue.splice(position, 1);
-      if (queue.length === 0) this.#queues.delete(name);
       const next = queue[position];
       // Removing an operation from the middle of a queue unblocks nothing.
       if (position > 0 || next === undefined) continue;

@@ -142,9 +142,9 @@ describe('EndWaits that span several entries', () => {
     expect(granted.token).toBeGreaterThan(lease.token);
     await cluster.run(100);
     for (const call of ending) expect(outcome(call)).toMatchObject({ type: 'notGranted', reason: 'wait_over' });
-    const { order } = cluster.replica(leader).context.lease.requests;
-    const takenBack = order.ring.filter((each) => each?.reason === 'left_queue' && each.token !== undefined);
-    expect(takenBack.map((each) => each?.asked?.holder)).toEqual(['w0']);
+    const finished = cluster.replica(leader).context.lease.requests.finished.slice(0);
+    const takenBack = finished.filter((each) => each.reason === 'left_queue' && each.token !== undefined);
+    expect(takenBack.map((each) => each.asked?.holder)).toEqual(['w0']);
     expect(cluster.leader()).toBe(leader);
   });
 });

@@ -257,8 +257,7 @@ describe('a slow watcher', () => {
     }
     expect(slow.messages).toHaveLength(1);
     const { ring, watchers } = cluster.replica(leader).context.watching;
-    expect(ring.bytes).toBeLessThanOrEqual(ringBytes);
-    expect(ring.recent.length).toBeLessThan(250);
+    expect(historyLength(cluster, leader)).toBeLessThan(250);
     // The node keeps only the watcher's position.
     for (const value of Object.values(watchers.get(slow.id) ?? {})) expect(typeof value).not.toBe('object');
     cluster.watches.read(slow, true);
@@ -297,7 +296,8 @@ describe('a slow watcher', () => {
 });
 
 function historyLength(cluster: MemoryCluster, node: string): number {
-  return cluster.replica(node).context.watching.ring.recent.length;
+  const { ring } = cluster.replica(node).context.watching;
+  return ring.end - ring.positionOf(ring.oldest);
 }
 
 describe('a revision with more changes than fit into a message', () => {

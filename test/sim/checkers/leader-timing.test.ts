@@ -36,9 +36,10 @@ class Leader {
   step(at: number, events: readonly object[] = [{ type: 'tick' }]): this {
     const queues = new Map<string, object[]>();
     for (const each of this.#waiters.values()) queues.set(each.domain, [...(queues.get(each.domain) ?? []), each]);
+    const requests = { open: this.#known, finished: { byId: () => undefined } };
     const context = {
       leadership: this.leadership,
-      lease: { queues, coolDowns: this.#coolDowns, leases: this.#leases, requests: { known: this.#known } },
+      lease: { queues, coolDowns: this.#coolDowns, leases: this.#leases, requests },
       raft: {
         role: { type: 'leader', transfer: this.transfer },
         log: { compactionPoint: { index: 0 }, entries: this.#entries },

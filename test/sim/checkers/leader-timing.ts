@@ -140,7 +140,7 @@ function trackWaits(step: Step, { leadership, early, waits }: TermState, inherit
     if (isIdle(context)) wait.heldAt = nowMs;
   }
   for (const wait of waits.values()) {
-    if (lease.requests.known.get(wait.waiter.requestId) === wait.waiter) continue;
+    if (lease.requests.open.get(wait.waiter.requestId) === wait.waiter) continue;
     waits.delete(wait.waiter.requestId);
     checkLeaving(step, wait, waits.values(), fail);
   }
@@ -150,7 +150,7 @@ function checkLeaving({ time, context }: Step, wait: Wait, others: Iterable<Wait
   const { lease, genesis, raft, codec, options } = context;
   const { requestId, domain, queuedAt, waitMs } = wait.waiter;
   const graceMs = options.waiterGraceMs - ROUNDING_MS;
-  const now = lease.requests.known.get(requestId);
+  const now = lease.requests.open.get(requestId) ?? lease.requests.finished.byId(requestId);
   if (typeof now !== 'string') {
     const early = time.nowMs - wait.from < waitMs - ROUNDING_MS && wait.silentMs < graceMs;
     if (early && now !== undefined && 'reason' in now && now.reason === 'left_queue') {
@@ -166,7 +166,7 @@ function checkLeaving({ time, context }: Step, wait: Wait, others: Iterable<Wait
   if (entry === undefined || codec.decode(entry.payload).type === 'acquire') return;
   for (const { waiter, called, from } of others) {
     const before =
-      waiter.domain === domain && waiter.queuedAt < queuedAt && lease.requests.known.get(waiter.requestId) === waiter;
+      waiter.domain === domain && waiter.queuedAt < queuedAt && lease.requests.open.get(waiter.requestId) === waiter;
     if (before && called === undefined && time.nowMs - from < graceMs) {
       fail('FAIR', `${waiter.requestId} is skipped within a new leader's grace period`);
     }

@@ -38,7 +38,7 @@ class Leader {
     const { leases, slots, coolDowns } = this;
     const lease = {
       queues: new Map([[DOMAIN, queue]]),
-      requests: { known },
+      requests: { open: known, finished: { byId: () => undefined } },
       holding: false,
       ...{ leases, slots, coolDowns },
     };

@@ -2,6 +2,7 @@
 import { nameOf, slotOf } from '../../../src/base/domain.js';
 import type { Domain } from '../../../src/base/ids.js';
 import type { State } from '../../../src/lease/state.js';
+import { isKnown } from '../../../src/lease/requests.js';
 import type { Waiter } from '../../../src/lease/types.js';
 import type { Context } from '../../../src/replica/state.js';
 import type { Event } from '../../../src/replica/types.js';
@@ -109,7 +110,7 @@ export class QueueChecker implements Observer {
   /** Reports a connected waiter that is still queued although a waiter behind it was granted. */
   #checkGrants({ genesis }: Process, seen: ProcessState, { lease, leadership }: Readonly<Context>, at: number): void {
     for (const waiter of seen.waiting) {
-      const place = lease.requests.known.get(waiter.requestId);
+      const place = lease.requests.open.get(waiter.requestId);
       if (typeof place !== 'string') continue;
       this.#coverage.count('waiter granted');
       const token = lease.leases.get(place)?.token ?? 0;
@@ -118,7 +119,7 @@ export class QueueChecker implements Observer {
       if (proposed === undefined) continue;
       for (const other of seen.waiting) {
         if (other.domain !== waiter.domain || other.queuedAt >= waiter.queuedAt) continue;
-        const waits = lease.requests.known.get(other.requestId) === other;
+        const waits = lease.requests.open.get(other.requestId) === other;
         if (!waits || !hasHeldCall(seen, other.requestId, proposed) || isEnding(leadership, other.requestId)) continue;
         const who = `${waiter.requestId}, queued at ${waiter.queuedAt}, is granted ${place} with token ${token}`;
         this.#violation(
@@ -143,7 +144,7 @@ export class QueueChecker implements Observer {
       if (hasHeldCall(seen, requestId, seen.step)) names.add(domain);
     }
     for (const { command } of leadership?.pending.values() ?? []) {
-      if (command.type === 'acquire' && lease.requests.known.has(command.requestId)) names.delete(command.domain);
+      if (command.type === 'acquire' && isKnown(lease.requests, command.requestId)) names.delete(command.domain);
     }
     for (const name of seen.free.keys()) if (!names.has(name)) seen.free.delete(name);
     for (const name of names) {
@@ -243,8 +244,8 @@ function begin(seen: ProcessState, term: number, lease: State): void {
   seen.appended = [];
   seen.free.clear();
   for (const held of seen.calls.values()) {
-    const known = lease.requests.known.get(held.requestId as Waiter['requestId']);
-    held.since = typeof known === 'object' && !('finishedAt' in known) ? seen.step : undefined;
+    const known = lease.requests.open.get(held.requestId as Waiter['requestId']);
+    held.since = typeof known === 'object' ? seen.step : undefined;
   }
 }
 

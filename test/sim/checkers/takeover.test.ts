@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { BootId, DirectoryId, NodeId } from '../../../src/base/ids.js';
 import type { Revision } from '../../../src/base/revision.js';
-import { createFifo } from '../../../src/lease/fifo.js';
 import type { Lease } from '../../../src/lease/types.js';
 import type { Context } from '../../../src/replica/state.js';
 import type { Effect, Event, Loaded } from '../../../src/replica/types.js';
@@ -108,7 +107,7 @@ class Members {
       raft: { commit: this.#applied, log: { compactionPoint: { index: this.#applied, term: 1 }, entries: [] } },
       lease: {
         leases: new Map(this.#leases),
-        requests: { order: createFifo() },
+        requests: { finished: [] },
         limits: { finishedRequests: 100 },
       },
     } as unknown as Context;

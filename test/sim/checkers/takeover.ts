@@ -1,7 +1,6 @@
 /** Checks the bound on how long an abandoned lease may block its domain. */
 import type { Call, LeaseRef } from '../../../src/base/api.js';
 import type { Domain, RequestId } from '../../../src/base/ids.js';
-import { from } from '../../../src/lease/fifo.js';
 import type { Lease } from '../../../src/lease/types.js';
 import type { Context } from '../../../src/replica/state.js';
 import type { Loaded } from '../../../src/replica/types.js';
@@ -226,7 +225,7 @@ export class TakeoverChecker implements Observer {
     // A lease that was granted and ended within one step is visible only while the finished-request table keeps it.
     if (fresh > 2 && fresh * this.#domains.length > limits.finishedRequests) history.grants = undefined;
     if (fresh > 1) {
-      for (const { requestId, domain, token } of from(requests.order, 0)) {
+      for (const { requestId, domain, token } of requests.finished.slice(0)) {
         if (token !== undefined) history.grants?.set(requestId, { domain, token });
       }
     }

@@ -8,7 +8,7 @@ import { apply } from '../../../src/lease/apply.js';
 import type { Command } from '../../../src/lease/commands.js';
 import { createState } from '../../../src/lease/load.js';
 import { coolDownOf, blockingLease, listNames, position, queueOf } from '../../../src/lease/lookup.js';
-import { isFinished } from '../../../src/lease/requests.js';
+import { isKnown } from '../../../src/lease/requests.js';
 import type { State } from '../../../src/lease/state.js';
 import type { Applied, Lease, Result } from '../../../src/lease/types.js';
 import { sharedLimits, stateChange } from '../../../src/replica/limits.js';
@@ -260,8 +260,8 @@ export class SingleCopy {
   #hold(call: AcquireCall, timeoutMs: number, respond: (result: CallResult) => void): void {
     const { requestId, ttlMs } = call;
     this.#held.hold(call, Math.min(ttlMs / 2, Math.max(0, 0.75 * timeoutMs - 100)), respond, () => {
-      const waiter = this.#state.requests.known.get(requestId);
-      if (typeof waiter !== 'object' || 'finishedAt' in waiter) return this.#failed();
+      const waiter = this.#state.requests.open.get(requestId);
+      if (typeof waiter !== 'object') return this.#failed();
       const blocking = blockingLease(this.#state, waiter.domain);
       const current = blocking === undefined ? undefined : leaseView(blocking);
       const outcome = { type: 'queued', position: position(this.#state, waiter), current } as const;
@@ -277,7 +277,7 @@ export class SingleCopy {
       if (lease !== undefined) {
         this.#touch(lease, lease.ttlMs);
         this.#held.respondAll(requestId, () => this.#granted(requestId, lease));
-      } else if (requests.known.has(requestId)) {
+      } else if (isKnown(requests, requestId)) {
         const ended = endedView(this.#state, requestId);
         this.#held.respondAll(requestId, () =>
           this.#success({ type: 'acquire', requestId, outcome: { type: 'ended', ended } }),
@@ -304,7 +304,7 @@ export class SingleCopy {
 
   /** Returns an unused request id if the request `id` has finished, and otherwise `id` itself. */
   #renamed(id: RequestId): RequestId {
-    if (!isFinished(this.#state.requests.known.get(id))) return id;
+    if (this.#state.requests.finished.byId(id) === undefined) return id;
     this.#copies++;
     return `00000000-0000-4000-8000-${String(this.#copies).padStart(12, '0')}` as RequestId;
   }

@@ -30,7 +30,7 @@ export const WAITING_MUTANTS: readonly Mutant[] = [
     name: 'released-domain-not-handed-over',
     area: 'lease',
     file: 'src/lease/release.ts',
-    text: `    grantNext(state, nameOf(lease.domain), new Set(command.detached), command.atUnixMs, effects);
+    text: `    grantNext(state, nameOf(lease.domain), command, effects);
     return { type: 'released', released: true, ended: undefined };`,
     replacement: "    return { type: 'released', released: true, ended: undefined };",
     rule: 'The entry that frees a domain also grants it to the next waiter.',
@@ -286,8 +286,8 @@ export const WAITING_MUTANTS: readonly Mutant[] = [
     name: 'waiters-not-in-a-cut',
     area: 'storage',
     file: 'src/lease/records.ts',
-    text: "if (state.requests.known.get(waiter.requestId) === waiter) put.push({ type: 'waiter', queuedAt, waiter });",
-    replacement: 'if (state.requests.known.get(waiter.requestId) === waiter) continue;',
+    text: "if (state.requests.open.get(waiter.requestId) === waiter) put.push({ type: 'waiter', queuedAt, waiter });",
+    replacement: 'if (state.requests.open.get(waiter.requestId) === waiter) continue;',
     rule: 'A snapshot includes the waiters.',
     source: 'docs/internals/storage.md',
   },

@@ -25,7 +25,7 @@ export function compareLeases(model: LeaseModel, state: State, all: boolean, fai
     : new Set([...model.touched, ...model.touchedNames]);
   for (const name of names) compareDomain(model, state, name, fail);
   for (const id of all ? model.ids.keys() : model.touchedIds) {
-    const known = state.requests.known.get(id as RequestId);
+    const known = state.requests.open.get(id as RequestId) ?? state.requests.finished.byId(id as RequestId);
     const own = model.ids.get(id);
     if (!sameKnown(own, known)) fail(`request ${id} is ${idText(known)} and should be ${idText(own)}`);
   }
@@ -40,8 +40,8 @@ export function compareLeases(model: LeaseModel, state: State, all: boolean, fai
   if (state.queues.size !== new Set(model.waiting.map(({ domain }) => domain)).size) {
     fail(`has ${state.queues.size} queues, unlike the model`);
   }
-  if (state.requests.order.length !== model.finished.length) {
-    fail(`has ${state.requests.order.length} finished requests, not ${model.finished.length}`);
+  if (state.requests.finished.length !== model.finished.length) {
+    fail(`has ${state.requests.finished.length} finished requests, not ${model.finished.length}`);
   }
   if (state.requests.forgotten !== model.forgotten) {
     fail(`has forgotten requests up to revision ${state.requests.forgotten}, not ${model.forgotten}`);

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { BigMap } from '../../../src/base/big-map.js';
+import { StringMap } from '../../../src/base/collections/string-map.js';
 import type { Domain } from '../../../src/base/ids.js';
 import type { Revision } from '../../../src/base/revision.js';
 import type { Lease } from '../../../src/lease/types.js';
@@ -152,7 +152,7 @@ const BAD: readonly (readonly [string, RegExp, Tamper])[] = [
     /should be/,
     (step) => {
       const { lease } = step.context;
-      const leases = new BigMap<Domain, Lease>();
+      const leases = new StringMap<Domain, Lease>();
       for (const [domain, each] of lease.leases) leases.set(domain, { ...each, version: each.version + 1 });
       return leases.size === 0 ? step : { ...step, context: { ...step.context, lease: { ...lease, leases } } };
     },

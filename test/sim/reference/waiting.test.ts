@@ -1,7 +1,7 @@
 /** Each of the reference model's rules for queues, slots and cool-downs detects the bug that it targets. */
 import { describe, expect, it } from 'vitest';
 import type { Call } from '../../../src/base/api.js';
-import { BigMap } from '../../../src/base/big-map.js';
+import { StringMap } from '../../../src/base/collections/string-map.js';
 import { TICK_MS } from '../../../src/base/limits.js';
 import type { Effect, Event } from '../../../src/replica/types.js';
 import type { Step } from '../observation.js';
@@ -119,13 +119,13 @@ const BAD: readonly (readonly [string, RegExp, Tamper])[] = [
   [
     'a domain that is open before its cool-down ended',
     /domains in cool-down|has no cool-down|has a wrong cool-down/,
-    tables(({ coolDowns }) => (coolDowns.size === 0 ? undefined : { coolDowns: new BigMap() })),
+    tables(({ coolDowns }) => (coolDowns.size === 0 ? undefined : { coolDowns: new StringMap() })),
   ],
   [
     'a cool-down of another length',
     /has a wrong cool-down/,
     tables(({ coolDowns }) => {
-      const longer: typeof coolDowns = new BigMap();
+      const longer: typeof coolDowns = new StringMap();
       for (const [domain, closed] of coolDowns) longer.set(domain, { ...closed, ms: closed.ms + 1 });
       return coolDowns.size === 0 ? undefined : { coolDowns: longer };
     }),

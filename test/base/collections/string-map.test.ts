@@ -1,14 +1,14 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { BigMap, PARTS, SPLIT_ABOVE } from '../../src/base/big-map.js';
+import { StringMap, PARTS, SPLIT_ABOVE } from '../../../src/base/collections/string-map.js';
 
-function filled(count: number, nameOf = (at: number): string => `orders/${at}`): BigMap<string, number> {
-  const map = new BigMap<string, number>();
+function filled(count: number, nameOf = (at: number): string => `orders/${at}`): StringMap<string, number> {
+  const map = new StringMap<string, number>();
   for (let at = 0; at < count; at++) map.set(nameOf(at), at);
   return map;
 }
 
-describe('a big map', () => {
+describe('a string map', () => {
   it('behaves like a Map, before and after it splits', () => {
     const key = fc.integer({ min: 0, max: 40 }).map((at) => `k${at}`);
     const act = fc.oneof(
@@ -39,7 +39,7 @@ describe('a big map', () => {
     fc.assert(property, { numRuns: 30 });
   }, 60_000);
 
-  it('uses one Map while it is small', () => {
+  it('uses one table while it is small', () => {
     expect(filled(SPLIT_ABOVE).partSizes).toEqual([SPLIT_ABOVE]);
   });
 

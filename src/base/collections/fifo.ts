@@ -39,20 +39,9 @@ export function at<T>(fifo: Fifo<T>, position: number): T | undefined {
   return fifo.ring[(fifo.head + position) & (fifo.ring.length - 1)];
 }
 
-/** All items from `position` on, oldest first. */
-export function from<T>(fifo: Fifo<T>, position: number): T[] {
-  const items: T[] = [];
-  for (let i = position; i < fifo.length; i++) {
-    const item = at(fifo, i);
-    if (item !== undefined) items.push(item);
-  }
-  return items;
-}
-
 function grow<T>(fifo: Fifo<T>): void {
-  const items = from(fifo, 0);
   const ring = new Array<T | undefined>(fifo.ring.length * 2).fill(undefined);
-  for (const [position, item] of items.entries()) ring[position] = item;
+  for (let position = 0; position < fifo.length; position++) ring[position] = at(fifo, position);
   fifo.ring = ring;
   fifo.head = 0;
 }

@@ -10,8 +10,7 @@ import {
   WATCH_LIMITS,
 } from '../../../src/base/limits.js';
 import type { Revision } from '../../../src/base/revision.js';
-import type { Lease } from '../../../src/lease/types.js';
-import { bytesOf, type Change, changeView } from '../../../src/replica/watch/event-buffer.js';
+import { bytesOf, type Change, changeView } from '../../../src/replica/watch/changes.js';
 import { WATCH_METHOD } from '../../../src/wire/public/watch.js';
 import { HEADER } from '../../server/kit.js';
 
@@ -30,7 +29,7 @@ function keys(bytes: 1 | 2 | 3, total: number): string[] {
 
 function grantOf(metadata: Metadata, holder: string): Change {
   const lease = { domain: DOMAIN, token: LAST, holder, metadata, ttlMs: MAX_TTL_MS, grantedAtUnixMs: LAST };
-  return { type: 'granted', domain: DOMAIN, lease: lease as unknown as Lease };
+  return { type: 'granted', domain: DOMAIN, lease };
 }
 
 const PAIRS: readonly Metadata[] = [
