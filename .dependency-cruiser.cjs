@@ -28,7 +28,7 @@ module.exports = {
     only(
       'public-wire-knows-base',
       '^src/wire/public',
-      '^src/(wire/public|wire/codec/writer|base/)',
+      '^src/(wire/public|wire/codec/(ascii|scanner|tags|writer)|base/)',
       'The client must not load a server.',
     ),
     only(
@@ -61,7 +61,7 @@ module.exports = {
       severity: 'error',
       from: { path: '^src/client/' },
       to: {
-        path: '^src/(?!client/|wire/public|wire/codec/writer|base/)|node_modules/(level|classic-level)/',
+        path: '^src/(?!client/|wire/public|wire/codec/(ascii|scanner|tags|writer)|base/)|node_modules/(level|classic-level)/',
         reachable: true,
       },
     },

@@ -2,12 +2,13 @@
 import { randomUUID } from 'node:crypto';
 import type { ServerDuplexStream } from '@grpc/grpc-js';
 import type { Header } from '../../base/api.js';
-import { assert } from '../../base/assert.js';
+import { AssertionFailed } from '../../base/assert.js';
 import { failure, type Failure } from '../../base/errors.js';
 import type { RequestId } from '../../base/ids.js';
 import type { CallResult, Principal } from '../../replica/types.js';
-import { type PipelineOperation, UnreadablePipeline } from '../../wire/public/pipeline-decode.js';
+import { UnreadablePipeline } from '../../wire/public/pipeline-decode.js';
 import type { PipelineCall } from '../../wire/public/pipeline-messages.js';
+import type { PipelineOperation } from '../../wire/public/pipeline-scan.js';
 import type { OperationOutcome } from '../../wire/public/pipeline.js';
 import { parseRequest } from '../../wire/public/request-parse.js';
 import { bulkOverload } from '../bulk.js';
@@ -154,9 +155,10 @@ export class Pipelines {
     const parsed = parseRequest(request, this.#context.limits);
     if ('problems' in parsed) return failure('INVALID_REQUEST', parsed.problems.join('; '));
     const { ok } = parsed;
-    assert(ok.type === request.type, () => `a request of type ${request.type} was parsed as ${ok.type}`);
-    if (ok.type !== 'acquire') return ok;
-    return { ...ok, requestId: ok.requestId ?? (randomUUID() as RequestId) };
+    if (ok.type !== request.type)
+      throw new AssertionFailed(`a request of type ${request.type} was parsed as ${ok.type}`);
+    if (ok.type !== 'acquire' || ok.requestId !== undefined) return ok as PipelineCall;
+    return { ...ok, requestId: randomUUID() as RequestId };
   }
 
   #poll(): void {
@@ -192,7 +194,7 @@ function outcomeOf(type: string, result: CallResult): OperationOutcome {
   switch (result.type) {
     case 'answer': {
       const { answer } = result;
-      assert(answer.type === type, () => `expected a response to ${type}, got ${answer.type}`);
+      if (answer.type !== type) throw new AssertionFailed(`expected a response to ${type}, got ${answer.type}`);
       return { type: 'answer', answer: answer as Extract<OperationOutcome, { readonly type: 'answer' }>['answer'] };
     }
     case 'failure':

@@ -1,13 +1,15 @@
 import { performance } from 'node:perf_hooks';
 import type { Call, Header } from '../../base/api.js';
+import { IntegerMap } from '../../base/collections/integer-map.js';
 import { nameOf } from '../../base/domain.js';
 import { failure, type Failure } from '../../base/errors.js';
 import type { RequestId } from '../../base/ids.js';
 import { RESPOND_BEFORE_DEADLINE_MS, MAX_CALL_MS } from '../../base/limits.js';
 import { contentFootprint } from '../../replica/health/memory.js';
 import type { CallId } from '../../replica/types.js';
-import { operationCountProblem, type PipelineOperation, readOperations } from '../../wire/public/pipeline-decode.js';
+import { operationCountProblem, readOperations } from '../../wire/public/pipeline-decode.js';
 import type { PipelineCall } from '../../wire/public/pipeline-messages.js';
+import type { PipelineOperation } from '../../wire/public/pipeline-scan.js';
 import type { OperationOutcome } from '../../wire/public/pipeline.js';
 import { DomainOrder, type Ordered } from './ordering.js';
 import { ResultWriter, type ResultSink } from './responses.js';
@@ -77,7 +79,7 @@ export class PipelineStream implements ScheduledStream {
   readonly #ports: StreamPorts;
   readonly #results: ResultWriter;
   readonly #order = new DomainOrder<Operation>();
-  readonly #open = new Map<number, Operation>();
+  readonly #open = new IntegerMap<Operation>();
   readonly #blocked = new Set<Operation>();
   /** The operations that may start, in the order in which they became ready. Finished ones are skipped. */
   readonly #ready: Operation[] = [];
@@ -278,8 +280,8 @@ export class PipelineStream implements ScheduledStream {
     if (operation.phase === 'done') return;
     if (operation.phase === 'running') this.#stopRunning();
     if (operation.phase !== 'waiting') {
-      this.#blocked.delete(operation);
-      this.#mayWait.delete(operation);
+      if (operation.phase === 'blocked') this.#blocked.delete(operation);
+      if (isWaitable(operation.call)) this.#mayWait.delete(operation);
       this.#release(operation);
     }
     operation.phase = 'done';

@@ -2,7 +2,7 @@
  * Strict accessors for the fields of a decoded message. Each returns a validated value, or throws a `CorruptBytes` that
  * names the message (`what`) and the field.
  */
-import { assert } from '../../base/assert.js';
+import { AssertionFailed } from '../../base/assert.js';
 import { domainProblem, leasedDomainProblem, MAX_SLOTS } from '../../base/domain.js';
 import {
   type BootId,
@@ -197,7 +197,7 @@ export type Names<T extends string> = readonly T[];
 /** Returns the wire number of an enum value. */
 export function enumNumber<T extends string>(names: Names<T>, value: T): number {
   const at = names.indexOf(value);
-  assert(at >= 0, () => `'${value}' has no number on the wire`);
+  if (at < 0) throw new AssertionFailed(`'${value}' has no number on the wire`);
   return at + 1;
 }
 
@@ -211,12 +211,12 @@ export function enumName<T extends string>(names: Names<T>, fields: Fields, fiel
 
 /** Returns `value`, and asserts that it has no lone surrogate or U+FFFD. Such a string would not survive decoding. */
 export function wellFormed(value: string, what: string): string {
-  assert(isClean(value), () => `${what} is not a well-formed string`);
+  if (!isClean(value)) throw new AssertionFailed(`${what} is not a well-formed string`);
   return value;
 }
 
 function isClean(value: string): boolean {
-  return value.isWellFormed() && !value.includes(REPLACEMENT);
+  return value === '' || (value.isWellFormed() && !value.includes(REPLACEMENT));
 }
 
 function hexId(fields: Fields, field: string, what: string): string {

@@ -4,9 +4,7 @@
  * write every field in number order, even if it is 0 or empty.
  */
 import { encodeUtf8 } from '../../base/utf8.js';
-
-const VARINT = 0;
-const BYTES = 2;
+import { LENGTH_DELIMITED, tagOf, VARINT } from './tags.js';
 
 /** The maximum size of a varint for a number up to 2^53 − 1. */
 const MAX_VARINT = 8;
@@ -40,7 +38,7 @@ export class FieldWriter {
   /** Writes bytes or an encoded message. */
   bytes(field: number, value: Uint8Array): void {
     this.#reserve(1 + MAX_VARINT + value.length);
-    this.#tag(field, BYTES);
+    this.#tag(field, LENGTH_DELIMITED);
     this.#varint(value.length);
     this.#bytes.set(value, this.#at);
     this.#at += value.length;
@@ -51,7 +49,7 @@ export class FieldWriter {
     const { length } = text;
     this.#reserve(1 + MAX_VARINT + length);
     const start = this.#at;
-    this.#tag(field, BYTES);
+    this.#tag(field, LENGTH_DELIMITED);
     this.#varint(length);
     const bytes = this.#bytes;
     let at = this.#at;
@@ -71,7 +69,7 @@ export class FieldWriter {
   /** Starts a nested message. Returns the offset to pass to {@link end} after its fields are written. */
   begin(field: number): number {
     this.#reserve(2);
-    this.#tag(field, BYTES);
+    this.#tag(field, LENGTH_DELIMITED);
     // One byte is enough for most lengths. `end` moves the contents if the length needs more.
     return this.#at++ - this.#start;
   }
@@ -100,14 +98,21 @@ export class FieldWriter {
   }
 
   #tag(field: number, type: number): void {
-    this.#bytes[this.#at++] = (field << 3) | type;
+    this.#bytes[this.#at++] = tagOf(field, type);
   }
 
   #varint(value: number): void {
-    let rest = value;
-    for (; rest >= 2 ** 31; rest = Math.floor(rest / 0x80)) this.#bytes[this.#at++] = (rest % 0x80) | 0x80;
-    for (; rest >= 0x80; rest >>>= 7) this.#bytes[this.#at++] = (rest & 0x7f) | 0x80;
-    this.#bytes[this.#at++] = rest;
+    const bytes = this.#bytes;
+    let at = this.#at;
+    let rest = value | 0;
+    if (value >= 2 ** 28) {
+      // Bit operations see only 32 bits, so the low 28 bits are written first. At most 25 remain.
+      for (let shift = 0; shift < 28; shift += 7) bytes[at++] = ((rest >>> shift) & 0x7f) | 0x80;
+      rest = (value / 2 ** 28) | 0;
+    }
+    for (; rest >= 0x80; rest >>>= 7) bytes[at++] = (rest & 0x7f) | 0x80;
+    bytes[at++] = rest;
+    this.#at = at;
   }
 
   #reserve(more: number): void {

@@ -16,6 +16,7 @@ import {
   type PipelineAnswer,
   type PipelineCall,
 } from './pipeline-messages.js';
+import { type PipelineOperation, type PipelineRequest, scanOperations } from './pipeline-scan.js';
 import { readHeader, readResponse } from './response-decode.js';
 import { receivedFailure, type ReceivedFailure } from './status.js';
 import type {
@@ -26,24 +27,9 @@ import type {
   WireInt64,
   WireLease,
   WireLeaseRef,
-  WireRequest,
   WireResponse,
 } from './types.js';
 import { UnexpectedResponse } from './unexpected-response.js';
-
-/** An operation that is not yet validated. */
-export interface PipelineOperation {
-  readonly id: number;
-  /** 0 when the client set none. */
-  readonly timeoutMs: number;
-  /** Undefined if the operation sets no request, several requests, or a kind that this version does not know. */
-  readonly request: PipelineRequest | undefined;
-  /** Set when the request was not decoded because it has too many elements. */
-  readonly problem?: string;
-}
-
-/** An Acquire, Renew, Release or Withdraw request. */
-export type PipelineRequest = Extract<WireRequest, { readonly type: PipelineCall['type'] }>;
 
 /** The result of one operation, as the client decodes it. */
 export type PipelineResult =
@@ -62,6 +48,11 @@ const OPERATION_ID = new protobuf.Type('OperationId').add(new protobuf.Field('id
 
 /** Decodes the operations of a PipelineRequest. Throws {@link UnreadablePipeline}. */
 export function readOperations(bytes: Buffer): readonly PipelineOperation[] {
+  return scanOperations(bytes) ?? readAnyOperations(bytes);
+}
+
+/** Does the same with `protobufjs`. */
+export function readAnyOperations(bytes: Buffer): readonly PipelineOperation[] {
   try {
     const reader = new StrictReader(bytes);
     return findOperations(reader).map(({ start, length, problem }) => {

@@ -3,7 +3,15 @@
  * field as in the `.proto` file, and gives its value and its allowed range.
  */
 import { parseAddress } from '../../base/address.js';
-import type { AcquireCall, Call, Freshness, LeaseRef, MemberChange, Metadata } from '../../base/api.js';
+import {
+  type AcquireCall,
+  type Call,
+  type Freshness,
+  type LeaseRef,
+  type MemberChange,
+  type Metadata,
+  NO_METADATA,
+} from '../../base/api.js';
 import { unreachable } from '../../base/assert.js';
 import { domainProblem, leasedDomainProblem, MAX_SEMAPHORE_NAME_BYTES, MAX_SLOTS } from '../../base/domain.js';
 import { type Domain, isNodeId, type NodeId, parseRequestId, type RequestId } from '../../base/ids.js';
@@ -76,7 +84,10 @@ function callOf(request: ReadableRequest, limits: TtlLimits, problems: string[])
     case 'renew':
       return { type: request.type, leases: leases(request.message, problems) };
     case 'release':
-      return { type: request.type, lease: lease('lease', request.message.lease, problems) };
+      return {
+        type: request.type,
+        lease: validLease(request.message.lease) ?? lease('lease', request.message.lease, problems),
+      };
     case 'withdraw':
       return {
         type: request.type,
@@ -148,7 +159,7 @@ function leases(message: WireRenewRequest, problems: string[]): readonly LeaseRe
     return [];
   }
   const found: string[] = [];
-  const refs = message.leases.map((ref, at) => lease(`leases[${at}]`, ref, found));
+  const refs = message.leases.map((ref, at) => validLease(ref) ?? lease(`leases[${at}]`, ref, found));
   pushCapped('leases', found, problems);
   return refs;
 }
@@ -212,6 +223,16 @@ function wireName(name: string): string {
   return name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
 }
 
+/** Returns a valid reference without building the field names that only an error needs. */
+function validLease(ref: WireLeaseRef | null): LeaseRef | undefined {
+  if (ref === null || !isToken(ref.token) || leasedDomainProblem(ref.domain) !== undefined) return undefined;
+  return { domain: ref.domain as Domain, token: Number(ref.token) as Revision };
+}
+
+function isToken(value: WireInt64): boolean {
+  return value >= 1 && value <= Number.MAX_SAFE_INTEGER;
+}
+
 function lease(field: string, ref: WireLeaseRef | null, problems: string[]): LeaseRef {
   if (ref === null) {
     problems.push(`${field} is missing`);
@@ -243,7 +264,7 @@ function requestId(value: string, problems: string[]): RequestId {
 }
 
 function token(field: string, value: WireInt64, problems: string[]): Revision {
-  if (value < 1 || value > Number.MAX_SAFE_INTEGER) {
+  if (!isToken(value)) {
     problems.push(`${field} is ${value.toString()}; it must be from 1 to 2^53 - 1`);
   }
   return Number(value) as Revision;
@@ -267,6 +288,7 @@ function ttl(value: number, limits: TtlLimits, problems: string[]): number {
 }
 
 function metadata(map: Readonly<Record<string, string>>, problems: string[]): Metadata {
+  if (Object.keys(map).length === 0) return NO_METADATA;
   const pairs = Object.entries(map).sort(([left], [right]) => (left < right ? -1 : 1));
   let bytes = 0;
   for (const [key, value] of pairs) bytes += utf8Length(key) + utf8Length(value);

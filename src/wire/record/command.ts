@@ -24,6 +24,7 @@ import {
 import { uint32, uint64 } from '../codec/numbers.js';
 import { decodeFields, encodeFields, type Fields, FORMAT, messageType } from '../codec/schema.js';
 import { FieldWriter } from '../codec/writer.js';
+import { scanCommand } from './command-scan.js';
 import { encodeConfiguration } from './configuration.js';
 import { limitsChangeFields, readLimitsChange } from './limits.js';
 import { readMetadata, writeMetadata } from './metadata.js';
@@ -45,6 +46,11 @@ export function encodeCommand(command: Command): Uint8Array {
 
 /** Decodes a command. Throws {@link CorruptBytes}. */
 export function decodeCommand(bytes: Uint8Array): Command {
+  return scanCommand(bytes) ?? decodeAnyCommand(bytes);
+}
+
+/** Decodes a command with `protobufjs`. Throws {@link CorruptBytes}. */
+export function decodeAnyCommand(bytes: Uint8Array): Command {
   const fields = decodeFields(COMMAND, bytes, 'command');
   checkFormat(fields, 'command');
   const type = variant(fields, 'command', 'command');

@@ -1,4 +1,4 @@
-import type { Metadata } from '../../base/api.js';
+import { type Metadata, NO_METADATA } from '../../base/api.js';
 import { CorruptBytes } from '../codec/corrupt.js';
 import { parts, text, wellFormed } from '../codec/fields.js';
 import type { Fields } from '../codec/schema.js';
@@ -24,8 +24,10 @@ export function writeMetadata(writer: FieldWriter, field: number, metadata: Meta
 
 /** Reads metadata. Rejects unsorted or repeated keys, because the order is part of the replicated state. */
 export function readMetadata(fields: Fields, what: string): Metadata {
+  const pairs = parts(fields, 'metadata', what);
+  if (pairs.length === 0) return NO_METADATA;
   let before: string | undefined;
-  return parts(fields, 'metadata', what).map((pair) => {
+  return pairs.map((pair) => {
     const key = text(pair, 'key', what);
     if (before !== undefined && key <= before) throw new CorruptBytes(what, 'metadata is not sorted by key');
     before = key;
