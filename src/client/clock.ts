@@ -17,17 +17,18 @@ export interface Reading {
   readonly wallMs: number;
 }
 
-/** The source of clock readings. */
+/** The source of clock readings. {@link Reading} describes each clock. */
 export interface Clocks {
-  read(): Reading;
+  monotonicMs(): number;
+  /** This clock costs a hundred times as much as the others, because Linux opens and reads a file for it. */
+  uptimeMs(): number;
+  wallMs(): number;
   /** The resolution of `uptimeMs`, in milliseconds. A reading may be this much too low. */
   uptimeStepMs(): number;
 }
 
-/** A point in the client's time. {@link Timeline.now} creates it, and {@link elapsedMs} compares two of them. */
-export interface Moment {
-  readonly monotonicMs: number;
-  readonly uptimeMs: number;
+/** A point in the client's time. A {@link Timeline} creates it, and {@link elapsedMs} compares two of them. */
+export interface Moment extends Reading {
   /** The wall clock with its backward steps removed. */
   readonly wallMs: number;
   /** The sum of the backward steps that were removed from `wallMs`. */
@@ -40,6 +41,8 @@ export interface Moment {
  * step. Such differences come from clock resolution and from rate correction by a time service.
  */
 const WALL_NOISE_MS = 5;
+/** {@link Timeline.recent} reuses an uptime for this long, in milliseconds. It is below the uptime's resolution. */
+const UPTIME_REUSE_MS = 5;
 
 /**
  * Samples the clocks. A client shares one timeline, because frequent samples reduce the time that a backward step of
@@ -48,15 +51,40 @@ const WALL_NOISE_MS = 5;
 export class Timeline {
   readonly #clocks: Clocks;
   #last: Reading | undefined;
+  /** The last reading for which the uptime was read. */
+  #lastFull: Reading | undefined;
   #wallBackMs = 0;
 
   constructor(clocks: Clocks) {
     this.#clocks = clocks;
   }
 
-  /** Reads the clocks now. */
+  /** Reads all three clocks. Only this reading may decide that a lease is still held. */
   now(): Moment {
-    const reading = this.#clocks.read();
+    const clocks = this.#clocks;
+    this.#lastFull = { uptimeMs: clocks.uptimeMs(), monotonicMs: clocks.monotonicMs(), wallMs: clocks.wallMs() };
+    return this.#momentOf(this.#lastFull);
+  }
+
+  /**
+   * Works like {@link now}, but reuses the last uptime if the other clocks have hardly moved since. The uptime may
+   * therefore be too low. That is safe at the start of an interval, which can only seem longer, but not at its end.
+   */
+  recent(): Moment {
+    const full = this.#lastFull;
+    if (full === undefined) return this.now();
+    const monotonicMs = this.#clocks.monotonicMs();
+    const wallMs = this.#clocks.wallMs();
+    if (Math.max(monotonicMs - full.monotonicMs, Math.abs(wallMs - full.wallMs)) >= UPTIME_REUSE_MS) return this.now();
+    return this.#momentOf({ uptimeMs: full.uptimeMs, monotonicMs, wallMs });
+  }
+
+  /** Reads only the monotonic clock. It is enough for timeouts and pauses, which do not concern safety. */
+  monotonicMs(): number {
+    return this.#clocks.monotonicMs();
+  }
+
+  #momentOf(reading: Reading): Moment {
     if (this.#last !== undefined) {
       const wall = reading.wallMs - this.#last.wallMs;
       const monotonic = reading.monotonicMs - this.#last.monotonicMs;
@@ -98,12 +126,14 @@ const FINE_UPTIME_STEP_MS = 16;
 export function systemClocks(): Clocks {
   let stepMs = COARSE_UPTIME_STEP_MS;
   return {
-    read() {
+    monotonicMs: () => performance.now(),
+    uptimeMs() {
       const uptimeMs = Math.round(uptime() * 1_000);
       // A single fractional reading proves that the counter has the fine resolution.
       if (uptimeMs % 1_000 !== 0) stepMs = FINE_UPTIME_STEP_MS;
-      return { monotonicMs: performance.now(), uptimeMs, wallMs: Date.now() };
+      return uptimeMs;
     },
+    wallMs: () => Date.now(),
     uptimeStepMs: () => stepMs,
   };
 }

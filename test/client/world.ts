@@ -24,6 +24,7 @@ interface Timer {
 export class FakeTime {
   reading: Reading = { monotonicMs: 1_000, uptimeMs: 500_000, wallMs: 1_796_000_000_000 };
   stepMs = 16;
+  uptimeReads = 0;
   #timers: Timer[] = [];
   #order = 0;
   #ids = 0;
@@ -31,7 +32,15 @@ export class FakeTime {
   randomValue = 0;
 
   readonly runtime: Runtime = {
-    clocks: { read: () => this.reading, uptimeStepMs: () => this.stepMs },
+    clocks: {
+      monotonicMs: () => this.reading.monotonicMs,
+      uptimeMs: () => {
+        this.uptimeReads++;
+        return this.reading.uptimeMs;
+      },
+      wallMs: () => this.reading.wallMs,
+      uptimeStepMs: () => this.stepMs,
+    },
     timers: {
       set: (delayMs, fire) => {
         const timer = { atMs: this.reading.monotonicMs + Math.max(0, delayMs), order: this.#order++, fire };

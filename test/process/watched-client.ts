@@ -65,6 +65,10 @@ export class WatchedClient implements AsyncDisposable {
   ) {
     this.proxies = proxies;
     const runtime = systemRuntime();
+    const read = (clock: keyof Reading): number => {
+      this.#last = { ...this.#last, [clock]: runtime.clocks[clock]() + this.offset[clock] };
+      return this.#last[clock];
+    };
     this.client = createClient(
       {
         endpoints: proxies.map(({ address }) => address),
@@ -75,15 +79,13 @@ export class WatchedClient implements AsyncDisposable {
         ...runtime,
         random: () => fixedRandom ?? runtime.random(),
         clocks: {
-          read: () => {
-            const { monotonicMs, uptimeMs, wallMs } = runtime.clocks.read();
-            this.#last = {
-              monotonicMs: monotonicMs + this.offset.monotonicMs,
-              uptimeMs: uptimeMs + this.offset.uptimeMs,
-              wallMs: wallMs + this.offset.wallMs,
-            };
+          monotonicMs: () => read('monotonicMs'),
+          uptimeMs: () => read('uptimeMs'),
+          wallMs: () => {
+            const wallMs = read('wallMs');
+            // The client reads the wall clock last, so the reading is now complete.
             this.clockReads.push({ read: this.#last, plannedMs: this.#firedMs ?? Math.min(...this.#timers.values()) });
-            return this.#last;
+            return wallMs;
           },
           uptimeStepMs: () => runtime.clocks.uptimeStepMs(),
         },

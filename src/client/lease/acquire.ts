@@ -67,8 +67,8 @@ const WITHDRAW_MS = 30_000;
 
 /** Requests a lease, and waits in the queue for up to `settings.waitMs`. Throws {@link FencepostError}. */
 export async function acquire(ports: AcquirePorts, settings: AcquireSettings): Promise<Granted | NotGranted> {
-  const startMs = ports.timeline.now().monotonicMs;
-  const waitedMs = (): number => ports.timeline.now().monotonicMs - startMs;
+  const startMs = ports.timeline.monotonicMs();
+  const waitedMs = (): number => ports.timeline.monotonicMs() - startMs;
   /** The hard deadline of the whole acquire. */
   const endsAtMs = startMs + settings.waitMs + ports.callTimeoutMs;
   if (ports.transport.seenRevision === ZERO_REVISION) await readHeader(ports, settings, waitedMs);
@@ -83,7 +83,7 @@ export async function acquire(ports: AcquirePorts, settings: AcquireSettings): P
     });
     if (attempt.type === 'notGranted') return withWaitOverReason(attempt, settings, waitedMs());
     if (attempt.type !== 'again') return attempt;
-    if (ports.timeline.now().monotonicMs >= endsAtMs) throw attempt.error;
+    if (ports.timeline.monotonicMs() >= endsAtMs) throw attempt.error;
     seen = attempt.seen;
     await pauseBriefly(ports, settings);
   }
@@ -116,7 +116,7 @@ async function acquireWithId(
     withdraw(ports, settings.domain, request.requestId);
   };
   for (;;) {
-    const leftMs = endsAtMs - ports.timeline.now().monotonicMs;
+    const leftMs = endsAtMs - ports.timeline.monotonicMs();
     const limitMs = Math.max(1, Math.min(ports.callTimeoutMs, leftMs));
     const call = callOf(ports, settings, request);
     const open = ports.transport.call(call, limitMs, queuedNow ? LONG_POLL_MS : undefined);

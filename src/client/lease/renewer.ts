@@ -83,34 +83,40 @@ export class Renewer {
       failures: 0,
     };
     this.#leases.add(tracked);
-    this.#schedule(this.#ports.timeline.now(), [tracked]);
+    this.#schedule(this.#ports.timeline.recent(), [tracked]);
     return tracked;
   }
 
   /** Reads the clocks and returns the lease's current state. If the lease is now lost, calls `onLost` first. */
   check(tracked: TrackedLease): HandleState {
-    const now = this.#ports.timeline.now();
-    this.#input(tracked, { type: 'checked', now, lateMs: this.#lateMs(now) }, now);
-    return tracked.state;
+    return this.#checkAt(tracked, this.#ports.timeline.now());
   }
 
   /** Returns the milliseconds until the safe deadline, or 0 if the lease has ended. May call `onLost`. */
   leftMs(tracked: TrackedLease): number {
-    const state = this.check(tracked);
+    const now = this.#ports.timeline.now();
+    const state = this.#checkAt(tracked, now);
     if (state.type !== 'held' && state.type !== 'jeopardy') return 0;
-    return Math.max(0, leftMs(state.sentAt, tracked.ttlMs, this.#ports.timeline.now()));
+    return Math.max(0, leftMs(state.sentAt, tracked.ttlMs, now));
   }
 
   /** Stops renewing the lease. Returns false if it had already ended; the caller must then send no Release. */
   release(tracked: TrackedLease): boolean {
-    const before = this.check(tracked);
-    this.#input(tracked, { type: 'released' }, this.#ports.timeline.now());
+    // The lease ends either way, so this check never reports it as held.
+    const now = this.#ports.timeline.recent();
+    const before = this.#checkAt(tracked, now);
+    this.#input(tracked, { type: 'released' }, now);
     return tracked.state !== before && tracked.state.type === 'released';
   }
 
   /** Returns the leases that are being renewed. */
   trackedLeases(): readonly TrackedLease[] {
     return [...this.#leases];
+  }
+
+  #checkAt(tracked: TrackedLease, now: Moment): HandleState {
+    this.#input(tracked, { type: 'checked', now, lateMs: this.#lateMs(now) }, now);
+    return tracked.state;
   }
 
   #input(tracked: TrackedLease, input: HandleInput, now: Moment): void {

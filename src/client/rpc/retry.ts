@@ -218,7 +218,7 @@ export class Transport {
 
   /** Sends one attempt. A separate timer enforces the timeout, in case the channel fails to. */
   #send(endpoint: Endpoint, call: Call, timeoutMs: number, done: (reply: Reply, sentAt: Moment) => void): () => void {
-    const sentAt = this.#ports.timeline.now();
+    const sentAt = this.#ports.timeline.recent();
     let open = true;
     const finish = (reply: Reply): void => {
       if (!open) return;
@@ -281,7 +281,7 @@ export class Transport {
   }
 
   #nowMs(): number {
-    return this.#ports.timeline.now().monotonicMs;
+    return this.#ports.timeline.monotonicMs();
   }
 }
 

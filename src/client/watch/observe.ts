@@ -162,7 +162,7 @@ class FailedAttempts {
 
   /** Records a failed attempt. Throws if further attempts are pointless. */
   add(endpoint: string, ending: Exclude<Ending, { type: 'aborted' }>, from: Revision): void {
-    const nowMs = this.#ports.timeline.now().monotonicMs;
+    const nowMs = this.#ports.timeline.monotonicMs();
     this.#sinceMs ??= nowMs;
     this.#attempts++;
     const all = this.#ports.endpoints.length;

@@ -24,11 +24,9 @@ export function createClientRuntime(process: ClientProcess, random: Random): Cli
   return {
     openTimers: () => timers,
     clocks: {
-      read: () => ({
-        monotonicMs: machine.monotonicMs,
-        uptimeMs: Math.floor(machine.uptimeMs / UPTIME_QUANTUM_MS) * UPTIME_QUANTUM_MS,
-        wallMs: machine.wallMs,
-      }),
+      monotonicMs: () => machine.monotonicMs,
+      uptimeMs: () => Math.floor(machine.uptimeMs / UPTIME_QUANTUM_MS) * UPTIME_QUANTUM_MS,
+      wallMs: () => machine.wallMs,
       uptimeStepMs: () => UPTIME_STEP_MS,
     },
     timers: {

@@ -60,6 +60,15 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
     source: 'docs/client.md',
   },
   {
+    name: 'check-reuses-uptime',
+    area: 'client',
+    file: 'src/client/lease/renewer.ts',
+    text: 'return this.#checkAt(tracked, this.#ports.timeline.now());',
+    replacement: 'return this.#checkAt(tracked, this.#ports.timeline.recent());',
+    rule: 'A check that may report a lease as held reads the uptime, even if the other clocks have not moved.',
+    source: 'docs/client.md',
+  },
+  {
     name: 'no-margins',
     area: 'client',
     file: 'src/client/lease/deadline.ts',
