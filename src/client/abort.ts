@@ -23,7 +23,7 @@ export function onAbort(signal: AbortSignal | undefined, listener: () => void): 
 }
 
 /** Aborts `controller` when `signal` aborts or has aborted. Returns a function that unsubscribes. */
-export function follow(signal: AbortSignal | undefined, controller: AbortController): () => void {
+export function follow(signal: AbortSignal | undefined, controller: Pick<AbortController, 'abort'>): () => void {
   const abort = (): void => {
     controller.abort(signal?.reason);
   };

@@ -21,7 +21,7 @@ import {
 } from '../base/limits.js';
 import { type Revision, ZERO_REVISION } from '../base/revision.js';
 import { utf8Length } from '../base/utf8.js';
-import { type FencepostError, InvalidOptionsError } from './errors.js';
+import { InvalidOptionsError } from './errors.js';
 import { tlsFileProblems, type TlsOptions } from './rpc/tls-files.js';
 
 /** The options of {@link connect}. */
@@ -108,8 +108,6 @@ export interface AcquireSettings {
   readonly slots: number;
   readonly metadata: Metadata;
   readonly signal: AbortSignal | undefined;
-  /** Called with each error after which a waiting acquire retries. */
-  readonly retrying?: ((error: FencepostError) => void) | undefined;
 }
 
 /** The validated arguments of `observe`. */

@@ -2,7 +2,7 @@
  * Acquires a lease. The client repeats the Acquire call with one request id until it is granted or the wait ends. A
  * grant is either returned to the caller or withdrawn, never both.
  */
-import type { AcquireCall, EndReason, Header, LeaseView, NotGranted } from '../../base/api.js';
+import type { AcquireCall, Call, EndReason, Header, LeaseView, NotGranted } from '../../base/api.js';
 import { nameOf } from '../../base/domain.js';
 import type { Domain, RequestId } from '../../base/ids.js';
 import { type Revision, ZERO_REVISION } from '../../base/revision.js';
@@ -15,6 +15,7 @@ import {
   rewrapError,
   UnexpectedAnswerError,
 } from '../errors.js';
+import type { LazyAbort } from '../lazy-abort.js';
 import type { AcquireSettings } from '../options.js';
 import { pause } from '../pause.js';
 import type { CallOutcome, OpenCall, Transport } from '../rpc/retry.js';
@@ -42,6 +43,15 @@ export interface AcquirePorts {
   readonly background: (work: Promise<unknown>) => void;
 }
 
+/** One call of {@link acquire}. */
+export interface Acquisition {
+  readonly settings: Omit<AcquireSettings, 'signal'>;
+  /** Aborts when the caller's signal does, or when the client is closed. */
+  readonly abort: LazyAbort;
+  /** Called with each error after which a waiting acquire retries. */
+  readonly retrying: ((error: FencepostError) => void) | undefined;
+}
+
 /** The result of one request id. `again` means that this id can no longer be granted, so a new id is needed. */
 type Attempt =
   Granted | NotGranted | { readonly type: 'again'; readonly error: FencepostError; readonly seen: Revision };
@@ -66,26 +76,27 @@ const LONG_POLL_MS = 4_000;
 const WITHDRAW_MS = 30_000;
 
 /** Requests a lease, and waits in the queue for up to `settings.waitMs`. Throws {@link FencepostError}. */
-export async function acquire(ports: AcquirePorts, settings: AcquireSettings): Promise<Granted | NotGranted> {
+export async function acquire(ports: AcquirePorts, acquisition: Acquisition): Promise<Granted | NotGranted> {
+  const { settings, abort } = acquisition;
   const startMs = ports.timeline.monotonicMs();
   const waitedMs = (): number => ports.timeline.monotonicMs() - startMs;
   /** The hard deadline of the whole acquire. */
   const endsAtMs = startMs + settings.waitMs + ports.callTimeoutMs;
-  if (ports.transport.seenRevision === ZERO_REVISION) await readHeader(ports, settings, waitedMs);
+  if (ports.transport.seenRevision === ZERO_REVISION) await readHeader(ports, acquisition, waitedMs);
   let seen = ZERO_REVISION;
   for (;;) {
-    throwIfAborted(settings.signal);
+    throwIfAborted(abort);
     const { seenRevision } = ports.transport;
-    const attempt = await acquireWithId(ports, settings, endsAtMs, {
+    const attempt = await acquireWithId(ports, acquisition, endsAtMs, {
       requestId: ports.runtime.newRequestId(),
       seenRevision: seen > seenRevision ? seen : seenRevision,
       waitMs: Math.ceil(Math.max(0, settings.waitMs - waitedMs())),
     });
-    if (attempt.type === 'notGranted') return withWaitOverReason(attempt, settings, waitedMs());
+    if (attempt.type === 'notGranted') return withWaitOverReason(attempt, settings.waitMs, waitedMs());
     if (attempt.type !== 'again') return attempt;
     if (ports.timeline.monotonicMs() >= endsAtMs) throw attempt.error;
     seen = attempt.seen;
-    await pauseBriefly(ports, settings);
+    await pauseBriefly(ports, abort);
   }
 }
 
@@ -93,7 +104,7 @@ export async function acquire(ports: AcquirePorts, settings: AcquireSettings): P
  * If `waitMs` ran out between two attempts, the last attempt does not queue and returns `held` or `cool_down`. This
  * function reports that as `wait_over`.
  */
-function withWaitOverReason(rejection: NotGranted, { waitMs }: AcquireSettings, waitedMs: number): NotGranted {
+function withWaitOverReason(rejection: NotGranted, waitMs: number, waitedMs: number): NotGranted {
   const unavailable = rejection.reason === 'held' || rejection.reason === 'cool_down';
   return waitMs > 0 && waitedMs >= waitMs && unavailable ? { ...rejection, reason: 'wait_over' } : rejection;
 }
@@ -104,10 +115,11 @@ function withWaitOverReason(rejection: NotGranted, { waitMs }: AcquireSettings, 
  */
 async function acquireWithId(
   ports: AcquirePorts,
-  settings: AcquireSettings,
+  { settings, abort, retrying }: Acquisition,
   endsAtMs: number,
   request: RequestIdentity,
 ): Promise<Attempt> {
+  const call = callOf(ports, settings, request);
   /** Whether the cluster may have recorded this request id. */
   let known = false;
   /** Whether the last response was `queued`. */
@@ -118,17 +130,16 @@ async function acquireWithId(
   for (;;) {
     const leftMs = endsAtMs - ports.timeline.monotonicMs();
     const limitMs = Math.max(1, Math.min(ports.callTimeoutMs, leftMs));
-    const call = callOf(ports, settings, request);
     const open = ports.transport.call(call, limitMs, queuedNow ? LONG_POLL_MS : undefined);
-    const outcome = await abortable(open, settings.signal);
+    const outcome = await abortable(open, abort);
     queuedNow = false;
     if (outcome.type === 'failed') {
       const { error, revision } = outcome;
       // A queue position survives a failover, so the same id is retried until the wait ends.
-      if (error.retryable && settings.waitMs > 0 && leftMs > limitMs && settings.signal?.aborted !== true) {
+      if (error.retryable && settings.waitMs > 0 && leftMs > limitMs && !abort.aborted) {
         known ||= error.outcome === 'unknown';
-        settings.retrying?.(error);
-        await pauseBriefly(ports, settings);
+        retrying?.(error);
+        await pauseBriefly(ports, abort);
         continue;
       }
       if (known || error.outcome === 'unknown') giveBack();
@@ -140,9 +151,9 @@ async function acquireWithId(
       case 'queued':
         known = true;
         queuedNow = true;
-        if (settings.signal?.aborted === true || leftMs <= limitMs) {
+        if (abort.aborted || leftMs <= limitMs) {
           giveBack();
-          throwIfAborted(settings.signal);
+          throwIfAborted(abort);
           return queuedTooLong(answer.outcome);
         }
         continue;
@@ -170,8 +181,8 @@ async function acquireWithId(
           );
         }
         try {
-          const confirmedAt = await confirmGrant(ports, lease, sentAt, endsAtMs, settings.signal);
-          throwIfAborted(settings.signal);
+          const confirmedAt = await confirmGrant(ports, lease, sentAt, endsAtMs, abort);
+          throwIfAborted(abort);
           if (confirmedAt !== undefined) return { type: 'granted', lease, header, sentAt: confirmedAt };
         } catch (error) {
           giveBack();
@@ -187,9 +198,10 @@ async function acquireWithId(
   }
 }
 
-function callOf(ports: AcquirePorts, settings: AcquireSettings, request: RequestIdentity): AcquireCall {
+function callOf({ holder }: AcquirePorts, settings: Acquisition['settings'], request: RequestIdentity): AcquireCall {
   const { domain, ttlMs, metadata, coolDownMs, slots } = settings;
-  return { type: 'acquire', domain, holder: ports.holder, ttlMs, metadata, coolDownMs, slots, ...request };
+  const { requestId, seenRevision, waitMs } = request;
+  return { type: 'acquire', domain, holder, ttlMs, metadata, coolDownMs, slots, requestId, seenRevision, waitMs };
 }
 
 /** The result when the request is still queued at the client's own deadline. */
@@ -214,7 +226,7 @@ async function confirmGrant(
   lease: LeaseView,
   grantSentAt: Moment,
   endsAtMs: number,
-  signal: AbortSignal | undefined,
+  abort: LazyAbort,
 ): Promise<Moment | undefined> {
   const { timeline, transport } = ports;
   let sentAt = grantSentAt;
@@ -232,7 +244,7 @@ async function confirmGrant(
       );
     }
     const ref = { domain: lease.domain, token: lease.token };
-    const outcome = await abortable(transport.call({ type: 'renew', leases: [ref] }, limitMs), signal);
+    const outcome = await abortable(transport.call({ type: 'renew', leases: [ref] }, limitMs), abort);
     if (outcome.type === 'failed') throw outcome.error;
     if (outcome.answer.results[0]?.type !== 'live') return undefined;
     // A response that arrives after the safe deadline does not extend it. The next iteration then throws.
@@ -241,20 +253,20 @@ async function confirmGrant(
 }
 
 /** Reads a response header, so that the client's first request id also has a `seenRevision`. See `FirstHeader`. */
-async function readHeader(ports: AcquirePorts, settings: AcquireSettings, waitedMs: () => number): Promise<void> {
-  const { domain, signal, waitMs } = settings;
+async function readHeader(ports: AcquirePorts, { settings, abort, retrying }: Acquisition, waitedMs: () => number): Promise<void> {
+  const { domain, waitMs } = settings;
   const limitMs = Math.max(ports.callTimeoutMs, waitMs);
   for (;;) {
     const read = ports.firstHeader.read(domain, Math.min(ports.callTimeoutMs, limitMs - waitedMs()));
-    const outcome = await abortable(read, signal);
+    const outcome = await abortable(read, abort);
     if (outcome.type === 'answer') return;
     // A shared read has the timeout of the acquire that started it, which may end before ours.
-    if (read.joined && signal?.aborted !== true && waitedMs() < ports.callTimeoutMs) continue;
+    if (read.joined && !abort.aborted && waitedMs() < ports.callTimeoutMs) continue;
     // `waitMs` also covers a cluster that has not started yet.
     if (outcome.error.retryable && waitMs > ports.callTimeoutMs && waitedMs() + PAUSE_MS < waitMs) {
-      settings.retrying?.(outcome.error);
-      await pauseBriefly(ports, settings);
-      throwIfAborted(signal);
+      retrying?.(outcome.error);
+      await pauseBriefly(ports, abort);
+      throwIfAborted(abort);
       continue;
     }
     throw rewrapError(outcome.error, outcome.error.message, { outcome: 'not-done', cause: outcome.error });
@@ -266,33 +278,25 @@ function withdraw(ports: AcquirePorts, domain: Domain, requestId: RequestId): vo
   ports.background(ports.transport.call({ type: 'withdraw', domain, requestId }, WITHDRAW_MS).result);
 }
 
-async function abortable<C extends Parameters<Transport['call']>[0]>(
-  open: OpenCall<C>,
-  signal: AbortSignal | undefined,
-): Promise<CallOutcome<C>> {
-  const abort = (): void => {
-    open.cancel(abortedError(signal));
+/** Returns the result of `open`, and cancels it on an abort. An acquire waits for one call at a time. */
+function abortable<C extends Call>(open: OpenCall<C>, abort: LazyAbort): Promise<CallOutcome<C>> {
+  abort.onAbort = () => {
+    open.cancel(abortedError(abort.reason));
   };
-  if (signal?.aborted === true) abort();
-  signal?.addEventListener('abort', abort, { once: true });
-  try {
-    return await open.result;
-  } finally {
-    signal?.removeEventListener('abort', abort);
-  }
+  if (abort.aborted) abort.onAbort();
+  return open.result;
 }
 
-function pauseBriefly({ runtime }: AcquirePorts, { signal }: AcquireSettings): Promise<void> {
+function pauseBriefly({ runtime }: AcquirePorts, { signal }: LazyAbort): Promise<void> {
   return pause(runtime.timers, PAUSE_MS * (0.5 + runtime.random() / 2), signal);
 }
 
-function throwIfAborted(signal: AbortSignal | undefined): void {
-  if (signal?.aborted === true) throw abortedError(signal);
+function throwIfAborted({ aborted, reason }: LazyAbort): void {
+  if (aborted) throw abortedError(reason);
 }
 
-/** Returns the error for an acquire that `signal` aborted. */
-export function abortedError(signal: AbortSignal | undefined): FencepostError {
-  const reason: unknown = signal?.reason;
+/** Returns the error for an acquire that was aborted with `reason`. */
+export function abortedError(reason: unknown): FencepostError {
   if (reason instanceof ClosedError) return reason;
   return new AbortedError('The acquire was aborted by its signal; any grant is withdrawn.', {
     cause: reason,

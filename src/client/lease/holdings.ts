@@ -2,13 +2,14 @@ import type { LeaseRef, NotGranted } from '../../base/api.js';
 import { follow } from '../abort.js';
 import type { Timeline } from '../clock.js';
 import { ClosedError, type FencepostError, NotGrantedError } from '../errors.js';
+import { LazyAbort } from '../lazy-abort.js';
 import { type AcquireOptions, acquireSettings, type ClientSettings } from '../options.js';
 import type { Transport } from '../rpc/retry.js';
 import type { Runtime } from '../runtime.js';
 import { leaseInfo } from '../views.js';
-import { abortedError, acquire, type AcquirePorts, type Granted } from './acquire.js';
+import { abortedError, acquire, type AcquirePorts } from './acquire.js';
 import { FirstHeader } from './first-header.js';
-import { holdLease, type Lease } from './lease.js';
+import { holdLease, type Lease, type LeasePorts } from './lease.js';
 import { type TrackedLease, Renewer, type RenewReply } from './renewer.js';
 
 interface Held {
@@ -26,8 +27,9 @@ export class Holdings {
   readonly #transport: Transport;
   readonly #renewer: Renewer;
   readonly #background = new Set<Promise<unknown>>();
-  readonly #acquiring = new Map<AbortController, Promise<unknown>>();
+  readonly #acquiring = new Map<LazyAbort, Promise<unknown>>();
   readonly #acquirePorts: AcquirePorts;
+  readonly #leasePorts: LeasePorts;
   #closing = false;
 
   constructor(settings: ClientSettings, runtime: Runtime, timeline: Timeline, transport: Transport) {
@@ -53,6 +55,11 @@ export class Holdings {
         this.#background.add(work);
         throwIfRejected(work.finally(() => this.#background.delete(work)));
       },
+    };
+    this.#leasePorts = {
+      renewer: this.#renewer,
+      sendRelease: (tracked) => this.#sendRelease(tracked),
+      background: this.#acquirePorts.background,
     };
   }
 
@@ -97,18 +104,18 @@ export class Holdings {
   ): Promise<Held | NotGranted> {
     const settings = acquireSettings(domain, options);
     if (this.#closing) throw new ClosedError('The client was closed.', { outcome: 'not-done' });
-    const abort = new AbortController();
+    const abort = new LazyAbort();
     const unfollow = follow(settings.signal, abort);
-    const work = acquire(this.#acquirePorts, { ...settings, signal: abort.signal, retrying });
+    const work = acquire(this.#acquirePorts, { settings, abort, retrying });
     this.#acquiring.set(abort, work);
     try {
       const outcome = await work;
       if (outcome.type === 'notGranted') return outcome;
-      const lease = this.#hold(outcome, settings.coolDownMs);
-      if (!abort.signal.aborted) return { type: 'held', lease };
+      const lease = holdLease(this.#leasePorts, outcome, settings.coolDownMs);
+      if (!abort.aborted) return { type: 'held', lease };
       // The signal aborted just as the grant arrived.
       this.#acquirePorts.background(lease.release());
-      throw abortedError(abort.signal);
+      throw abortedError(abort.reason);
     } finally {
       this.#acquiring.delete(abort);
       unfollow();
@@ -123,18 +130,6 @@ export class Holdings {
       current.holder === this.#settings.holder &&
       this.#renewer.trackedLeases().some(({ ref }) => ref.domain === current.domain && ref.token === current.token);
     return new NotGrantedError(domain, reason, leaseInfo(current), waitMs, own);
-  }
-
-  #hold(granted: Granted, coolDownMs: number): Lease {
-    return holdLease(
-      {
-        renewer: this.#renewer,
-        sendRelease: (tracked) => this.#sendRelease(tracked),
-        background: this.#acquirePorts.background,
-      },
-      granted,
-      coolDownMs,
-    );
   }
 
   async #sendRelease(tracked: TrackedLease): Promise<void> {

@@ -3,7 +3,8 @@ import type { EndedView } from '../../base/api.js';
 import { clusterIssuer } from '../../base/issuer.js';
 import { serializable } from '../../base/json.js';
 import { LeaseLostError } from '../errors.js';
-import { endInfo, leaseInfo, type LeaseInfo } from '../views.js';
+import { LazyAbort } from '../lazy-abort.js';
+import { endInfo, type LeaseInfo } from '../views.js';
 import type { Granted } from './acquire.js';
 import type { TrackedLease, Renewer } from './renewer.js';
 import type { LossCause } from './state.js';
@@ -63,11 +64,35 @@ export interface LeasePorts {
   readonly background: (work: Promise<unknown>) => void;
 }
 
+/** The key under which a handle keeps the sources of its accessors. The property is not enumerable. */
+const SOURCES = Symbol('sources');
+
+interface WithSources {
+  readonly [SOURCES]: { readonly abort: LazyAbort; readonly state: () => Lease['state'] };
+}
+
+// The accessors are own properties, so that `{ ...lease }` copies their values. All handles share the two functions,
+// because V8 stores an object that has getters of its own as a hash table, and keeps those getters until a full GC.
+const SIGNAL: PropertyDescriptor = {
+  configurable: true,
+  enumerable: true,
+  get(this: WithSources) {
+    return this[SOURCES].abort.signal;
+  },
+};
+const STATE: PropertyDescriptor = {
+  configurable: true,
+  enumerable: true,
+  get(this: WithSources) {
+    return this[SOURCES].state();
+  },
+};
+
 /** Starts to renew a granted lease and returns its handle. `coolDownMs` is the value that the acquire requested. */
 export function holdLease(ports: LeasePorts, granted: Granted, coolDownMs: number): Lease {
-  const abort = new AbortController();
+  const abort = new LazyAbort();
   const { lease, header } = granted;
-  const info = leaseInfo(lease);
+  const token = BigInt(lease.token);
   const ref = { domain: lease.domain, token: lease.token };
   let releasing: Promise<void> | undefined;
   const tracked = ports.renewer.track(ref, lease.ttlMs, granted.sentAt, (cause) => {
@@ -75,18 +100,20 @@ export function holdLease(ports: LeasePorts, granted: Granted, coolDownMs: numbe
     // wait for the expiry. A lease with a cool-down must expire instead, because only an expiry starts the cool-down
     // that lets unfinished work end.
     if (cause.type === 'deadline' && coolDownMs === 0) ports.background(ports.sendRelease(tracked));
-    abort.abort(new LeaseLostError(info.domain, info.token, endOf(cause)));
+    abort.abort(new LeaseLostError(lease.domain, token, endOf(cause)));
   });
-  return serializable<Lease>({
-    ...info,
+  const state = (): Lease['state'] => ports.renewer.check(tracked).type;
+  const handle: Omit<Lease, 'signal' | 'state'> = {
+    domain: lease.domain,
+    token,
+    holder: lease.holder,
+    metadata: Object.fromEntries(lease.metadata),
+    ttlMs: lease.ttlMs,
+    grantedAt: new Date(lease.grantedAtUnixMs),
     cluster: header.cluster,
     issuer: clusterIssuer(header.cluster),
     incarnation: header.incarnation,
-    signal: abort.signal,
-    get state() {
-      return ports.renewer.check(tracked).type;
-    },
-    isHeld: () => ports.renewer.check(tracked).type === 'held',
+    isHeld: () => state() === 'held',
     leftMs: () => ports.renewer.leftMs(tracked),
     release() {
       releasing ??= ports.renewer.release(tracked) ? ports.sendRelease(tracked) : Promise.resolve();
@@ -95,7 +122,11 @@ export function holdLease(ports: LeasePorts, granted: Granted, coolDownMs: numbe
     [Symbol.asyncDispose]() {
       return this.release();
     },
-  });
+  };
+  Object.defineProperty(handle, SOURCES, { value: { abort, state } satisfies WithSources[typeof SOURCES] });
+  Object.defineProperty(handle, 'signal', SIGNAL);
+  Object.defineProperty(handle, 'state', STATE);
+  return serializable(handle as Lease);
 }
 
 function endOf(cause: LossCause): ReturnType<typeof endInfo> | undefined {
