@@ -59,12 +59,13 @@ export class Endpoints {
   /** Returns the endpoint for the next attempt. */
   choose(nowMs: number): Endpoint {
     const usable = (endpoint: Endpoint): boolean => endpoint.avoidUntilMs <= nowMs;
+    const leader = this.#leader === undefined ? undefined : this.all.find(({ node }) => node === this.#leader);
+    if (leader !== undefined && usable(leader)) return leader;
     const inOrder = this.all.map((_, offset) => this.#at(this.#preferred + offset));
-    if (this.#leader !== undefined) {
-      const leader = this.all.find((endpoint) => endpoint.node === this.#leader);
-      // If the leader's endpoint is unknown, try an endpoint whose node id is unknown too.
-      const direct = leader ?? inOrder.find((endpoint) => endpoint.node === undefined && usable(endpoint));
-      if (direct !== undefined && usable(direct)) return direct;
+    if (this.#leader !== undefined && leader === undefined) {
+      // The leader's endpoint is unknown, so try an endpoint whose node id is unknown too.
+      const untried = inOrder.find((endpoint) => endpoint.node === undefined && usable(endpoint));
+      if (untried !== undefined) return untried;
     }
     const chosen =
       inOrder.find(usable) ?? inOrder.reduce((best, other) => (other.avoidUntilMs < best.avoidUntilMs ? other : best));

@@ -10,13 +10,13 @@ import {
   ClosedError,
   errorFromFailure,
   type FencepostError,
-  rewrapError,
   UnexpectedAnswerError,
   UnreachableError,
 } from '../errors.js';
 import type { Timers } from '../runtime.js';
 import { type OpenChannel, type Reply, timeoutReason } from './channel.js';
 import { type Endpoint, Endpoints } from './endpoints.js';
+import { FailedAttempts } from './failed-attempts.js';
 
 /** The response type of a call. */
 export type ResponseTo<C extends Call> = Extract<Answer, { readonly type: C['type'] }>;
@@ -145,64 +145,50 @@ export class Transport {
     firstAttemptMs: number,
     end: (outcome: CallOutcome<C>) => void,
   ): () => void {
-    const endsAtMs = this.#nowMs() + timeoutMs;
-    /** Endpoints of an older incarnation or with unexpected responses. The call fails once all endpoints are here. */
-    const wrong = new Set<Endpoint>();
+    const startMs = this.#nowMs();
+    const endsAtMs = startMs + timeoutMs;
     let attempts = 0;
     let attemptMs = FIRST_ATTEMPT_MS;
-    let unknown = false;
-    /** The number of consecutive attempts without a response. */
-    let noResponseCount = 0;
-    let last: FencepostError | undefined;
-    /** The reason for each endpoint whose latest attempt got no response. */
-    const noResponseReasons = new Map<Endpoint, string>();
-    /** Whether `last` came from a node's response. */
-    let lastFromNode = false;
+    let failures: FailedAttempts | undefined;
     let stop: () => void = () => undefined;
-    const fail = (error: FencepostError, revision = ZERO_REVISION): void => {
-      end({ type: 'failed', error: unknown ? asUnknown(error) : error, revision });
-    };
-    const attempt = (): void => {
-      const leftMs = endsAtMs - this.#nowMs();
-      if (last !== undefined && leftMs < MIN_ATTEMPT_MS) {
-        fail(last);
-        return;
-      }
+    const attempt = (nowMs: number): void => {
+      const leftMs = endsAtMs - nowMs;
       attempts++;
-      const endpoint = this.#endpoints.choose(this.#nowMs());
+      const endpoint = this.#endpoints.choose(nowMs);
       const limitMs = Math.min(attempts === 1 ? firstAttemptMs : attemptMs, leftMs);
       stop = this.#send(endpoint, call, limitMs, (reply, sentAt) => {
         const verdict = this.#classify(call, endpoint, reply, sentAt);
         if (verdict.type === 'answer') {
-          end({ ...verdict, earlierUnknown: unknown });
+          end(failures?.unknown === true ? { ...verdict, earlierUnknown: true } : verdict);
           return;
         }
-        unknown ||= verdict.error.outcome === 'unknown';
-        const noResponse = reply.type === 'noResponse';
-        if (noResponse) noResponseReasons.set(endpoint, verdict.error.message);
-        else noResponseReasons.delete(endpoint);
-        const shortenedByDeadline = noResponse && limitMs === leftMs;
-        noResponseCount = noResponse ? noResponseCount + 1 : 0;
-        // An error from a node is more informative than a timeout. Keep it until every endpoint has failed to respond.
-        if (!lastFromNode || !noResponse || (!shortenedByDeadline && noResponseCount >= this.#endpoints.all.length)) {
-          last = noResponse ? noResponseError(noResponseReasons, verdict.error) : verdict.error;
-          lastFromNode = !noResponse;
-        }
-        if (verdict.error.code === 'OLD_CLUSTER' || verdict.error.code === 'UNEXPECTED_ANSWER') wrong.add(endpoint);
-        if (verdict.type === 'stop' || wrong.size === this.#endpoints.all.length) {
-          fail(noResponse ? noResponseError(noResponseReasons, verdict.error) : verdict.error, verdict.revision);
+        const all = (failures ??= new FailedAttempts(this.#endpoints.all.length));
+        const error =
+          reply.type === 'noResponse'
+            ? all.addNoResponse(endpoint, verdict.error, limitMs === leftMs)
+            : all.addResponse(endpoint, verdict.error);
+        if (verdict.type === 'stop' || all.allWrong) {
+          end({ type: 'failed', error: all.withOutcome(error), revision: verdict.revision });
           return;
         }
         // Lengthen the timeout, so that retries do not add load to a cluster that is already slow.
         if (this.#nowMs() - sentAt.monotonicMs >= limitMs / 2 && limitMs <= attemptMs) {
           attemptMs = Math.min(attemptMs * 2, MAX_ATTEMPT_MS);
         }
+        const giveUp = (): void => {
+          end(failed(all.withOutcome(all.mostInformative(error))));
+        };
+        const retry = (): void => {
+          const retryAtMs = this.#nowMs();
+          if (endsAtMs - retryAtMs < MIN_ATTEMPT_MS) giveUp();
+          else attempt(retryAtMs);
+        };
         const pauseMs = this.#pauseMs(verdict.delayMs, attempts);
-        if (this.#nowMs() + pauseMs > endsAtMs - MIN_ATTEMPT_MS) fail(last ?? verdict.error);
-        else stop = this.#ports.timers.set(pauseMs, attempt);
+        if (this.#nowMs() + pauseMs > endsAtMs - MIN_ATTEMPT_MS) giveUp();
+        else stop = this.#ports.timers.set(pauseMs, retry);
       });
     };
-    attempt();
+    attempt(startMs);
     return () => {
       stop();
     };
@@ -319,17 +305,6 @@ function isSafeToRetry(call: Call): boolean {
 
 function failed(error: FencepostError): Failed {
   return { type: 'failed', error, revision: ZERO_REVISION };
-}
-
-/** Combines the reasons of all unresponsive endpoints into one error. */
-function noResponseError(noResponseReasons: ReadonlyMap<Endpoint, string>, last: FencepostError): FencepostError {
-  return rewrapError(last, `no node responded (${[...noResponseReasons.values()].join('; ')})`, {
-    outcome: last.outcome,
-  });
-}
-
-function asUnknown(error: FencepostError): FencepostError {
-  return error.outcome === 'unknown' ? error : rewrapError(error, error.message, { outcome: 'unknown', cause: error });
 }
 
 function closedError(): FencepostError {
