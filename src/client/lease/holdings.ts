@@ -4,6 +4,7 @@ import type { Timeline } from '../clock.js';
 import { ClosedError, type FencepostError, NotGrantedError } from '../errors.js';
 import { LazyAbort } from '../lazy-abort.js';
 import { type AcquireOptions, acquireSettings, type ClientSettings } from '../options.js';
+import { Roster } from '../roster.js';
 import type { Transport } from '../rpc/retry.js';
 import type { Runtime } from '../runtime.js';
 import { leaseInfo } from '../views.js';
@@ -27,7 +28,7 @@ export class Holdings {
   readonly #transport: Transport;
   readonly #renewer: Renewer;
   readonly #background = new Set<Promise<unknown>>();
-  readonly #acquiring = new Map<LazyAbort, Promise<unknown>>();
+  readonly #acquiring = new Roster<{ readonly abort: LazyAbort; readonly work: Promise<unknown> }>();
   readonly #acquirePorts: AcquirePorts;
   readonly #leasePorts: LeasePorts;
   #closing = false;
@@ -66,14 +67,14 @@ export class Holdings {
   /** Aborts the acquires with `closed`, releases the leases, waits briefly for that, and closes the transport. */
   async close(closed: ClosedError): Promise<void> {
     this.#closing = true;
-    for (const abort of [...this.#acquiring.keys()]) abort.abort(closed);
+    for (const { abort } of this.#acquiring.values()) abort.abort(closed);
     const releases = this.#renewer
       .trackedLeases()
       .filter((tracked) => this.#renewer.release(tracked))
       .map((tracked) => this.#sendRelease(tracked));
     const cleanUp = async (): Promise<void> => {
       // An aborted acquire starts its background withdrawal only as it settles.
-      await Promise.allSettled(this.#acquiring.values());
+      await Promise.allSettled(this.#acquiring.values().map(({ work }) => work));
       await Promise.all([...releases, ...this.#background]);
     };
     let cancel: () => void = () => undefined;
@@ -107,7 +108,7 @@ export class Holdings {
     const abort = new LazyAbort();
     const unfollow = follow(settings.signal, abort);
     const work = acquire(this.#acquirePorts, { settings, abort, retrying });
-    this.#acquiring.set(abort, work);
+    const membership = this.#acquiring.add({ abort, work });
     try {
       const outcome = await work;
       if (outcome.type === 'notGranted') return outcome;
@@ -117,7 +118,7 @@ export class Holdings {
       this.#acquirePorts.background(lease.release());
       throw abortedError(abort.reason);
     } finally {
-      this.#acquiring.delete(abort);
+      membership.leave();
       unfollow();
     }
   }

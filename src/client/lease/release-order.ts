@@ -10,6 +10,12 @@ interface Deferred {
   fail(why: string): void;
 }
 
+/** An open release. */
+interface Release {
+  /** The calls that wait for it, oldest first. Most releases have none. */
+  waiting: Set<Deferred> | undefined;
+}
+
 /**
  * Defers acquires and withdrawals until the earlier releases of their name have ended. A node keeps the order only
  * within one stream, and releases travel on another. Without this, `void lease.release(); await client.tryAcquire(d)`
@@ -17,8 +23,8 @@ interface Deferred {
  */
 export class ReleaseOrder {
   readonly #send: Send;
-  /** The open releases of each name, each with the calls that wait for it, oldest first. */
-  readonly #releases = new Map<string, Set<Set<Deferred>>>();
+  /** The open releases of each name, oldest first. */
+  readonly #releases = new Map<string, readonly Release[]>();
 
   constructor(send: Send) {
     this.#send = send;
@@ -28,38 +34,40 @@ export class ReleaseOrder {
   send(call: Call, timeoutMs: number, done: (reply: Reply) => void): () => boolean {
     if (call.type === 'release') return this.#release(nameOf(call.lease.domain), call, timeoutMs, done);
     const earlier = call.type === 'acquire' || call.type === 'withdraw' ? this.#releases.get(call.domain) : undefined;
-    return earlier === undefined ? this.#send(call, timeoutMs, done) : this.#defer([...earlier], call, timeoutMs, done);
+    return earlier === undefined ? this.#send(call, timeoutMs, done) : this.#defer(earlier, call, timeoutMs, done);
   }
 
   /** Fails the deferred calls. None of them was sent. */
   failDeferred(why: string): void {
     for (const releases of this.#releases.values()) {
-      for (const waiting of releases) for (const deferred of waiting) deferred.fail(why);
+      for (const { waiting } of releases) for (const deferred of waiting ?? []) deferred.fail(why);
     }
   }
 
   #release(name: string, call: Call, timeoutMs: number, done: (reply: Reply) => void): () => boolean {
-    const waiting = new Set<Deferred>();
-    const releases = this.#releases.get(name) ?? new Set();
-    const ended = (): void => {
-      if (!releases.delete(waiting)) return;
-      if (releases.size === 0) this.#releases.delete(name);
-      for (const deferred of waiting) if (--deferred.releases === 0) deferred.start();
-    };
+    const release: Release = { waiting: undefined };
     const cancel = this.#send(call, timeoutMs, (reply) => {
-      ended();
+      this.#ended(name, release);
       done(reply);
     });
-    this.#releases.set(name, releases.add(waiting));
+    this.#releases.set(name, this.#releases.get(name)?.concat(release) ?? [release]);
     return () => {
       const reached = cancel();
-      ended();
+      this.#ended(name, release);
       return reached;
     };
   }
 
+  #ended(name: string, release: Release): void {
+    const open = this.#releases.get(name);
+    if (open?.includes(release) !== true) return;
+    if (open.length === 1) this.#releases.delete(name);
+    else this.#releases.set(name, open.toSpliced(open.indexOf(release), 1));
+    for (const deferred of release.waiting ?? []) if (--deferred.releases === 0) deferred.start();
+  }
+
   #defer(
-    earlier: readonly Set<Deferred>[],
+    earlier: readonly Release[],
     call: Call,
     timeoutMs: number,
     done: (reply: Reply) => void,
@@ -68,7 +76,7 @@ export class ReleaseOrder {
     let cancel: (() => boolean) | undefined;
     const leave = (): void => {
       clearTimeout(timer);
-      for (const waiting of earlier) waiting.delete(deferred);
+      for (const { waiting } of earlier) waiting?.delete(deferred);
     };
     const deferred: Deferred = {
       releases: earlier.length,
@@ -84,7 +92,7 @@ export class ReleaseOrder {
     const timer = setTimeout(() => {
       deferred.fail(`no response to an earlier release within ${Math.ceil(timeoutMs)} ms`);
     }, timeoutMs).unref();
-    for (const waiting of earlier) waiting.add(deferred);
+    for (const release of earlier) (release.waiting ??= new Set()).add(deferred);
     return () => {
       leave();
       return cancel?.() ?? false;

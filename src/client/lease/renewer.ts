@@ -6,6 +6,7 @@ import type { LeaseRef, LeaseState } from '../../base/api.js';
 import { assert } from '../../base/assert.js';
 import { MAX_RENEW_LEASES } from '../../base/limits.js';
 import type { Moment, Timeline } from '../clock.js';
+import { type Membership, Roster } from '../roster.js';
 import type { Timers } from '../runtime.js';
 import { leftMs } from './deadline.js';
 import { type HandleInput, type HandleState, type LossCause, nextState } from './state.js';
@@ -40,6 +41,7 @@ export interface TrackedLease {
   call: number;
   /** The number of failed attempts since the last successful renewal. */
   failures: number;
+  membership: Membership | undefined;
 }
 
 /** A renewal starts up to this fraction before TTL/3, so that many clients do not renew in step. */
@@ -61,7 +63,7 @@ const MAX_BACKOFF_MS = 1_000;
 /** Renews leases until they are lost or released. */
 export class Renewer {
   readonly #ports: RenewerPorts;
-  readonly #leases = new Set<TrackedLease>();
+  readonly #leases = new Roster<TrackedLease>();
   #calls = 0;
   #cancelTimer: (() => void) | undefined;
   /** When the timer is due, on the monotonic clock. Undefined while no timer is set. */
@@ -81,8 +83,9 @@ export class Renewer {
       dueAtMs: this.#dueAfter(sentAt, ttlMs),
       call: 0,
       failures: 0,
+      membership: undefined,
     };
-    this.#leases.add(tracked);
+    tracked.membership = this.#leases.add(tracked);
     this.#schedule(this.#ports.timeline.recent(), [tracked]);
     return tracked;
   }
@@ -111,7 +114,7 @@ export class Renewer {
 
   /** Returns the leases that are being renewed. */
   trackedLeases(): readonly TrackedLease[] {
-    return [...this.#leases];
+    return this.#leases.values();
   }
 
   #checkAt(tracked: TrackedLease, now: Moment): HandleState {
@@ -144,8 +147,8 @@ export class Renewer {
   }
 
   #forget(tracked: TrackedLease): void {
-    this.#leases.delete(tracked);
-    if (this.#leases.size > 0) return;
+    tracked.membership?.leave();
+    if (!this.#leases.empty) return;
     this.#cancelTimer?.();
     this.#cancelTimer = undefined;
     this.#timerDueMs = undefined;
@@ -158,7 +161,7 @@ export class Renewer {
     this.#cancelTimer = undefined;
     for (const tracked of this.trackedLeases()) this.#input(tracked, { type: 'checked', now, lateMs }, now);
     this.#send(now);
-    this.#schedule(now);
+    this.#schedule(now, this.trackedLeases());
   }
 
   #send(now: Moment): void {
@@ -240,7 +243,7 @@ export class Renewer {
    * Sets the timer to the next check or renewal of `leases`, unless it is already set to an earlier time. An overdue
    * timer is kept, because its delay is the evidence of a stalled event loop.
    */
-  #schedule(now: Moment, leases: Iterable<TrackedLease> = this.#leases): void {
+  #schedule(now: Moment, leases: readonly TrackedLease[]): void {
     let delayMs = Infinity;
     for (const tracked of leases) {
       if (tracked.state.type !== 'held' && tracked.state.type !== 'jeopardy') continue;

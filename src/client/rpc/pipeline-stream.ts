@@ -6,10 +6,10 @@ import type { PipelineCall } from '../../wire/public/pipeline-messages.js';
 import { PIPELINE_METHOD, RequestBatch } from '../../wire/public/pipeline.js';
 import { type Reply, type Send, timeoutReason } from './channel.js';
 import type { Phase } from './connect-phase.js';
+import { IdTable } from './id-table.js';
 
 /** A stream ends after being idle for this long, in milliseconds. */
 const IDLE_MS = 100;
-const MAX_ID = 0xffff_ffff;
 
 /** A call that has no response yet. */
 export interface OpenOperation {
@@ -39,10 +39,9 @@ export class PipelineStream {
   readonly #raw: ClientDuplexStream<Buffer, Buffer>;
   readonly #owner: PipelineOwner;
   readonly #batch = new RequestBatch();
-  readonly #open = new Map<number, Operation>();
+  readonly #open = new IdTable<Operation>();
   /** The operations that have not been written to the stream yet. */
   #waiting: Operation[] = [];
-  #id = 0;
   #usable = true;
   #scheduled = false;
   #backpressured = false;
@@ -81,8 +80,7 @@ export class PipelineStream {
   send(call: PipelineCall, timeoutMs: number, done: (reply: Reply) => void): () => boolean {
     const now = performance.now();
     this.#usedAt = now;
-    const operation = new Operation(this.#nextId(), call, timeoutMs, now + timeoutMs, done);
-    this.#open.set(operation.id, operation);
+    const operation = this.#open.add((id) => new Operation(id, call, timeoutMs, now + timeoutMs, done));
     this.#waiting.push(operation);
     this.#schedule();
     if (operation.deadline < this.#deadlineAt) this.#setDeadline(operation.deadline);
@@ -100,12 +98,6 @@ export class PipelineStream {
       operation.done(reply.type === 'noResponse' && !operation.sent ? { ...reply, reached: false } : reply);
     }
     this.#raw.cancel();
-  }
-
-  #nextId(): number {
-    do this.#id = this.#id === MAX_ID ? 1 : this.#id + 1;
-    while (this.#open.has(this.#id));
-    return this.#id;
   }
 
   /** Flushes after this turn of the event loop, so that all calls of the turn share a message. */
@@ -127,7 +119,7 @@ export class PipelineStream {
     for (; at < waiting.length && !this.#backpressured && this.#usable; at++) {
       const operation = waiting[at];
       // The call was cancelled before it was sent.
-      if (operation === undefined || !this.#open.has(operation.id)) continue;
+      if (operation === undefined || this.#open.get(operation.id) === undefined) continue;
       this.#batch.add(operation.id, operation.timeoutMs, operation.call);
       operation.sent = true;
       if (this.#batch.full) this.#write();
@@ -151,10 +143,9 @@ export class PipelineStream {
     }
     const { header, results } = read;
     for (const result of results) {
-      const operation = this.#open.get(result.id);
+      const operation = this.#open.take(result.id);
       // The call was cancelled or has timed out.
       if (operation === undefined) continue;
-      this.#open.delete(result.id);
       if (result.type === 'answer') operation.done({ type: 'answer', header, answer: result.answer, version: '' });
       else operation.done({ type: 'failure', failure: result.failure, retryDelayMs: result.retryDelayMs });
     }
@@ -163,7 +154,7 @@ export class PipelineStream {
 
   #cancel(operation: Operation): boolean {
     if (operation.cancelResend !== undefined) return operation.cancelResend();
-    if (!this.#open.delete(operation.id)) return operation.sent;
+    if (this.#open.take(operation.id) === undefined) return operation.sent;
     this.#endWhenIdle();
     if ((operation.sent || this.#awaitsConnection) && this.#open.size === 0) this.#owner.abandoned();
     return operation.sent;
@@ -206,9 +197,9 @@ export class PipelineStream {
     const now = performance.now();
     this.#deadlineAt = Infinity;
     let next = Infinity;
-    for (const operation of [...this.#open.values()]) {
+    for (const operation of this.#open.values()) {
       // The caller of an earlier operation may have closed the channel.
-      if (!this.#open.has(operation.id)) continue;
+      if (this.#open.get(operation.id) === undefined) continue;
       if (operation.deadline > now) {
         next = Math.min(next, operation.deadline);
         continue;
@@ -224,8 +215,8 @@ export class PipelineStream {
     this.#usable = false;
     clearTimeout(this.#idle);
     clearTimeout(this.#deadline);
-    const open = [...this.#open.values()];
-    this.#open.clear();
+    const open = this.#open.values();
+    for (const { id } of open) this.#open.take(id);
     this.#waiting = [];
     return open;
   }

@@ -13,6 +13,7 @@ import {
   UnexpectedAnswerError,
   UnreachableError,
 } from '../errors.js';
+import { Roster } from '../roster.js';
 import type { Timers } from '../runtime.js';
 import { type OpenChannel, type Reply, timeoutReason } from './channel.js';
 import { type Endpoint, Endpoints } from './endpoints.js';
@@ -79,7 +80,7 @@ const ROUND_PAUSE_MS = 100;
 export class Transport {
   readonly #ports: TransportPorts;
   readonly #endpoints: Endpoints;
-  readonly #open = new Set<(error: FencepostError) => void>();
+  readonly #open = new Roster<(error: FencepostError) => void>();
   #closed = false;
 
   constructor(endpoints: readonly string[], ports: TransportPorts) {
@@ -115,7 +116,7 @@ export class Transport {
   /** Fails every open call with CLOSED and closes the connections. */
   close(): void {
     this.#closed = true;
-    for (const cancel of [...this.#open]) cancel(closedError());
+    for (const cancel of this.#open.values()) cancel(closedError());
     for (const endpoint of this.#endpoints.all) endpoint.channel.close();
   }
 
@@ -126,14 +127,14 @@ export class Transport {
     const result = new Promise<CallOutcome<C>>((resolve) => {
       let stop: () => void = () => undefined;
       const end = (outcome: CallOutcome<C>): void => {
-        this.#open.delete(cancel);
+        membership.leave();
         resolve(outcome);
       };
       cancel = (error) => {
         stop();
         end(failed(error));
       };
-      this.#open.add(cancel);
+      const membership = this.#open.add(cancel);
       stop = begin(end);
     });
     return { result, cancel };
