@@ -20,6 +20,11 @@ export class FieldWriter {
   #start = 0;
   #at = 0;
 
+  /** The size of the current message so far, in bytes. */
+  get length(): number {
+    return this.#at - this.#start;
+  }
+
   /** Starts a message, and discards the bytes of an unfinished one. */
   clear(): void {
     this.#at = this.#start;
