@@ -1,5 +1,5 @@
 /**
- * Encodes the calls and responses of a pipeline field by field. This path handles tens of thousands of operations per
+ * Encodes the responses of a pipeline field by field. This path handles tens of thousands of operations per
  * second, and building a message object with `bigint`s for each would cost more than encoding it. A test checks these
  * encoders against the codecs of the unary calls.
  */
@@ -14,34 +14,6 @@ type Writer = protobuf.Writer;
 const VARINT = 0;
 const LENGTH_DELIMITED = 2;
 const MAX_UINT32 = 0xffff_ffff;
-
-/** Writes a call as the fields of its request message. */
-export function writeCall(to: Writer, call: PipelineCall): void {
-  switch (call.type) {
-    case 'acquire':
-      text(to, 1, call.domain);
-      text(to, 2, call.requestId);
-      text(to, 3, call.holder);
-      uint32(to, 4, call.ttlMs);
-      uint32(to, 5, call.waitMs);
-      metadata(to, 6, call.metadata);
-      uint32(to, 7, call.coolDownMs);
-      uint32(to, 8, call.slots);
-      int64(to, 9, call.seenRevision);
-      return;
-    case 'renew':
-      for (const lease of call.leases) ref(to, 1, lease);
-      return;
-    case 'release':
-      ref(to, 1, call.lease);
-      return;
-    case 'withdraw':
-      text(to, 1, call.domain);
-      text(to, 2, call.requestId);
-      return;
-  }
-  unreachable(call);
-}
 
 /** Writes the fields of a response message, without its header. */
 export function writeResponse(to: Writer, answer: Extract<Answer, { readonly type: PipelineCall['type'] }>): void {

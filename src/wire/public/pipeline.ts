@@ -1,18 +1,13 @@
 /**
  * The wire form of `LeaseService.Pipeline`, for server and client. One message holds many operations or many results.
- * The method is registered with raw bytes. This file builds the messages, and `pipeline-decode.ts` decodes them.
+ * The method is registered with raw bytes. This file builds the responses, `request-batch.ts` builds the requests,
+ * and `pipeline-decode.ts` decodes both.
  */
 import protobuf from 'protobufjs';
 import type { Header } from '../../base/api.js';
 import type { Failure } from '../../base/errors.js';
-import { begin, uint32, writeResponse, writeCall, writeFailure, writeHeader } from './pipeline-encode.js';
-import {
-  MAX_MESSAGE_OPERATIONS,
-  OPERATION_FIELDS,
-  type PipelineAnswer,
-  type PipelineCall,
-  RESULT_FIELDS,
-} from './pipeline-messages.js';
+import { begin, uint32, writeResponse, writeFailure, writeHeader } from './pipeline-encode.js';
+import { type PipelineAnswer, RESULT_FIELDS } from './pipeline-messages.js';
 
 /** A batch is full at this size. One more operation still leaves it far below the message size limit. */
 const MESSAGE_BYTES = 256 * 1024;
@@ -34,40 +29,6 @@ export const PIPELINE_METHOD = {
   responseSerialize: asIs,
   responseDeserialize: asIs,
 } as const;
-
-/** Gathers operations for one PipelineRequest. */
-export class RequestBatch {
-  readonly #writer = protobuf.Writer.create();
-  #count = 0;
-
-  /** The number of operations in the batch. */
-  get count(): number {
-    return this.#count;
-  }
-
-  /** Whether the caller should {@link finish} the batch before adding more. */
-  get full(): boolean {
-    return this.#count >= MAX_MESSAGE_OPERATIONS || this.#writer.len >= MESSAGE_BYTES;
-  }
-
-  /** Adds an operation. `timeoutMs` must be a positive integer. */
-  add(id: number, timeoutMs: number, call: PipelineCall): void {
-    const writer = this.#writer;
-    this.#count++;
-    begin(writer, 1);
-    uint32(writer, 1, id);
-    uint32(writer, 2, timeoutMs);
-    begin(writer, OPERATION_FIELDS[call.type]);
-    writeCall(writer, call);
-    writer.ldelim().ldelim();
-  }
-
-  /** Returns the encoded message and empties the batch. */
-  finish(): Buffer {
-    this.#count = 0;
-    return finished(this.#writer);
-  }
-}
 
 /** Gathers results for one PipelineResponse. */
 export class ResponseBatch {

@@ -4,7 +4,8 @@ import type { Domain, RequestId } from '../../../src/base/ids.js';
 import type { Revision } from '../../../src/base/revision.js';
 import { type PipelineResult, readResults } from '../../../src/wire/public/pipeline-decode.js';
 import type { PipelineCall } from '../../../src/wire/public/pipeline-messages.js';
-import { PIPELINE_METHOD, RequestBatch } from '../../../src/wire/public/pipeline.js';
+import { PIPELINE_METHOD } from '../../../src/wire/public/pipeline.js';
+import { RequestBatch } from '../../../src/wire/public/request-batch.js';
 import { until } from '../../support/until.js';
 import { atEnd, clientOf } from '../kit.js';
 

@@ -3,9 +3,10 @@ import protobuf from 'protobufjs';
 import { describe, expect, it } from 'vitest';
 import { ERRORS, failure, type Reason } from '../../../src/base/errors.js';
 import type { Revision } from '../../../src/base/revision.js';
+import { FieldWriter } from '../../../src/wire/codec/writer.js';
 import { encodeRequest, encodeResponse, decodeRequest, decodeResponse } from '../../../src/wire/public/messages.js';
 import { readOperations, readResults, UnreadablePipeline } from '../../../src/wire/public/pipeline-decode.js';
-import { writeResponse, writeCall } from '../../../src/wire/public/pipeline-encode.js';
+import { writeResponse } from '../../../src/wire/public/pipeline-encode.js';
 import {
   OPERATION_FIELDS,
   PIPELINE_CALLS,
@@ -13,12 +14,8 @@ import {
   type PipelineAnswer,
   type PipelineCall,
 } from '../../../src/wire/public/pipeline-messages.js';
-import {
-  type OperationOutcome,
-  PIPELINE_METHOD,
-  RequestBatch,
-  ResponseBatch,
-} from '../../../src/wire/public/pipeline.js';
+import { type OperationOutcome, PIPELINE_METHOD, ResponseBatch } from '../../../src/wire/public/pipeline.js';
+import { RequestBatch, writeCall } from '../../../src/wire/public/request-batch.js';
 import { requestOf } from '../../../src/wire/public/request-encode.js';
 import { parseRequest } from '../../../src/wire/public/request-parse.js';
 import { responseOf } from '../../../src/wire/public/response-encode.js';
@@ -85,9 +82,9 @@ describe('operations', () => {
   it('are encoded like unary calls', () => {
     fc.assert(
       fc.property(pipelineCall, (made) => {
-        const bytes = written((to) => {
-          writeCall(to, made);
-        });
+        const writer = new FieldWriter();
+        writeCall(writer, made);
+        const bytes = writer.take();
         const { type, message } = requestOf(made);
         expect(decodeRequest(type, bytes)).toEqual(decodeRequest(type, encodeRequest(type, message as never)));
       }),
