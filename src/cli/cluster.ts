@@ -1,5 +1,5 @@
 import type { Call, Header } from '../base/api.js';
-import type { ResponseTo } from '../client/rpc/retry.js';
+import type { ResponseTo } from '../client/rpc/open-call.js';
 import type { Observation } from '../client/watch/observe.js';
 
 /** A response and its header. */

@@ -2,7 +2,7 @@ import type { Call } from '../base/api.js';
 import { observeSettings } from '../client/options.js';
 import { createPorts } from '../client/ports.js';
 import { ReconnectingChannel } from '../client/rpc/reconnecting-channel.js';
-import type { OpenCall } from '../client/rpc/retry.js';
+import type { OpenCall } from '../client/rpc/open-call.js';
 import type { TlsOptions } from '../client/rpc/tls-files.js';
 import { securityOf } from '../client/rpc/tls.js';
 import { openGrpcChannel } from '../client/rpc/unary-channel.js';

@@ -24,7 +24,8 @@ import {
 } from './options.js';
 import { createPorts } from './ports.js';
 import type { OpenChannel } from './rpc/channel.js';
-import type { CallOutcome, ResponseTo, Transport } from './rpc/retry.js';
+import type { CallOutcome, ResponseTo } from './rpc/open-call.js';
+import type { Transport } from './rpc/retry.js';
 import type { Runtime } from './runtime.js';
 import {
   domainInfo,

@@ -6,7 +6,7 @@ import type { Cluster } from '../../src/cli/cluster.js';
 import type { Io } from '../../src/cli/io.js';
 import { runProgram } from '../../src/cli/program.js';
 import { errorWith, type FencepostError } from '../../src/client/errors.js';
-import type { ResponseTo } from '../../src/client/rpc/retry.js';
+import type { ResponseTo } from '../../src/client/rpc/open-call.js';
 import type { Observation } from '../../src/client/watch/observe.js';
 
 export const TOKEN = '1796000000000041';

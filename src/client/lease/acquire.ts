@@ -18,7 +18,8 @@ import {
 import type { LazyAbort } from '../lazy-abort.js';
 import type { AcquireSettings } from '../options.js';
 import { pause } from '../pause.js';
-import type { CallOutcome, OpenCall, Transport } from '../rpc/retry.js';
+import type { CallOutcome, OpenCall } from '../rpc/open-call.js';
+import type { Transport } from '../rpc/retry.js';
 import type { Runtime } from '../runtime.js';
 import { leftMs } from './deadline.js';
 import type { FirstHeader } from './first-header.js';

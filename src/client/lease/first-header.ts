@@ -3,7 +3,8 @@ import type { GetCall } from '../../base/api.js';
 import type { Domain } from '../../base/ids.js';
 import { ZERO_REVISION } from '../../base/revision.js';
 import type { FencepostError } from '../errors.js';
-import type { CallOutcome, OpenCall, Transport } from '../rpc/retry.js';
+import type { CallOutcome, OpenCall } from '../rpc/open-call.js';
+import type { Transport } from '../rpc/retry.js';
 
 /** One caller's view of the shared read. */
 export interface HeaderRead extends OpenCall<GetCall> {

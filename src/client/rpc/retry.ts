@@ -2,7 +2,7 @@
  * Retries a call across endpoints until its deadline, if the error table allows it. Every attempt sends the same call,
  * so a retry keeps its request id. `endpoints.ts` chooses the endpoint for each attempt.
  */
-import type { Answer, Call, Header } from '../../base/api.js';
+import type { Answer, Call } from '../../base/api.js';
 import { ERRORS } from '../../base/errors.js';
 import { type Revision, ZERO_REVISION } from '../../base/revision.js';
 import type { Moment, Timeline } from '../clock.js';
@@ -18,43 +18,7 @@ import type { Timers } from '../runtime.js';
 import { type OpenChannel, type Reply, timeoutReason } from './channel.js';
 import { type Endpoint, Endpoints } from './endpoints.js';
 import { FailedAttempts } from './failed-attempts.js';
-
-/** The response type of a call. */
-export type ResponseTo<C extends Call> = Extract<Answer, { readonly type: C['type'] }>;
-
-/** A call that succeeded. */
-export interface Succeeded<C extends Call> {
-  readonly type: 'answer';
-  readonly answer: ResponseTo<C>;
-  /** Undefined for the few responses that have no header. */
-  readonly header: Header | undefined;
-  /** The time just before the successful attempt was sent. */
-  readonly sentAt: Moment;
-  /** The node's version. It is empty except in a status response. */
-  readonly version: string;
-  /** Whether an earlier attempt of the call has an unknown outcome, and so may still take effect. */
-  readonly earlierUnknown: boolean;
-}
-
-/** A call that failed. */
-export interface Failed {
-  readonly type: 'failed';
-  /** The error. Its `outcome` is `unknown` if the outcome of any attempt is unknown. */
-  readonly error: FencepostError;
-  /** The value of the `fencepost-revision` trailer (see `Failure`), or 0 if there was none. */
-  readonly revision: Revision;
-}
-
-/** The result of a call after all its retries. */
-export type CallOutcome<C extends Call> = Succeeded<C> | Failed;
-
-/** A call in flight. */
-export interface OpenCall<C extends Call> {
-  /** Never rejects. */
-  readonly result: Promise<CallOutcome<C>>;
-  /** Fails the call with `error` at once, and ignores any later response. Has no effect on a finished call. */
-  cancel(error: FencepostError): void;
-}
+import { failed, type OpenCall, PendingCall, type ResponseTo, type Succeeded } from './open-call.js';
 
 /** The dependencies of the {@link Transport}. */
 export interface TransportPorts {
@@ -63,6 +27,19 @@ export interface TransportPorts {
   /** Uniform in [0, 1). */
   random(): number;
   readonly open: OpenChannel;
+}
+
+/** The state of one call's attempts. */
+interface Run<C extends Call> {
+  readonly call: C;
+  readonly pending: PendingCall<C>;
+  /** The call's deadline on the monotonic clock. */
+  readonly endsAtMs: number;
+  attempts: number;
+  /** The timeout of the next retry, in milliseconds. */
+  attemptMs: number;
+  /** Undefined until an attempt fails. */
+  failures: FailedAttempts | undefined;
 }
 
 /** The initial timeout of an attempt, in milliseconds. It doubles after a failure that took at least half of it. */
@@ -80,7 +57,7 @@ const ROUND_PAUSE_MS = 100;
 export class Transport {
   readonly #ports: TransportPorts;
   readonly #endpoints: Endpoints;
-  readonly #open = new Roster<(error: FencepostError) => void>();
+  readonly #open = new Roster<Pick<OpenCall<Call>, 'cancel'>>();
   #closed = false;
 
   constructor(endpoints: readonly string[], ports: TransportPorts) {
@@ -98,101 +75,75 @@ export class Transport {
 
   /** Makes a call, with retries for up to `timeoutMs`. `firstAttemptMs` gives a long poll a longer first attempt. */
   call<C extends Call>(call: C, timeoutMs: number, firstAttemptMs = FIRST_ATTEMPT_MS): OpenCall<C> {
-    return this.#start((end) => this.#run(call, timeoutMs, firstAttemptMs, end));
+    if (this.#closed) return closedCall();
+    const pending = new PendingCall<C>(this.#open);
+    const nowMs = this.#nowMs();
+    const endsAtMs = nowMs + timeoutMs;
+    const run = { call, pending, endsAtMs, attempts: 0, attemptMs: FIRST_ATTEMPT_MS, failures: undefined };
+    this.#attempt(run, firstAttemptMs, nowMs);
+    return pending;
   }
 
   /** Makes a single attempt, at `address` if it is given, and otherwise at the preferred endpoint. */
   once<C extends Call>(call: C, timeoutMs: number, address?: string): OpenCall<C> {
-    return this.#start((end) => {
-      const endpoint =
-        this.#endpoints.all.find((candidate) => candidate.address === address) ?? this.#endpoints.choose(this.#nowMs());
-      return this.#send(endpoint, call, timeoutMs, (reply, sentAt) => {
-        const verdict = this.#classify(call, endpoint, reply, sentAt);
-        end(verdict.type === 'answer' ? verdict : failed(verdict.error));
-      });
+    if (this.#closed) return closedCall();
+    const pending = new PendingCall<C>(this.#open);
+    const endpoint =
+      this.#endpoints.all.find((candidate) => candidate.address === address) ?? this.#endpoints.choose(this.#nowMs());
+    pending.stop = this.#send(endpoint, call, timeoutMs, (reply, sentAt) => {
+      const verdict = this.#classify(call, endpoint, reply, sentAt);
+      pending.end(verdict.type === 'answer' ? verdict : failed(verdict.error));
     });
+    return pending;
   }
 
   /** Fails every open call with CLOSED and closes the connections. */
   close(): void {
     this.#closed = true;
-    for (const cancel of this.#open.values()) cancel(closedError());
+    for (const open of this.#open.values()) open.cancel(closedError());
     for (const endpoint of this.#endpoints.all) endpoint.channel.close();
   }
 
-  /** `begin` starts the work and returns a function that stops it. The work calls `end` at most once. */
-  #start<C extends Call>(begin: (end: (outcome: CallOutcome<C>) => void) => () => void): OpenCall<C> {
-    if (this.#closed) return { result: Promise.resolve(failed(closedError())), cancel: () => undefined };
-    let cancel: (error: FencepostError) => void = () => undefined;
-    const result = new Promise<CallOutcome<C>>((resolve) => {
-      let stop: () => void = () => undefined;
-      const end = (outcome: CallOutcome<C>): void => {
-        membership.leave();
-        resolve(outcome);
-      };
-      cancel = (error) => {
-        stop();
-        end(failed(error));
-      };
-      const membership = this.#open.add(cancel);
-      stop = begin(end);
+  #attempt<C extends Call>(run: Run<C>, timeoutMs: number, nowMs: number): void {
+    const leftMs = run.endsAtMs - nowMs;
+    const limitMs = Math.min(timeoutMs, leftMs);
+    const endpoint = this.#endpoints.choose(nowMs);
+    run.attempts++;
+    run.pending.stop = this.#send(endpoint, run.call, limitMs, (reply, sentAt) => {
+      const verdict = this.#classify(run.call, endpoint, reply, sentAt);
+      if (verdict.type === 'answer') {
+        run.pending.end(run.failures?.unknown === true ? { ...verdict, earlierUnknown: true } : verdict);
+        return;
+      }
+      const failures = (run.failures ??= new FailedAttempts(this.#endpoints.all.length));
+      const error =
+        reply.type === 'noResponse'
+          ? failures.addNoResponse(endpoint, verdict.error, limitMs === leftMs)
+          : failures.addResponse(endpoint, verdict.error);
+      if (verdict.type === 'stop' || failures.allWrong) {
+        run.pending.end(failed(failures.withOutcome(error), verdict.revision));
+        return;
+      }
+      // Lengthen the timeout, so that retries do not add load to a cluster that is already slow.
+      if (this.#nowMs() - sentAt.monotonicMs >= limitMs / 2 && limitMs <= run.attemptMs) {
+        run.attemptMs = Math.min(run.attemptMs * 2, MAX_ATTEMPT_MS);
+      }
+      this.#retry(run, verdict.delayMs, failures.withOutcome(failures.mostInformative(error)));
     });
-    return { result, cancel };
   }
 
-  #run<C extends Call>(
-    call: C,
-    timeoutMs: number,
-    firstAttemptMs: number,
-    end: (outcome: CallOutcome<C>) => void,
-  ): () => void {
-    const startMs = this.#nowMs();
-    const endsAtMs = startMs + timeoutMs;
-    let attempts = 0;
-    let attemptMs = FIRST_ATTEMPT_MS;
-    let failures: FailedAttempts | undefined;
-    let stop: () => void = () => undefined;
-    const attempt = (nowMs: number): void => {
-      const leftMs = endsAtMs - nowMs;
-      attempts++;
-      const endpoint = this.#endpoints.choose(nowMs);
-      const limitMs = Math.min(attempts === 1 ? firstAttemptMs : attemptMs, leftMs);
-      stop = this.#send(endpoint, call, limitMs, (reply, sentAt) => {
-        const verdict = this.#classify(call, endpoint, reply, sentAt);
-        if (verdict.type === 'answer') {
-          end(failures?.unknown === true ? { ...verdict, earlierUnknown: true } : verdict);
-          return;
-        }
-        const all = (failures ??= new FailedAttempts(this.#endpoints.all.length));
-        const error =
-          reply.type === 'noResponse'
-            ? all.addNoResponse(endpoint, verdict.error, limitMs === leftMs)
-            : all.addResponse(endpoint, verdict.error);
-        if (verdict.type === 'stop' || all.allWrong) {
-          end({ type: 'failed', error: all.withOutcome(error), revision: verdict.revision });
-          return;
-        }
-        // Lengthen the timeout, so that retries do not add load to a cluster that is already slow.
-        if (this.#nowMs() - sentAt.monotonicMs >= limitMs / 2 && limitMs <= attemptMs) {
-          attemptMs = Math.min(attemptMs * 2, MAX_ATTEMPT_MS);
-        }
-        const giveUp = (): void => {
-          end(failed(all.withOutcome(all.mostInformative(error))));
-        };
-        const retry = (): void => {
-          const retryAtMs = this.#nowMs();
-          if (endsAtMs - retryAtMs < MIN_ATTEMPT_MS) giveUp();
-          else attempt(retryAtMs);
-        };
-        const pauseMs = this.#pauseMs(verdict.delayMs, attempts);
-        if (this.#nowMs() + pauseMs > endsAtMs - MIN_ATTEMPT_MS) giveUp();
-        else stop = this.#ports.timers.set(pauseMs, retry);
-      });
-    };
-    attempt(startMs);
-    return () => {
-      stop();
-    };
+  /** Makes the next attempt after a pause, or fails the call with `error` if too little time is left. */
+  #retry<C extends Call>(run: Run<C>, requestedMs: number, error: FencepostError): void {
+    const pauseMs = this.#pauseMs(requestedMs, run.attempts);
+    if (this.#nowMs() + pauseMs > run.endsAtMs - MIN_ATTEMPT_MS) {
+      run.pending.end(failed(error));
+      return;
+    }
+    run.pending.stop = this.#ports.timers.set(pauseMs, () => {
+      const nowMs = this.#nowMs();
+      if (run.endsAtMs - nowMs < MIN_ATTEMPT_MS) run.pending.end(failed(error));
+      else this.#attempt(run, run.attemptMs, nowMs);
+    });
   }
 
   /** A node's retry delay applies to that node, so it is capped until each endpoint could have been tried once. */
@@ -304,8 +255,8 @@ function isSafeToRetry(call: Call): boolean {
   }
 }
 
-function failed(error: FencepostError): Failed {
-  return { type: 'failed', error, revision: ZERO_REVISION };
+function closedCall<C extends Call>(): OpenCall<C> {
+  return { result: Promise.resolve(failed(closedError())), cancel: () => undefined };
 }
 
 function closedError(): FencepostError {

@@ -4,7 +4,8 @@ import type { Domain, NodeId } from '../../../src/base/ids.js';
 import type { Revision } from '../../../src/base/revision.js';
 import { Timeline } from '../../../src/client/clock.js';
 import { AbortedError, type FencepostError } from '../../../src/client/errors.js';
-import { type CallOutcome, type OpenCall, Transport } from '../../../src/client/rpc/retry.js';
+import type { CallOutcome, OpenCall } from '../../../src/client/rpc/open-call.js';
+import { Transport } from '../../../src/client/rpc/retry.js';
 import type { Timers } from '../../../src/client/runtime.js';
 import { domainAnswer } from '../../support/answers.js';
 import {
