@@ -46,11 +46,7 @@ describe('the main export', () => {
   });
 
   it('loads only the gRPC and protobuf packages', () => {
-    expect(graph.packages.filter((name) => !name.startsWith('node:'))).toEqual([
-      '@grpc/grpc-js',
-      '@grpc/proto-loader',
-      'protobufjs',
-    ]);
+    expect(graph.packages.filter((name) => !name.startsWith('node:'))).toEqual(['@grpc/grpc-js', 'protobufjs']);
   });
 });
 

@@ -2,11 +2,9 @@
  * Counts the elements of a request before it is decoded. An empty element takes two bytes on the wire, so a request of
  * 1 MiB could otherwise make the decoder build half a million objects.
  */
-import { join } from 'node:path';
 import protobuf from 'protobufjs';
 import { MAX_METADATA_BYTES, MAX_PREFIX_QUOTAS, MAX_RENEW_LEASES } from '../../base/limits.js';
 import { PREFIX_COUNT_RULE } from '../../base/shared-limits.js';
-import { PROTO_DIRECTORY } from './proto-path.js';
 
 interface ListLimit {
   readonly max: number;
@@ -63,23 +61,6 @@ export function densityProblem(elements: number, bytes: number): string | undefi
 export function elementsProblem(type: protobuf.Type, bytes: Uint8Array): string | undefined {
   const { elements, problem } = countElements(type, protobuf.Reader.create(bytes), bytes.length);
   return problem ?? densityProblem(elements, bytes.length);
-}
-
-let root: protobuf.Root | undefined;
-const requestTypes = new Map<string, protobuf.Type>();
-
-/** Returns the request type of the method at a gRPC path. The files load on first use, so a client never loads them. */
-export function requestTypeOf(path: string): protobuf.Type {
-  const known = requestTypes.get(path);
-  if (known !== undefined) return known;
-  if (root === undefined) {
-    const files = ['lease.proto', 'cluster.proto'].map((name) => join(PROTO_DIRECTORY, 'fencepost/v1', name));
-    root = protobuf.loadSync(files);
-    root.resolveAll();
-  }
-  const type = root.lookupType(`fencepost.v1.${path.slice(path.lastIndexOf('/') + 1)}Request`);
-  requestTypes.set(path, type);
-  return type;
 }
 
 /** A table for skipping a message's fields, by field number. Asking protobufjs for each element would be slow. */

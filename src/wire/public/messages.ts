@@ -1,18 +1,20 @@
-/** Encodes and decodes the public API's messages with `@grpc/proto-loader`. The files load once at process start. */
-import { loadSync, type MethodDefinition, type ServiceDefinition } from '@grpc/proto-loader';
+/** Encodes and decodes the public API's messages with `protobufjs`, in the form that `types.ts` describes. */
 import protobuf from 'protobufjs';
 import { assert } from '../../base/assert.js';
-import { PROTO_DIRECTORY } from './proto-path.js';
+import { DESCRIPTOR } from './descriptor.js';
 import type { CallType, RequestMessages, ResponseMessages } from './types.js';
 
-const definition = loadSync(['fencepost/v1/lease.proto', 'fencepost/v1/cluster.proto'], {
-  includeDirs: [PROTO_DIRECTORY],
-  keepCase: false,
-  longs: BigInt,
-  enums: String,
-  defaults: true,
-  oneofs: true,
-});
+/** The types and services of the public API. */
+export const PUBLIC_ROOT = protobuf.Root.fromJSON(DESCRIPTOR);
+
+const CONVERSION: protobuf.IConversionOptions = { longs: BigInt, enums: String, defaults: true, oneofs: true };
+
+/** A method's gRPC path and message types. */
+interface Method {
+  readonly path: string;
+  readonly request: protobuf.Type;
+  readonly response: protobuf.Type;
+}
 
 /** The service and method of each call, as named in the `.proto` files. */
 const METHODS = {
@@ -38,24 +40,29 @@ export function pathOf(type: CallType): string {
   return loaded(type).path;
 }
 
+/** Returns the type of the call's request message. */
+export function requestTypeOf(type: CallType): protobuf.Type {
+  return loaded(type).request;
+}
+
 /** Encodes a request message. */
 export function encodeRequest<T extends CallType>(type: T, message: RequestMessages[T]): Buffer {
-  return loaded(type).requestSerialize(message);
+  return encode(loaded(type).request, message);
 }
 
 /** Decodes a request message. Throws for malformed bytes. */
 export function decodeRequest<T extends CallType>(type: T, bytes: Uint8Array): RequestMessages[T] {
-  return loaded(type).requestDeserialize(strict(bytes)) as RequestMessages[T];
+  return decode(loaded(type).request, bytes) as RequestMessages[T];
 }
 
 /** Encodes a response message. */
 export function encodeResponse<T extends CallType>(type: T, message: ResponseMessages[T]): Buffer {
-  return loaded(type).responseSerialize(message);
+  return encode(loaded(type).response, message);
 }
 
 /** Decodes a response message. Throws for malformed bytes. */
 export function decodeResponse<T extends CallType>(type: T, bytes: Uint8Array): ResponseMessages[T] {
-  return loaded(type).responseDeserialize(strict(bytes)) as ResponseMessages[T];
+  return decode(loaded(type).response, bytes) as ResponseMessages[T];
 }
 
 /** The path and codecs of a server-streaming method. The decoders throw for malformed bytes. */
@@ -75,29 +82,40 @@ export function streamMessages<Request extends object, Response extends object>(
   const found = find(service, method);
   return {
     path: found.path,
-    encodeRequest: (message) => found.requestSerialize(message),
-    decodeRequest: (bytes) => found.requestDeserialize(strict(bytes)) as Request,
-    encodeResponse: (message) => found.responseSerialize(message),
-    decodeResponse: (bytes) => found.responseDeserialize(strict(bytes)) as Response,
+    encodeRequest: (message) => encode(found.request, message),
+    decodeRequest: (bytes) => decode(found.request, bytes) as Request,
+    encodeResponse: (message) => encode(found.response, message),
+    decodeResponse: (bytes) => decode(found.response, bytes) as Response,
   };
 }
 
-function loaded(type: CallType): MethodDefinition<object, object> {
+function loaded(type: CallType): Method {
   const method = definitions.get(type);
   assert(method !== undefined, () => `no method for the call ${type}`);
   return method;
 }
 
-function definitionOf(type: CallType): MethodDefinition<object, object> {
+function definitionOf(type: CallType): Method {
   const [service, method] = METHODS[type];
   return find(service, method);
 }
 
-function find(service: string, method: string): MethodDefinition<object, object> {
-  // proto-loader's types do not distinguish services from messages. Callers pass only service names.
-  const found = (definition[`fencepost.v1.${service}`] as ServiceDefinition | undefined)?.[method];
-  assert(found !== undefined, () => `the files in ${PROTO_DIRECTORY} have no method ${service}.${method}`);
-  return found;
+function find(service: string, method: string): Method {
+  const found = PUBLIC_ROOT.lookupService(`fencepost.v1.${service}`).methods[method];
+  const request = found?.resolvedRequestType;
+  const response = found?.resolvedResponseType;
+  assert(request != null && response != null, () => `the descriptor has no method ${service}.${method}`);
+  return { path: `/fencepost.v1.${service}/${method}`, request, response };
+}
+
+function encode(type: protobuf.Type, message: object): Buffer {
+  // In Node.js, the writer returns a Buffer.
+  return type.encode(type.fromObject(message)).finish() as Buffer;
+}
+
+function decode(type: protobuf.Type, bytes: Uint8Array): unknown {
+  const buffer = Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  return type.toObject(type.decode(new StrictReader(buffer)), CONVERSION);
 }
 
 /**
@@ -112,10 +130,4 @@ export class StrictReader extends protobuf.BufferReader {
     this.pos = start;
     return super.string();
   }
-}
-
-/** proto-loader's decoders pass their argument unchanged to protobufjs, which accepts a reader in place of a Buffer. */
-function strict(bytes: Uint8Array): Buffer {
-  const buffer = Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  return new StrictReader(buffer) as unknown as Buffer;
 }

@@ -4,8 +4,8 @@
  * in the `.proto` files is not registered and fails with UNIMPLEMENTED.
  */
 import type { Call, GetAnswer } from '../../base/api.js';
-import { elementsProblem, requestTypeOf } from './elements.js';
-import { decodeRequest, decodeResponse, encodeRequest, encodeResponse, pathOf } from './messages.js';
+import { elementsProblem } from './elements.js';
+import { decodeRequest, decodeResponse, encodeRequest, encodeResponse, pathOf, requestTypeOf } from './messages.js';
 import { requestOf } from './request-encode.js';
 import { readResponse } from './response-decode.js';
 import { type PublicResponse, responseOf } from './response-encode.js';
@@ -110,7 +110,7 @@ function readGetResponse(bytes: Buffer): PublicResponse {
 
 function tryDecodeRequest(type: CallType, bytes: Buffer): WireRequest {
   try {
-    const problem = elementsProblem(requestTypeOf(pathOf(type)), bytes);
+    const problem = elementsProblem(requestTypeOf(type), bytes);
     if (problem !== undefined) return { type, message: undefined, problem };
     return { type, message: decodeRequest(type, bytes) } as WireRequest;
   } catch {

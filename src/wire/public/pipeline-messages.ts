@@ -1,9 +1,8 @@
-/** The `protobufjs` types, field numbers and enum numbers of pipeline messages, loaded once at process start. */
-import { join } from 'node:path';
-import protobuf from 'protobufjs';
+/** The `protobufjs` types, field numbers and enum numbers of pipeline messages. */
+import type protobuf from 'protobufjs';
 import type { Answer, Call, EndReason, NotGrantedReason } from '../../base/api.js';
 import { assert } from '../../base/assert.js';
-import { PROTO_DIRECTORY } from './proto-path.js';
+import { PUBLIC_ROOT } from './messages.js';
 import { END_REASONS, NOT_GRANTED_REASONS } from './response-encode.js';
 
 /** A call that a pipeline can carry. */
@@ -33,18 +32,13 @@ export const RESULT_FIELDS: Readonly<Record<PipelineCall['type'] | 'error', numb
   error: 6,
 };
 
-const root = new protobuf.Root();
-// The file imports nothing.
-root.loadSync(join(PROTO_DIRECTORY, 'fencepost/v1/lease.proto'));
-root.resolveAll();
-
 /** An element of a PipelineRequest. */
-export const PIPELINE_OPERATION = root.lookupType('fencepost.v1.Operation');
+export const PIPELINE_OPERATION = PUBLIC_ROOT.lookupType('fencepost.v1.Operation');
 /** PipelineResponse. */
-export const PIPELINE_RESPONSE = root.lookupType('fencepost.v1.PipelineResponse');
+export const PIPELINE_RESPONSE = PUBLIC_ROOT.lookupType('fencepost.v1.PipelineResponse');
 
-const END_REASON = root.lookupEnum('fencepost.v1.EndReason');
-const NOT_GRANTED_REASON = root.lookupEnum('fencepost.v1.NotGrantedReason');
+const END_REASON = PUBLIC_ROOT.lookupEnum('fencepost.v1.EndReason');
+const NOT_GRANTED_REASON = PUBLIC_ROOT.lookupEnum('fencepost.v1.NotGrantedReason');
 const END_REASON_NUMBERS = numbersOf(END_REASONS, END_REASON);
 const NOT_GRANTED_NUMBERS = numbersOf(NOT_GRANTED_REASONS, NOT_GRANTED_REASON);
 

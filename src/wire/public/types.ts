@@ -1,5 +1,5 @@
 /**
- * The messages of `proto/fencepost/v1` as proto-loader decodes them. A 64-bit integer is a `bigint`. An enum value is
+ * The messages of `proto/fencepost/v1` as `messages.ts` decodes them. A 64-bit integer is a `bigint`. An enum value is
  * its name, or a number if this version does not know it. An unset message is null. An unset oneof field is absent,
  * and the oneof's own property names the field that is set. A test checks these types against the `.proto` files.
  */
@@ -9,7 +9,7 @@ import type { Call } from '../../base/api.js';
 export type CallType = Call['type'];
 /** The name of an enum value, or its number if it comes from a newer version. */
 export type WireEnum = string | number;
-/** An `int64`. proto-loader returns a `bigint`; the pipeline decoder returns a number if that is exact. */
+/** An `int64`. `messages.ts` returns a `bigint`; the pipeline decoder returns a number if that is exact. */
 export type WireInt64 = bigint | number;
 
 /** LeaseRef. */

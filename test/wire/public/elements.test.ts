@@ -1,8 +1,8 @@
 /** Requests with too many elements are rejected before the decoder sees them. */
 import protobuf from 'protobufjs';
 import { afterEach, describe, expect, it } from 'vitest';
-import { LIST_LIMITS, requestTypeOf } from '../../../src/wire/public/elements.js';
-import { StrictReader } from '../../../src/wire/public/messages.js';
+import { LIST_LIMITS } from '../../../src/wire/public/elements.js';
+import { PUBLIC_ROOT, StrictReader } from '../../../src/wire/public/messages.js';
 import { METHOD_OF } from '../../../src/wire/public/methods.js';
 import { readOperations } from '../../../src/wire/public/pipeline-decode.js';
 import { PIPELINE_METHOD } from '../../../src/wire/public/pipeline.js';
@@ -95,7 +95,9 @@ it('every repeated or map field of a request has a limit', () => {
       else if (resolvedType === null) expect(['string', 'uint32', 'int64', 'bool']).toContain(scalar);
     }
   };
-  for (const { path } of [...Object.values(METHOD_OF), PIPELINE_METHOD]) visit(requestTypeOf(path));
+  for (const { path } of [...Object.values(METHOD_OF), PIPELINE_METHOD]) {
+    visit(PUBLIC_ROOT.lookupType(`fencepost.v1.${path.slice(path.lastIndexOf('/') + 1)}Request`));
+  }
   const expected = [...Object.keys(LIST_LIMITS), 'PipelineRequest'];
   expect([...lists].map((name) => name.split('.')[0]).sort()).toEqual(expected.sort());
 });
