@@ -3,6 +3,17 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { checkNode, install, root } from '../prepare.js';
 
+/** Vite's runner evaluates only ES modules, so this plugin lets Node load a `.cjs` file. */
+const COMMON_JS = {
+  name: 'common-js',
+  /** @param {string} id */
+  load(id) {
+    if (!id.endsWith('.cjs')) return undefined;
+    const path = JSON.stringify(id);
+    return `import { createRequire } from 'node:module'; export default createRequire(${path})(${path});`;
+  },
+};
+
 /**
  * Calls the module's `main(args, say)` and uses its result as the exit code of this process. The exit code is 2 if
  * the arguments are invalid.
@@ -15,7 +26,7 @@ export async function runTypeScript(path) {
   process.chdir(root);
   const { runnerImport } = await import('vite');
   // Node 20 has no `await using`, so the compiler must rewrite it.
-  const config = { oxc: { target: 'node20' } };
+  const config = { oxc: { target: 'node20' }, plugins: [COMMON_JS] };
   /** @type {{ module: { main: (args: readonly string[], say: (line: string) => void) => Promise<number> } }} */
   const { module } = await runnerImport(join(root, path), config);
   try {

@@ -254,7 +254,11 @@ async function confirmGrant(
 }
 
 /** Reads a response header, so that the client's first request id also has a `seenRevision`. See `FirstHeader`. */
-async function readHeader(ports: AcquirePorts, { settings, abort, retrying }: Acquisition, waitedMs: () => number): Promise<void> {
+async function readHeader(
+  ports: AcquirePorts,
+  { settings, abort, retrying }: Acquisition,
+  waitedMs: () => number,
+): Promise<void> {
   const { domain, waitMs } = settings;
   const limitMs = Math.max(ports.callTimeoutMs, waitMs);
   for (;;) {

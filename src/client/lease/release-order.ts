@@ -66,12 +66,7 @@ export class ReleaseOrder {
     for (const deferred of release.waiting ?? []) if (--deferred.releases === 0) deferred.start();
   }
 
-  #defer(
-    earlier: readonly Release[],
-    call: Call,
-    timeoutMs: number,
-    done: (reply: Reply) => void,
-  ): () => boolean {
+  #defer(earlier: readonly Release[], call: Call, timeoutMs: number, done: (reply: Reply) => void): () => boolean {
     const deadline = performance.now() + timeoutMs;
     let cancel: (() => boolean) | undefined;
     const leave = (): void => {

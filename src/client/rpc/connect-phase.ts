@@ -1,5 +1,6 @@
 /** Tracks the phase of a connection attempt. grpc-js reports all phases as CONNECTING. */
-import { ChannelCredentials, type experimental } from '@grpc/grpc-js';
+import type { ChannelCredentials, experimental } from '@grpc/grpc-js';
+import { customCredentials } from './credentials.js';
 
 /** The phases, in chronological order. */
 const PHASES = ['DNS lookup', 'TCP connect', 'TLS handshake', 'HTTP/2 handshake'] as const;
@@ -13,16 +14,18 @@ export function furthest(phases: readonly Phase[]): Phase {
 }
 
 /**
- * Credentials that observe the phases, since grpc-js calls its credentials between them. grpc-js makes one connector
+ * Observes the phases through the credentials, since grpc-js calls them between the phases. grpc-js makes one connector
  * for each resolved address, calls `waitForReady` before the TCP connect, and calls `connect` after it.
  */
-export class PhaseTracker extends ChannelCredentials {
-  readonly #inner: ChannelCredentials;
+export class PhaseTracker {
+  /** The credentials to connect with. They wrap those that the constructor got. */
+  readonly credentials: ChannelCredentials;
   readonly #phases = new Map<experimental.SecureConnector, Phase>();
 
   constructor(inner: ChannelCredentials) {
-    super();
-    this.#inner = inner;
+    this.credentials = customCredentials(inner._isSecure(), (...parameters) =>
+      this.#track(inner._createSecureConnector(...parameters)),
+    );
   }
 
   /** The phase of the address that has come furthest. */
@@ -30,18 +33,7 @@ export class PhaseTracker extends ChannelCredentials {
     return furthest([...this.#phases.values()]);
   }
 
-  override _isSecure(): boolean {
-    return this.#inner._isSecure();
-  }
-
-  override _equals(other: ChannelCredentials): boolean {
-    return this === other;
-  }
-
-  override _createSecureConnector(
-    ...parameters: Parameters<ChannelCredentials['_createSecureConnector']>
-  ): experimental.SecureConnector {
-    const inner = this.#inner._createSecureConnector(...parameters);
+  #track(inner: experimental.SecureConnector): experimental.SecureConnector {
     const enter = (phase: Phase): void => {
       if (this.#phases.has(inner)) this.#phases.set(inner, phase);
     };

@@ -7,6 +7,7 @@ import type { ChannelOptions } from '@grpc/grpc-js';
 import { timeoutReason } from './channel.js';
 import { furthest, type Phase } from './connect-phase.js';
 import { GrpcLink } from './link.js';
+import loadGrpc from './load-grpc.cjs';
 import type { Security } from './tls.js';
 
 /** How long a call waits for its connection, including the HTTP/2 handshake, in milliseconds. */
@@ -49,6 +50,8 @@ export class GrpcConnection {
 
   /** `endpoint` is `host:port`. Connects with the first call. `options` override the defaults. */
   constructor(endpoint: string, security: Security, options: ChannelOptions = {}) {
+    // Load grpc-js now, so that the loading does not count towards the timeout of the first call.
+    loadGrpc();
     this.#security = security;
     this.#endpoint = endpoint;
     this.#options = { ...CHANNEL_OPTIONS, ...options };

@@ -3,13 +3,14 @@
  * message. Calls that Pipeline does not support are sent as unary calls on the same connection. If the node does not
  * implement Pipeline, all calls are unary.
  */
-import { status, type StatusObject } from '@grpc/grpc-js';
+import type { StatusObject } from '@grpc/grpc-js';
 import type { Call } from '../../base/api.js';
 import { PIPELINE_CALLS, type PipelineCall } from '../../wire/public/pipeline-messages.js';
 import { ReleaseOrder } from '../lease/release-order.js';
 import type { Channel, Reply } from './channel.js';
 import type { Phase } from './connect-phase.js';
 import { GrpcConnection } from './connection.js';
+import loadGrpc from './load-grpc.cjs';
 import { type OpenOperation, PipelineStream } from './pipeline-stream.js';
 import { PLAIN, type Security } from './tls.js';
 import { replyFor, sendUnary } from './unary-channel.js';
@@ -73,7 +74,7 @@ class PipelineChannel implements Channel {
       ended: (end, open) => {
         unwatch();
         unsubscribe();
-        if (end.code === status.UNIMPLEMENTED && end.metadata.get('fencepost-reason').length === 0)
+        if (end.code === loadGrpc().status.UNIMPLEMENTED && end.metadata.get('fencepost-reason').length === 0)
           this.#fallBackToUnary(open);
         else this.#fail(end, open, mayHaveSent());
       },

@@ -1,16 +1,18 @@
 /** TLS for client connections. The files are read for each new connection, so rotation needs no restart. */
 import { isIP, type Socket } from 'node:net';
 import { connect, type SecureContext } from 'node:tls';
-import { CallCredentials, ChannelCredentials, type experimental } from '@grpc/grpc-js';
+import type { ChannelCredentials, experimental } from '@grpc/grpc-js';
 import { parseAddress } from '../../base/address.js';
 import { handshakeError } from '../../base/handshake.js';
+import { customCredentials } from './credentials.js';
+import loadGrpc from './load-grpc.cjs';
 import { loadContext, type TlsOptions } from './tls-files.js';
 
 /** Returns the credentials for a connection to an endpoint, given as `host:port`. */
 export type Security = (endpoint: string) => ChannelCredentials;
 
 /** No TLS. */
-export const PLAIN: Security = () => ChannelCredentials.createInsecure();
+export const PLAIN: Security = () => loadGrpc().ChannelCredentials.createInsecure();
 
 /** Returns the security for `options`. Connections fail until the files have been valid once; see `tlsFileProblems`. */
 export function securityOf(options: TlsOptions | undefined): Security {
@@ -23,66 +25,46 @@ export function securityOf(options: TlsOptions | undefined): Security {
     if (Array.isArray(last)) throw handshakeError({ message: last.join('; ') });
     return last;
   };
-  return (endpoint) => new TlsCredentials(parseAddress(endpoint)?.host ?? endpoint, context);
+  return (endpoint) => customCredentials(true, () => tlsConnector(parseAddress(endpoint)?.host ?? endpoint, context));
 }
 
 /**
- * Replaces the TLS credentials of grpc-js. Those never reload their context, and they send an IP address as the server
+ * Replaces the TLS connector of grpc-js. That one never reloads its context, and it sends an IP address as the server
  * name, which RFC 6066 forbids.
  */
-class TlsCredentials extends ChannelCredentials {
-  readonly #host: string;
-  readonly #context: () => SecureContext;
+function tlsConnector(host: string, context: () => SecureContext): experimental.SecureConnector {
+  const sockets = new Set<Socket>();
+  return {
+    connect: (socket) =>
+      new Promise((resolve, reject) => {
+        const secure = handshake(socket, host, context());
+        sockets.add(secure);
+        secure.once('close', () => sockets.delete(secure));
+        secure.once('secureConnect', () => {
+          resolve({ socket: secure, secure: true });
+        });
+        secure.on('error', (error: Error) => {
+          reject(handshakeError(error));
+        });
+      }),
+    waitForReady: () => Promise.resolve(),
+    getCallCredentials: () => loadGrpc().CallCredentials.createEmpty(),
+    // grpc-js closes a connection only after its HTTP/2 handshake (grpc-node #2785). Destroy the sockets that have
+    // received nothing; the others may still carry calls.
+    destroy: () => {
+      for (const socket of sockets) if (socket.bytesRead === 0) socket.destroy();
+    },
+  };
+}
 
-  constructor(host: string, context: () => SecureContext) {
-    super();
-    this.#host = host;
-    this.#context = context;
-  }
-
-  override _isSecure(): boolean {
-    return true;
-  }
-
-  override _equals(other: ChannelCredentials): boolean {
-    return this === other;
-  }
-
-  override _createSecureConnector(): experimental.SecureConnector {
-    const sockets = new Set<Socket>();
-    return {
-      connect: (socket) =>
-        new Promise((resolve, reject) => {
-          const secure = this.#handshake(socket);
-          sockets.add(secure);
-          secure.once('close', () => sockets.delete(secure));
-          secure.once('secureConnect', () => {
-            resolve({ socket: secure, secure: true });
-          });
-          secure.on('error', (error: Error) => {
-            reject(handshakeError(error));
-          });
-        }),
-      waitForReady: () => Promise.resolve(),
-      getCallCredentials: () => CallCredentials.createEmpty(),
-      // grpc-js closes a connection only after its HTTP/2 handshake (grpc-node #2785). Destroy the sockets that have
-      // received nothing; the others may still carry calls.
-      destroy: () => {
-        for (const socket of sockets) if (socket.bytesRead === 0) socket.destroy();
-      },
-    };
-  }
-
-  #handshake(socket: Socket): Socket {
-    const host = this.#host;
-    return connect({
-      socket,
-      host,
-      ...(isIP(host) === 0 && { servername: host }),
-      secureContext: this.#context(),
-      ALPNProtocols: ['h2'],
-      // This is explicit so that NODE_TLS_REJECT_UNAUTHORIZED cannot disable the check.
-      rejectUnauthorized: true,
-    });
-  }
+function handshake(socket: Socket, host: string, secureContext: SecureContext): Socket {
+  return connect({
+    socket,
+    host,
+    ...(isIP(host) === 0 && { servername: host }),
+    secureContext,
+    ALPNProtocols: ['h2'],
+    // This is explicit so that NODE_TLS_REJECT_UNAUTHORIZED cannot disable the check.
+    rejectUnauthorized: true,
+  });
 }

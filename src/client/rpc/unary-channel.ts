@@ -1,5 +1,5 @@
 /** A {@link Channel} that makes one unary gRPC call for each send. */
-import { Metadata, type ServiceError, status, type StatusObject } from '@grpc/grpc-js';
+import type { ServiceError, StatusObject } from '@grpc/grpc-js';
 import type { Call } from '../../base/api.js';
 import { errorMessage } from '../../base/error-message.js';
 import { HANDSHAKE_FAILED, handshakeProblemIn } from '../../base/handshake.js';
@@ -8,6 +8,7 @@ import { failureFromTrailers } from '../../wire/public/status.js';
 import { type Channel, type Reply, timeoutReason } from './channel.js';
 import type { Phase } from './connect-phase.js';
 import { GrpcConnection } from './connection.js';
+import loadGrpc from './load-grpc.cjs';
 import { PLAIN } from './tls.js';
 
 /** Opens a unary channel to `endpoint`, given as `host:port`. Connects with the first call. */
@@ -29,6 +30,7 @@ export function sendUnary(
   timeoutMs: number,
   done: (reply: Reply) => void,
 ): () => boolean {
+  const { Metadata, status } = loadGrpc();
   const link = connection.link();
   const mayHaveSent = link.mayHaveSent();
   let open = true;
@@ -95,6 +97,7 @@ export function replyFor(
 ): Exclude<Reply, { type: 'answer' }> {
   const received = failureFromTrailers(error.details, error.metadata);
   if (received !== undefined) return { type: 'failure', ...received };
+  const { status } = loadGrpc();
   switch (error.code) {
     // gRPC itself produces these codes when a connection or a node fails.
     case status.UNAVAILABLE:
@@ -130,7 +133,7 @@ const NO_ADDRESS = 'Name resolution failed';
 /** Whether grpc-js failed the call before sending it. A status from the peer would have metadata. */
 function wasNeverSent({ code, details, metadata }: StatusObject): boolean {
   return (
-    code === status.UNAVAILABLE &&
+    code === loadGrpc().status.UNAVAILABLE &&
     (details.startsWith(NO_CONNECTION) || details.startsWith(NO_ADDRESS)) &&
     Object.keys(metadata.getMap()).length === 0
   );
@@ -163,6 +166,7 @@ function describeStatus({ code, details }: StatusObject, timeoutMs: number): str
   if (details.startsWith(NO_CONNECTION))
     return system === undefined ? 'no connection' : during('TCP connect', known ?? `no connection (${system})`);
   if (known !== undefined) return known;
+  const { status } = loadGrpc();
   if (code === status.DEADLINE_EXCEEDED) return timeoutReason(timeoutMs);
   if (code === status.UNAVAILABLE || code === status.CANCELLED || details.startsWith('Received RST_STREAM'))
     return 'the connection broke';
