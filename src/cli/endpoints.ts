@@ -63,7 +63,7 @@ export async function withCluster<T>(
   connection: ConnectionSettings,
   use: (cluster: Cluster) => Promise<T>,
 ): Promise<T> {
-  const cluster = io.connect(connection.endpoints, connection.timeoutMs, connection.tls);
+  const cluster = await io.connect(connection.endpoints, connection.timeoutMs, connection.tls);
   try {
     return await use(cluster);
   } finally {

@@ -29,5 +29,5 @@ export interface Io {
   readonly folder: string;
   readonly environment: Readonly<Record<string, string | undefined>>;
   /** Opens a connection to the cluster. The caller must close it. */
-  connect(endpoints: readonly string[], timeoutMs: number, tls?: TlsOptions): Cluster;
+  connect(endpoints: readonly string[], timeoutMs: number, tls?: TlsOptions): Cluster | Promise<Cluster>;
 }

@@ -153,7 +153,7 @@ async function announce(
   cancelled: AbortSignal,
 ): Promise<void> {
   const endpoints = running.map((one) => one.node.config.clientAddress);
-  const cluster = io.connect(endpoints, STATUS_TIMEOUT_MS);
+  const cluster = await io.connect(endpoints, STATUS_TIMEOUT_MS);
   try {
     const until = performance.now() + LEADER_MS;
     for (;;) {

@@ -1,5 +1,4 @@
 #!/usr/bin/env node
-import { connect } from './connect.js';
 import { EXIT } from './io.js';
 import { runProgram } from './program.js';
 
@@ -37,5 +36,6 @@ process.exitCode = await runProgram(words, {
   colour: process.stdout.isTTY && process.env['NO_COLOR'] === undefined,
   folder: process.cwd(),
   environment: process.env,
-  connect,
+  // The client loads on demand, so that `--help`, `--version` and usage errors do not wait for it.
+  connect: async (...parameters) => (await import('./connect.js')).connect(...parameters),
 });

@@ -1,4 +1,5 @@
 /** Checks the files that each export of the package loads. A program that only needs a lease loads no server code. */
+import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join, relative, resolve } from 'node:path';
@@ -47,6 +48,27 @@ describe('the main export', () => {
 
   it('loads only the gRPC and protobuf packages', () => {
     expect(graph.packages.filter((name) => !name.startsWith('node:'))).toEqual(['@grpc/grpc-js', 'protobufjs']);
+  });
+});
+
+describe('loading on demand', () => {
+  /** Runs `code` in a new process, and returns the names of the CommonJS packages that it loaded. */
+  function packagesLoadedBy(code: string): string[] {
+    const report = `process.on('exit', () => console.error(Object.keys(require.cache).join('\\n')));`;
+    const { stderr: files } = spawnSync(process.execPath, ['-e', report + code], { encoding: 'utf8' });
+    return files.match(/(?<=node_modules\/)(@[^/]+\/)?[^/]+/g) ?? [];
+  }
+
+  it('leaves grpc-js to `connect`', () => {
+    const client = `import('./dist/client/index.js')`;
+    expect(packagesLoadedBy(client)).not.toContain('@grpc/grpc-js');
+    const connect = `${client}.then(({ connect }) => connect({ endpoints: ['127.0.0.1:1'] }).close())`;
+    expect(packagesLoadedBy(connect)).toContain('@grpc/grpc-js');
+  });
+
+  it('loads only the argument parsers for `fencepost --version`', () => {
+    const version = `process.argv = ['node', 'fencepost', '--version']; import('./dist/cli/main.js')`;
+    expect(new Set(packagesLoadedBy(version))).toEqual(new Set(['commander', 'fastest-levenshtein']));
   });
 });
 
