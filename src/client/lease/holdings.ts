@@ -2,13 +2,15 @@ import type { LeaseRef, NotGranted } from '../../base/api.js';
 import { follow } from '../abort.js';
 import type { Timeline } from '../clock.js';
 import { ClosedError, type FencepostError, NotGrantedError } from '../errors.js';
+import { LazyAbort } from '../lazy-abort.js';
 import { type AcquireOptions, acquireSettings, type ClientSettings } from '../options.js';
+import { Roster } from '../roster.js';
 import type { Transport } from '../rpc/retry.js';
 import type { Runtime } from '../runtime.js';
 import { leaseInfo } from '../views.js';
-import { abortedError, acquire, type AcquirePorts, type Granted } from './acquire.js';
+import { abortedError, acquire, type AcquirePorts } from './acquire.js';
 import { FirstHeader } from './first-header.js';
-import { holdLease, type Lease } from './lease.js';
+import { holdLease, type Lease, type LeasePorts } from './lease.js';
 import { type TrackedLease, Renewer, type RenewReply } from './renewer.js';
 
 interface Held {
@@ -26,8 +28,9 @@ export class Holdings {
   readonly #transport: Transport;
   readonly #renewer: Renewer;
   readonly #background = new Set<Promise<unknown>>();
-  readonly #acquiring = new Map<AbortController, Promise<unknown>>();
+  readonly #acquiring = new Roster<{ readonly abort: LazyAbort; readonly work: Promise<unknown> }>();
   readonly #acquirePorts: AcquirePorts;
+  readonly #leasePorts: LeasePorts;
   #closing = false;
 
   constructor(settings: ClientSettings, runtime: Runtime, timeline: Timeline, transport: Transport) {
@@ -54,19 +57,24 @@ export class Holdings {
         throwIfRejected(work.finally(() => this.#background.delete(work)));
       },
     };
+    this.#leasePorts = {
+      renewer: this.#renewer,
+      sendRelease: (tracked) => this.#sendRelease(tracked),
+      background: this.#acquirePorts.background,
+    };
   }
 
   /** Aborts the acquires with `closed`, releases the leases, waits briefly for that, and closes the transport. */
   async close(closed: ClosedError): Promise<void> {
     this.#closing = true;
-    for (const abort of [...this.#acquiring.keys()]) abort.abort(closed);
+    for (const { abort } of this.#acquiring.values()) abort.abort(closed);
     const releases = this.#renewer
       .trackedLeases()
       .filter((tracked) => this.#renewer.release(tracked))
       .map((tracked) => this.#sendRelease(tracked));
     const cleanUp = async (): Promise<void> => {
       // An aborted acquire starts its background withdrawal only as it settles.
-      await Promise.allSettled(this.#acquiring.values());
+      await Promise.allSettled(this.#acquiring.values().map(({ work }) => work));
       await Promise.all([...releases, ...this.#background]);
     };
     let cancel: () => void = () => undefined;
@@ -97,20 +105,20 @@ export class Holdings {
   ): Promise<Held | NotGranted> {
     const settings = acquireSettings(domain, options);
     if (this.#closing) throw new ClosedError('The client was closed.', { outcome: 'not-done' });
-    const abort = new AbortController();
+    const abort = new LazyAbort();
     const unfollow = follow(settings.signal, abort);
-    const work = acquire(this.#acquirePorts, { ...settings, signal: abort.signal, retrying });
-    this.#acquiring.set(abort, work);
+    const work = acquire(this.#acquirePorts, { settings, abort, retrying });
+    const membership = this.#acquiring.add({ abort, work });
     try {
       const outcome = await work;
       if (outcome.type === 'notGranted') return outcome;
-      const lease = this.#hold(outcome, settings.coolDownMs);
-      if (!abort.signal.aborted) return { type: 'held', lease };
+      const lease = holdLease(this.#leasePorts, outcome, settings.coolDownMs);
+      if (!abort.aborted) return { type: 'held', lease };
       // The signal aborted just as the grant arrived.
       this.#acquirePorts.background(lease.release());
-      throw abortedError(abort.signal);
+      throw abortedError(abort.reason);
     } finally {
-      this.#acquiring.delete(abort);
+      membership.leave();
       unfollow();
     }
   }
@@ -123,18 +131,6 @@ export class Holdings {
       current.holder === this.#settings.holder &&
       this.#renewer.trackedLeases().some(({ ref }) => ref.domain === current.domain && ref.token === current.token);
     return new NotGrantedError(domain, reason, leaseInfo(current), waitMs, own);
-  }
-
-  #hold(granted: Granted, coolDownMs: number): Lease {
-    return holdLease(
-      {
-        renewer: this.#renewer,
-        sendRelease: (tracked) => this.#sendRelease(tracked),
-        background: this.#acquirePorts.background,
-      },
-      granted,
-      coolDownMs,
-    );
   }
 
   async #sendRelease(tracked: TrackedLease): Promise<void> {

@@ -6,6 +6,7 @@ import type { LeaseRef, LeaseState } from '../../base/api.js';
 import { assert } from '../../base/assert.js';
 import { MAX_RENEW_LEASES } from '../../base/limits.js';
 import type { Moment, Timeline } from '../clock.js';
+import { type Membership, Roster } from '../roster.js';
 import type { Timers } from '../runtime.js';
 import { leftMs } from './deadline.js';
 import { type HandleInput, type HandleState, type LossCause, nextState } from './state.js';
@@ -40,6 +41,7 @@ export interface TrackedLease {
   call: number;
   /** The number of failed attempts since the last successful renewal. */
   failures: number;
+  membership: Membership | undefined;
 }
 
 /** A renewal starts up to this fraction before TTL/3, so that many clients do not renew in step. */
@@ -61,7 +63,7 @@ const MAX_BACKOFF_MS = 1_000;
 /** Renews leases until they are lost or released. */
 export class Renewer {
   readonly #ports: RenewerPorts;
-  readonly #leases = new Set<TrackedLease>();
+  readonly #leases = new Roster<TrackedLease>();
   #calls = 0;
   #cancelTimer: (() => void) | undefined;
   /** When the timer is due, on the monotonic clock. Undefined while no timer is set. */
@@ -81,36 +83,43 @@ export class Renewer {
       dueAtMs: this.#dueAfter(sentAt, ttlMs),
       call: 0,
       failures: 0,
+      membership: undefined,
     };
-    this.#leases.add(tracked);
-    this.#schedule(this.#ports.timeline.now(), [tracked]);
+    tracked.membership = this.#leases.add(tracked);
+    this.#schedule(this.#ports.timeline.recent(), [tracked]);
     return tracked;
   }
 
   /** Reads the clocks and returns the lease's current state. If the lease is now lost, calls `onLost` first. */
   check(tracked: TrackedLease): HandleState {
-    const now = this.#ports.timeline.now();
-    this.#input(tracked, { type: 'checked', now, lateMs: this.#lateMs(now) }, now);
-    return tracked.state;
+    return this.#checkAt(tracked, this.#ports.timeline.now());
   }
 
   /** Returns the milliseconds until the safe deadline, or 0 if the lease has ended. May call `onLost`. */
   leftMs(tracked: TrackedLease): number {
-    const state = this.check(tracked);
+    const now = this.#ports.timeline.now();
+    const state = this.#checkAt(tracked, now);
     if (state.type !== 'held' && state.type !== 'jeopardy') return 0;
-    return Math.max(0, leftMs(state.sentAt, tracked.ttlMs, this.#ports.timeline.now()));
+    return Math.max(0, leftMs(state.sentAt, tracked.ttlMs, now));
   }
 
   /** Stops renewing the lease. Returns false if it had already ended; the caller must then send no Release. */
   release(tracked: TrackedLease): boolean {
-    const before = this.check(tracked);
-    this.#input(tracked, { type: 'released' }, this.#ports.timeline.now());
+    // The lease ends either way, so this check never reports it as held.
+    const now = this.#ports.timeline.recent();
+    const before = this.#checkAt(tracked, now);
+    this.#input(tracked, { type: 'released' }, now);
     return tracked.state !== before && tracked.state.type === 'released';
   }
 
   /** Returns the leases that are being renewed. */
   trackedLeases(): readonly TrackedLease[] {
-    return [...this.#leases];
+    return this.#leases.values();
+  }
+
+  #checkAt(tracked: TrackedLease, now: Moment): HandleState {
+    this.#input(tracked, { type: 'checked', now, lateMs: this.#lateMs(now) }, now);
+    return tracked.state;
   }
 
   #input(tracked: TrackedLease, input: HandleInput, now: Moment): void {
@@ -138,8 +147,8 @@ export class Renewer {
   }
 
   #forget(tracked: TrackedLease): void {
-    this.#leases.delete(tracked);
-    if (this.#leases.size > 0) return;
+    tracked.membership?.leave();
+    if (!this.#leases.empty) return;
     this.#cancelTimer?.();
     this.#cancelTimer = undefined;
     this.#timerDueMs = undefined;
@@ -152,7 +161,7 @@ export class Renewer {
     this.#cancelTimer = undefined;
     for (const tracked of this.trackedLeases()) this.#input(tracked, { type: 'checked', now, lateMs }, now);
     this.#send(now);
-    this.#schedule(now);
+    this.#schedule(now, this.trackedLeases());
   }
 
   #send(now: Moment): void {
@@ -234,7 +243,7 @@ export class Renewer {
    * Sets the timer to the next check or renewal of `leases`, unless it is already set to an earlier time. An overdue
    * timer is kept, because its delay is the evidence of a stalled event loop.
    */
-  #schedule(now: Moment, leases: Iterable<TrackedLease> = this.#leases): void {
+  #schedule(now: Moment, leases: readonly TrackedLease[]): void {
     let delayMs = Infinity;
     for (const tracked of leases) {
       if (tracked.state.type !== 'held' && tracked.state.type !== 'jeopardy') continue;
