@@ -16,7 +16,8 @@ import type { Channel, OpenChannel, Reply } from '../../src/client/rpc/channel.j
 import { LEASE_SERVICE } from '../../src/wire/public/methods.js';
 import { readOperations } from '../../src/wire/public/pipeline-decode.js';
 import type { PipelineAnswer } from '../../src/wire/public/pipeline-messages.js';
-import { type OperationOutcome, PIPELINE_METHOD, ResponseBatch } from '../../src/wire/public/pipeline.js';
+import { PIPELINE_METHOD } from '../../src/wire/public/pipeline.js';
+import { type OperationOutcome, ResponseBatch } from '../../src/wire/public/response-batch.js';
 import type { PublicResponse } from '../../src/wire/public/response-encode.js';
 import { failureToStatus } from '../../src/wire/public/status.js';
 import type { WireRequest } from '../../src/wire/public/types.js';

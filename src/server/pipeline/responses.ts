@@ -1,5 +1,5 @@
 import type { Header } from '../../base/api.js';
-import { type OperationOutcome, ResponseBatch } from '../../wire/public/pipeline.js';
+import { type OperationOutcome, ResponseBatch } from '../../wire/public/response-batch.js';
 
 /** The writable half of a grpc-js stream. */
 export interface ResultSink {

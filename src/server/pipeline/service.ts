@@ -9,7 +9,7 @@ import type { CallResult, Principal } from '../../replica/types.js';
 import { UnreadablePipeline } from '../../wire/public/pipeline-decode.js';
 import type { PipelineCall } from '../../wire/public/pipeline-messages.js';
 import type { PipelineOperation } from '../../wire/public/pipeline-scan.js';
-import type { OperationOutcome } from '../../wire/public/pipeline.js';
+import type { OperationOutcome } from '../../wire/public/response-batch.js';
 import { parseRequest } from '../../wire/public/request-parse.js';
 import { bulkOverload } from '../bulk.js';
 import type { CallAccount } from '../call-account.js';

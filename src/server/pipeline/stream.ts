@@ -10,7 +10,7 @@ import type { CallId } from '../../replica/types.js';
 import { operationCountProblem, readOperations } from '../../wire/public/pipeline-decode.js';
 import type { PipelineCall } from '../../wire/public/pipeline-messages.js';
 import type { PipelineOperation } from '../../wire/public/pipeline-scan.js';
-import type { OperationOutcome } from '../../wire/public/pipeline.js';
+import type { OperationOutcome } from '../../wire/public/response-batch.js';
 import { DomainOrder, type Ordered } from './ordering.js';
 import { ResultWriter, type ResultSink } from './responses.js';
 import type { ScheduledStream, StreamScheduler } from './scheduler.js';

@@ -13,10 +13,14 @@ const BUFFER_BYTES = 16 * 1024;
 
 /** Writes messages one after another. */
 export class FieldWriter {
-  #bytes = new Uint8Array(BUFFER_BYTES);
+  #bytes: Uint8Array;
   /** The offset of the current message. */
   #start = 0;
   #at = 0;
+
+  constructor(firstBufferBytes = BUFFER_BYTES) {
+    this.#bytes = new Uint8Array(firstBufferBytes);
+  }
 
   /** The size of the current message so far, in bytes. */
   get length(): number {

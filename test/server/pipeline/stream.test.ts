@@ -5,7 +5,7 @@ import { MAX_NODE_FOOTPRINT, MAX_NODE_RUNNING, StreamScheduler } from '../../../
 import { MAX_STREAM_RUNNING, PipelineStream, STREAM_WINDOW } from '../../../src/server/pipeline/stream.js';
 import { readResults } from '../../../src/wire/public/pipeline-decode.js';
 import type { PipelineCall } from '../../../src/wire/public/pipeline-messages.js';
-import type { OperationOutcome } from '../../../src/wire/public/pipeline.js';
+import type { OperationOutcome } from '../../../src/wire/public/response-batch.js';
 import { RequestBatch } from '../../../src/wire/public/request-batch.js';
 import { parseRequest } from '../../../src/wire/public/request-parse.js';
 import { answerTo, HEADER } from '../kit.js';

@@ -8,7 +8,7 @@ import type { Command } from '../../../src/lease/commands.js';
 import { readAnyOperations } from '../../../src/wire/public/pipeline-decode.js';
 import { MAX_MESSAGE_OPERATIONS, type PipelineCall } from '../../../src/wire/public/pipeline-messages.js';
 import { scanOperations } from '../../../src/wire/public/pipeline-scan.js';
-import { RequestBatch } from '../../../src/wire/public/pipeline.js';
+import { RequestBatch } from '../../../src/wire/public/request-batch.js';
 import { scanCommand } from '../../../src/wire/record/command-scan.js';
 import { decodeAnyCommand, encodeCommand } from '../../../src/wire/record/command.js';
 import * as any from '../arbitraries.js';

@@ -6,7 +6,6 @@ import type { Revision } from '../../../src/base/revision.js';
 import { FieldWriter } from '../../../src/wire/codec/writer.js';
 import { encodeRequest, encodeResponse, decodeRequest, decodeResponse } from '../../../src/wire/public/messages.js';
 import { readOperations, readResults, UnreadablePipeline } from '../../../src/wire/public/pipeline-decode.js';
-import { writeResponse } from '../../../src/wire/public/pipeline-encode.js';
 import {
   OPERATION_FIELDS,
   PIPELINE_CALLS,
@@ -14,7 +13,8 @@ import {
   type PipelineAnswer,
   type PipelineCall,
 } from '../../../src/wire/public/pipeline-messages.js';
-import { type OperationOutcome, PIPELINE_METHOD, ResponseBatch } from '../../../src/wire/public/pipeline.js';
+import { PIPELINE_METHOD } from '../../../src/wire/public/pipeline.js';
+import { type OperationOutcome, ResponseBatch, writeResponse } from '../../../src/wire/public/response-batch.js';
 import { RequestBatch, writeCall } from '../../../src/wire/public/request-batch.js';
 import { requestOf } from '../../../src/wire/public/request-encode.js';
 import { parseRequest } from '../../../src/wire/public/request-parse.js';
@@ -208,9 +208,9 @@ describe('results', () => {
   it('are encoded like unary responses', () => {
     fc.assert(
       fc.property(pipelineAnswer, (made) => {
-        const bytes = written((to) => {
-          writeResponse(to, made);
-        });
+        const writer = new FieldWriter();
+        writeResponse(writer, made);
+        const bytes = writer.take();
         const { type, message } = responseOf({ header: undefined, answer: made, version: '' });
         expect(decodeResponse(type, bytes)).toEqual(decodeResponse(type, encodeResponse(type, message as never)));
       }),
