@@ -118,11 +118,21 @@ function createLogger(level: LogLevel, base: LogFields, unixMs: () => number, to
       base,
       customLevels: { audit: AUDIT },
       messageKey: 'message',
-      timestamp: () => `,"time":"${new Date(unixMs()).toISOString()}"`,
+      timestamp: timestamps(unixMs),
       formatters: { level: (label) => ({ level: label }) },
     },
     to,
   );
+}
+
+/** Formats the time field. The lines of a mass expiry share their milliseconds, so the last text is kept. */
+function timestamps(unixMs: () => number): () => string {
+  let last = { unixMs: NaN, text: '' };
+  return () => {
+    const now = unixMs();
+    if (now !== last.unixMs) last = { unixMs: now, text: `,"time":"${new Date(now).toISOString()}"` };
+    return last.text;
+  };
 }
 
 /** Writes all of `bytes` from the thread pool. Retries while a non-blocking pipe is full (EAGAIN). */

@@ -75,7 +75,7 @@ export function countFreeing({ waits: { freeing } }: Leadership, names: readonly
 
 /**
  * Splits the items of an internal command into batches that each fit one entry, and adds the skip lists. The items of
- * one name are adjacent, and only the first of them in each batch carries the list. `bytesOf` estimates an item's size
+ * one queue are adjacent, and only the first of them in each batch carries the list. `bytesOf` estimates an item's size
  * without the list. `frees` returns the maximum number of domains or slots that `count` items of a name free.
  */
 export function* freeingBatches<T>(
@@ -88,17 +88,19 @@ export function* freeingBatches<T>(
 ): Generator<readonly Freeing<T>[]> {
   // This runs three times in every tick, usually with no items.
   if (items.length === 0) return;
+  const all: Freeing<T>[] = [];
   const byName = new Map<Domain, T[]>();
   for (const item of items) {
     const name = nameOf(domainOf(item));
-    const these = byName.get(name);
-    if (these === undefined) byName.set(name, [item]);
-    else these.push(item);
+    // In a mass expiry, most names have no waiters and need no list.
+    if (queueOf(context.lease, name).length === 0) all.push({ item, name, detached: [] });
+    else if (byName.has(name)) byName.get(name)?.push(item);
+    else byName.set(name, [item]);
   }
-  const all = [...byName].flatMap(([name, these]) => {
+  for (const [name, these] of byName) {
     const detached = waitersToSkip(context, leadership, name, frees(name, these.length));
-    return these.map((item): Freeing<T> => ({ item, name, detached }));
-  });
+    for (const item of these) all.push({ item, name, detached });
+  }
   const bytes = ({ item, name, detached }: Freeing<T>, before: Freeing<T> | undefined): number =>
     bytesOf(item) + (before?.name === name ? 0 : ID_BYTES * detached.length);
   for (const batch of batches(all, bytes)) {
