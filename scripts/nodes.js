@@ -18,7 +18,7 @@ import { root } from './prepare.js';
  * Writes a configuration file into `home` for each name. Each file lists all these nodes as the members.
  * @param {string} home
  * @param {readonly string[]} names
- * @param {{ cluster: string, form: boolean, logLevel?: string }} settings the settings that all nodes share
+ * @param {{ cluster: string, form: boolean, [name: string]: unknown }} settings the settings that all nodes share
  * @returns {Promise<ConfiguredNode[]>}
  */
 export async function configureNodes(home, names, settings) {
@@ -41,10 +41,9 @@ export async function configureNodes(home, names, settings) {
  * Starts a node from the build in `dist`.
  * @param {string} configFile
  * @param {import('node:child_process').StdioOptions} stdio
- * @param {readonly string[]} nodeOptions flags for the Node.js runtime
  */
-export function spawnNode(configFile, stdio, nodeOptions = []) {
-  const args = [...nodeOptions, join(root, 'dist/cli/main.js'), 'start', '--config', configFile];
+export function spawnNode(configFile, stdio) {
+  const args = [join(root, 'dist/cli/main.js'), 'start', '--config', configFile];
   return spawn(process.execPath, args, { stdio });
 }
 
@@ -53,7 +52,7 @@ export function spawnNode(configFile, stdio, nodeOptions = []) {
  * (`test/support/ports.ts`).
  * @param {number} count
  */
-async function freePorts(count) {
+export async function freePorts(count) {
   const servers = Array.from({ length: count }, () => createServer().listen(0, '127.0.0.1'));
   await Promise.all(servers.map((server) => once(server, 'listening')));
   const ports = servers.map((server) => /** @type {import('node:net').AddressInfo} */ (server.address()).port);

@@ -1,8 +1,8 @@
 /** Measures the cost of a fenced update relative to a plain one, as the median ratio over interleaved rounds. */
-import { installServers } from '../prepare.js';
 import { openRedis } from './guards-redis.js';
 import { openMariadb, openPostgres, openSqlite } from './guards-sql.js';
 import { openDynamo, openS3 } from './guards-stores.js';
+import { median } from './stats.js';
 
 const ROUNDS = 9;
 const ROUND_MS = 700;
@@ -22,7 +22,6 @@ const LEASE = { domain: 'bench', token: 1_796_000_000_000_041n, cluster: 'bench'
 
 /** @returns {Promise<object[]>} */
 export async function benchGuards() {
-  if (!installServers()) throw new Error('npm ci failed in test/servers');
   const table = [];
   for (const open of [openPostgres, openRedis, openMariadb, openSqlite, openDynamo, openS3]) {
     const { subjects, close } = await open(LEASE);
@@ -83,12 +82,4 @@ async function rateOf(writers, update) {
   };
   await Promise.all(Array.from({ length: writers }, (_, at) => write(at + 1)));
   return (done / (performance.now() - start)) * 1_000;
-}
-
-/**
- * @param {readonly number[]} values
- * @returns {number}
- */
-function median(values) {
-  return [...values].sort((a, b) => a - b)[Math.floor(values.length / 2)] ?? NaN;
 }

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { Client, credentials, Server, ServerCredentials } from '@grpc/grpc-js';
 import { ClassicLevel } from 'classic-level';
-import { quantile } from './cluster.js';
+import { quantile } from './stats.js';
 
 const ECHO = {
   path: '/bench/Echo',

@@ -1,0 +1,104 @@
+/** The ways to put load on a recipe. A cycle is one acquire and one release. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { quantile } from '../stats.js';
+
+/** @typedef {import('./recipes/recipe.js').Recipe} Recipe */
+
+/**
+ * The number of cycles, their total time, and the latencies of their acquires in milliseconds.
+ * @typedef {{ cycles: number, ms: number, first: number, p50: number, p99: number, max: number }} Outcome
+ */
+
+/** The interval between two acquires during a failover. */
+const PROBE_MS = 5;
+
+/**
+ * Keeps `inFlight` cycles in flight, until `count` have started or `ms` have passed. Each has a lock of its own, unless
+ * they are `contended`.
+ * @param {Recipe} recipe
+ * @param {{ inFlight: number, count?: number, ms?: number, contended?: boolean }} load
+ */
+export async function closedLoop(recipe, { inFlight, count = Infinity, ms = Infinity, contended = false }) {
+  /** @type {number[]} */
+  const latencies = [];
+  const acquire = contended ? recipe.queue : recipe.acquire;
+  const start = performance.now();
+  let started = 0;
+  await Promise.all(
+    Array.from({ length: inFlight }, async (_, at) => {
+      const name = contended ? 'bench/contended' : `bench/${at}`;
+      for (let now = performance.now(); now < start + ms && started++ < count; now = performance.now()) {
+        await cycle(acquire, name, now, latencies);
+      }
+    }),
+  );
+  return outcomeOf(latencies, start);
+}
+
+/**
+ * Starts cycles at a fixed rate, whether or not earlier ones have finished. Latency counts from the scheduled start, so
+ * a stall counts once for every call that it delays. It includes up to a millisecond by which a timer is late.
+ * @param {Recipe} recipe
+ * @param {{ perSecond: number, ms?: number }} load
+ * @param {AbortSignal} stop
+ */
+export async function openLoop(recipe, { perSecond, ms = Infinity }, stop) {
+  /** @type {number[]} */
+  const latencies = [];
+  /** @type {unknown[]} */
+  const errors = [];
+  const cycles = [];
+  const start = performance.now();
+  for (let due = start; due < start + ms && !stop.aborted; due += 1_000 / perSecond) {
+    while (performance.now() < due) await sleep(due - performance.now());
+    cycles.push(cycle(recipe.acquire, `bench/${cycles.length}`, due, latencies).catch((error) => errors.push(error)));
+  }
+  await Promise.all(cycles);
+  if (errors.length > 0) throw errors[0];
+  return outcomeOf(latencies, start);
+}
+
+/**
+ * Kills the leader, and returns the milliseconds until an acquire succeeds. A new acquire starts every few
+ * milliseconds, so a call that was lost with the leader does not add its timeout to the result.
+ * @param {Recipe} recipe
+ * @param {number} leaderPid
+ */
+export async function failover(recipe, leaderPid) {
+  let grantedAt = Infinity;
+  process.kill(leaderPid, 'SIGKILL');
+  const start = performance.now();
+  for (let probe = 0; grantedAt === Infinity; probe++) {
+    recipe.acquire(`failover/${leaderPid}/${probe}`).then(
+      () => (grantedAt = Math.min(grantedAt, performance.now())),
+      // Calls are expected to fail until there is a new leader.
+      () => {},
+    );
+    await sleep(PROBE_MS);
+    if (performance.now() > start + 60_000) throw new Error('no acquire succeeded within 60 s of the kill');
+  }
+  return grantedAt - start;
+}
+
+/**
+ * @param {Recipe['acquire']} acquire
+ * @param {string} name
+ * @param {number} since
+ * @param {number[]} latencies
+ */
+async function cycle(acquire, name, since, latencies) {
+  const lock = await acquire(name);
+  latencies.push(performance.now() - since);
+  await lock.release();
+}
+
+/**
+ * @param {readonly number[]} latencies
+ * @param {number} start
+ * @returns {Outcome}
+ */
+function outcomeOf(latencies, start) {
+  const ms = performance.now() - start;
+  const [p50 = NaN, p99 = NaN, max = NaN] = [0.5, 0.99, 1].map((share) => quantile(latencies, share));
+  return { cycles: latencies.length, ms, first: latencies[0] ?? NaN, p50, p99, max };
+}

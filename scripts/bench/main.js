@@ -1,0 +1,82 @@
+/** Runs the benchmark on what is installed and built. Tables go to standard output, and progress to standard error. */
+import { cpus } from 'node:os';
+import { aimCells, BASELINE } from './aims.js';
+import { optionsOrExit } from './options.js';
+import { cleanUp } from './processes.js';
+import { markdown } from './results.js';
+import { Session } from './session.js';
+import { findSystems } from './systems/index.js';
+import { catchUp } from './workloads/catch-up.js';
+import { cold } from './workloads/cold.js';
+import { expiry } from './workloads/expiry.js';
+import { failover } from './workloads/failover.js';
+import { growth } from './workloads/growth.js';
+import { idle } from './workloads/idle.js';
+import { million } from './workloads/million.js';
+import { renewals } from './workloads/renewals.js';
+import { startup } from './workloads/startup.js';
+import { steady } from './workloads/steady.js';
+
+/** @type {Readonly<Record<string, (session: Session) => Promise<void>>>} */
+const WORKLOADS = {
+  machine: async () => printRows('machine', await (await import('./machine.js')).benchMachine()),
+  cycles: steady,
+  'open-loop': steady,
+  contended: steady,
+  failover,
+  cold,
+  idle,
+  startup,
+  renewals,
+  catchup: catchUp,
+  expiry,
+  million,
+  growth,
+  guards: async () => printRows('guards', await (await import('./guards.js')).benchGuards()),
+  heap: async () => printRows('heap', await (await import('./heap.js')).benchHeap()),
+};
+
+const LEGEND = `Each figure is the median of alternating runs, and each ratio is the median of the ratios within a run.
+Expensive workloads have fewer runs unless --runs is given; see the column "runs". Latencies are those of acquires.
+Columns in µs are the CPU time of all threads per cycle (per renewal in renewals, per lease in expiry).
+The workloads million and growth measure one build only.`;
+
+const options = optionsOrExit();
+const systems = await findSystems(options).catch((error) => {
+  console.error(error.message);
+  return process.exit(2);
+});
+const session = new Session(options, systems);
+const against = options.against === undefined ? '' : `, against ${options.against}`;
+console.log(`${cpus().length} × ${cpus()[0]?.model}, Node ${process.version}, size ${options.size.name}${against}`);
+console.log(LEGEND);
+
+for (const workload of new Set(options.workloads.map((name) => WORKLOADS[name]))) {
+  const printed = session.results.tables().length;
+  const names = options.workloads.filter((name) => WORKLOADS[name] === workload);
+  await session.attempt(names.join(', '), async () => workload?.(session));
+  await cleanUp();
+  for (const table of session.results.tables().slice(printed)) printTable(table, session.results.cells(table));
+}
+
+for (const failure of session.failures) console.log(`\nFailed: ${failure}`);
+const aims = aimCells(session.results);
+if (aims.length > 1) printTable(`aims (they apply to the full size, against ${BASELINE})`, aims);
+process.exitCode = session.failures.length === 0 ? 0 : 1;
+
+/**
+ * @param {string} title
+ * @param {readonly string[][]} cells
+ */
+function printTable(title, cells) {
+  console.log(`\n## ${title}\n\n${markdown(cells)}`);
+}
+
+/**
+ * @param {string} title
+ * @param {readonly Record<string, any>[]} rows
+ */
+function printRows(title, rows) {
+  const titles = [...new Set(rows.flatMap((row) => Object.keys(row)))];
+  printTable(title, [titles, ...rows.map((row) => titles.map((column) => String(row[column] ?? '')))]);
+}

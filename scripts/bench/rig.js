@@ -1,0 +1,88 @@
+/** A cluster with its own load process. Both live through all runs of a workload, so their code stays warm. */
+import { Load } from './load/load.js';
+import { cpuMeter } from './usage.js';
+
+/** @typedef {import('./systems/cluster.js').Cluster} Cluster */
+/** @typedef {import('./systems/cluster.js').Server} Server */
+
+export const WIDE = 256;
+
+export class Rig {
+  /** @type {Server | undefined} */
+  #leader;
+
+  /**
+   * @param {import('./systems/cluster.js').System} system
+   * @param {Cluster} cluster
+   */
+  constructor(system, cluster) {
+    this.name = system.name;
+    this.system = system;
+    this.cluster = cluster;
+    this.load = new Load(system.recipe);
+  }
+
+  /**
+   * Runs `work` with the load connected to the leader. The cluster is paused afterwards.
+   * @param {() => Promise<unknown>} work
+   */
+  async turn(work) {
+    try {
+      await this.cluster.resume();
+      await this.connected(work);
+    } finally {
+      this.cluster.pause();
+    }
+  }
+
+  /**
+   * Runs `work` with the load connected to the leader.
+   * @param {() => Promise<unknown>} work
+   */
+  async connected(work) {
+    this.#leader = await this.cluster.leader();
+    await this.load.connect(this.#leader);
+    try {
+      await work();
+    } finally {
+      await this.load.run('disconnect');
+    }
+  }
+
+  /**
+   * Warms up by count, not by time, so that a slow system gets as warm as a fast one.
+   * @param {{ wide?: number, lone?: number }} cycles the numbers of cycles with many in flight, and with one
+   */
+  async warmUp({ wide = 0, lone = 0 }) {
+    await this.load.run('closedLoop', { inFlight: WIDE, count: Math.min(wide, this.system.maxWarmUp ?? Infinity) });
+    await this.load.run('closedLoop', { inFlight: 1, count: lone });
+  }
+
+  /**
+   * Measures a closed loop. A tenth of its time runs unmeasured first, because the connection and the load are new.
+   * @param {{ inFlight: number, ms: number, contended?: boolean }} load
+   */
+  async closedLoop(load) {
+    await this.load.run('closedLoop', { ...load, ms: load.ms / 10 });
+    const cpu = this.cpuMeter();
+    const { cycles, ms, p50, p99 } = await this.load.run('closedLoop', load);
+    return { 'cycles/s': (cycles / ms) * 1_000, 'p50 ms': p50, 'p99 ms': p99, ...cpu(cycles) };
+  }
+
+  /** Starts to count CPU time. The returned function divides the time since then by a number of operations. */
+  cpuMeter() {
+    const nodes = this.cluster.servers.map(({ child }) => cpuMeter(child.pid));
+    const leader = cpuMeter(this.#leader?.child.pid);
+    const client = cpuMeter(this.load.child.pid);
+    return (/** @type {number} */ count) => ({
+      'nodes µs': nodes.reduce((sum, used) => sum + used(), 0) / count,
+      'leader µs': leader() / count,
+      'client µs': client() / count,
+    });
+  }
+
+  async stop() {
+    await this.load.kill();
+    await this.cluster.stop();
+  }
+}

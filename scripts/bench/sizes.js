@@ -1,0 +1,57 @@
+/** The counts and durations of the workloads. Only the full size gives figures to publish. */
+
+const FULL = {
+  name: 'full',
+  runs: 5,
+  /** A node remembers 65 536 finished requests, and a cycle costs more once that table is full. */
+  wideWarmUp: 70_000,
+  /** A wide warm-up sends few messages, so it leaves the code that runs once per message uncompiled. */
+  loneWarmUp: 4_000,
+  /** The length of one measurement. Figures that vary more take a multiple of it. */
+  windowMs: 2_000,
+  /** The wait for the work that a start, a fill or an election leaves behind. */
+  settleMs: 1_000,
+  coldCycles: 50,
+  renewals: { leases: 100_000, ttlMs: 15_000 },
+  catchUpLeases: 200_000,
+  /** A larger storm has a longer TTL, because its holder must renew the leases until all are granted. */
+  storms: [
+    { leases: 50_000, ttlMs: 15_000 },
+    { leases: 200_000, ttlMs: 30_000 },
+  ],
+  liveLeases: { few: 1_000, many: 1_000_000 },
+  growth: { watchers: [0, 10, 100], waiters: [10, 1_000], members: [3, 5, 7], leases: 100_000 },
+};
+
+/** @typedef {typeof FULL} Size */
+
+/** @satisfies {Record<string, Size>} */
+export const SIZES = {
+  full: FULL,
+  short: {
+    ...FULL,
+    name: 'short',
+    runs: 3,
+    wideWarmUp: 12_000,
+    loneWarmUp: 1_500,
+    windowMs: 1_500,
+    renewals: { leases: 20_000, ttlMs: 6_000 },
+    catchUpLeases: 50_000,
+    storms: [{ leases: 50_000, ttlMs: 15_000 }],
+    liveLeases: { few: 1_000, many: 100_000 },
+  },
+  smoke: {
+    name: 'smoke',
+    runs: 1,
+    wideWarmUp: 50,
+    loneWarmUp: 5,
+    windowMs: 50,
+    settleMs: 50,
+    coldCycles: 5,
+    renewals: { leases: 200, ttlMs: 3_000 },
+    catchUpLeases: 200,
+    storms: [{ leases: 500, ttlMs: 3_000 }],
+    liveLeases: { few: 10, many: 500 },
+    growth: { watchers: [0, 2], waiters: [2, 10], members: [1, 3], leases: 500 },
+  },
+};

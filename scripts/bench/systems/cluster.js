@@ -1,0 +1,91 @@
+/** The server processes of one system on loopback, with their data in a temporary directory. */
+import { once } from 'node:events';
+import { connect } from 'node:net';
+import { killProcess, removeDirectory, startProcess, until } from '../processes.js';
+
+/**
+ * A system under test.
+ * @typedef {object} System
+ * @property {string} name
+ * @property {import('../load/recipes/recipe.js').RecipeChoice} recipe
+ * @property {() => Promise<Cluster>} start starts a new cluster and waits for its leader
+ * @property {number} [maxWarmUp] limits the wide warm-up of a slow system that is warm after fewer cycles
+ */
+
+export class Server {
+  #command;
+  #stdio;
+
+  /**
+   * Starts the process.
+   * @param {string} address the client address
+   * @param {readonly string[]} command
+   * @param {import('node:child_process').StdioOptions} stdio
+   */
+  constructor(address, command, stdio = 'ignore') {
+    this.address = address;
+    this.#command = command;
+    this.#stdio = stdio;
+    this.child = startProcess(command, stdio);
+  }
+
+  /** Starts the server again on its data, after a kill if it still runs. */
+  async restart() {
+    await killProcess(this.child);
+    this.child = startProcess(this.#command, this.#stdio);
+  }
+
+  /**
+   * Opens a TCP connection to the client address.
+   * @returns {Promise<import('node:net').Socket>}
+   */
+  async dial() {
+    const { hostname, port } = new URL(`tcp://${this.address}`);
+    const socket = connect(Number(port), hostname);
+    socket.setTimeout(2_000, () => socket.destroy(new Error(`${this.address} did not respond`)));
+    await once(socket, 'connect');
+    return socket;
+  }
+
+  async untilListening() {
+    (await until(`a server at ${this.address}`, () => this.dial())).destroy();
+  }
+}
+
+export class Cluster {
+  #roleOf;
+
+  /**
+   * @param {string} home
+   * @param {Server[]} servers
+   * @param {(server: Server) => Promise<'leader' | 'follower' | undefined>} roleOf undefined while it knows no leader
+   */
+  constructor(home, servers, roleOf) {
+    this.home = home;
+    this.servers = servers;
+    this.#roleOf = roleOf;
+  }
+
+  /** Waits until one server leads and all others follow, and returns the leader. */
+  leader() {
+    return until('a leader that all servers follow', async () => {
+      const roles = await Promise.all(this.servers.map(this.#roleOf));
+      const leaders = this.servers.filter((_, at) => roles[at] === 'leader');
+      return !roles.includes(undefined) && leaders.length === 1 && leaders[0];
+    });
+  }
+
+  /**
+   * Keeps the cluster from disturbing the measurement of another one. By default it keeps running: idle etcd, ZooKeeper
+   * and Redis servers use little CPU, and a pause would end their sessions.
+   */
+  pause() {}
+
+  /** Undoes {@link pause}. */
+  async resume() {}
+
+  async stop() {
+    await Promise.all(this.servers.map(({ child }) => killProcess(child)));
+    removeDirectory(this.home);
+  }
+}

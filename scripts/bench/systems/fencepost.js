@@ -1,0 +1,150 @@
+/** Runs a build of Fencepost through its command and its public client only, so that any commit can be measured. */
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { configureNodes } from '../../nodes.js';
+import { importClient } from '../load/recipes/fencepost.js';
+import { makeDirectory, until } from '../processes.js';
+import { Cluster, Server } from './cluster.js';
+
+/** @typedef {import('../../../dist/client/index.js').Client} Client */
+/** @typedef {{ members?: number, settings?: object, nodeFlags?: readonly string[] }} Setup */
+
+const SETTINGS = { cluster: 'bench', logLevel: 'error' };
+/** An election that a pause provokes starts within this time after the nodes continue. */
+const AFTER_PAUSE_MS = 200;
+
+export class Fencepost {
+  /**
+   * @param {string} name
+   * @param {string} root the directory of a built package
+   * @param {'fencepost' | 'unary'} recipe
+   */
+  constructor(name, root, recipe = 'fencepost') {
+    this.name = name;
+    this.root = root;
+    this.command = join(root, 'dist/cli/main.js');
+    this.recipe = { name: recipe, root };
+  }
+
+  /** @param {Setup} setup */
+  async start({ members = 3, settings = {}, nodeFlags = [] } = {}) {
+    const home = makeDirectory();
+    const names = Array.from({ length: members }, (_, at) => `n${at + 1}`);
+    const nodes = await configureNodes(home, names, { ...SETTINGS, ...settings, form: true });
+    const { connect } = await importClient(this.root);
+    const servers = nodes.map((node) => this.#startNode(node, nodeFlags));
+    await Promise.all(servers.map((server) => server.untilListening()));
+    const cluster = new FencepostCluster(home, servers, connect);
+    await cluster.leader();
+    return cluster;
+  }
+
+  /**
+   * Starts a node that is not a member yet.
+   * @param {Cluster} cluster
+   * @param {string} name
+   */
+  async startNonMember({ home }, name) {
+    const [node] = await configureNodes(home, [name], { ...SETTINGS, form: false });
+    if (node === undefined) throw new Error(`${name} was not configured`);
+    const server = this.#startNode(node, []);
+    await server.untilListening();
+    return { server, peerAddress: node.peerAddress };
+  }
+
+  /**
+   * The IPC channel serves `memory-report.js`.
+   * @param {import('../../nodes.js').ConfiguredNode} node
+   * @param {readonly string[]} nodeFlags
+   */
+  #startNode({ clientAddress, file }, nodeFlags) {
+    const command = [process.execPath, ...nodeFlags, this.command, 'start', '--config', file];
+    return new Server(clientAddress, command, ['ignore', 'ignore', 'ignore', 'ipc']);
+  }
+}
+
+export class FencepostCluster extends Cluster {
+  #connect;
+  /** @type {Server | undefined} */
+  #lastLeader;
+  #isPaused = false;
+
+  /**
+   * @param {string} home
+   * @param {Server[]} servers
+   * @param {typeof import('../../../dist/client/index.js').connect} connect
+   */
+  constructor(home, servers, connect) {
+    super(home, servers, async (server) => {
+      const status = await this.#statusOf(server);
+      if (status?.leader === undefined) return undefined;
+      return status.role === 'leader' ? 'leader' : 'follower';
+    });
+    this.#connect = connect;
+  }
+
+  /** @override */
+  async leader() {
+    this.#lastLeader = await super.leader();
+    return this.#lastLeader;
+  }
+
+  /**
+   * Stops the processes, because the ticks and heartbeats of an idle cluster can take a fifth of a core.
+   * @override
+   */
+  pause() {
+    this.#isPaused = true;
+    for (const { child } of this.servers) child.kill('SIGSTOP');
+  }
+
+  /**
+   * A pause can cause an election. The earlier leader then gets its role back, because only its code is warm for it.
+   * @override
+   */
+  async resume() {
+    if (!this.#isPaused) return;
+    this.#isPaused = false;
+    for (const { child } of this.servers) child.kill('SIGCONT');
+    await sleep(AFTER_PAUSE_MS);
+    if (this.#lastLeader !== undefined) await this.moveLeadership(this.#lastLeader);
+  }
+
+  /** @param {Server} server */
+  async moveLeadership(server) {
+    await until('a leadership transfer', async () => {
+      if ((await this.leader()) === server) return true;
+      await this.withClient((client) => client.transferLeadership(`n${this.servers.indexOf(server) + 1}`));
+      return false;
+    });
+  }
+
+  /** Waits until all nodes have applied the same revision. */
+  async untilLevel() {
+    await until('all nodes to apply the same revision', async () => {
+      const statuses = await Promise.all(this.servers.map((server) => this.#statusOf(server)));
+      return statuses.every((status) => status && status.appliedRevision === statuses[0]?.appliedRevision);
+    });
+  }
+
+  /**
+   * Runs `work` with a client in this process. The client is for administration, not for load.
+   * @template T
+   * @param {(client: Client) => Promise<T>} work
+   * @param {readonly Server[]} servers
+   */
+  async withClient(work, servers = this.servers) {
+    const client = this.#connect({ endpoints: servers.map(({ address }) => address) });
+    try {
+      return await work(client);
+    } finally {
+      await client.close();
+    }
+  }
+
+  /** @param {Server} server */
+  async #statusOf(server) {
+    const [node] = await this.withClient((client) => client.status(), [server]);
+    return node?.type === 'answered' ? node.status : undefined;
+  }
+}

@@ -1,0 +1,26 @@
+/** One Redis that syncs every write. It has no replica, so it shows what a lock costs without consensus. */
+import { spawnSync } from 'node:child_process';
+import { freePorts } from '../../nodes.js';
+import { missingLibrary } from '../libraries.js';
+import { makeDirectory } from '../processes.js';
+import { Cluster, Server } from './cluster.js';
+
+export const redis = {
+  name: 'redis',
+  recipe: /** @type {const} */ ({ name: 'redis' }),
+
+  missing() {
+    const isInstalled = spawnSync('redis-server', ['--version']).status === 0;
+    return isInstalled ? missingLibrary('ioredis') : 'Redis is missing (apt-get install redis-server)';
+  },
+
+  async start() {
+    const home = makeDirectory();
+    const [port] = await freePorts(1);
+    const place = ['--bind', '127.0.0.1', '--port', String(port), '--dir', home];
+    const durability = ['--appendonly', 'yes', '--appendfsync', 'always', '--save', ''];
+    const server = new Server(`127.0.0.1:${port}`, ['redis-server', ...place, ...durability]);
+    await server.untilListening();
+    return new Cluster(home, [server], async () => 'leader');
+  },
+};
