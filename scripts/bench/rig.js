@@ -47,6 +47,7 @@ export class Rig {
     } finally {
       await this.load.run('disconnect');
     }
+    if ((await this.cluster.leader()) !== this.#leader) console.log(`Note: ${this.name} changed its leader in a turn.`);
   }
 
   /**

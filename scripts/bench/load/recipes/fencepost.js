@@ -23,6 +23,8 @@ export function importClient(root) {
 export async function open(address, root) {
   const { connect } = await importClient(root);
   const client = connect({ endpoints: [address] });
+  // The client connects on its first call. The other recipes also connect before the measurement starts.
+  await client.status();
   return {
     client,
     acquire: (name) => client.acquire(name),

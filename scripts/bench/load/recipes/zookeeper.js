@@ -18,9 +18,10 @@ export async function open(address) {
   const client = createClient(address, { sessionTimeout: TTL_MS, spinDelay: 10 });
   client.connect();
   await once(client, 'connected');
-  const [create, remove, mkdirp, getChildren] = ['create', 'remove', 'mkdirp', 'getChildren'].map((method) =>
-    promisify(client[method].bind(client)),
-  );
+  const create = promisify(client.create.bind(client));
+  const remove = promisify(client.remove.bind(client));
+  const mkdirp = promisify(client.mkdirp.bind(client));
+  const getChildren = promisify(client.getChildren.bind(client));
   const pathOf = (/** @type {string} */ name) => `/${name.replaceAll('/', '-')}`;
   /** @type {Map<string, Promise<unknown>>} */
   const parents = new Map();
