@@ -1,0 +1,66 @@
+import { expect, test } from 'vitest';
+import { loadBench } from './load.js';
+
+interface Results {
+  add(row: { table: string; load: string; system: string }, run: number, figures: Record<string, number>): void;
+  cells(table: string): string[][];
+}
+
+const { median, quantile, turnOrder } = await loadBench<{
+  median: (values: number[]) => number;
+  quantile: (values: number[], share: number) => number;
+  turnOrder: (items: string[], run: number) => string[];
+}>('stats.js');
+const { Results, format, markdown } = await loadBench<{
+  Results: new () => Results;
+  format: (value: number) => string;
+  markdown: (cells: string[][]) => string;
+}>('results.js');
+const { aimCells } = await loadBench<{ aimCells: (results: Results) => string[][] }>('aims.js');
+
+/** The rates of each system by run. An undefined rate is a failed turn. */
+function resultsOf(rates: Record<string, (number | undefined)[]>): Results {
+  const results = new Results();
+  for (const [system, byRun] of Object.entries(rates)) {
+    for (const [run, rate] of byRun.entries()) {
+      if (rate !== undefined)
+        results.add({ table: 'cycles', load: '256 in flight', system }, run, { 'cycles/s': rate });
+    }
+  }
+  return results;
+}
+
+test('medians and quantiles sort by value', () => {
+  expect([[100, 9, 20], [4, 1, 10, 2], []].map(median)).toEqual([20, 3, NaN]);
+  const values = Array.from({ length: 100 }, (_, at) => 100 - at);
+  expect([0, 0.5, 0.99, 1].map((share) => quantile(values, share))).toEqual([1, 50, 99, 100]);
+});
+
+test('every other run reverses the order of turns', () => {
+  expect([0, 1, 2].map((run) => turnOrder(['a', 'b', 'c'], run).join(''))).toEqual(['abc', 'cba', 'abc']);
+});
+
+test('a ratio pairs the figures of one run, and leaves out a run that lacks one', () => {
+  const results = resultsOf({ fencepost: [900, 10, 40, 60], etcd: [undefined, 5, 20, 6] });
+  expect(results.cells('cycles')).toEqual([
+    ['load', 'system', 'runs', 'cycles/s', 'range', 'fencepost ÷ this'],
+    ['256 in flight', 'fencepost', '4', '50', '10–900', ''],
+    ['256 in flight', 'etcd', '3', '6', '5–20', '2'],
+  ]);
+});
+
+test('only the aims with both of their figures are reported', () => {
+  expect(aimCells(resultsOf({ fencepost: [60], etcd: [10], zookeeper: [30] })).slice(1)).toEqual([
+    ['cycles, 256 in flight: cycles/s', 'etcd', '6', '≥ 6', 'met'],
+    ['cycles, 256 in flight: cycles/s', 'zookeeper', '2', '≥ 3', 'missed'],
+  ]);
+});
+
+test('figures keep three digits, and a table drops its empty columns', () => {
+  expect([0.12345, 12.345, 1_234_567.8, NaN].map(format)).toEqual(['0.123', '12.3', '1 234 568', '']);
+  const cells = [
+    ['a', 'empty', 'b'],
+    ['long', '', '1'],
+  ];
+  expect(markdown(cells)).toBe('| a    | b |\n| ---- | - |\n| long | 1 |');
+});
