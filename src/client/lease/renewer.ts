@@ -156,20 +156,17 @@ export class Renewer {
 
   #wake(): void {
     const now = this.#ports.timeline.now();
-    const lateMs = this.#lateMs(now);
+    const checked = { type: 'checked', now, lateMs: this.#lateMs(now) } as const;
     this.#timerDueMs = undefined;
     this.#cancelTimer = undefined;
-    for (const tracked of this.trackedLeases()) this.#input(tracked, { type: 'checked', now, lateMs }, now);
-    this.#send(now);
-    this.#schedule(now, this.trackedLeases());
+    for (const tracked of this.trackedLeases()) this.#input(tracked, checked, now);
+    const remaining = this.trackedLeases();
+    this.#send(now, remaining);
+    this.#schedule(now, remaining);
   }
 
-  #send(now: Moment): void {
-    const due = this.trackedLeases().filter(
-      (tracked) =>
-        tracked.call === 0 &&
-        tracked.dueAtMs <= now.monotonicMs + (tracked.failures === 0 ? tracked.ttlMs * BATCH_WINDOW : 0),
-    );
+  #send(now: Moment, leases: readonly TrackedLease[]): void {
+    const due = leases.filter((tracked) => tracked.call === 0 && tracked.dueAtMs <= now.monotonicMs + earlyMs(tracked));
     // Send the most urgent leases first. The order matters when they do not fit into one call.
     due.sort((a, b) => urgency(a, now) - urgency(b, now));
     for (let at = 0; at < due.length; at += MAX_RENEW_LEASES) this.#sendOne(due.slice(at, at + MAX_RENEW_LEASES));
@@ -228,7 +225,7 @@ export class Renewer {
 
   #backoffMs(failures: number): number {
     if (failures <= 1) return 0;
-    return Math.min(BACKOFF_MS * 2 ** Math.min(failures - 2, 10), MAX_BACKOFF_MS) * (0.5 + this.#ports.random() / 2);
+    return fullBackoffMs(failures) * (0.5 + this.#ports.random() / 2);
   }
 
   #dueAfter(sentAt: Moment, ttlMs: number): number {
@@ -264,6 +261,20 @@ export class Renewer {
       this.#wake();
     });
   }
+}
+
+/** Returns the delay after `failures` failures in a row, before jitter shortens it by up to half. */
+function fullBackoffMs(failures: number): number {
+  return Math.min(BACKOFF_MS * 2 ** Math.min(failures - 2, 10), MAX_BACKOFF_MS);
+}
+
+/**
+ * Returns how long before its due time a lease may join a call. Each wake-up visits all leases, so the leases of a
+ * failed call are retried together, not each at its own jittered time.
+ */
+function earlyMs({ failures, ttlMs }: TrackedLease): number {
+  if (failures === 0) return ttlMs * BATCH_WINDOW;
+  return failures === 1 ? 0 : fullBackoffMs(failures) / 2;
 }
 
 function urgency(tracked: TrackedLease, now: Moment): number {

@@ -26,7 +26,7 @@ function setUp() {
   const renewer = new Renewer({
     timeline,
     timers: time.runtime.timers,
-    random: () => time.randomValue,
+    random: () => time.runtime.random(),
     renew(leases, timeoutMs, done) {
       const sentAt = timeline.now();
       sent.push({
@@ -110,6 +110,19 @@ describe('the renewal loop', () => {
     expect(gaps[1]).toBeGreaterThan(10);
     expect(gaps[4]).toBeGreaterThan(Number(gaps[1]) * 2);
     expect(gaps[4]).toBeLessThan(1_000);
+  });
+
+  test('retries the leases of a failed call together, although each has its own jitter', async () => {
+    const { time, sent, keep } = setUp();
+    let draws = 0;
+    for (let n = 1; n <= 100; n++) keep(n);
+    time.runtime.random = () => (draws++ % 100) / 100;
+    await time.run(TTL / 3);
+    for (let n = 0; n < 5; n++) {
+      nth(sent, n).reply({ type: 'failed' });
+      await time.run(400);
+    }
+    expect(sent.slice(0, 6).map((call) => call.leases.length)).toEqual([100, 100, 100, 100, 100, 100]);
   });
 
   test('loses the lease at its deadline without a response, reports that once and leaves no timer', async () => {
