@@ -65,7 +65,14 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
     file: 'src/client/lease/renewer.ts',
     text: 'return this.#checkAt(tracked, this.#ports.timeline.now());',
     replacement: 'return this.#checkAt(tracked, this.#ports.timeline.recent());',
-    rule: 'A check that may report a lease as held reads the uptime, even if the other clocks have not moved.',
+    also: [
+      {
+        file: 'src/client/clock.ts',
+        text: '>= UPTIME_REUSE_MS) return this.now();',
+        replacement: '< -UPTIME_REUSE_MS) return this.now();',
+      },
+    ],
+    rule: 'A check that may report a lease as held reads the uptime again.',
     source: 'docs/client.md',
   },
   {
