@@ -14,19 +14,35 @@ export const ZERO_DIGEST: Digest = { high: 0, low: 0 };
 
 // These loops see every byte that is written or sent. They use indexes, because `for...of` is many times slower.
 
-const TABLE = Int32Array.from({ length: 256 }, (_, byte) => {
-  let crc = byte;
-  for (let bit = 0; bit < 8; bit++) crc = crc & 1 ? (crc >>> 1) ^ 0x82f63b78 : crc >>> 1;
+/** Eight tables of 256 entries. Table `n` holds the CRC of each byte followed by `n` zero bytes ("slicing by 8"). */
+const TABLES = Int32Array.from({ length: 8 * 256 }, (_, at) => {
+  let crc = at & 0xff;
+  for (let bits = 8 + 8 * (at >>> 8); bits > 0; bits--) crc = crc & 1 ? (crc >>> 1) ^ 0x82f63b78 : crc >>> 1;
   return crc | 0;
 });
 
 /** Two lower-case hex digits for each byte. */
 const HEX = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'));
 
-/** Returns the unsigned CRC-32C (Castagnoli) of `bytes`. To continue a checksum, pass the previous CRC as `seed`. */
-export function crc32c(bytes: Uint8Array, seed = 0): number {
+/**
+ * Returns the unsigned CRC-32C (Castagnoli) of `bytes` from `start` up to `end`. To continue a checksum, pass the
+ * previous CRC as `seed`.
+ */
+export function crc32c(bytes: Uint8Array, seed = 0, start = 0, end = bytes.length): number {
   let crc = ~seed;
-  for (let at = 0; at < bytes.length; at++) crc = (TABLE[(crc ^ (bytes[at] ?? 0)) & 0xff] ?? 0) ^ (crc >>> 8);
+  let at = start;
+  for (; at + 8 <= end; at += 8) {
+    crc =
+      (TABLES[0x700 + ((crc ^ (bytes[at] ?? 0)) & 0xff)] ?? 0) ^
+      (TABLES[0x600 + (((crc >>> 8) ^ (bytes[at + 1] ?? 0)) & 0xff)] ?? 0) ^
+      (TABLES[0x500 + (((crc >>> 16) ^ (bytes[at + 2] ?? 0)) & 0xff)] ?? 0) ^
+      (TABLES[0x400 + ((crc >>> 24) ^ (bytes[at + 3] ?? 0))] ?? 0) ^
+      (TABLES[0x300 + (bytes[at + 4] ?? 0)] ?? 0) ^
+      (TABLES[0x200 + (bytes[at + 5] ?? 0)] ?? 0) ^
+      (TABLES[0x100 + (bytes[at + 6] ?? 0)] ?? 0) ^
+      (TABLES[bytes[at + 7] ?? 0] ?? 0);
+  }
+  for (; at < end; at++) crc = (TABLES[(crc ^ (bytes[at] ?? 0)) & 0xff] ?? 0) ^ (crc >>> 8);
   return ~crc >>> 0;
 }
 

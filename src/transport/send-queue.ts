@@ -1,4 +1,4 @@
-import { MAX_FRAME_BYTES } from './channel.js';
+import { asBuffer, MAX_FRAME_BYTES } from './channel.js';
 
 /** The maximum size of a batched frame. A single part may be larger. */
 const FRAME_BYTES = 512 * 1024;
@@ -113,6 +113,7 @@ export class SendQueue {
     }
     const parts = this.#parts.splice(0, count);
     this.#bytes -= bytes;
-    return Buffer.concat(parts, bytes);
+    const [first] = parts;
+    return count === 1 && first !== undefined ? asBuffer(first) : Buffer.concat(parts, bytes);
   }
 }

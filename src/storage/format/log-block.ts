@@ -56,11 +56,11 @@ export function encodeBlock(first: number, before: number, entries: readonly Ent
     view.setUint32(at + 17, payload.length);
     value.set(payload, at + ENTRY_BYTES);
     const end = at + ENTRY_BYTES + payload.length;
-    chain = crc32c(value.subarray(at, end), chain);
+    chain = crc32c(value, chain, at, end);
     chains.push(chain);
     at = end;
   }
-  view.setUint32(at, crc32c(value.subarray(0, HEADER_BYTES), chain));
+  view.setUint32(at, crc32c(value, chain, 0, HEADER_BYTES));
   return { value, chains };
 }
 
@@ -77,7 +77,7 @@ export function decodeBlock(bytes: Uint8Array, what: string): DecodedBlock {
   for (let count = view.getUint32(9); count > 0; count--) {
     const next = at + ENTRY_BYTES > end ? end + 1 : at + ENTRY_BYTES + view.getUint32(at + 17);
     if (next > end) throw new CorruptBytes(what, 'is truncated');
-    chain = crc32c(bytes.subarray(at, next), chain);
+    chain = crc32c(bytes, chain, at, next);
     offsets.push(at);
     chains.push(chain);
     at = next;

@@ -13,7 +13,7 @@ const decoder = new TextDecoder('utf-8', { fatal: true });
 /** Writes `value`, a safe integer ≥ 0, as 8 bytes. */
 export function setUint64(view: DataView, at: number, value: number): void {
   view.setUint32(at, Math.floor(value / TWO_32));
-  view.setUint32(at + 4, value % TWO_32);
+  view.setUint32(at + 4, value >>> 0);
 }
 
 /** Reads 8 bytes as a safe integer. Throws {@link CorruptBytes}, naming `what`, for a larger value. */
@@ -81,7 +81,7 @@ export class RecordWriter {
 
   /** Appends the checksum and returns the record. */
   seal(): Uint8Array {
-    this.uint32(crc32c(this.#bytes.subarray(0, this.#length)));
+    this.uint32(crc32c(this.#bytes, 0, 0, this.#length));
     return this.#bytes.subarray(0, this.#length);
   }
 
