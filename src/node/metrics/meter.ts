@@ -1,17 +1,28 @@
 /** Counters and histograms for a replica. No label value comes from a client, so the number of series is fixed. */
-import { Counter, Histogram, type Registry } from 'prom-client';
+import { Counter, type Registry } from 'prom-client';
 import type { Meter } from '../../replica/metrics.js';
-import { SECONDS } from './buckets.js';
+import { addHistogram } from './histogram.js';
 
 /** These series start at 0, because `increase()` misses an event that creates its series. */
 const END_REASONS = ['expired', 'force_released', 'released', 'withdrawn', 'left_queue'] as const;
 
-/** Creates a meter and registers its metrics. */
+/** Creates a meter and registers its metrics. The meter counts in plain numbers, which prom-client reads at a scrape. */
 export function createMeter(registry: Registry): Meter {
   const registers = [registry];
-  const counter = (name: string, help: string, ...labelNames: string[]) =>
-    new Counter({ name, help, labelNames, registers });
-  const histogram = (name: string, help: string) => new Histogram({ name, help, buckets: SECONDS, registers });
+  const counter = (name: string, help: string) => {
+    const total = { count: 0 };
+    new Counter({
+      name,
+      help,
+      registers,
+      collect() {
+        this.reset();
+        this.inc(total.count);
+      },
+    });
+    return total;
+  };
+  const histogram = (name: string, help: string) => addHistogram(registry, name, help);
 
   const fsync = histogram('fencepost_fsync_seconds', 'Time from submitting a log write until it is synced.');
   const proposals = counter('fencepost_proposals_total', 'Commands that this node appended as leader.');
@@ -25,34 +36,35 @@ export function createMeter(registry: Registry): Meter {
     'ReadIndex rounds that this node completed as leader, for renewals and reads.',
   );
   const grants = counter('fencepost_grants_total', 'Leases that this node granted as leader.');
-  const ends = counter(
-    'fencepost_leases_ended_total',
-    'Leases that this node ended as leader; expired and force_released are losses.',
-    'reason',
-  );
+  const ends: Record<string, number> = Object.fromEntries(END_REASONS.map((reason) => [reason, 0]));
+  new Counter({
+    name: 'fencepost_leases_ended_total',
+    help: 'Leases that this node ended as leader; expired and force_released are losses.',
+    labelNames: ['reason'],
+    registers,
+    collect() {
+      this.reset();
+      for (const [reason, count] of Object.entries(ends)) this.inc({ reason }, count);
+    },
+  });
   const expiry = histogram('fencepost_expiry_delay_seconds', "Time from a lease's deadline at the leader to its end.");
-  for (const reason of END_REASONS) ends.inc({ reason }, 0);
 
   return {
-    written: (ms) => {
-      fsync.observe(ms / 1_000);
-    },
+    written: fsync,
     proposed: () => {
-      proposals.inc();
+      proposals.count++;
     },
     rejected: () => {
-      refused.inc();
+      refused.count++;
     },
     committed: (ms, { granted, ended }) => {
-      commit.observe(ms / 1_000);
-      if (granted.length > 0) grants.inc(granted.length);
-      for (const { reason } of ended) ends.inc({ reason });
+      commit(ms);
+      grants.count += granted.length;
+      for (const { reason } of ended) ends[reason] = (ends[reason] ?? 0) + 1;
     },
-    expired: (lateMs) => {
-      expiry.observe(lateMs / 1_000);
-    },
+    expired: expiry,
     confirmed: () => {
-      rounds.inc();
+      rounds.count++;
     },
   };
 }
