@@ -29,9 +29,15 @@ function replicateTo(raft: Raft, peer: Peer): void {
         sendAppend(raft, peer, Math.min(left, raft.options.maxAppendBytes));
         left = peer.flow === flow ? windowLeft(flow, raft.options) : 0;
       }
-      // The follower has been sent every entry. An empty append carries the new commit index.
-      if (peer.flow === flow && peer.next > last && peer.sentCommit < raft.commit) sendAppend(raft, peer, 0);
+      if (peer.flow !== flow || !lacksOnlyCommit(raft, peer)) return;
+      // The next entries usually follow at once and carry the commit index, so an empty append waits for a tick.
+      if (peer.sentAt < raft.ticks || raft.options.immediateCommit === true) sendAppend(raft, peer, 0);
   }
+}
+
+/** Whether the follower has been sent every entry, but not the latest commit index. */
+export function lacksOnlyCommit(raft: Raft, peer: Peer): boolean {
+  return peer.flow.type === 'replicate' && peer.next > lastIndexOf(raft.log) && peer.sentCommit < raft.commit;
 }
 
 /** Sends entries from `next`, or none if `maxBytes` is 0. Sends a snapshot if the previous entry is compacted. */

@@ -92,6 +92,7 @@ function raftOptions(options: ReplicaOptions, codec: EntryCodec, seed: number): 
     maxInflightBytes,
     maxUncommittedBytes,
     maxUnappliedEntries,
+    immediateCommit: options.immediateCommit,
     seed,
     encodeConfiguration: (configuration) => codec.encodeConfiguration(configuration),
   };

@@ -308,6 +308,8 @@ export interface ReplicaOptions {
   readonly electionMinMs: number;
   readonly electionMaxMs: number;
   readonly tickMs: number;
+  /** See the Raft option of this name. */
+  readonly immediateCommit?: boolean;
   /** The heap that leases and waiters may take on this node, in bytes. See `health/memory.ts`. */
   readonly memoryQuotaBytes: number;
   /** `base/limits.ts` describes this setting and the following ones, and has their defaults. */

@@ -114,6 +114,7 @@ describe('metrics of leases', () => {
     const lease = await granted(cluster, leader, acquireOf('d'));
     for (const holder of ['second', 'third']) await wait(cluster, leader, holder);
     expect(await scrape()).toMatchObject({ leases: 1, waiters: 2, grants_total: 1 });
+    await cluster.run(20);
     expect(await scrape(followers[0])).toMatchObject({ leases: 1, waiters: 2, grants_total: 0 });
     await release(cluster, leader, lease);
     expect(await scrape()).toMatchObject({ leases: 1, waiters: 1, grants_total: 2, [ended('released')]: 1 });

@@ -205,17 +205,26 @@ describe('a replicating leader', () => {
     expect(core.raft.commit).toBe(1);
   });
 
-  it('sends a new commit index immediately, and caps the commit index of a heartbeat at the match index', () => {
+  it('sends a new commit index at the next tick, and caps the commit index of a heartbeat at the match index', () => {
     const core = leader();
     core.feed(proposal());
     core.flush();
-    const sent = core.receive(core.ack(B, peerOf(core).request, 2));
-    expect(to(sent, 'B')).toMatchObject([{ prev: { index: 2 }, entries: [], commit: 2 }]);
-    const beats = only(core.tick(2), 'heartbeat');
+    expect(core.receive(core.ack(B, peerOf(core).request, 2))).toEqual([]);
+    expect(to(core.tick(1), 'B')).toMatchObject([{ prev: { index: 2 }, entries: [], commit: 2 }]);
+    const beats = only(core.tick(1), 'heartbeat');
     expect(beats.map(({ to: { node }, commit }) => [node, commit])).toEqual([
       ['B', 2],
       ['C', 1],
     ]);
+  });
+
+  it('sends no empty append if the next entries carry the commit index', () => {
+    const core = leader();
+    core.feed(proposal());
+    core.flush();
+    core.receive(core.ack(B, peerOf(core).request, 2));
+    expect(to(core.feed(proposal()), 'B')).toMatchObject([{ entries: [{ index: 3 }], commit: 2 }]);
+    expect(core.tick(1)).toEqual([]);
   });
 
   it('reports the progress of its followers', () => {

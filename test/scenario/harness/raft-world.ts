@@ -106,7 +106,13 @@ export class RaftWorld {
   #create(self: Member, at: number): SimNode {
     const set = this.images.get(self.node);
     const node = new SimNode(
-      { ...this.settings, self, seed: this.settings.seed * 1000 + at * 100, encodeConfiguration },
+      {
+        ...this.settings,
+        self,
+        seed: this.settings.seed * 1000 + at * 100,
+        immediateCommit: true,
+        encodeConfiguration,
+      },
       set === undefined ? this.#genesis : { ...set, snapshot: this.#genesis.snapshot },
       this.#genesis,
       {

@@ -26,6 +26,7 @@ export const START_UNIX_MS = 1_800_000_000_000;
 /** The production timeouts. The snapshot interval is so long that only the `snap` command saves one. */
 const TIMES = { heartbeatMs: 100, electionMinMs: 500, electionMaxMs: 1000, tickMs: 10, snapshotAfterMs: 1_000_000 };
 const LIMITS = {
+  immediateCommit: true,
   memoryQuotaBytes: 2 ** 30,
   maxPageBytes: 2 ** 20,
   stepBudget: 15_000,
