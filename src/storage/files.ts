@@ -1,4 +1,5 @@
 /** File operations outside the database. They form a port, so that tests can simulate a crash between any two. */
+import { writeSync } from 'node:fs';
 import { mkdir, open, readdir, readFile, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 
@@ -59,13 +60,26 @@ export const nodeFiles: Files = {
   remove: (path) => rm(path, { recursive: true, force: true }),
   async openInPlace(path) {
     const file = await open(path, 'r+');
+    let syncs = 0;
     return {
       async write(bytes, position) {
-        const { bytesWritten } = await file.write(bytes, 0, bytes.length, position);
+        // A write to the page cache costs far less than a trip through the thread pool. It can wait for the disk while
+        // the page is being synced, so it then leaves the event loop.
+        const bytesWritten =
+          syncs === 0
+            ? writeSync(file.fd, bytes, 0, bytes.length, position)
+            : (await file.write(bytes, 0, bytes.length, position)).bytesWritten;
         if (bytesWritten !== bytes.length)
           throw new Error(`${path}: only ${bytesWritten} of ${bytes.length} bytes were written`);
       },
-      sync: () => file.datasync(),
+      async sync() {
+        syncs++;
+        try {
+          await file.datasync();
+        } finally {
+          syncs--;
+        }
+      },
       close: () => file.close(),
     };
   },

@@ -1,0 +1,27 @@
+import { mkdtemp, open, readFile, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { nodeFiles } from '../../src/storage/files.js';
+
+it('a write in place leaves the event loop only while the file is being synced', async () => {
+  const directory = await mkdtemp(join(tmpdir(), 'fencepost-files-'));
+  const path = join(directory, 'file');
+  await writeFile(path, '...');
+  const handle = await open(path);
+  const pooled = vi.spyOn(Object.getPrototypeOf(handle) as typeof handle, 'write');
+  const file = await nodeFiles.openInPlace(path);
+  onTestFinished(async () => {
+    pooled.mockRestore();
+    await Promise.all([handle.close(), file.close()]);
+    await rm(directory, { recursive: true });
+  });
+
+  await file.write(Buffer.from('a'), 0);
+  expect(pooled).toHaveBeenCalledTimes(0);
+  await Promise.all([file.sync(), file.write(Buffer.from('b'), 1)]);
+  expect(pooled).toHaveBeenCalledTimes(1);
+  await file.write(Buffer.from('c'), 2);
+  expect(pooled).toHaveBeenCalledTimes(1);
+  expect(await readFile(path, 'utf8')).toBe('abc');
+});
