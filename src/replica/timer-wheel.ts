@@ -65,6 +65,14 @@ export function takeDue<T extends Scheduled>(wheel: TimerWheel<T>, now: number, 
   return taken;
 }
 
+/** Returns the first time at which {@link takeDue} returns an item, or `horizon` if that is earlier. */
+export function nextDueAt<T extends Scheduled>(wheel: TimerWheel<T>, horizon: number): number {
+  if (wheel.buckets.size === 0) return horizon;
+  for (let bucket = wheel.first; bucket * BUCKET_MS < horizon; bucket++)
+    if (wheel.buckets.has(bucket)) return bucket * BUCKET_MS;
+  return horizon;
+}
+
 /** Returns the first bucket that starts at or after `at`, so an item is never taken early. */
 function bucketOf(at: number): number {
   return Math.ceil(at / BUCKET_MS);
