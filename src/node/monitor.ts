@@ -7,7 +7,7 @@ import { NO_HTTP } from './config/types.js';
 import { createHttpServer, type HttpServer, type Page } from './http-server.js';
 import type { Log } from './log.js';
 import { addGauges } from './metrics/gauges.js';
-import { measureLoopDelay } from './metrics/loop-delay.js';
+import { addHistogram } from './metrics/histogram.js';
 import { createMeter } from './metrics/meter.js';
 import { notReadyReasons } from './readiness.js';
 
@@ -26,10 +26,18 @@ export class Monitor {
   readonly registry = new Registry();
   /** The meter that the replica reports to. */
   readonly meter: Meter = createMeter(this.registry);
+  /**
+   * Observes an event-loop delay in milliseconds. The quantiles of prom-client's own collector are reset at each scrape,
+   * so only one of two scrapers would see a stall.
+   */
+  readonly loopDelay = addHistogram(
+    this.registry,
+    'fencepost_event_loop_delay_seconds',
+    'How late the tick timer fires; a delay near the election timeout causes a leader change.',
+  );
   readonly #view: () => NodeView;
   readonly #server: HttpServer | undefined;
   #context: Readonly<Context> | undefined;
-  #stopMeasuring: (() => void) | undefined;
   /** The highest commit index that a leader has sent, in an append or as a snapshot; 0 before the first. */
   #leaderCommit = 0;
 
@@ -50,14 +58,11 @@ export class Monitor {
 
   /** Binds the port. Rejects with an error that names the address. */
   async listen(): Promise<void> {
-    if (this.#server === undefined) return;
-    await this.#server.listen();
-    this.#stopMeasuring = measureLoopDelay(this.registry);
+    await this.#server?.listen();
   }
 
   /** Releases the port. */
   async close(): Promise<void> {
-    this.#stopMeasuring?.();
     await this.#server?.close();
   }
 

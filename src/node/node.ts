@@ -135,7 +135,7 @@ export class Node {
       tls: tls.peer,
       listener: (event) => {
         this.#monitor.observe(event);
-        this.#executor?.dispatch(event);
+        this.#dispatch(event);
       },
       onForm: (request) => this.#bootstrap?.respond(request) ?? Promise.reject(new Error('this node is starting')),
       openSnapshot: () => {
@@ -252,7 +252,7 @@ export class Node {
   #run(genesis: Genesis, directory: DirectoryId): void {
     const store = this.#store;
     if (store === undefined || this.#stopping) return;
-    const { cluster, nodeId: node, tickMs } = this.#config;
+    const { cluster, nodeId: node } = this.#config;
     this.#waitingFor = [];
     const otherLimits = limitsAlarm(limitsOf(this.#config), store.loaded.summary.limits);
     if (otherLimits !== undefined) this.#log.warn(otherLimits);
@@ -264,7 +264,11 @@ export class Node {
     );
     store.releaseLoaded();
     this.#monitor.attach(replica.context);
-    const executor = createExecutor(replica, {
+    const dispatch = (event: Event): void => {
+      this.#dispatch(event);
+    };
+    const ticker = startTicker(replica, { now: () => performance.now(), dispatch, fired: this.#monitor.loopDelay });
+    const executor = createExecutor(ticker.replica, {
       store,
       peers: this.#transport,
       clients: this.#calls,
@@ -300,9 +304,6 @@ export class Node {
     });
     this.#replica = replica;
     this.#executor = executor;
-    const dispatch = (event: Event): void => {
-      executor.dispatch(event);
-    };
     const hello: Hello = {
       cluster,
       incarnation: genesis.incarnation,
@@ -316,12 +317,13 @@ export class Node {
     this.#calls.attach(dispatch);
     this.#ports.onReplicaStarted(replica, dispatch);
     this.#watches.attach(dispatch);
-    this.#timers.push(
-      startTicker(tickMs, () => performance.now(), dispatch),
-      this.#watchDisk(dispatch),
-    );
+    this.#timers.push(ticker.stop, this.#watchDisk(dispatch));
     const { base } = genesis.history;
     this.#log.audit('started as a cluster member', { cluster, incarnation: genesis.incarnation, base, directory });
+  }
+
+  #dispatch(event: Event): void {
+    this.#executor?.dispatch(event);
   }
 
   /** The Raft configuration defines the membership. The `members` setting only seeds it, and may be out of date. */

@@ -1,23 +1,76 @@
 /** The only timer that drives a replica. */
+import type { Replica, SleepingReplica } from '../replica/replica.js';
 import type { Event } from '../replica/types.js';
 
 /** A tick that is later than this means that the event loop was busy or the process was paused. */
 const LATE_MS = 50;
+/** Node.js rounds timers to milliseconds, so one may fire this much before its time. */
+const ROUNDING_MS = 1;
+
+/** The dependencies of a ticker. */
+export interface TickerPorts {
+  /** Reads the monotonic clock, in milliseconds. */
+  readonly now: () => number;
+  readonly dispatch: (event: Event) => void;
+  /** Reports how late the timer fired. */
+  readonly fired: (lateMs: number) => void;
+}
+
+/** A running ticker. */
+export interface Ticker {
+  /** The replica for the executor to step. Each step tells the ticker when the next tick is needed. */
+  readonly replica: Replica;
+  readonly stop: () => void;
+}
 
 /**
- * Dispatches a tick every `everyMs`, and returns a function that stops the timer. Node.js runs due timers before it
- * reads pending input. A late tick is therefore deferred until after the poll phase, so that the node reads a heartbeat
- * that is already in the socket before it starts an election.
+ * Dispatches a tick every `tickMs`, and sleeps through the ticks for which `replica` has no work.
+ *
+ * Node.js runs due timers before it reads pending input. A late tick is therefore deferred until after the poll phase,
+ * so that the node reads a heartbeat that is already in the socket before it starts an election.
  */
-export function startTicker(everyMs: number, now: () => number, dispatch: (event: Event) => void): () => void {
-  let last = now();
-  const timer = setInterval(() => {
-    const late = now() - last > everyMs + LATE_MS;
-    last = now();
-    if (late) setImmediate(dispatch, { type: 'tick' });
+export function startTicker(replica: SleepingReplica, { now, dispatch, fired }: TickerPorts): Ticker {
+  const { context } = replica;
+  const { tickMs } = context.options;
+  let timer: NodeJS.Timeout | undefined;
+  let dueAt = 0;
+  let asleep = false;
+  let stopped = false;
+
+  function setTimer(ms: number): void {
+    if (stopped) return;
+    clearTimeout(timer);
+    dueAt = now() + ms;
+    timer = setTimeout(fire, ms);
+  }
+
+  function fire(): void {
+    const lateMs = Math.max(0, now() - dueAt);
+    setTimer(tickMs);
+    fired(lateMs);
+    if (lateMs > LATE_MS) setImmediate(dispatch, { type: 'tick' });
     else dispatch({ type: 'tick' });
-  }, everyMs);
-  return () => {
-    clearInterval(timer);
+  }
+
+  const step: Replica['step'] = (time, events) => {
+    if (asleep) replica.skipIdleTicks(time.nowMs);
+    const effects = replica.step(time, events);
+    const idleMs = replica.idleMs();
+    if (asleep || idleMs > 0) {
+      const ms = idleMs > 0 ? Math.ceil(idleMs) + ROUNDING_MS : tickMs;
+      // Only a tick postpones the timer. A steady stream of other events could otherwise prevent all ticks.
+      if (now() + ms < dueAt - ROUNDING_MS || events.some(({ type }) => type === 'tick')) setTimer(ms);
+    }
+    asleep = idleMs > 0;
+    return effects;
+  };
+
+  setTimer(tickMs);
+  return {
+    replica: { context, step },
+    stop() {
+      stopped = true;
+      clearTimeout(timer);
+    },
   };
 }

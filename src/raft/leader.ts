@@ -42,9 +42,7 @@ export function becomeLeader(raft: Raft): void {
  */
 export function tickLeader(raft: Raft, leader: LeaderState): void {
   const { electionMinTicks, heartbeatTicks } = raft.options;
-  const heard = quorumValue(currentConfiguration(raft.configurations).voterSets, (voter) =>
-    voter === raft.key ? raft.ticks : (leader.peers.get(voter)?.heardAt ?? 0),
-  );
+  const heard = quorumHeardAt(raft, leader);
   assert(heard <= raft.ticks, () => `a quorum was heard at tick ${heard}, after the current tick ${raft.ticks}`);
   if (raft.ticks - heard >= electionMinTicks) {
     becomeFollower(raft, raft.hard.term, undefined);
@@ -53,6 +51,13 @@ export function tickLeader(raft: Raft, leader: LeaderState): void {
   tickTransfer(raft, leader);
   leader.heartbeatElapsed++;
   if (leader.heartbeatElapsed >= heartbeatTicks) sendHeartbeats(raft, leader);
+}
+
+/** Returns the last tick at or after which the leader has heard from a quorum. */
+export function quorumHeardAt(raft: Raft, leader: LeaderState): number {
+  return quorumValue(currentConfiguration(raft.configurations).voterSets, (voter) =>
+    voter === raft.key ? raft.ticks : (leader.peers.get(voter)?.heardAt ?? 0),
+  );
 }
 
 /** Appends a command if this member is the leader and is within its limits. Emits `proposed` or `rejected`. */

@@ -14,6 +14,7 @@ import { recordDiskFree } from './health/disk-space.js';
 import { heardFrom, probeAgain, probed, streamEnded, handleHello } from './health/failure-detector.js';
 import { checkMemory, updateMemoryLimits } from './health/memory.js';
 import { watchDisk, watchLoop, writeAge, writeStarted, writeEnded } from './health/watchdog.js';
+import { idleMs, skipIdleTicks } from './idle.js';
 import { syncLeadership, leaderTick } from './leadership.js';
 import { advanceMemberWork, handleIdentified } from './membership/change.js';
 import { currentConfiguration, listedMembers, reportMembers } from './membership/current.js';
@@ -66,11 +67,28 @@ export interface Replica {
   readonly context: Readonly<Context>;
 }
 
+/** A member whose driver may sleep through idle ticks; see `idle.ts`. */
+export interface SleepingReplica extends Replica {
+  /** Returns the time from the last step to the first tick that may have work, or 0 if the next tick may. */
+  idleMs(): number;
+  /** Counts the ticks that the driver slept through. It precedes each step that follows a positive `idleMs`. */
+  skipIdleTicks(nowMs: number): void;
+}
+
 /** Creates a member from the contents of its disk. `meter` receives its measurements. */
-export function createReplica(options: ReplicaOptions, codec: EntryCodec, loaded: Loaded, meter?: Meter): Replica {
+export function createReplica(
+  options: ReplicaOptions,
+  codec: EntryCodec,
+  loaded: Loaded,
+  meter?: Meter,
+): SleepingReplica {
   const context = createContext(options, codec, loaded, meter);
   return {
     context,
+    idleMs: () => idleMs(context),
+    skipIdleTicks(nowMs) {
+      skipIdleTicks(context, nowMs);
+    },
     step(time, events) {
       assert(context.out.length === 0, 'a step began during another step');
       context.time = time;

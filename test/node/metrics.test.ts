@@ -2,9 +2,7 @@
 import { Registry } from 'prom-client';
 import { describe, expect, it } from 'vitest';
 import { addGauges } from '../../src/node/metrics/gauges.js';
-import { measureLoopDelay } from '../../src/node/metrics/loop-delay.js';
 import { createMeter } from '../../src/node/metrics/meter.js';
-import { until } from '../process/cluster.js';
 import { acquireOf, granted, refOf, release, renew } from '../replica/helpers.js';
 import { scene, wait } from '../replica/waiters/kit.js';
 import type { ClusterSettings } from '../support/cluster-node.js';
@@ -143,13 +141,4 @@ describe('metrics of leases', () => {
     expect(grown['expiry_delay_seconds_sum']).toBeGreaterThan(0.2);
     expect(grown['expiry_delay_seconds_sum']).toBeLessThan(0.215);
   });
-});
-
-it('event-loop delay shows a blocked process', async ({ onTestFinished }) => {
-  const registry = new Registry();
-  onTestFinished(measureLoopDelay(registry));
-  const read = async (part: string) => samplesOf(await registry.metrics())[`event_loop_delay_seconds_${part}`];
-  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 300);
-  await until('a measurement', async () => (await read('count')) !== 0);
-  expect(await read('sum')).toBeGreaterThan(0.25);
 });

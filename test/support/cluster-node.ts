@@ -3,7 +3,7 @@ import type { StateLimits } from '../../src/lease/types.js';
 import type { Executor } from '../../src/node/executor.js';
 import type { Member } from '../../src/raft/types.js';
 import type { Meter } from '../../src/replica/metrics.js';
-import type { Replica } from '../../src/replica/replica.js';
+import type { SleepingReplica } from '../../src/replica/replica.js';
 import type { CallResult, Event, ReplicaOptions } from '../../src/replica/types.js';
 import type { MemoryDisk, MemoryStore } from '../../src/testing/memory-store.js';
 
@@ -12,7 +12,12 @@ export interface ClusterNode {
   readonly member: Member;
   readonly disk: MemoryDisk;
   running:
-    | { readonly executor: Executor; readonly replica: Replica; readonly store: MemoryStore; readonly boot: BootId }
+    | {
+        readonly executor: Executor;
+        readonly replica: SleepingReplica;
+        readonly store: MemoryStore;
+        readonly boot: BootId;
+      }
     | undefined;
   paused: boolean;
   readonly inbox: Event[];

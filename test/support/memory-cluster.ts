@@ -7,7 +7,7 @@ import type { Revision } from '../../src/base/revision.js';
 import { createExecutor, type Executor } from '../../src/node/executor.js';
 import type { Member } from '../../src/raft/types.js';
 import type { PeerEffect } from '../../src/replica/ports.js';
-import { createReplica, type Replica } from '../../src/replica/replica.js';
+import { createReplica, type SleepingReplica } from '../../src/replica/replica.js';
 import type { CallResult, Event, Genesis } from '../../src/replica/types.js';
 import { createMemoryDisk, openMemoryStore } from '../../src/testing/memory-store.js';
 import { entryCodec } from '../../src/wire/record/command.js';
@@ -106,7 +106,7 @@ export class MemoryCluster {
     return node;
   }
 
-  replica(name: string): Replica {
+  replica(name: string): SleepingReplica {
     const { running } = this.node(name);
     if (running === undefined) throw new Error(`${name} is not running`);
     return running.replica;

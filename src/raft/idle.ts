@@ -1,0 +1,19 @@
+import { quorumHeardAt } from './leader.js';
+import { lacksOnlyCommit } from './replication.js';
+import type { Raft } from './state.js';
+
+/**
+ * Returns how many of the next ticks will only advance counters, unless another input arrives first. The caller may
+ * deliver those ticks late, provided that they precede the next input.
+ */
+export function idleTicks(raft: Raft): number {
+  const { role, timer, options } = raft;
+  if (role.type !== 'leader') {
+    return raft.early.dueAt === undefined ? Math.max(0, timer.timeout - timer.elapsed - 1) : 0;
+  }
+  if (role.transfer !== undefined) return 0;
+  for (const peer of role.peers.values()) if (lacksOnlyCommit(raft, peer)) return 0;
+  const untilHeartbeat = options.heartbeatTicks - role.heartbeatElapsed;
+  const untilStepDown = quorumHeardAt(raft, role) + options.electionMinTicks - raft.ticks;
+  return Math.max(0, Math.min(untilHeartbeat, untilStepDown) - 1);
+}
