@@ -82,8 +82,8 @@ module.exports = {
     only(
       'memory-ports',
       '^src/testing/memory-',
-      '^src/(testing/memory-|replica|raft|lease|base)',
-      'The in-memory store depends only on the core.',
+      '^src/(testing/memory-|replica|raft|lease|base|wire/record)',
+      'The in-memory store depends only on the core and the record codecs.',
     ),
     only(
       'cli',

@@ -17,6 +17,7 @@ import { CallTable } from '../server/call-table.js';
 import { type ClientServer, createClientServer } from '../server/client-server.js';
 import { WatchTable } from '../server/watch-table.js';
 import { DirectoryRefused } from '../storage/refused.js';
+import { isClientCall } from '../transport/snapshot-pace.js';
 import type { Transport } from '../transport/transport.js';
 import { entryCodec } from '../wire/record/command.js';
 import { BootstrapDriver } from './bootstrap.js';
@@ -77,6 +78,8 @@ export class Node {
   /** Set when the executor has failed and performs no more effects. */
   #failed = false;
   #clientPort: number | undefined;
+  /** The number of calls so far. A snapshot transfer yields to clients while it rises. */
+  #clientCalls = 0;
 
   /** `end` is called once. Status reports `version`. Throws {@link UsageError} if the certificate files are invalid. */
   constructor(
@@ -137,6 +140,7 @@ export class Node {
         this.#monitor.observe(event);
         this.#dispatch(event);
       },
+      clientCalls: () => this.#clientCalls,
       onForm: (request) => this.#bootstrap?.respond(request) ?? Promise.reject(new Error('this node is starting')),
       openSnapshot: () => {
         if (this.#store === undefined) throw new Error('a snapshot was requested before the store was opened');
@@ -323,6 +327,7 @@ export class Node {
   }
 
   #dispatch(event: Event): void {
+    if (isClientCall(event)) this.#clientCalls++;
     this.#executor?.dispatch(event);
   }
 

@@ -6,7 +6,7 @@
 import type { Header } from '../base/api.js';
 import type { Command } from '../lease/commands.js';
 import type { Configuration, LogWrite } from '../raft/types.js';
-import type { CallId, CallResult, SnapshotWrite, Effect, Loaded, SnapshotChunk } from './types.js';
+import type { CallId, CallResult, SnapshotWrite, Effect, EncodedRecord, Loaded, SnapshotChunk } from './types.js';
 
 /** Encodes and decodes entry payloads. All methods are pure. `decode` throws on bytes that no release has encoded. */
 export interface EntryCodec {
@@ -82,10 +82,15 @@ export interface StateStore {
   openSnapshot(): SnapshotReader;
 }
 
+/** A chunk as its sender reads it. The records stay encoded, because only the receiver needs their contents. */
+export interface StoredChunk extends Pick<SnapshotChunk, 'meta' | 'summary' | 'total'> {
+  readonly records: readonly EncodedRecord[];
+}
+
 /** Reads one snapshot from its first record to its last. */
 export interface SnapshotReader {
-  /** Returns the next chunk of about `maxBytes`, or undefined after the last. The sender adds the omitted fields. */
-  next(maxBytes: number): Promise<Omit<SnapshotChunk, 'term' | 'request' | 'sequence'> | undefined>;
+  /** Returns the next chunk of about `maxBytes`, or undefined after the last. */
+  next(maxBytes: number): Promise<StoredChunk | undefined>;
   close(): Promise<void>;
 }
 

@@ -117,6 +117,12 @@ export type CallResult =
   /** The node is not the leader, so the call must be routed again. Clients never see this result. */
   | { readonly type: 'notLeader'; readonly outcome: Failure['outcome'] };
 
+/** A state record as the state table stores it. */
+export interface EncodedRecord {
+  readonly key: Uint8Array;
+  readonly value: Uint8Array;
+}
+
 /** One part of a snapshot that is sent to a follower. */
 export interface SnapshotChunk {
   /** The sender's term. Together with the request number of its `sendSnapshot`, it identifies the transfer. */
@@ -127,6 +133,8 @@ export interface SnapshotChunk {
   readonly meta: SnapshotMeta;
   readonly summary: StateSummary;
   readonly records: readonly StateRecord[];
+  /** The bytes from which `records` were decoded, if known. The store writes them instead of encoding the records. */
+  readonly encoded?: readonly EncodedRecord[];
   /** Set on the last chunk: the number of records and the sum of their checksums in the sender's table. */
   readonly total: { readonly count: number; readonly digest: string } | undefined;
 }

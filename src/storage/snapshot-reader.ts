@@ -1,10 +1,8 @@
 /** Reads the latest durable snapshot from a point-in-time view, so later snapshots and installs do not affect it. */
 import { addDigest, digestHex, sameDigest, ZERO_DIGEST } from '../base/digest.js';
-import type { StateRecord } from '../lease/types.js';
-import type { SnapshotReader } from '../replica/ports.js';
-import type { SnapshotChunk } from '../replica/types.js';
+import type { SnapshotReader, StoredChunk } from '../replica/ports.js';
+import type { EncodedRecord } from '../replica/types.js';
 import { CorruptBytes } from '../wire/codec/corrupt.js';
-import { decodeStateRecord } from '../wire/record/state.js';
 import { plainBytes, type Database, type DatabaseIterator, type DatabaseView } from './database.js';
 import { metaKey, POINTER_KEY, RECORD_KEY_OFFSET, recordRange } from './format/keys.js';
 import { decodeTableMeta, decodePointer, type TableMeta } from './format/records.js';
@@ -12,8 +10,6 @@ import { recordDigest } from './table-sum.js';
 
 /** The number of records fetched from LevelDB at a time. */
 const READ_RECORDS = 256;
-
-type Chunk = Omit<SnapshotChunk, 'term' | 'request' | 'sequence'>;
 
 /** Reads the state table once, in chunks. */
 export class TableReader implements SnapshotReader {
@@ -32,11 +28,11 @@ export class TableReader implements SnapshotReader {
   }
 
   /** Returns the next chunk. Throws `CorruptBytes` if the record count or digest sum differs from the meta record. */
-  async next(maxBytes: number): Promise<Chunk | undefined> {
+  async next(maxBytes: number): Promise<StoredChunk | undefined> {
     if (this.#done) return undefined;
     this.#opened ??= await this.#open();
     const { meta, records: source } = this.#opened;
-    const records: StateRecord[] = [];
+    const records: EncodedRecord[] = [];
     let bytes = 0;
     for (;;) {
       if (this.#buffered.length === 0) this.#buffered = await source.nextv(READ_RECORDS);
@@ -47,7 +43,7 @@ export class TableReader implements SnapshotReader {
       if (records.length > 0 && bytes + key.length + value.length > maxBytes) break;
       this.#buffered.shift();
       bytes += key.length + value.length;
-      records.push(decodeStateRecord(key, value));
+      records.push({ key, value });
       this.#count++;
       this.#sum = addDigest(this.#sum, recordDigest(key, value));
     }

@@ -2,7 +2,7 @@
 import { assert } from '../base/assert.js';
 import type { StateSummary } from '../lease/types.js';
 import type { SnapshotMeta } from '../raft/types.js';
-import type { SnapshotWrite, SnapshotChunk } from '../replica/types.js';
+import type { EncodedRecord, SnapshotWrite, SnapshotChunk } from '../replica/types.js';
 import { encodeStateRecord, recordKey } from '../wire/record/state.js';
 import type { Operation } from './database.js';
 import { commit, type DiskState } from './disk-state.js';
@@ -12,11 +12,6 @@ import { TableSum } from './table-sum.js';
 
 /** The number of records that one sweep step deletes. Log writes run between the steps. */
 const SWEEP_RECORDS = 2_000;
-
-interface EncodedRecord {
-  readonly key: Uint8Array;
-  readonly value: Uint8Array;
-}
 
 /** A snapshot's changed records. They are encoded at submission, so later entries cannot leak into the snapshot. */
 export interface EncodedSnapshot {
@@ -103,8 +98,7 @@ export async function performStage(disk: DiskState, chunk: SnapshotChunk): Promi
     throw new Error(`chunk ${chunk.sequence} of transfer ${chunk.request} does not follow the last staged chunk`);
   }
   const keyOf = tableKeys(staging.prefix);
-  const operations = chunk.records.map((record): Operation => {
-    const { key, value } = encodeStateRecord(record);
+  const operations = (chunk.encoded ?? chunk.records.map(encodeStateRecord)).map(({ key, value }): Operation => {
     staging.sum.put(key, value);
     return { type: 'put', key: keyOf(key), value };
   });

@@ -6,6 +6,7 @@ import { digestHex } from '../base/digest.js';
 import type { LogWrite } from '../raft/types.js';
 import type { SnapshotReader, Store, StoreListener } from '../replica/ports.js';
 import type { SnapshotWrite, Genesis, Loaded, SnapshotChunk } from '../replica/types.js';
+import { encodeStateRecord } from '../wire/record/state.js';
 import {
   applyBatch,
   copyImage,
@@ -139,7 +140,7 @@ export class MemoryStore implements Store {
         for (let bytes = 0, next = records[0]; next !== undefined; next = records[0]) {
           bytes += JSON.stringify(next).length;
           if (taken.length > 0 && bytes > maxBytes) break;
-          taken.push(next);
+          taken.push(encodeStateRecord(next));
           records.shift();
         }
         done = records.length === 0;

@@ -1,14 +1,40 @@
 /**
  * Paces a snapshot transfer to a learner. No quorum waits for a learner, so the leader's clients have priority. A
- * full-size chunk blocks the event loop for tens of milliseconds, and delays every call that arrives in that time.
+ * transfer at full speed competes with their calls for the event loop, the disk and the network. A leader without
+ * client calls has nothing to protect, and sends at full speed.
  */
 import { SNAPSHOT_CHUNK_BYTES } from '../base/limits.js';
-import type { StateRecord } from '../lease/types.js';
+import type { EncodedRecord, Event } from '../replica/types.js';
+import { isFinishedKey } from '../wire/record/state.js';
 
 /** The target rate of leases, waiters and finished requests. Their number, not their size, decides a chunk's cost. */
 export const PACED_ITEMS_PER_SECOND = 8_000;
 /** The chunk size while the transfer keeps its pace: about a millisecond of work. */
 export const PACED_CHUNK_BYTES = 16 * 1024;
+
+/** The transfer stays paced for this long after the last client call. */
+export const QUIET_MS = 1_000;
+/** The typical encoded size of a finished request. */
+const FINISHED_REQUEST_BYTES = 100;
+
+/** Whether `event` is a call that pacing protects. An operator who waits for the new member makes none. */
+export function isClientCall(event: Event): boolean {
+  if (event.type !== 'call' && event.type !== 'forwarded') return false;
+  return event.call.type !== 'changeMembers' && event.call.type !== 'getStatus';
+}
+
+/** Returns a function that tells whether the counter `clientCalls` has risen within {@link QUIET_MS} of `nowMs`. */
+export function watchCalls(clientCalls: () => number): (nowMs: number) => boolean {
+  let seen = clientCalls();
+  let seenAt = -Infinity;
+  return (nowMs) => {
+    if (clientCalls() !== seen) {
+      seen = clientCalls();
+      seenAt = nowMs;
+    }
+    return nowMs - seenAt < QUIET_MS;
+  };
+}
 
 /** The pacing of the next chunk. */
 export interface Pace {
@@ -23,10 +49,16 @@ export interface Pace {
  * leader, a slow link or large records can put the transfer behind its pace. It then uses larger chunks and no delay,
  * because the leader keeps only a limited amount of log for it.
  */
-export function paceAfter(records: readonly StateRecord[], chunkBytes: number, tookMs: number): Pace {
-  const items = records.reduce((sum, record) => sum + (record.type === 'finished' ? record.requests.length : 1), 0);
+export function paceAfter(records: readonly EncodedRecord[], chunkBytes: number, tookMs: number): Pace {
+  const items = records.reduce(
+    (sum, { key, value }) => sum + (isFinishedKey(key) ? value.length / FINISHED_REQUEST_BYTES : 1),
+    0,
+  );
   const delayMs = (1_000 * items) / PACED_ITEMS_PER_SECOND - tookMs;
-  return delayMs > 0
-    ? { delayMs, chunkBytes: Math.max(PACED_CHUNK_BYTES, chunkBytes / 2) }
-    : { delayMs: 0, chunkBytes: Math.min(SNAPSHOT_CHUNK_BYTES, chunkBytes * 2) };
+  return delayMs > 0 ? { delayMs, chunkBytes: Math.max(PACED_CHUNK_BYTES, chunkBytes / 2) } : speedUp(chunkBytes);
+}
+
+/** The pacing of a transfer that need not wait, after a chunk that was limited to `chunkBytes`. */
+export function speedUp(chunkBytes: number): Pace {
+  return { delayMs: 0, chunkBytes: Math.min(SNAPSHOT_CHUNK_BYTES, chunkBytes * 2) };
 }

@@ -45,6 +45,8 @@ export interface TransportOptions {
   readonly onForm: (request: FormRequest) => Promise<FormResponse>;
   /** Opens the latest durable snapshot for a follower. */
   readonly openSnapshot: () => SnapshotReader;
+  /** Counts the client calls that this node has received. A paced snapshot yields only while the count rises. */
+  readonly clientCalls: () => number;
   readonly log: Log;
 }
 
@@ -314,8 +316,8 @@ class GrpcTransport implements Transport {
       this.#report({ type: 'snapshotSent', to, index: 0, ok: false });
       return;
     }
-    const { openSnapshot: open, tls } = this.#options;
-    const job = { to, address, tls, self, term, request, paced, open };
+    const { openSnapshot: open, tls, clientCalls } = this.#options;
+    const job = { to, address, tls, self, term, request, paced, clientCalls, open };
     const sender = new SnapshotSender(job, ({ type, index, reason }) => {
       this.#transfers.delete(sender);
       if (type === 'aborted') return;

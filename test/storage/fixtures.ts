@@ -11,6 +11,7 @@ import type { SnapshotReader, StoreListener } from '../../src/replica/ports.js';
 import type { SnapshotWrite, Genesis, SnapshotChunk } from '../../src/replica/types.js';
 import type { ExpectedOwner } from '../../src/storage/directory.js';
 import { encodeConfiguration } from '../../src/wire/record/configuration.js';
+import { decodeRecords } from '../support/chunks.js';
 
 export const EXPECTED: ExpectedOwner = { cluster: 'test', node: 'a' as NodeId };
 
@@ -144,7 +145,7 @@ export async function readChunks(reader: SnapshotReader, maxBytes: number, reque
   const chunks: SnapshotChunk[] = [];
   try {
     for (let chunk = await reader.next(maxBytes); chunk !== undefined; chunk = await reader.next(maxBytes)) {
-      chunks.push({ ...chunk, term: 5, request, sequence: chunks.length });
+      chunks.push({ ...chunk, records: decodeRecords(chunk.records), term: 5, request, sequence: chunks.length });
     }
   } finally {
     await reader.close();

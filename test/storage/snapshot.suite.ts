@@ -2,6 +2,7 @@
 import { expect, it } from 'vitest';
 import type { Store } from '../../src/replica/ports.js';
 import type { SnapshotChunk } from '../../src/replica/types.js';
+import { decodeRecords } from '../support/chunks.js';
 import {
   B,
   snapshotAt,
@@ -43,10 +44,9 @@ export function snapshotSuite(make: () => Promise<Directory>): void {
     expect(before).toEqual([]);
     expect(first?.total).toBeUndefined();
     expect(rest.length).toBeGreaterThan(2);
-    for (const { records } of [...(first ? [first] : []), ...rest])
-      expect(JSON.stringify(records).length).toBeLessThan(8_000);
-    const records = [...(first?.records ?? []), ...rest.flatMap((chunk) => chunk.records)];
-    expect(records).toEqual(Array.from({ length: 50 }, (_, i) => domainRecord(`d/${1000 + i}`, i + 1)));
+    const parts = [decodeRecords(first?.records ?? []), ...rest.map((chunk) => chunk.records)];
+    for (const records of parts) expect(JSON.stringify(records).length).toBeLessThan(8_000);
+    expect(parts.flat()).toEqual(Array.from({ length: 50 }, (_, i) => domainRecord(`d/${1000 + i}`, i + 1)));
     expect(rest.map((chunk) => chunk.total?.count)).toEqual([...rest.slice(1).map(() => undefined), 50]);
     expect(rest.every((chunk) => chunk.meta.index === 50)).toBe(true);
   });

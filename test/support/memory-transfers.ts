@@ -1,5 +1,6 @@
 /** Snapshot transfers between the nodes of a `MemoryCluster`. */
 import type { Effect, Event } from '../../src/replica/types.js';
+import { decodeRecords } from './chunks.js';
 import type { ClusterNode } from './cluster-node.js';
 
 /** The parts of the cluster that a transfer uses. */
@@ -73,7 +74,8 @@ export class MemoryTransfers {
       const part = await reader.next(1_000);
       if (part === undefined) break;
       index = part.meta.index;
-      const event: Event = { type: 'chunk', from: from.member, chunk: { ...part, term, request, sequence } };
+      const chunk = { ...part, records: decodeRecords(part.records), term, request, sequence };
+      const event: Event = { type: 'chunk', from: from.member, chunk };
       const { running } = target;
       after(later, () => {
         if (target.running === running && !isBlocked(from, target) && !ended) dispatchTo(target, event);

@@ -17,6 +17,7 @@ const transport = createTransport({
   openSnapshot: () => {
     throw new Error('has no snapshot');
   },
+  clientCalls: () => 0,
   log: () => undefined,
 });
 await transport.listen();

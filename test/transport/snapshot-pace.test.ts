@@ -1,11 +1,24 @@
 import { describe, expect, it } from 'vitest';
+import type { Domain } from '../../src/base/ids.js';
 import { SNAPSHOT_CHUNK_BYTES } from '../../src/base/limits.js';
-import type { StateRecord } from '../../src/lease/types.js';
-import { paceAfter, PACED_CHUNK_BYTES, PACED_ITEMS_PER_SECOND } from '../../src/transport/snapshot-pace.js';
+import type { Revision } from '../../src/base/revision.js';
+import type { EncodedRecord, Event } from '../../src/replica/types.js';
+import {
+  isClientCall,
+  paceAfter,
+  PACED_CHUNK_BYTES,
+  PACED_ITEMS_PER_SECOND,
+  QUIET_MS,
+  watchCalls,
+} from '../../src/transport/snapshot-pace.js';
+import { recordKey } from '../../src/wire/record/state.js';
 
 /** The number of items that a paced transfer sends in 10 ms. */
 const ITEMS = PACED_ITEMS_PER_SECOND / 100;
-const leases = new Array<StateRecord>(ITEMS).fill({ type: 'domain' } as StateRecord);
+const leases = new Array<EncodedRecord>(ITEMS).fill({
+  key: recordKey({ type: 'domain', domain: 'd' as Domain }),
+  value: new Uint8Array(1_000),
+});
 
 describe('snapshot pacing', () => {
   it('waits for the rest of the time budget of a chunk', () => {
@@ -13,8 +26,25 @@ describe('snapshot pacing', () => {
   });
 
   it('counts each finished request, although one record holds many', () => {
-    const record = { type: 'finished', requests: { length: ITEMS } } as StateRecord;
+    const record = {
+      key: recordKey({ type: 'finished', lastRevision: 1 as Revision }),
+      value: new Uint8Array(100 * ITEMS),
+    };
     expect(paceAfter([record], PACED_CHUNK_BYTES, 3).delayMs).toBe(7);
+  });
+
+  it('lasts from a client call until the clients have been quiet for a while', () => {
+    let calls = 7;
+    const hasClients = watchCalls(() => calls);
+    expect(hasClients(0)).toBe(false);
+    calls++;
+    expect([10, 9 + QUIET_MS, 10 + QUIET_MS].map(hasClients)).toEqual([true, true, false]);
+  });
+
+  it('protects direct and forwarded calls, but not the calls that wait for the new member', () => {
+    const counts = (type: string, call: string) => isClientCall({ type, call: { type: call } } as Event);
+    expect([counts('call', 'acquire'), counts('forwarded', 'renew')]).toEqual([true, true]);
+    expect([counts('forwarded', 'changeMembers'), counts('call', 'getStatus')]).toEqual([false, false]);
   });
 
   it('does not delay a transfer that is behind, and returns to small chunks when it keeps up', () => {

@@ -1,12 +1,13 @@
-import { afterEach, describe, expect, test } from 'vitest';
+import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { Domain, RequestId } from '../../src/base/ids.js';
 import { SNAPSHOT_CHUNK_BYTES, STATE_LIMITS } from '../../src/base/limits.js';
 import type { Revision } from '../../src/base/revision.js';
 import { issue } from '../../src/cli/cert/authority.js';
 import type { SnapshotMeta } from '../../src/raft/types.js';
-import type { SnapshotReader } from '../../src/replica/ports.js';
+import type { SnapshotReader, StoredChunk } from '../../src/replica/ports.js';
 import type { SnapshotChunk } from '../../src/replica/types.js';
 import { PACED_CHUNK_BYTES } from '../../src/transport/snapshot-pace.js';
+import { encodeStateRecord } from '../../src/wire/record/state.js';
 import { asMember, TEST_CA, tlsOf, writeCertificateFiles } from '../support/certificates.js';
 import { TcpProxy } from '../support/tcp-proxy.js';
 import { until } from '../support/until.js';
@@ -32,8 +33,6 @@ const meta: SnapshotMeta = {
   configurationIndex: 0,
 };
 
-type Piece = Omit<SnapshotChunk, 'term' | 'request' | 'sequence'>;
-
 /** A snapshot of `count` chunks of about 256 KiB, each with a record that names it. */
 class Snapshot implements SnapshotReader {
   readonly #count: number;
@@ -49,7 +48,7 @@ class Snapshot implements SnapshotReader {
     this.#ragged = ragged;
   }
 
-  next(maxBytes: number): Promise<Piece | undefined> {
+  next(maxBytes: number): Promise<StoredChunk | undefined> {
     this.asked.push(maxBytes);
     if (this.read === this.#count) return Promise.resolve(undefined);
     this.read += 1;
@@ -74,7 +73,7 @@ class Snapshot implements SnapshotReader {
     return Promise.resolve({
       meta,
       summary: { forgotten: 0 as Revision, holding: false, limits: STATE_LIMITS },
-      records,
+      records: records.map(encodeStateRecord),
       total:
         this.read === this.#count && !this.#ragged ? { count: 64 * this.#count, digest: 'd'.repeat(16) } : undefined,
     });
@@ -91,12 +90,17 @@ async function transfer(
   snapshot: SnapshotReader | (() => SnapshotReader),
   staging: (node: TestNode, chunk: SnapshotChunk) => void,
   secure = false,
+  clientCalls = () => 0,
 ): Promise<{ readonly n1: TestNode; readonly n2: TestNode; readonly chunks: () => SnapshotChunk[] }> {
   const nodes: TestNode[] = [];
   const tls = async (node: string) =>
     secure ? tlsOf('peer', writeCertificateFiles(await issue(TEST_CA, asMember(node))), node).peer : undefined;
   const [n1, n2] = (await cluster(['n1', 'n2'], {
-    n1: { tls: await tls('n1'), openSnapshot: () => (typeof snapshot === 'function' ? snapshot() : snapshot) },
+    n1: {
+      tls: await tls('n1'),
+      clientCalls,
+      openSnapshot: () => (typeof snapshot === 'function' ? snapshot() : snapshot),
+    },
     n2: {
       tls: await tls('n2'),
       onEvent: (event) => {
@@ -155,6 +159,23 @@ test.each([
   expect(await sent(n1)).toMatchObject({ ok: true });
   expect(chunks()).toHaveLength(10);
   expect(snapshot.asked[0]).toBe(bytes);
+});
+
+test.each([
+  ['keeps small chunks while clients call', 1, PACED_CHUNK_BYTES],
+  ['grows to full chunks without client calls', 0, SNAPSHOT_CHUNK_BYTES],
+])('a paced transfer %s', async (_, rise, bytes) => {
+  const snapshot = new Snapshot(4);
+  let calls = 0;
+  // A stopped clock keeps the transfer ahead of its pace on any machine.
+  const clock = vi.spyOn(performance, 'now').mockReturnValue(performance.now());
+  onTestFinished(() => {
+    clock.mockRestore();
+  });
+  const { n1, chunks } = await transfer(snapshot, staged, false, () => (calls += rise));
+  send(n1, 1, member('n2'), true);
+  await until('the last chunk has come', () => chunks().at(-1)?.total !== undefined);
+  expect(snapshot.asked[3]).toBe(bytes);
 });
 
 test('the sender does not run ahead of a receiver that stages slowly', async () => {

@@ -9,7 +9,6 @@ import { crc32c } from '../../src/base/digest.js';
 import { createRandom, nextInt } from '../../src/base/random.js';
 import { CorruptBytes } from '../../src/wire/codec/corrupt.js';
 import { encodeFields, messageType } from '../../src/wire/codec/schema.js';
-import { decodeChunk, encodeChunk } from '../../src/wire/peer/chunk.js';
 import {
   decodeForwardedCall,
   decodeForwardedResult,
@@ -44,6 +43,7 @@ import { decodeConfiguration, encodeConfiguration } from '../../src/wire/record/
 import { decodeGenesis, encodeGenesis } from '../../src/wire/record/genesis.js';
 import { decodeStateRecord, encodeStateRecord } from '../../src/wire/record/state.js';
 import { decodeSummary, encodeSummary } from '../../src/wire/record/summary.js';
+import { chunkBytes, chunkOf } from '../support/chunks.js';
 import * as any from './arbitraries.js';
 import { answer, call, header, LIMITS } from './arbitrary-answers.js';
 import { forwardedCall, forwardedResult } from './arbitrary-forwards.js';
@@ -116,7 +116,7 @@ const decoders: Readonly<Record<string, Decoder<unknown>>> = {
   'state summary': decoder(any.summary, encodeSummary, decodeSummary),
   genesis: decoder(any.genesis, encodeGenesis, decodeGenesis),
   message: decoder(any.message, encodeMessage, decodeMessage),
-  chunk: decoder(any.chunk, encodeChunk, decodeChunk, { from: () => 4, mend: checksummed }),
+  chunk: decoder(any.chunk, chunkBytes, chunkOf, { from: () => 4, mend: checksummed }),
   hello: decoder(any.hello, encodeHello, decodeHello),
   'form request': decoder(any.formRequest, encodeFormRequest, decodeFormRequest),
   'form response': decoder(any.formResponse, encodeFormResponse, decodeFormResponse),

@@ -1,7 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { CorruptBytes } from '../../src/wire/codec/corrupt.js';
-import { decodeChunk, encodeChunk } from '../../src/wire/peer/chunk.js';
 import {
   decodeFormRequest,
   decodeFormResponse,
@@ -16,6 +15,7 @@ import { decodeConfiguration, encodeConfiguration } from '../../src/wire/record/
 import { decodeGenesis, encodeGenesis } from '../../src/wire/record/genesis.js';
 import { decodeStateRecord, encodeStateRecord } from '../../src/wire/record/state.js';
 import { decodeSummary, encodeSummary } from '../../src/wire/record/summary.js';
+import { chunkBytes, chunkOf } from '../support/chunks.js';
 import * as any from './arbitraries.js';
 
 interface Codec<T> {
@@ -47,7 +47,7 @@ const codecs: Readonly<Record<string, Codec<unknown>>> = {
   summary: codec(any.summary, encodeSummary, decodeSummary),
   genesis: codec(any.genesis, encodeGenesis, decodeGenesis),
   message: codec(any.message, encodeMessage, decodeMessage),
-  chunk: codec(any.chunk, encodeChunk, decodeChunk),
+  chunk: codec(any.chunk, chunkBytes, chunkOf),
   hello: codec(any.hello, encodeHello, decodeHello),
   formRequest: codec(any.formRequest, encodeFormRequest, decodeFormRequest),
   formResponse: codec(any.formResponse, encodeFormResponse, decodeFormResponse),

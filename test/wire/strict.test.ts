@@ -10,12 +10,12 @@ import type { Configuration, Message } from '../../src/raft/types.js';
 import type { Genesis } from '../../src/replica/types.js';
 import { CorruptBytes } from '../../src/wire/codec/corrupt.js';
 import { encodeFields, messageType } from '../../src/wire/codec/schema.js';
-import { decodeChunk, encodeChunk } from '../../src/wire/peer/chunk.js';
 import { decodeMessage, encodeMessage } from '../../src/wire/peer/message.js';
 import { decodeCommand, encodeCommand } from '../../src/wire/record/command.js';
 import { decodeConfiguration, encodeConfiguration } from '../../src/wire/record/configuration.js';
 import { decodeGenesis, encodeGenesis } from '../../src/wire/record/genesis.js';
 import { encodeStateRecord } from '../../src/wire/record/state.js';
+import { chunkBytes, chunkOf } from '../support/chunks.js';
 
 const ID = '123e4567-e89b-42d3-a456-426614174000' as RequestId;
 const ID_HEX = Buffer.from(ID).toString('hex');
@@ -136,7 +136,7 @@ describe('a command', () => {
 
 describe('a chunk', () => {
   it('with a changed byte, a missing end or a trailing byte is rejected', () => {
-    const bytes = encodeChunk({
+    const bytes = chunkBytes({
       term: 1,
       request: 2,
       sequence: 3,
@@ -148,11 +148,11 @@ describe('a chunk', () => {
     for (let at = 0; at < bytes.length; at++) {
       const copy = Uint8Array.from(bytes);
       copy[at] = (copy[at] ?? 0) ^ 0x10;
-      expect(() => decodeChunk(copy)).toThrow(CorruptBytes);
-      expect(() => decodeChunk(bytes.subarray(0, at))).toThrow(CorruptBytes);
+      expect(() => chunkOf(copy)).toThrow(CorruptBytes);
+      expect(() => chunkOf(bytes.subarray(0, at))).toThrow(CorruptBytes);
     }
-    expect(() => decodeChunk(Uint8Array.from([...bytes, 0]))).toThrow(CorruptBytes);
-    expect(decodeChunk(bytes)).toMatchObject({ sequence: 3, records: [{ domain: 'a' }] });
+    expect(() => chunkOf(Uint8Array.from([...bytes, 0]))).toThrow(CorruptBytes);
+    expect(chunkOf(bytes)).toMatchObject({ sequence: 3, records: [{ domain: 'a' }] });
   });
 });
 

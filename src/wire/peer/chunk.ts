@@ -3,20 +3,21 @@
  * the connection. This checksum also covers the buffers at both ends.
  */
 import { crc32c } from '../../base/digest.js';
+import type { StoredChunk } from '../../replica/ports.js';
 import type { SnapshotChunk } from '../../replica/types.js';
 import { CorruptBytes } from '../codec/corrupt.js';
 import { bytes as bytesOf, checkFormat, has, integer, name, part, parts, wellFormed } from '../codec/fields.js';
 import { uint64 } from '../codec/numbers.js';
 import { decodeFields, encodeFields, type Fields, FORMAT, messageType } from '../codec/schema.js';
 import { metaFields, readMeta } from '../record/configuration.js';
-import { decodeStateRecord, encodeStateRecord } from '../record/state.js';
+import { decodeStateRecord } from '../record/state.js';
 import { readSummary, summaryFields } from '../record/summary.js';
 
 const CHUNK = messageType('SnapshotChunk');
 const CRC_BYTES = 4;
 
 /** Encodes a chunk and prepends its checksum. */
-export function encodeChunk(chunk: SnapshotChunk): Uint8Array {
+export function encodeChunk(chunk: StoredChunk & Pick<SnapshotChunk, 'term' | 'request' | 'sequence'>): Uint8Array {
   const body = encodeFields(CHUNK, {
     format: FORMAT,
     term: uint64(chunk.term, 'term'),
@@ -24,7 +25,7 @@ export function encodeChunk(chunk: SnapshotChunk): Uint8Array {
     sequence: uint64(chunk.sequence, 'sequence'),
     meta: metaFields(chunk.meta),
     summary: summaryFields(chunk.summary),
-    records: chunk.records.map(encodeStateRecord),
+    records: chunk.records,
     total:
       chunk.total === undefined
         ? undefined
@@ -45,15 +46,18 @@ export function decodeChunk(bytes: Uint8Array): SnapshotChunk {
   if (crc32c(body) !== expected) throw new CorruptBytes(what, 'does not match its checksum');
   const fields = decodeFields(CHUNK, body, what);
   checkFormat(fields, what);
+  const encoded = parts(fields, 'records', what).map((record) => ({
+    key: bytesOf(record, 'key', what),
+    value: bytesOf(record, 'value', what),
+  }));
   return {
     term: integer(fields, 'term', what),
     request: integer(fields, 'request', what),
     sequence: integer(fields, 'sequence', what),
     meta: readMeta(part(fields, 'meta', what), what),
     summary: readSummary(part(fields, 'summary', what)),
-    records: parts(fields, 'records', what).map((record) =>
-      decodeStateRecord(bytesOf(record, 'key', what), bytesOf(record, 'value', what)),
-    ),
+    records: encoded.map(({ key, value }) => decodeStateRecord(key, value)),
+    encoded,
     total: has(fields, 'total') ? readTotal(part(fields, 'total', what), what) : undefined,
   };
 }

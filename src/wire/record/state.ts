@@ -81,6 +81,11 @@ export function recordKey(key: RecordKey): Uint8Array {
   }
 }
 
+/** Whether the record with this encoded key is a batch of finished requests. */
+export function isFinishedKey(key: Uint8Array): boolean {
+  return key[0] === TAGS.finished;
+}
+
 /** Encodes a record as a key and a value. */
 export function encodeStateRecord(record: StateRecord): { key: Uint8Array; value: Uint8Array } {
   return { key: recordKey(record), value: encodeValue(record) };

@@ -3,7 +3,8 @@ import { digestHex } from '../../../src/base/digest.js';
 import type { Member } from '../../../src/raft/types.js';
 import type { Effect, Event, SnapshotChunk } from '../../../src/replica/types.js';
 import { sortedRecords } from '../../../src/testing/memory-image.js';
-import { decodeChunk, encodeChunk } from '../../../src/wire/peer/chunk.js';
+import { decodeChunk } from '../../../src/wire/peer/chunk.js';
+import { chunkBytes } from '../../support/chunks.js';
 import { HOLDER, type ReplicaNode } from './replica-node.js';
 
 /** The services that transfers need from their world. */
@@ -80,7 +81,7 @@ export class Transfers {
     if (sent === undefined) throw new Error(`unknown held chunk ${name}`);
     const { from, to, chunk } = sent;
     this.#world.print(`${from.name}>${to.name} ${chunkText(chunk)}`);
-    const bytes = encodeChunk(chunk);
+    const bytes = chunkBytes(chunk);
     if (damaged) bytes[indexOfHolder(bytes)] = HOLDER.charCodeAt(0) + 1;
     let read: SnapshotChunk;
     try {

@@ -1,7 +1,7 @@
 import { assert } from '../../../src/base/assert.js';
 import type { Message } from '../../../src/raft/types.js';
 import type { FormRequest, FormResponse, Hello, SnapshotChunk } from '../../../src/replica/types.js';
-import { decodeChunk, encodeChunk } from '../../../src/wire/peer/chunk.js';
+import { decodeChunk } from '../../../src/wire/peer/chunk.js';
 import {
   decodeForwardedCall,
   decodeForwardedResult,
@@ -27,6 +27,7 @@ import {
   encodeHello,
 } from '../../../src/wire/peer/hello.js';
 import { decodeMessage, encodeMessage } from '../../../src/wire/peer/message.js';
+import { chunkBytes } from '../../support/chunks.js';
 
 /** A value in transit. The receiver calls it to get the value. */
 export type Packed<T> = () => T;
@@ -74,7 +75,7 @@ const CODED: PeerCodec = {
     return () => only(decodeFrame(frame, 'forward frame').numbers);
   },
   result: framed(encodeForwardedResult, decodeForwardedResult),
-  chunk: framed(encodeChunk, decodeChunk),
+  chunk: framed(chunkBytes, decodeChunk),
   done: (request) => {
     const frame = doneFrame(request);
     return () => only([decodeDone(frame)]);

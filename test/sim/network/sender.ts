@@ -2,6 +2,7 @@ import { AssertionFailed } from '../../../src/base/assert.js';
 import type { Member } from '../../../src/raft/types.js';
 import { CONNECT_TIMEOUT_MS } from '../../../src/transport/channel.js';
 import { helloProblem } from '../../../src/transport/handshake.js';
+import { decodeRecords } from '../../support/chunks.js';
 import type { Dialled, Network } from './dialling.js';
 import type { SimProcess } from './process.js';
 
@@ -122,7 +123,13 @@ export class SnapshotSender {
         this.#unread++;
         this.#dial.send({
           type: 'chunk',
-          packed: this.#network.codec.chunk({ term, request, sequence, ...piece }),
+          packed: this.#network.codec.chunk({
+            term,
+            request,
+            sequence,
+            ...piece,
+            records: decodeRecords(piece.records),
+          }),
         });
         await this.#until(() => this.#unread < WINDOW);
       }

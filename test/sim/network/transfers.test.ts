@@ -4,8 +4,9 @@ import type { Domain, RequestId } from '../../../src/base/ids.js';
 import { STATE_LIMITS } from '../../../src/base/limits.js';
 import type { Revision } from '../../../src/base/revision.js';
 import type { SnapshotMeta } from '../../../src/raft/types.js';
-import type { SnapshotReader } from '../../../src/replica/ports.js';
+import type { SnapshotReader, StoredChunk } from '../../../src/replica/ports.js';
 import type { SnapshotChunk } from '../../../src/replica/types.js';
+import { encodeStateRecord } from '../../../src/wire/record/state.js';
 import { member, type TestProcess, TestWorld } from './fixtures.js';
 
 const meta: SnapshotMeta = {
@@ -27,7 +28,7 @@ class Snapshot implements SnapshotReader {
     this.#ragged = ragged;
   }
 
-  next(): Promise<Omit<SnapshotChunk, 'term' | 'request' | 'sequence'> | undefined> {
+  next(): Promise<StoredChunk | undefined> {
     if (this.read === this.#count) return Promise.resolve(undefined);
     const domain = `chunk-${this.read++}` as Domain;
     const lease = {
@@ -47,7 +48,7 @@ class Snapshot implements SnapshotReader {
     return Promise.resolve({
       meta,
       summary: { forgotten: 0 as Revision, holding: false, limits: STATE_LIMITS },
-      records: [{ type: 'domain' as const, domain, lease }],
+      records: [encodeStateRecord({ type: 'domain', domain, lease })],
       total: this.read === this.#count && !this.#ragged ? { count: this.#count, digest: 'd'.repeat(16) } : undefined,
     });
   }

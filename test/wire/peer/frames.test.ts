@@ -4,7 +4,6 @@ import { describe, expect, it } from 'vitest';
 import { FORMAT as HELLO_FORMAT } from '../../../src/bootstrap/machine.js';
 import { CorruptBytes } from '../../../src/wire/codec/corrupt.js';
 import { decodeFields, encodeFields, type Fields, FORMAT, messageType } from '../../../src/wire/codec/schema.js';
-import { encodeChunk } from '../../../src/wire/peer/chunk.js';
 import {
   decodeDone,
   decodeFrame,
@@ -15,6 +14,7 @@ import {
 } from '../../../src/wire/peer/frames.js';
 import { encodeHello, readHello } from '../../../src/wire/peer/hello.js';
 import { encodeMessage, readMessage } from '../../../src/wire/peer/message.js';
+import { chunkBytes } from '../../support/chunks.js';
 import * as any from '../arbitraries.js';
 
 const asType = (name: string, bytes: Uint8Array): Fields => decodeFields(messageType(name), bytes, name);
@@ -50,7 +50,7 @@ describe('a frame', () => {
   it('of a snapshot carries the chunk, and its response carries the request number', () => {
     fc.assert(
       fc.property(any.chunk, any.count, (chunk, request) => {
-        const bytes = encodeChunk(chunk);
+        const bytes = chunkBytes(chunk);
         const fields = asType('InstallSnapshotRequest', partFrame(bytes));
         expect(Buffer.from(fields['chunk'] as Uint8Array).equals(bytes)).toBe(true);
         expect(decodeDone(doneFrame(request))).toBe(request);
