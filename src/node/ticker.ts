@@ -57,7 +57,9 @@ export function startTicker(replica: SleepingReplica, { now, dispatch, fired }: 
     const effects = replica.step(time, events);
     const idleMs = replica.idleMs();
     if (asleep || idleMs > 0) {
-      const ms = idleMs > 0 ? Math.ceil(idleMs) + ROUNDING_MS : tickMs;
+      // A woken node resumes its own phase. Followers that wake together would otherwise campaign at the same instant.
+      const nextTickMs = (context.lastTickAt ?? time.nowMs) + tickMs - time.nowMs;
+      const ms = Math.ceil(Math.max(idleMs, nextTickMs, 0)) + ROUNDING_MS;
       // Only a tick postpones the timer. A steady stream of other events could otherwise prevent all ticks.
       if (now() + ms < dueAt - ROUNDING_MS || events.some(({ type }) => type === 'tick')) setTimer(ms);
     }

@@ -85,7 +85,7 @@ describe('a sleeping replica', () => {
   it("campaigns early on time after the leader's process exits", async () => {
     const { actions } = await compare('follower', (driven) => {
       hearFor(3, driven);
-      vi.advanceTimersByTime(5);
+      vi.advanceTimersByTime(24);
       driven.dispatch({ type: 'streamEnded', node: driven.leader });
       driven.dispatch({ type: 'probed', node: driven.leader, outcome: 'refused' });
       vi.advanceTimersByTime(200);
