@@ -17,6 +17,7 @@ import { CallTable } from '../server/call-table.js';
 import { type ClientServer, createClientServer } from '../server/client-server.js';
 import { WatchTable } from '../server/watch-table.js';
 import { DirectoryRefused } from '../storage/refused.js';
+import { isClientCall } from '../transport/snapshot-pace.js';
 import type { Transport } from '../transport/transport.js';
 import { entryCodec } from '../wire/record/command.js';
 import { BootstrapDriver } from './bootstrap.js';
@@ -77,6 +78,8 @@ export class Node {
   /** Set when the executor has failed and performs no more effects. */
   #failed = false;
   #clientPort: number | undefined;
+  /** The number of calls so far. A snapshot transfer yields to clients while it rises. */
+  #clientCalls = 0;
 
   /** `end` is called once. Status reports `version`. Throws {@link UsageError} if the certificate files are invalid. */
   constructor(
@@ -135,8 +138,9 @@ export class Node {
       tls: tls.peer,
       listener: (event) => {
         this.#monitor.observe(event);
-        this.#executor?.dispatch(event);
+        this.#dispatch(event);
       },
+      clientCalls: () => this.#clientCalls,
       onForm: (request) => this.#bootstrap?.respond(request) ?? Promise.reject(new Error('this node is starting')),
       openSnapshot: () => {
         if (this.#store === undefined) throw new Error('a snapshot was requested before the store was opened');
@@ -252,7 +256,7 @@ export class Node {
   #run(genesis: Genesis, directory: DirectoryId): void {
     const store = this.#store;
     if (store === undefined || this.#stopping) return;
-    const { cluster, nodeId: node, tickMs } = this.#config;
+    const { cluster, nodeId: node } = this.#config;
     this.#waitingFor = [];
     const otherLimits = limitsAlarm(limitsOf(this.#config), store.loaded.summary.limits);
     if (otherLimits !== undefined) this.#log.warn(otherLimits);
@@ -264,7 +268,11 @@ export class Node {
     );
     store.releaseLoaded();
     this.#monitor.attach(replica.context);
-    const executor = createExecutor(replica, {
+    const dispatch = (event: Event): void => {
+      this.#dispatch(event);
+    };
+    const ticker = startTicker(replica, { now: () => performance.now(), dispatch, fired: this.#monitor.loopDelay });
+    const executor = createExecutor(ticker.replica, {
       store,
       peers: this.#transport,
       clients: this.#calls,
@@ -300,9 +308,6 @@ export class Node {
     });
     this.#replica = replica;
     this.#executor = executor;
-    const dispatch = (event: Event): void => {
-      executor.dispatch(event);
-    };
     const hello: Hello = {
       cluster,
       incarnation: genesis.incarnation,
@@ -316,12 +321,14 @@ export class Node {
     this.#calls.attach(dispatch);
     this.#ports.onReplicaStarted(replica, dispatch);
     this.#watches.attach(dispatch);
-    this.#timers.push(
-      startTicker(tickMs, () => performance.now(), dispatch),
-      this.#watchDisk(dispatch),
-    );
+    this.#timers.push(ticker.stop, this.#watchDisk(dispatch));
     const { base } = genesis.history;
     this.#log.audit('started as a cluster member', { cluster, incarnation: genesis.incarnation, base, directory });
+  }
+
+  #dispatch(event: Event): void {
+    if (isClientCall(event)) this.#clientCalls++;
+    this.#executor?.dispatch(event);
   }
 
   /** The Raft configuration defines the membership. The `members` setting only seeds it, and may be out of date. */
