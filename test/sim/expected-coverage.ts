@@ -7,6 +7,7 @@ export const EXPECTED_COVERAGE: readonly string[] = [
   'power lost',
   'all members killed',
   'stopped in order',
+  'idle tick',
   'process paused',
   'leader paused',
   'machine suspended',

@@ -2,6 +2,7 @@ import { AssertionFailed } from '../../src/base/assert.js';
 import type { NodeId } from '../../src/base/ids.js';
 import { createRandom, nextUint32 } from '../../src/base/random.js';
 import type { Member } from '../../src/raft/types.js';
+import { IdleChecker } from './checkers/idle.js';
 import { LeaderTimingChecker } from './checkers/leader-timing.js';
 import { QueueChecker } from './checkers/queues.js';
 import { ReplayChecker } from './checkers/replay.js';
@@ -280,6 +281,7 @@ export class World {
         this.#watches,
         this.#queues,
         this.#patience,
+        new IdleChecker(this.report, this.coverage),
         this.#paths,
         this.#memberPaths,
         this.clients.observer,
