@@ -86,7 +86,10 @@ export function propose(raft: Raft, input: Extract<Input, { type: 'propose' }>):
 
 /** Appends an entry of the current term and returns its index. The limits of {@link propose} do not apply. */
 export function appendOwn(raft: Raft, leader: LeaderState, body: Omit<Entry, 'index' | 'term'>): number {
-  const entry = { index: lastIndexOf(raft.log) + 1, term: raft.hard.term, ...body };
+  const { kind, payload, configuration } = body;
+  // Spreading `body` into every entry would allocate several times the entry's size.
+  const plain = { index: lastIndexOf(raft.log) + 1, term: raft.hard.term, kind, payload };
+  const entry = configuration === undefined ? plain : { ...plain, configuration };
   appendEntry(raft.log, entry);
   adopt(raft.configurations, entry);
   leader.uncommittedBytes += entry.payload.length;

@@ -85,5 +85,9 @@ function isLeaderBusy(leadership: Leadership): boolean {
 
 /** Returns the time of the leader's first lease, wait or cool-down timer, or `horizon` if that is earlier. */
 function leaderDueAt({ clock, waits, coolDownsDue }: Leadership, horizon: number): number {
-  return Math.min(clock.queue[0]?.queuedAt ?? horizon, nextDueAt(waits.due, horizon), nextDueAt(coolDownsDue, horizon));
+  return Math.min(
+    clock.queue.first?.queuedAt ?? horizon,
+    nextDueAt(waits.due, horizon),
+    nextDueAt(coolDownsDue, horizon),
+  );
 }

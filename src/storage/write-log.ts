@@ -1,5 +1,5 @@
 /** Log writes. Queued writes merge into one block, and MARK is lowered before a write removes entries. */
-import { assert } from '../base/assert.js';
+import { assert, AssertionFailed } from '../base/assert.js';
 import { digestHex } from '../base/digest.js';
 import type { Entry, HardState, LogWrite, SnapshotMeta } from '../raft/types.js';
 import type { Operation } from './database.js';
@@ -62,8 +62,9 @@ function appendBlock(disk: DiskState, entries: readonly Entry[]): Operation {
   const first = index + 1;
   const terms = entries.map((entry) => entry.term);
   for (const [i, entry] of entries.entries()) {
-    assert(entry.index === first + i, () => `expected entry ${first + i}, found ${entry.index}`);
-    assert(entry.term >= (terms[i - 1] ?? term), () => `entry ${entry.index} has a lower term than the one before it`);
+    if (entry.index !== first + i) throw new AssertionFailed(`expected entry ${first + i}, found ${entry.index}`);
+    if (entry.term < (terms[i - 1] ?? term))
+      throw new AssertionFailed(`entry ${entry.index} has a lower term than the one before it`);
   }
   const { value, chains } = encodeBlock(first, chain, entries);
   disk.log.append({ first, terms, chains });

@@ -11,9 +11,10 @@ import type { Domain } from '../../base/ids.js';
 import { CLOCK_DRIFT, EXPIRY_MARGIN_MS } from '../../base/limits.js';
 import type { Revision } from '../../base/revision.js';
 import type { Lease } from '../../lease/types.js';
+import { NOT_QUEUED, type Queued, TimerHeap } from './timer-heap.js';
 
 /** The leader's timer for one live lease. All times are monotonic milliseconds. */
-export interface LeaseTimer {
+export interface LeaseTimer extends Queued {
   readonly domain: Domain;
   readonly token: Revision;
   readonly ttlMs: number;
@@ -29,8 +30,6 @@ export interface LeaseTimer {
   awaitingClear: (() => void)[] | undefined;
   /** False once the lease has ended. */
   live: boolean;
-  /** The timer's key in the heap: the time at which it is checked next. */
-  queuedAt: number;
 }
 
 /** The leases that a new leader inherited and has not yet created timers for. */
@@ -46,18 +45,14 @@ interface InheritedLeases {
  */
 export interface ExpiryClock {
   readonly timers: StringMap<Domain, LeaseTimer>;
-  /** A binary heap by `queuedAt`. It contains each live timer exactly once, unless an Expire of it is in flight. */
-  queue: LeaseTimer[];
-  /** The number of ended timers in the heap. They are swept once they are the majority, so long TTLs leak no memory. */
-  dead: number;
-  /** The index in `queue` at which the next sweep continues. */
-  sweepAt: number;
+  /** Contains each live timer by the time of its next check, unless an Expire of it is in flight. */
+  readonly queue: TimerHeap<LeaseTimer>;
   inherited: InheritedLeases | undefined;
 }
 
 /** A clock without leases. */
 export function createClock(): ExpiryClock {
-  return { timers: new StringMap(), queue: [], dead: 0, sweepAt: 0, inherited: undefined };
+  return { timers: new StringMap(), queue: new TimerHeap(), inherited: undefined };
 }
 
 /**
@@ -127,6 +122,7 @@ export function startTimer(clock: ExpiryClock, lease: Lease, from: number, leftM
     awaitingClear: undefined,
     live: true,
     queuedAt: 0,
+    position: NOT_QUEUED,
   };
   clock.timers.set(lease.domain, timer);
   enqueue(clock, timer, from + Math.min(leftMs, lease.ttlMs / 2));
@@ -149,28 +145,11 @@ export function stopTimer(clock: ExpiryClock, domain: Domain, token: Revision): 
   if (timer?.token !== token) return [];
   timer.live = false;
   clock.timers.delete(domain);
-  if (timer.expiring === undefined) {
-    clock.dead++;
-    if (clock.dead > 1_024 && clock.dead * 2 > clock.queue.length) sweep(clock);
-  }
+  clock.queue.remove(timer);
   const { expiring = [], awaitingClear } = timer;
   if (awaitingClear === undefined) return expiring;
   timer.awaitingClear = undefined;
   return [...expiring, ...awaitingClear];
-}
-
-/** The heap cells that one sweep visits. Over half of them have ended then, so sweeps remove more than ends add. */
-const SWEEP_CELLS = 8;
-
-/** Removes a few ended leases from the queue. Rebuilding a queue of a million would block the event loop. */
-function sweep(clock: ExpiryClock): void {
-  for (let visits = 0; visits < SWEEP_CELLS; visits++) {
-    if (clock.sweepAt >= clock.queue.length) clock.sweepAt = 0;
-    if (clock.queue[clock.sweepAt]?.live === false) {
-      removeAt(clock.queue, clock.sweepAt);
-      clock.dead--;
-    } else clock.sweepAt++;
-  }
 }
 
 /** Requeues the timer of a lease whose Expire had no effect. Returns the callbacks that waited for that outcome. */
@@ -185,9 +164,8 @@ export function expireIgnored(clock: ExpiryClock, timer: LeaseTimer, now: number
  * Makes a lease due for expiry at `now`, unless its Expire is already in flight. Only `fencepost/testing` uses this.
  */
 export function expireNow(clock: ExpiryClock, timer: LeaseTimer, now: number): void {
-  if (timer.expiring !== undefined) return;
+  if (!timer.live || timer.expiring !== undefined) return;
   timer.deadline = now;
-  clock.queue = clock.queue.filter((each) => each !== timer).sort((left, right) => left.queuedAt - right.queuedAt);
   enqueue(clock, timer, now);
 }
 
@@ -214,13 +192,9 @@ export function takeDue(
   const expire: LeaseTimer[] = [];
   const checkpoint: LeaseTimer[] = [];
   for (let visits = 0; expire.length + checkpoint.length < limit && visits < VISITS_PER_RESULT * limit; visits++) {
-    const first = clock.queue[0];
+    const { first } = clock.queue;
     if (first === undefined || first.queuedAt > now) break;
-    removeAt(clock.queue, 0);
-    if (!first.live) {
-      clock.dead--;
-      continue;
-    }
+    clock.queue.remove(first);
     if (first.deadline <= now) expire.push(first);
     else if (isCheckpointed(first)) enqueue(clock, first, first.deadline);
     else if (first.renewedAt + first.ttlMs / 2 <= now) {
@@ -230,40 +204,8 @@ export function takeDue(
   return { expire, checkpoint };
 }
 
-/** Adds a timer to the heap, to be checked at `at`. */
+/** Schedules the next check of a live timer at `at`. */
 export function enqueue(clock: ExpiryClock, timer: LeaseTimer, at: number): void {
-  timer.queuedAt = at;
-  clock.queue.push(timer);
-  moveUp(clock.queue, clock.queue.length - 1, timer);
-}
-
-/** Stores `timer` at index `from`, or as far above it as the heap order requires. */
-function moveUp(queue: LeaseTimer[], from: number, timer: LeaseTimer): void {
-  let index = from;
-  while (index > 0) {
-    const parent = (index - 1) >> 1;
-    const above = queue[parent];
-    if (above === undefined || above.queuedAt <= timer.queuedAt) break;
-    queue[index] = above;
-    index = parent;
-  }
-  queue[index] = timer;
-}
-
-function removeAt(queue: LeaseTimer[], from: number): void {
-  const last = queue.pop();
-  if (last === undefined || from === queue.length) return;
-  let index = from;
-  for (;;) {
-    let child = 2 * index + 1;
-    const left = queue[child];
-    if (left === undefined) break;
-    const right = queue[child + 1];
-    if (right !== undefined && right.queuedAt < left.queuedAt) child++;
-    const smaller = queue[child];
-    if (smaller === undefined || smaller.queuedAt >= last.queuedAt) break;
-    queue[index] = smaller;
-    index = child;
-  }
-  moveUp(queue, index, last);
+  if (!timer.live) throw new AssertionFailed(`the timer of the ended lease of ${timer.domain} is queued`);
+  clock.queue.set(timer, at);
 }

@@ -68,10 +68,10 @@ describe('the leases that a leader inherits', () => {
     expect(timerOf(clock, flagged)).toMatchObject({ deadline: 1_070, renewedAt: 1_000 });
     renewTimer(timerOf(clock, leaseOf(2)), 5_000);
     startInheritedTimers(clock, 10);
-    expect([...clock.timers.values()].map(({ domain, deadline }) => [domain, deadline])).toEqual([
+    expect([...clock.timers.values()].map(({ domain, deadline }) => [domain, deadline]).sort()).toEqual([
+      ['d0', 1_000 + LEFT_MS],
       ['d1', 1_070],
       ['d2', 5_000 + LEFT_MS],
-      ['d0', 1_000 + LEFT_MS],
     ]);
     expect(deadlineOf(clock, leaseOf(2))).toBe(5_000 + LEFT_MS);
     expect(takeDue(clock, 1_070, 10, () => false).expire.map(({ domain }) => domain)).toEqual(['d1']);
@@ -87,9 +87,9 @@ describe('the leases that a leader inherits', () => {
     leases.set(1, next);
     startTimer(clock, next, 4_000, 6_000);
     startInheritedTimers(clock, 10);
-    expect([...clock.timers.values()].map(({ token, deadline }) => [token, deadline])).toEqual([
-      [50, 10_000],
+    expect([...clock.timers.values()].map(({ token, deadline }) => [token, deadline]).sort()).toEqual([
       [3, 1_000 + LEFT_MS],
+      [50, 10_000],
     ]);
   });
 
@@ -103,7 +103,7 @@ describe('takeDue', () => {
   it('requeues a bounded number of renewed leases per call, and continues in the next call', () => {
     const { clock, all } = clockOf(100);
     for (const timed of all) renewTimer(timed, 4_000);
-    const left = (): number => clock.queue.filter(({ queuedAt }) => queuedAt <= 5_100).length;
+    const left = (): number => all.filter(({ queuedAt }) => queuedAt <= 5_100).length;
     for (const count of [80, 60, 40, 20, 0]) {
       expect(takeDue(clock, 5_100, 2, () => false)).toEqual({ expire: [], checkpoint: [] });
       expect(left()).toBe(count);
@@ -126,7 +126,7 @@ describe('expireNow', () => {
     const later: LeaseTimer[] = [];
     for (let now = 10_000; now < 10_100; now++) later.push(...takeDue(clock, now, 1_000, FLAGGED).expire);
     expect(later).toEqual(all.filter((timed) => timed !== ended));
-    expect(clock.queue).toEqual([]);
+    expect(clock.queue.first).toBeUndefined();
   });
 
   it('ignores a lease that has already ended', () => {
@@ -135,22 +135,5 @@ describe('expireNow', () => {
     stopTimer(clock, 'd0' as Domain, 1 as Revision);
     expireNow(clock, first, 5);
     expect(takeDue(clock, 20_000, 1_000, FLAGGED).expire).toEqual([all[1], all[2]]);
-    expect(clock.dead).toBe(0);
   });
-});
-
-it('ended leases leave the queue a few at a time, and the others stay in order', () => {
-  const clock = createClock();
-  const all = Array.from({ length: 10_000 }, (_, at) => startTimer(clock, leaseOf(at), (at * 7_919) % 10_000, 10_000));
-  for (const [at, { domain, token }] of all.entries()) {
-    if (at % 10 === 0) continue;
-    const before = clock.queue.length;
-    stopTimer(clock, domain, token);
-    if (before - clock.queue.length > 8) expect.fail(`${before - clock.queue.length} leases were swept at once`);
-  }
-  expect(clock.queue.length).toBeLessThan(2_100);
-  const times = takeDue(clock, Infinity, 10_000, FLAGGED).expire.map(({ queuedAt }) => queuedAt);
-  expect(times).toHaveLength(1_000);
-  expect(times).toEqual([...times].sort((left, right) => left - right));
-  expect(clock.dead).toBe(0);
 });
