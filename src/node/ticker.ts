@@ -37,16 +37,16 @@ export function startTicker(replica: SleepingReplica, { now, dispatch, fired }: 
   let asleep = false;
   let stopped = false;
 
-  function setTimer(ms: number): void {
+  function setTimer(at: number): void {
     if (stopped) return;
     clearTimeout(timer);
-    dueAt = now() + ms;
-    timer = setTimeout(fire, ms);
+    dueAt = at;
+    timer = setTimeout(fire, Math.max(0, Math.ceil(at - now())));
   }
 
   function fire(): void {
     const lateMs = Math.max(0, now() - dueAt);
-    setTimer(tickMs);
+    setTimer(now() + tickMs);
     fired(lateMs);
     if (lateMs > LATE_MS) setImmediate(dispatch, { type: 'tick' });
     else dispatch({ type: 'tick' });
@@ -59,15 +59,16 @@ export function startTicker(replica: SleepingReplica, { now, dispatch, fired }: 
     if (asleep || idleMs > 0) {
       // A woken node resumes its own phase. Followers that wake together would otherwise campaign at the same instant.
       const nextTickMs = (context.lastTickAt ?? time.nowMs) + tickMs - time.nowMs;
-      const ms = Math.ceil(Math.max(idleMs, nextTickMs, 0)) + ROUNDING_MS;
+      // The time counts from the start of the step, so that a slow step does not postpone the tick.
+      const at = time.nowMs + Math.max(idleMs, nextTickMs, 0) + ROUNDING_MS;
       // Only a tick postpones the timer. A steady stream of other events could otherwise prevent all ticks.
-      if (now() + ms < dueAt - ROUNDING_MS || events.some(({ type }) => type === 'tick')) setTimer(ms);
+      if (at < dueAt - ROUNDING_MS || events.some(({ type }) => type === 'tick')) setTimer(at);
     }
     asleep = idleMs > 0;
     return effects;
   };
 
-  setTimer(tickMs);
+  setTimer(now() + tickMs);
   return {
     replica: { context, step },
     stop() {

@@ -110,6 +110,16 @@ describe('a sleeping replica', () => {
     expect(Math.max(...driven.delays)).toBe(1_001);
   });
 
+  it('reports a slow step as a delay, and does not sleep after it', async () => {
+    const driven = await drive('follower', true);
+    hearFor(3, driven);
+    const startedAt = Date.now();
+    driven.pause(400);
+    driven.ticker.replica.step({ nowMs: startedAt, unixMs: START_UNIX_MS + startedAt }, [{ type: 'tick' }]);
+    vi.advanceTimersByTime(1);
+    expect(driven.delays.at(-1)).toBeGreaterThan(250);
+  });
+
   it('gets no tick after the ticker stops', async () => {
     const driven = await drive('follower', true);
     hearFor(3, driven);
