@@ -78,8 +78,8 @@ export class Node {
   /** Set when the executor has failed and performs no more effects. */
   #failed = false;
   #clientPort: number | undefined;
-  /** The number of calls so far. A snapshot transfer yields to clients while it rises. */
-  #clientCalls = 0;
+  /** The monotonic time of the last client call. A snapshot transfer yields to recent calls. */
+  #lastCallAt = -Infinity;
 
   /** `end` is called once. Status reports `version`. Throws {@link UsageError} if the certificate files are invalid. */
   constructor(
@@ -140,7 +140,7 @@ export class Node {
         this.#monitor.observe(event);
         this.#dispatch(event);
       },
-      clientCalls: () => this.#clientCalls,
+      lastCallAt: () => this.#lastCallAt,
       onForm: (request) => this.#bootstrap?.respond(request) ?? Promise.reject(new Error('this node is starting')),
       openSnapshot: () => {
         if (this.#store === undefined) throw new Error('a snapshot was requested before the store was opened');
@@ -327,7 +327,7 @@ export class Node {
   }
 
   #dispatch(event: Event): void {
-    if (isClientCall(event)) this.#clientCalls++;
+    if (isClientCall(event)) this.#lastCallAt = performance.now();
     this.#executor?.dispatch(event);
   }
 

@@ -23,19 +23,6 @@ export function isClientCall(event: Event): boolean {
   return event.call.type !== 'changeMembers' && event.call.type !== 'getStatus';
 }
 
-/** Returns a function that tells whether the counter `clientCalls` has risen within {@link QUIET_MS} of `nowMs`. */
-export function watchCalls(clientCalls: () => number): (nowMs: number) => boolean {
-  let seen = clientCalls();
-  let seenAt = -Infinity;
-  return (nowMs) => {
-    if (clientCalls() !== seen) {
-      seen = clientCalls();
-      seenAt = nowMs;
-    }
-    return nowMs - seenAt < QUIET_MS;
-  };
-}
-
 /** The pacing of the next chunk. */
 export interface Pace {
   /** The delay before the next chunk is read. */

@@ -10,7 +10,7 @@ import { asBuffer, type ClientStream, CONNECT_TIMEOUT_MS, peerErrorMessage, iden
 import { Connection } from './connection.js';
 import { helloProblem } from './handshake.js';
 import type { PeerTls } from './peer-tls.js';
-import { paceAfter, PACED_CHUNK_BYTES, speedUp, watchCalls } from './snapshot-pace.js';
+import { paceAfter, PACED_CHUNK_BYTES, QUIET_MS, speedUp } from './snapshot-pace.js';
 
 /** The parameters of one snapshot transfer. */
 export interface SnapshotJob {
@@ -21,9 +21,9 @@ export interface SnapshotJob {
   readonly self: Hello;
   readonly term: number;
   readonly request: number;
-  /** Whether `snapshot-pace.ts` limits the rate while `clientCalls` rises. Otherwise only the follower's speed does. */
+  /** Whether `snapshot-pace.ts` limits the rate while clients call. Otherwise only the follower's speed does. */
   readonly paced: boolean;
-  readonly clientCalls: () => number;
+  readonly lastCallAt: () => number;
   readonly open: () => SnapshotReader;
 }
 
@@ -101,7 +101,6 @@ export class SnapshotSender {
 
   async #sendAll(): Promise<void> {
     const { term, request, paced } = this.#job;
-    const hasClients = watchCalls(this.#job.clientCalls);
     const reader = this.#job.open();
     try {
       let complete = false;
@@ -115,7 +114,8 @@ export class SnapshotSender {
         await this.#write(asBuffer(partFrame(encodeChunk({ ...piece, term, request, sequence }))));
         if (!paced || complete) continue;
         const now = performance.now();
-        const pace = hasClients(now) ? paceAfter(piece.records, chunkBytes, now - began) : speedUp(chunkBytes);
+        const hasClients = now - this.#job.lastCallAt() < QUIET_MS;
+        const pace = hasClients ? paceAfter(piece.records, chunkBytes, now - began) : speedUp(chunkBytes);
         chunkBytes = pace.chunkBytes;
         if (pace.delayMs > 0) await this.#sleep(pace.delayMs);
       }

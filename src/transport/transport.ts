@@ -45,8 +45,8 @@ export interface TransportOptions {
   readonly onForm: (request: FormRequest) => Promise<FormResponse>;
   /** Opens the latest durable snapshot for a follower. */
   readonly openSnapshot: () => SnapshotReader;
-  /** Counts the client calls that this node has received. A paced snapshot yields only while the count rises. */
-  readonly clientCalls: () => number;
+  /** Returns the `performance.now()` of this node's last client call. A paced snapshot yields only to recent calls. */
+  readonly lastCallAt: () => number;
   readonly log: Log;
 }
 
@@ -316,8 +316,8 @@ class GrpcTransport implements Transport {
       this.#report({ type: 'snapshotSent', to, index: 0, ok: false });
       return;
     }
-    const { openSnapshot: open, tls, clientCalls } = this.#options;
-    const job = { to, address, tls, self, term, request, paced, clientCalls, open };
+    const { openSnapshot: open, tls, lastCallAt } = this.#options;
+    const job = { to, address, tls, self, term, request, paced, lastCallAt, open };
     const sender = new SnapshotSender(job, ({ type, index, reason }) => {
       this.#transfers.delete(sender);
       if (type === 'aborted') return;

@@ -17,7 +17,7 @@ const transport = createTransport({
   openSnapshot: () => {
     throw new Error('has no snapshot');
   },
-  clientCalls: () => 0,
+  lastCallAt: () => -Infinity,
   log: () => undefined,
 });
 await transport.listen();

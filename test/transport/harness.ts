@@ -40,7 +40,7 @@ export interface TestNodeOptions {
   readonly tls?: PeerTls | undefined;
   readonly onForm?: (request: FormRequest) => Promise<FormResponse>;
   readonly openSnapshot?: () => SnapshotReader;
-  readonly clientCalls?: () => number;
+  readonly lastCallAt?: () => number;
   readonly onEvent?: (event: Event) => void;
 }
 
@@ -85,7 +85,7 @@ export class TestNode {
         (() => {
           throw new Error('has no snapshot');
         }),
-      clientCalls: options.clientCalls ?? (() => 0),
+      lastCallAt: options.lastCallAt ?? (() => -Infinity),
       log: (level, message, fields) => this.lines.push({ level, message, fields }),
     });
   }

@@ -8,8 +8,6 @@ import {
   paceAfter,
   PACED_CHUNK_BYTES,
   PACED_ITEMS_PER_SECOND,
-  QUIET_MS,
-  watchCalls,
 } from '../../src/transport/snapshot-pace.js';
 import { recordKey } from '../../src/wire/record/state.js';
 
@@ -31,14 +29,6 @@ describe('snapshot pacing', () => {
       value: new Uint8Array(100 * ITEMS),
     };
     expect(paceAfter([record], PACED_CHUNK_BYTES, 3).delayMs).toBe(7);
-  });
-
-  it('lasts from a client call until the clients have been quiet for a while', () => {
-    let calls = 7;
-    const hasClients = watchCalls(() => calls);
-    expect(hasClients(0)).toBe(false);
-    calls++;
-    expect([10, 9 + QUIET_MS, 10 + QUIET_MS].map(hasClients)).toEqual([true, true, false]);
   });
 
   it('protects direct and forwarded calls, but not the calls that wait for the new member', () => {

@@ -6,7 +6,7 @@ import { issue } from '../../src/cli/cert/authority.js';
 import type { SnapshotMeta } from '../../src/raft/types.js';
 import type { SnapshotReader, StoredChunk } from '../../src/replica/ports.js';
 import type { SnapshotChunk } from '../../src/replica/types.js';
-import { PACED_CHUNK_BYTES } from '../../src/transport/snapshot-pace.js';
+import { PACED_CHUNK_BYTES, QUIET_MS } from '../../src/transport/snapshot-pace.js';
 import { encodeStateRecord } from '../../src/wire/record/state.js';
 import { asMember, TEST_CA, tlsOf, writeCertificateFiles } from '../support/certificates.js';
 import { TcpProxy } from '../support/tcp-proxy.js';
@@ -90,7 +90,7 @@ async function transfer(
   snapshot: SnapshotReader | (() => SnapshotReader),
   staging: (node: TestNode, chunk: SnapshotChunk) => void,
   secure = false,
-  clientCalls = () => 0,
+  lastCallAt = () => -Infinity,
 ): Promise<{ readonly n1: TestNode; readonly n2: TestNode; readonly chunks: () => SnapshotChunk[] }> {
   const nodes: TestNode[] = [];
   const tls = async (node: string) =>
@@ -98,7 +98,7 @@ async function transfer(
   const [n1, n2] = (await cluster(['n1', 'n2'], {
     n1: {
       tls: await tls('n1'),
-      clientCalls,
+      lastCallAt,
       openSnapshot: () => (typeof snapshot === 'function' ? snapshot() : snapshot),
     },
     n2: {
@@ -162,17 +162,16 @@ test.each([
 });
 
 test.each([
-  ['keeps small chunks while clients call', 1, PACED_CHUNK_BYTES],
-  ['grows to full chunks without client calls', 0, SNAPSHOT_CHUNK_BYTES],
-])('a paced transfer %s', async (_, rise, bytes) => {
+  ['keeps small chunks while clients call', QUIET_MS - 1, PACED_CHUNK_BYTES],
+  ['grows to full chunks without client calls', QUIET_MS + 1, SNAPSHOT_CHUNK_BYTES],
+])('a paced transfer %s', async (_, quietMs, bytes) => {
   const snapshot = new Snapshot(4);
-  let calls = 0;
   // A stopped clock keeps the transfer ahead of its pace on any machine.
   const clock = vi.spyOn(performance, 'now').mockReturnValue(performance.now());
   onTestFinished(() => {
     clock.mockRestore();
   });
-  const { n1, chunks } = await transfer(snapshot, staged, false, () => (calls += rise));
+  const { n1, chunks } = await transfer(snapshot, staged, false, () => performance.now() - quietMs);
   send(n1, 1, member('n2'), true);
   await until('the last chunk has come', () => chunks().at(-1)?.total !== undefined);
   expect(snapshot.asked[3]).toBe(bytes);
