@@ -68,7 +68,7 @@ export interface LeasePorts {
 const SOURCES = Symbol('sources');
 
 interface WithSources {
-  readonly [SOURCES]: { readonly abort: LazyAbort; readonly state: () => Lease['state'] };
+  readonly [SOURCES]: { readonly signal: () => AbortSignal; readonly state: () => Lease['state'] };
 }
 
 // The accessors are own properties, so that `{ ...lease }` copies their values. All handles share the two functions,
@@ -77,7 +77,7 @@ const SIGNAL: PropertyDescriptor = {
   configurable: true,
   enumerable: true,
   get(this: WithSources) {
-    return this[SOURCES].abort.signal;
+    return this[SOURCES].signal();
   },
 };
 const STATE: PropertyDescriptor = {
@@ -123,7 +123,9 @@ export function holdLease(ports: LeasePorts, granted: Granted, coolDownMs: numbe
       return this.release();
     },
   };
-  Object.defineProperty(handle, SOURCES, { value: { abort, state } satisfies WithSources[typeof SOURCES] });
+  // A proxy may wrap the value of a property only if the property is configurable.
+  const sources: WithSources[typeof SOURCES] = { signal: () => abort.signal, state };
+  Object.defineProperty(handle, SOURCES, { configurable: true, value: sources });
   Object.defineProperty(handle, 'signal', SIGNAL);
   Object.defineProperty(handle, 'state', STATE);
   return serializable(handle as Lease);

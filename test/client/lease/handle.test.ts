@@ -49,6 +49,15 @@ describe('a lease handle', () => {
     }
   });
 
+  test('works behind a proxy that also wraps nested plain objects', async () => {
+    const { lease } = await setUp();
+    const deep = <T>(value: T): T =>
+      Object.prototype.toString.call(value) === '[object Object]'
+        ? (new Proxy(value as object, { get: (...read) => deep<unknown>(Reflect.get(...read)) }) as T)
+        : value;
+    expect([deep(lease).state, deep(lease).signal.aborted]).toEqual(['held', false]);
+  });
+
   test('can be written as JSON and logged', async () => {
     const { lease } = await setUp();
     expect(JSON.parse(JSON.stringify(lease))).toEqual({
