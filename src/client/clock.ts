@@ -41,7 +41,7 @@ export interface Moment extends Reading {
  * step. Such differences come from clock resolution and from rate correction by a time service.
  */
 const WALL_NOISE_MS = 5;
-/** {@link Timeline.recent} reuses an uptime for this long, in milliseconds. It is below the uptime's resolution. */
+/** {@link Timeline.recent} reuses an uptime for this long, in milliseconds. */
 const UPTIME_REUSE_MS = 5;
 
 /**

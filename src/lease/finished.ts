@@ -50,7 +50,7 @@ export class FinishedRequests {
     rows.setNumber(row, NUMBER.ttlMs, asked?.ttlMs ?? 0);
     rows.setNumber(row, NUMBER.coolDownMs, asked?.coolDownMs ?? 0);
     rows.setNumber(row, NUMBER.slots, asked?.slots ?? 0);
-    rows.setNumber(row, NUMBER.idHash, this.#ids.ofText(requestId));
+    rows.setNumber(row, NUMBER.idHash, this.#ids.ofString(requestId));
     rows.setNumber(row, NUMBER.leaseHash, this.#leaseHash(domain, token ?? ZERO_REVISION));
     rows.setValue(row, VALUE.requestId, requestId);
     rows.setValue(row, VALUE.domain, domain);
@@ -84,7 +84,7 @@ export class FinishedRequests {
   /** The request with this id. */
   byId(id: RequestId): FinishedRequest | undefined {
     const rows = this.#rows;
-    const hash = this.#ids.ofText(id);
+    const hash = this.#ids.ofString(id);
     for (let row = newest(this.#idBuckets, hash); row >= rows.first; row = rows.number(row, NUMBER.previousById)) {
       if (rows.number(row, NUMBER.idHash) === hash && rows.value(row, VALUE.requestId) === id) return this.#read(row);
     }
@@ -114,7 +114,7 @@ export class FinishedRequests {
 
   /** One entry can grant many domains, so the token alone would put many rows into one bucket. */
   #leaseHash(domain: Domain, token: Revision): number {
-    return this.#domains.ofText(domain) ^ token;
+    return this.#domains.ofString(domain) ^ token;
   }
 
   #index(row: number): void {

@@ -289,7 +289,7 @@ function* loadFinished(state: State, requests: FinishedRequest[]): Generator<num
     if (token !== undefined) {
       check(token < finishedAt, () => `request ${requestId} finished at ${finishedAt}, not after its token ${token}`);
       check(
-        state.leases.get(domain)?.token !== token && state.requests.finished.byLease(domain, token) === undefined,
+        state.leases.get(domain)?.token !== token && state.requests.finished.leaseEndedAt(domain, token) === undefined,
         () => `token ${token} of ${domain} was granted twice, once to request ${requestId}`,
       );
     }

@@ -28,7 +28,7 @@ export function grant(state: State, lease: Lease): void {
   }
   if (state.coolDowns.has(domain)) throw new AssertionFailed(`${domain} is granted at ${token} during its cool-down`);
   // Two grants of one domain at one revision would create two leases with the same token.
-  if (state.requests.finished.byLease(domain, token) !== undefined) {
+  if (state.requests.finished.leaseEndedAt(domain, token) !== undefined) {
     throw new AssertionFailed(`${domain} is granted at ${token} a second time`);
   }
   beforeChange(state, domain);

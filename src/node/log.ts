@@ -125,7 +125,7 @@ function createLogger(level: LogLevel, base: LogFields, unixMs: () => number, to
   );
 }
 
-/** Formats the time field. The lines of a mass expiry share their milliseconds, so the last text is kept. */
+/** Formats the time field. The lines of a mass expiry share their milliseconds, so the last result is kept. */
 function timestamps(unixMs: () => number): () => string {
   let last = { unixMs: NaN, text: '' };
   return () => {

@@ -14,7 +14,7 @@ import type { Domain, NodeId } from '../../src/base/ids.js';
 import type { Revision } from '../../src/base/revision.js';
 import type { Channel, OpenChannel, Reply } from '../../src/client/rpc/channel.js';
 import { LEASE_SERVICE } from '../../src/wire/public/methods.js';
-import { readOperations } from '../../src/wire/public/pipeline-decode.js';
+import { readOperations } from '../../src/wire/public/read-operations.js';
 import type { PipelineAnswer } from '../../src/wire/public/pipeline-messages.js';
 import { PIPELINE_METHOD } from '../../src/wire/public/pipeline.js';
 import { type OperationOutcome, ResponseBatch } from '../../src/wire/public/response-batch.js';

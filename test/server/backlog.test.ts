@@ -9,7 +9,7 @@ import { BACKLOG_LIMITS, type BacklogLimits } from '../../src/server/backlog.js'
 import { MessageFrames } from '../../src/server/message-frames.js';
 import { pathOf } from '../../src/wire/public/messages.js';
 import { encodeCall } from '../../src/wire/public/methods.js';
-import { readResults } from '../../src/wire/public/pipeline-decode.js';
+import { readResults } from '../../src/wire/public/read-results.js';
 import { PIPELINE_METHOD } from '../../src/wire/public/pipeline.js';
 import { RequestBatch } from '../../src/wire/public/request-batch.js';
 import { WATCH_METHOD } from '../../src/wire/public/watch.js';

@@ -1,4 +1,7 @@
-/** Hash functions for the in-memory tables. No hash is stored, sent or used to decide a result. */
+/**
+ * Hash functions for the in-memory tables. Their seeds differ between members, so the replicated state must never
+ * depend on a table's order.
+ */
 
 let processSeed = 0;
 
@@ -14,17 +17,17 @@ export function seedHashes(seed: number): void {
 export class Hasher {
   readonly #seed = processSeed;
   /** One operation looks up the same key several times, so the last hash is kept. */
-  #lastText = '';
+  #lastString = '';
   #lastHash = 0;
 
   /** Hashes every UTF-16 code unit, two at a time. */
-  ofText(text: string): number {
-    if (text === this.#lastText) return this.#lastHash;
+  ofString(text: string): number {
+    if (text === this.#lastString) return this.#lastHash;
     const { length } = text;
     if (length === 0) return 0;
     let hash = this.#seed ^ length;
     for (let at = 1; at < length; at += 2) hash = mixed(hash ^ text.charCodeAt(at - 1) ^ (text.charCodeAt(at) << 16));
-    this.#lastText = text;
+    this.#lastString = text;
     this.#lastHash = mixed(mixed(hash ^ text.charCodeAt(length - 1)));
     return this.#lastHash;
   }

@@ -30,7 +30,7 @@ export class StringMap<Key extends string, Value> {
 
   get(key: Key): Value | undefined {
     if (this.#size === 0) return undefined;
-    const hash = this.#hasher.ofText(key);
+    const hash = this.#hasher.ofString(key);
     return this.#partOf(hash).get(hash, key);
   }
 
@@ -39,14 +39,14 @@ export class StringMap<Key extends string, Value> {
   }
 
   set(key: Key, value: Value): void {
-    const hash = this.#hasher.ofText(key);
+    const hash = this.#hasher.ofString(key);
     if (!this.#partOf(hash).set(hash, key, value)) return;
     if (++this.#size > SPLIT_ABOVE && this.#parts.length === 1) this.#split();
   }
 
   /** Returns whether the key was present. */
   delete(key: Key): boolean {
-    const hash = this.#hasher.ofText(key);
+    const hash = this.#hasher.ofString(key);
     const deleted = this.#partOf(hash).delete(hash, key);
     if (deleted) this.#size--;
     return deleted;

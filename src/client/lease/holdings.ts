@@ -1,10 +1,10 @@
 import type { LeaseRef, NotGranted } from '../../base/api.js';
+import { LinkedList } from '../../base/collections/linked-list.js';
 import { follow } from '../abort.js';
 import type { Timeline } from '../clock.js';
 import { ClosedError, type FencepostError, NotGrantedError } from '../errors.js';
 import { LazyAbort } from '../lazy-abort.js';
 import { type AcquireOptions, acquireSettings, type ClientSettings } from '../options.js';
-import { Roster } from '../roster.js';
 import type { Transport } from '../rpc/retry.js';
 import type { Runtime } from '../runtime.js';
 import { leaseInfo } from '../views.js';
@@ -28,7 +28,7 @@ export class Holdings {
   readonly #transport: Transport;
   readonly #renewer: Renewer;
   readonly #background = new Set<Promise<unknown>>();
-  readonly #acquiring = new Roster<{ readonly abort: LazyAbort; readonly work: Promise<unknown> }>();
+  readonly #acquiring = new LinkedList<{ readonly abort: LazyAbort; readonly work: Promise<unknown> }>();
   readonly #acquirePorts: AcquirePorts;
   readonly #leasePorts: LeasePorts;
   #closing = false;
@@ -108,7 +108,7 @@ export class Holdings {
     const abort = new LazyAbort();
     const unfollow = follow(settings.signal, abort);
     const work = acquire(this.#acquirePorts, { settings, abort, retrying });
-    const membership = this.#acquiring.add({ abort, work });
+    const entry = this.#acquiring.add({ abort, work });
     try {
       const outcome = await work;
       if (outcome.type === 'notGranted') return outcome;
@@ -118,7 +118,7 @@ export class Holdings {
       this.#acquirePorts.background(lease.release());
       throw abortedError(abort.reason);
     } finally {
-      membership.leave();
+      entry.remove();
       unfollow();
     }
   }

@@ -4,9 +4,9 @@
  */
 import type { LeaseRef, LeaseState } from '../../base/api.js';
 import { assert } from '../../base/assert.js';
+import { type ListEntry, LinkedList } from '../../base/collections/linked-list.js';
 import { MAX_RENEW_LEASES } from '../../base/limits.js';
 import type { Moment, Timeline } from '../clock.js';
-import { type Membership, Roster } from '../roster.js';
 import type { Timers } from '../runtime.js';
 import { leftMs } from './deadline.js';
 import { type HandleInput, type HandleState, type LossCause, nextState } from './state.js';
@@ -41,7 +41,7 @@ export interface TrackedLease {
   call: number;
   /** The number of failed attempts since the last successful renewal. */
   failures: number;
-  membership: Membership | undefined;
+  entry: ListEntry | undefined;
 }
 
 /** A renewal starts up to this fraction before TTL/3, so that many clients do not renew in step. */
@@ -63,7 +63,7 @@ const MAX_BACKOFF_MS = 1_000;
 /** Renews leases until they are lost or released. */
 export class Renewer {
   readonly #ports: RenewerPorts;
-  readonly #leases = new Roster<TrackedLease>();
+  readonly #leases = new LinkedList<TrackedLease>();
   #calls = 0;
   #cancelTimer: (() => void) | undefined;
   /** When the timer is due, on the monotonic clock. Undefined while no timer is set. */
@@ -83,9 +83,9 @@ export class Renewer {
       dueAtMs: this.#dueAfter(sentAt, ttlMs),
       call: 0,
       failures: 0,
-      membership: undefined,
+      entry: undefined,
     };
-    tracked.membership = this.#leases.add(tracked);
+    tracked.entry = this.#leases.add(tracked);
     this.#schedule(this.#ports.timeline.recent(), [tracked]);
     return tracked;
   }
@@ -147,7 +147,7 @@ export class Renewer {
   }
 
   #forget(tracked: TrackedLease): void {
-    tracked.membership?.leave();
+    tracked.entry?.remove();
     if (!this.#leases.empty) return;
     this.#cancelTimer?.();
     this.#cancelTimer = undefined;

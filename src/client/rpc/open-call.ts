@@ -1,9 +1,9 @@
 /** A call in flight, and its result. */
 import type { Answer, Call, Header } from '../../base/api.js';
+import type { ListEntry, LinkedList } from '../../base/collections/linked-list.js';
 import { type Revision, ZERO_REVISION } from '../../base/revision.js';
 import type { Moment } from '../clock.js';
 import type { FencepostError } from '../errors.js';
-import type { Membership, Roster } from '../roster.js';
 
 /** The response type of a call. */
 export type ResponseTo<C extends Call> = Extract<Answer, { readonly type: C['type'] }>;
@@ -47,20 +47,20 @@ export class PendingCall<C extends Call> implements OpenCall<C> {
   readonly result: Promise<CallOutcome<C>>;
   /** Stops the current attempt or pause. */
   stop: (() => void) | undefined;
-  readonly #membership: Membership;
+  readonly #entry: ListEntry;
   #resolve: ((outcome: CallOutcome<C>) => void) | undefined;
 
   /** The call stays in `open` until it ends. */
-  constructor(open: Roster<Pick<OpenCall<Call>, 'cancel'>>) {
+  constructor(open: LinkedList<Pick<OpenCall<Call>, 'cancel'>>) {
     this.result = new Promise((resolve) => {
       this.#resolve = resolve;
     });
-    this.#membership = open.add(this);
+    this.#entry = open.add(this);
   }
 
   /** Settles the result. Only the first call has an effect. */
   end(outcome: CallOutcome<C>): void {
-    this.#membership.leave();
+    this.#entry.remove();
     this.#resolve?.(outcome);
   }
 

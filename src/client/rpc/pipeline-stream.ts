@@ -1,13 +1,14 @@
 /** The client side of the Pipeline RPC. */
 import type { Client, ClientDuplexStream, StatusObject } from '@grpc/grpc-js';
+import { IntegerMap } from '../../base/collections/integer-map.js';
 import { errorMessage } from '../../base/error-message.js';
-import { readResults } from '../../wire/public/pipeline-decode.js';
+import { MAX_UINT32 } from '../../wire/codec/tags.js';
+import { readResults } from '../../wire/public/read-results.js';
 import type { PipelineCall } from '../../wire/public/pipeline-messages.js';
 import { PIPELINE_METHOD } from '../../wire/public/pipeline.js';
 import { RequestBatch } from '../../wire/public/request-batch.js';
 import { type Reply, type Send, timeoutReason } from './channel.js';
 import type { Phase } from './connect-phase.js';
-import { IdTable } from './id-table.js';
 
 /** A stream ends after being idle for this long, in milliseconds. */
 const IDLE_MS = 100;
@@ -40,9 +41,10 @@ export class PipelineStream {
   readonly #raw: ClientDuplexStream<Buffer, Buffer>;
   readonly #owner: PipelineOwner;
   readonly #batch = new RequestBatch();
-  readonly #open = new IdTable<Operation>();
+  readonly #open = new IntegerMap<Operation>();
   /** The operations that have not been written to the stream yet. */
   #waiting: Operation[] = [];
+  #id = 0;
   #usable = true;
   #scheduled = false;
   #backpressured = false;
@@ -81,7 +83,8 @@ export class PipelineStream {
   send(call: PipelineCall, timeoutMs: number, done: (reply: Reply) => void): () => boolean {
     const now = performance.now();
     this.#usedAt = now;
-    const operation = this.#open.add((id) => new Operation(id, call, timeoutMs, now + timeoutMs, done));
+    const operation = new Operation(this.#nextId(), call, timeoutMs, now + timeoutMs, done);
+    this.#open.set(operation.id, operation);
     this.#waiting.push(operation);
     this.#schedule();
     if (operation.deadline < this.#deadlineAt) this.#setDeadline(operation.deadline);
@@ -99,6 +102,12 @@ export class PipelineStream {
       operation.done(reply.type === 'noResponse' && !operation.sent ? { ...reply, reached: false } : reply);
     }
     this.#raw.cancel();
+  }
+
+  #nextId(): number {
+    do this.#id = this.#id === MAX_UINT32 ? 1 : this.#id + 1;
+    while (this.#open.has(this.#id));
+    return this.#id;
   }
 
   /** Flushes after this turn of the event loop, so that all calls of the turn share a message. */
@@ -120,7 +129,7 @@ export class PipelineStream {
     for (; at < waiting.length && !this.#backpressured && this.#usable; at++) {
       const operation = waiting[at];
       // The call was cancelled before it was sent.
-      if (operation === undefined || this.#open.get(operation.id) === undefined) continue;
+      if (operation === undefined || !this.#open.has(operation.id)) continue;
       this.#batch.add(operation.id, operation.timeoutMs, operation.call);
       operation.sent = true;
       if (this.#batch.full) this.#write();
@@ -144,9 +153,10 @@ export class PipelineStream {
     }
     const { header, results } = read;
     for (const result of results) {
-      const operation = this.#open.take(result.id);
+      const operation = this.#open.get(result.id);
       // The call was cancelled or has timed out.
       if (operation === undefined) continue;
+      this.#open.delete(result.id);
       if (result.type === 'answer') operation.done({ type: 'answer', header, answer: result.answer, version: '' });
       else operation.done({ type: 'failure', failure: result.failure, retryDelayMs: result.retryDelayMs });
     }
@@ -155,7 +165,7 @@ export class PipelineStream {
 
   #cancel(operation: Operation): boolean {
     if (operation.cancelResend !== undefined) return operation.cancelResend();
-    if (this.#open.take(operation.id) === undefined) return operation.sent;
+    if (!this.#open.delete(operation.id)) return operation.sent;
     this.#endWhenIdle();
     if ((operation.sent || this.#awaitsConnection) && this.#open.size === 0) this.#owner.abandoned();
     return operation.sent;
@@ -199,8 +209,6 @@ export class PipelineStream {
     this.#deadlineAt = Infinity;
     let next = Infinity;
     for (const operation of this.#open.values()) {
-      // The caller of an earlier operation may have closed the channel.
-      if (this.#open.get(operation.id) === undefined) continue;
       if (operation.deadline > now) {
         next = Math.min(next, operation.deadline);
         continue;
@@ -216,8 +224,8 @@ export class PipelineStream {
     this.#usable = false;
     clearTimeout(this.#idle);
     clearTimeout(this.#deadline);
-    const open = this.#open.values();
-    for (const { id } of open) this.#open.take(id);
+    const open = [...this.#open.values()];
+    this.#open.clear();
     this.#waiting = [];
     return open;
   }

@@ -3,6 +3,7 @@
  * so a retry keeps its request id. `endpoints.ts` chooses the endpoint for each attempt.
  */
 import type { Answer, Call } from '../../base/api.js';
+import { LinkedList } from '../../base/collections/linked-list.js';
 import { ERRORS } from '../../base/errors.js';
 import { type Revision, ZERO_REVISION } from '../../base/revision.js';
 import type { Moment, Timeline } from '../clock.js';
@@ -13,7 +14,6 @@ import {
   UnexpectedAnswerError,
   UnreachableError,
 } from '../errors.js';
-import { Roster } from '../roster.js';
 import type { Timers } from '../runtime.js';
 import { type OpenChannel, type Reply, timeoutReason } from './channel.js';
 import { type Endpoint, Endpoints } from './endpoints.js';
@@ -57,7 +57,7 @@ const ROUND_PAUSE_MS = 100;
 export class Transport {
   readonly #ports: TransportPorts;
   readonly #endpoints: Endpoints;
-  readonly #open = new Roster<Pick<OpenCall<Call>, 'cancel'>>();
+  readonly #open = new LinkedList<Pick<OpenCall<Call>, 'cancel'>>();
   #closed = false;
 
   constructor(endpoints: readonly string[], ports: TransportPorts) {

@@ -6,7 +6,7 @@ import { AssertionFailed } from '../../base/assert.js';
 import { failure, type Failure } from '../../base/errors.js';
 import type { RequestId } from '../../base/ids.js';
 import type { CallResult, Principal } from '../../replica/types.js';
-import { UnreadablePipeline } from '../../wire/public/pipeline-decode.js';
+import { UnreadablePipeline } from '../../wire/public/read-operations.js';
 import type { PipelineCall } from '../../wire/public/pipeline-messages.js';
 import type { PipelineOperation } from '../../wire/public/pipeline-scan.js';
 import type { OperationOutcome } from '../../wire/public/response-batch.js';

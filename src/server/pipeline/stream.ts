@@ -7,7 +7,7 @@ import type { RequestId } from '../../base/ids.js';
 import { RESPOND_BEFORE_DEADLINE_MS, MAX_CALL_MS } from '../../base/limits.js';
 import { contentFootprint } from '../../replica/health/memory.js';
 import type { CallId } from '../../replica/types.js';
-import { operationCountProblem, readOperations } from '../../wire/public/pipeline-decode.js';
+import { operationCountProblem, readOperations } from '../../wire/public/read-operations.js';
 import type { PipelineCall } from '../../wire/public/pipeline-messages.js';
 import type { PipelineOperation } from '../../wire/public/pipeline-scan.js';
 import type { OperationOutcome } from '../../wire/public/response-batch.js';

@@ -11,7 +11,7 @@ const RECENT = new Array<string>(4_096).fill('');
 const UNITS: number[][] = [];
 
 /** Returns the string from `start` to `end - 1`, or undefined if it is too long or is not ASCII. */
-export function asciiText(bytes: Uint8Array, start: number, end: number): string | undefined {
+export function asciiString(bytes: Uint8Array, start: number, end: number): string | undefined {
   const length = end - start;
   if (length > MAX_ASCII_BYTES) return undefined;
   const units = (UNITS[length] ??= new Array<number>(length).fill(0));
@@ -20,15 +20,15 @@ export function asciiText(bytes: Uint8Array, start: number, end: number): string
   return bits < 0x80 ? String.fromCharCode.apply(undefined, units) : undefined;
 }
 
-/** Like {@link asciiText}, for a string that is likely to come again. */
-export function recurringText(bytes: Uint8Array, start: number, end: number): string | undefined {
+/** Like {@link asciiString}, for a string that is likely to come again. */
+export function recurringString(bytes: Uint8Array, start: number, end: number): string | undefined {
   if (end - start > MAX_ASCII_BYTES) return undefined;
   let hash = 0;
   for (let at = start; at < end; at++) hash = (Math.imul(hash, 31) + (bytes[at] ?? 0)) | 0;
   const bucket = hash & (RECENT.length - 1);
   const recent = RECENT[bucket] ?? '';
   if (recent.length === end - start && matchesAt(recent, bytes, start)) return recent;
-  const text = asciiText(bytes, start, end);
+  const text = asciiString(bytes, start, end);
   if (text !== undefined) RECENT[bucket] = text;
   return text;
 }

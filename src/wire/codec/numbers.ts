@@ -4,8 +4,7 @@
  */
 import { AssertionFailed } from '../../base/assert.js';
 import { CorruptBytes } from './corrupt.js';
-
-const MAX_UINT32 = 0xffff_ffff;
+import { MAX_UINT32 } from './tags.js';
 
 interface LongWords {
   readonly high: number;

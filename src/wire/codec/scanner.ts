@@ -4,13 +4,12 @@
  * else it reports that it is incomplete, and the caller decodes the message with `protobufjs` instead. Tests fuzz each
  * caller against that library.
  */
-import { asciiText, recurringText } from './ascii.js';
-import { LENGTH_DELIMITED, tagOf, VARINT } from './tags.js';
+import { asciiString, recurringString } from './ascii.js';
+import { LENGTH_DELIMITED, MAX_UINT32, tagOf, VARINT } from './tags.js';
 
 /** The maximum sizes of a varint, for 32 and for 53 bits. */
 const UINT32_BYTES = 5;
 const UINT53_BYTES = 8;
-const MAX_UINT32 = 0xffff_ffff;
 
 /**
  * Reads the fields of one message in ascending order, for field numbers up to 15. An absent field gives its default.
@@ -44,13 +43,13 @@ export class FieldScanner {
   }
 
   /** Reads a string that is likely to come again, such as a domain or a holder. */
-  name(field: number): string {
-    return this.#text(field, recurringText);
+  string(field: number): string {
+    return this.#string(field, recurringString);
   }
 
   /** Reads a string that is unlikely to come again, such as a request id. */
-  text(field: number): string {
-    return this.#text(field, asciiText);
+  uniqueString(field: number): string {
+    return this.#string(field, asciiString);
   }
 
   /** Enters a nested message, or the next one of a repeated field. Returns the value for {@link leave}, or 0 if absent. */
@@ -74,7 +73,7 @@ export class FieldScanner {
     return true;
   }
 
-  #text(field: number, decode: typeof asciiText): string {
+  #string(field: number, decode: typeof asciiString): string {
     if (!this.#next(field, LENGTH_DELIMITED)) return '';
     const end = this.#contentEnd();
     const text = end === this.#at ? '' : decode(this.#bytes, this.#at, end);

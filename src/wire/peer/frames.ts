@@ -8,12 +8,11 @@
 import protobuf from 'protobufjs';
 import { CorruptBytes } from '../codec/corrupt.js';
 import { fromWire } from '../codec/numbers.js';
+import { LENGTH_DELIMITED, VARINT } from '../codec/tags.js';
 
 const HELLO = 1;
 const PART = 2;
 const NUMBER = 3;
-const VARINT = 0;
-const LENGTH_DELIMITED = 2;
 
 /** A decoded frame. Each part is a view into the frame's bytes. */
 export interface Frame {

@@ -5,6 +5,7 @@
 import protobuf from 'protobufjs';
 import { MAX_METADATA_BYTES, MAX_PREFIX_QUOTAS, MAX_RENEW_LEASES } from '../../base/limits.js';
 import { PREFIX_COUNT_RULE } from '../../base/shared-limits.js';
+import { LENGTH_DELIMITED } from '../codec/tags.js';
 
 interface ListLimit {
   readonly max: number;
@@ -33,8 +34,6 @@ export const LIST_LIMITS: Readonly<Record<string, ListLimit>> = {
 const MIN_ELEMENT_BYTES = 5;
 /** Up to this many elements are decoded however small they are, so that the errors can name their fields. */
 const FREE_ELEMENTS = 8_192;
-
-const LENGTH_DELIMITED = 2;
 
 /** The result of counting a message's elements. */
 export interface ElementCount {

@@ -1,4 +1,4 @@
-/** Decodes a PipelineRequest in its plain form. `pipeline-decode.ts` decodes all others, and reports errors. */
+/** Decodes a PipelineRequest in its plain form. `read-operations.ts` decodes all others, and reports errors. */
 import { MAX_RENEW_LEASES } from '../../base/limits.js';
 import { FieldScanner } from '../codec/scanner.js';
 import { MAX_MESSAGE_OPERATIONS, OPERATION_FIELDS, type PipelineCall } from './pipeline-messages.js';
@@ -39,9 +39,9 @@ function scanAcquire(scanner: FieldScanner): PipelineRequest | undefined {
   const outer = scanner.enter(OPERATION_FIELDS.acquire);
   if (outer === 0) return undefined;
   const message = {
-    domain: scanner.name(1),
-    requestId: scanner.text(2),
-    holder: scanner.name(3),
+    domain: scanner.string(1),
+    requestId: scanner.uniqueString(2),
+    holder: scanner.string(3),
     ttlMs: scanner.uint32(4),
     waitMs: scanner.uint32(5),
     metadata: NO_PAIRS,
@@ -78,7 +78,7 @@ function scanRenew(scanner: FieldScanner): PipelineRequest | undefined {
 function scanLease(scanner: FieldScanner): WireLeaseRef | undefined {
   const outer = scanner.enter(1);
   if (outer === 0) return undefined;
-  const lease = { domain: scanner.name(1), token: scanner.uint64(2) };
+  const lease = { domain: scanner.string(1), token: scanner.uint64(2) };
   scanner.leave(outer);
   return lease;
 }

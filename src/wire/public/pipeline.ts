@@ -1,7 +1,7 @@
 /**
  * The method `LeaseService.Pipeline`, for server and client. One message holds many operations or many results. The
  * method is registered with raw bytes. `request-batch.ts` and `response-batch.ts` build the messages, and
- * `pipeline-decode.ts` decodes them.
+ * `read-operations.ts` and `read-results.ts` decode them.
  */
 
 const asIs = (bytes: Buffer): Buffer => bytes;

@@ -1,11 +1,11 @@
 /** Writes the fields that pipeline requests and responses have in common. Default values are omitted, as in proto3. */
 import type { LeaseRef, Metadata } from '../../base/api.js';
 import { AssertionFailed } from '../../base/assert.js';
+import { MAX_UINT32 } from '../codec/tags.js';
 import type { FieldWriter } from '../codec/writer.js';
 
 /** A batch is full at this size. One more operation still leaves it far below the message size limit. */
 export const BATCH_BYTES = 256 * 1024;
-const MAX_UINT32 = 0xffff_ffff;
 
 /** Writes a `uint32` field. */
 export function uint32(to: FieldWriter, field: number, value: number): void {

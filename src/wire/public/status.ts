@@ -5,6 +5,7 @@
  */
 import protobuf from 'protobufjs';
 import { ERRORS, type Failure, type Outcome, type Reason } from '../../base/errors.js';
+import { LENGTH_DELIMITED, VARINT } from '../codec/tags.js';
 
 /** The trailer with the error's stable name. */
 export const TRAILER_REASON = 'fencepost-reason';
@@ -122,8 +123,6 @@ function digitsOf(trailers: Trailers, key: string): number | undefined {
 }
 
 /** Wire types of protobuf. */
-const VARINT = 0;
-const LENGTH_DELIMITED = 2;
 
 function encodeStatus(failure: Failure, code: number, retryDelayMs: number): Uint8Array {
   // google.rpc.Status: code = 1, message = 2, details = 3 (repeated google.protobuf.Any).

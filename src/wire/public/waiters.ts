@@ -4,6 +4,7 @@
  */
 import type { GetAnswer, Metadata } from '../../base/api.js';
 import { FieldWriter } from '../codec/writer.js';
+import { LENGTH_DELIMITED, VARINT } from '../codec/tags.js';
 import { StrictReader } from './messages.js';
 import { UnexpectedResponse } from './unexpected-response.js';
 
@@ -14,9 +15,6 @@ const RESPONSE_DOMAIN = 2;
 const DOMAIN_WAITERS = 5;
 const WAITER = { holder: 1, metadata: 2, queuedAtUnixMs: 3 };
 const PAIR = { key: 1, value: 2 };
-
-const VARINT = 0;
-const LENGTH_DELIMITED = 2;
 
 /** Adds `waiters` to an encoded GetResponse that has none. */
 export function addWaiters(response: Buffer, waiters: Waiters): Buffer {

@@ -20,17 +20,17 @@ export function scanCommand(bytes: Uint8Array): Command | undefined {
 }
 
 function scanAcquire(scanner: FieldScanner): Command | undefined {
-  const domain = scanner.name(1) as Domain;
-  const requestId = scanner.text(2);
-  const holder = scanner.name(3);
+  const domain = scanner.string(1) as Domain;
+  const requestId = scanner.uniqueString(2);
+  const holder = scanner.string(3);
   const ttlMs = scanner.uint32(4);
   const seenRevision = scanner.uint64(6) as Revision;
   const atUnixMs = scanner.uint64(7);
-  const owner = scanner.name(8);
+  const owner = scanner.string(8);
   const waitMs = scanner.uint32(9);
   const coolDownMs = scanner.uint32(10);
   const slots = scanner.uint32(11);
-  const principal = scanner.name(12);
+  const principal = scanner.string(12);
   if (domainProblem(domain) !== undefined || !isRequestId(requestId)) return undefined;
   if (holder === '' || principal === '' || ttlMs === 0 || slots === 0 || slots > MAX_SLOTS) return undefined;
   return {
@@ -51,9 +51,9 @@ function scanAcquire(scanner: FieldScanner): Command | undefined {
 }
 
 function scanRelease(scanner: FieldScanner): Command | undefined {
-  const domain = scanner.name(1) as Domain;
+  const domain = scanner.string(1) as Domain;
   const token = scanner.uint64(2) as Revision;
-  const owner = scanner.name(3);
+  const owner = scanner.string(3);
   const atUnixMs = scanner.uint64(5);
   if (leasedDomainProblem(domain) !== undefined || token === 0) return undefined;
   return { type: 'release', domain, token, owner, detached: [], atUnixMs };

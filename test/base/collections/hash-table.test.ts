@@ -71,7 +71,7 @@ describe('an integer map', () => {
 });
 
 it('a new seed changes the hashes of new tables only', () => {
-  const hashes = (hasher: Hasher): number[] => [hasher.ofText('a'), hasher.ofText('bc'), hasher.ofInteger(1)];
+  const hashes = (hasher: Hasher): number[] => [hasher.ofString('a'), hasher.ofString('bc'), hasher.ofInteger(1)];
   const earlier = new Hasher();
   const before = hashes(earlier);
   seedHashes(7);

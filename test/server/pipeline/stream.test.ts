@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { Call, Header } from '../../../src/base/api.js';
 import { MAX_NODE_FOOTPRINT, MAX_NODE_RUNNING, StreamScheduler } from '../../../src/server/pipeline/scheduler.js';
 import { MAX_STREAM_RUNNING, PipelineStream, STREAM_WINDOW } from '../../../src/server/pipeline/stream.js';
-import { readResults } from '../../../src/wire/public/pipeline-decode.js';
+import { readResults } from '../../../src/wire/public/read-results.js';
 import type { PipelineCall } from '../../../src/wire/public/pipeline-messages.js';
 import type { OperationOutcome } from '../../../src/wire/public/response-batch.js';
 import { RequestBatch } from '../../../src/wire/public/request-batch.js';

@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { MAX_RENEW_LEASES } from '../../../src/base/limits.js';
 import { createRandom, nextInt } from '../../../src/base/random.js';
 import type { Command } from '../../../src/lease/commands.js';
-import { readAnyOperations } from '../../../src/wire/public/pipeline-decode.js';
+import { readAnyOperations } from '../../../src/wire/public/read-operations.js';
 import { MAX_MESSAGE_OPERATIONS, type PipelineCall } from '../../../src/wire/public/pipeline-messages.js';
 import { scanOperations } from '../../../src/wire/public/pipeline-scan.js';
 import { RequestBatch } from '../../../src/wire/public/request-batch.js';

@@ -4,7 +4,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { LIST_LIMITS } from '../../../src/wire/public/elements.js';
 import { PUBLIC_ROOT, StrictReader } from '../../../src/wire/public/messages.js';
 import { METHOD_OF } from '../../../src/wire/public/methods.js';
-import { readOperations } from '../../../src/wire/public/pipeline-decode.js';
+import { readOperations } from '../../../src/wire/public/read-operations.js';
 import { PIPELINE_METHOD } from '../../../src/wire/public/pipeline.js';
 import { parseRequest } from '../../../src/wire/public/request-parse.js';
 

@@ -5,7 +5,8 @@ import { ERRORS, failure, type Reason } from '../../../src/base/errors.js';
 import type { Revision } from '../../../src/base/revision.js';
 import { FieldWriter } from '../../../src/wire/codec/writer.js';
 import { encodeRequest, encodeResponse, decodeRequest, decodeResponse } from '../../../src/wire/public/messages.js';
-import { readOperations, readResults, UnreadablePipeline } from '../../../src/wire/public/pipeline-decode.js';
+import { readOperations, UnreadablePipeline } from '../../../src/wire/public/read-operations.js';
+import { readResults } from '../../../src/wire/public/read-results.js';
 import {
   OPERATION_FIELDS,
   PIPELINE_CALLS,

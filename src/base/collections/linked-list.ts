@@ -1,16 +1,13 @@
-/**
- * An ordered collection for values that come and go with each call. A `Set` rebuilds its table again and again under
- * such use, and a discarded table in V8's old generation keeps all later tables and their values alive until a full GC.
- */
+/** An ordered collection for values that come and go with each call. `hash-table.ts` says why a `Set` is slow there. */
 
-/** A value's membership of a {@link Roster}. */
-export interface Membership {
+/** The place of a value in a {@link LinkedList}. */
+export interface ListEntry {
   /** Removes the value. Later calls have no effect. */
-  leave(): void;
+  remove(): void;
 }
 
 /** A node of a circular list. A node that is in no list links to itself. */
-class Link<T> implements Membership {
+class Link<T> implements ListEntry {
   readonly value: T | undefined;
   previous: Link<T> = this;
   next: Link<T> = this;
@@ -19,7 +16,7 @@ class Link<T> implements Membership {
     this.value = value;
   }
 
-  leave(): void {
+  remove(): void {
     this.previous.next = this.next;
     this.next.previous = this.previous;
     this.previous = this.next = this;
@@ -27,17 +24,17 @@ class Link<T> implements Membership {
 }
 
 /** Values in the order in which they were added. */
-export class Roster<T extends object> {
+export class LinkedList<T extends object> {
   /** The only node without a value. */
   readonly #head = new Link<T>();
 
-  /** Whether the roster has no values. */
+  /** Whether the list has no values. */
   get empty(): boolean {
     return this.#head.next === this.#head;
   }
 
   /** Adds `value` at the end. */
-  add(value: T): Membership {
+  add(value: T): ListEntry {
     const link = new Link(value);
     link.previous = this.#head.previous;
     link.next = this.#head;
