@@ -2,10 +2,9 @@
 import type { Client, ClientDuplexStream, StatusObject } from '@grpc/grpc-js';
 import { IntegerMap } from '../../base/collections/integer-map.js';
 import { errorMessage } from '../../base/error-message.js';
-import { MAX_UINT32 } from '../../wire/codec/tags.js';
-import { readResults } from '../../wire/public/read-results.js';
-import type { PipelineCall } from '../../wire/public/pipeline-messages.js';
+import { MAX_OPERATION_ID, type PipelineCall } from '../../wire/public/pipeline-messages.js';
 import { PIPELINE_METHOD } from '../../wire/public/pipeline.js';
+import { readResults } from '../../wire/public/read-results.js';
 import { RequestBatch } from '../../wire/public/request-batch.js';
 import { type Reply, type Send, timeoutReason } from './channel.js';
 import type { Phase } from './connect-phase.js';
@@ -105,7 +104,7 @@ export class PipelineStream {
   }
 
   #nextId(): number {
-    do this.#id = this.#id === MAX_UINT32 ? 1 : this.#id + 1;
+    do this.#id = this.#id === MAX_OPERATION_ID ? 1 : this.#id + 1;
     while (this.#open.has(this.#id));
     return this.#id;
   }

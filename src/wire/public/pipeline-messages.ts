@@ -16,6 +16,9 @@ export const PIPELINE_CALLS = ['acquire', 'renew', 'release', 'withdraw'] as con
 /** The maximum number of operations in one message. */
 export const MAX_MESSAGE_OPERATIONS = 1_000;
 
+/** The highest id of an operation. */
+export const MAX_OPERATION_ID = 0xffff_ffff;
+
 /** Numbers of the oneof's fields in an Operation. */
 export const OPERATION_FIELDS: Readonly<Record<PipelineCall['type'], number>> = {
   acquire: 3,
