@@ -146,7 +146,7 @@ export const CAUGHT_UP_ENTRIES = 1_000;
 /** The lowest memory quota of a node. Its buffers and open calls are sized from the quota too, and need this much. */
 export const MIN_MEMORY_QUOTA_BYTES = 8 * 1024 * 1024;
 /** The heap that the watch history may take, or the memory quota if that is lower. */
-export const WATCH_HISTORY_HEAP_BYTES = 32 * 1024 * 1024;
+export const WATCH_HISTORY_HEAP_BYTES = 48 * 1024 * 1024;
 /** The heap that the log behind the last snapshot may take, or the memory quota if that is lower. */
 export const LOG_KEEP_HEAP_BYTES = 24 * 1024 * 1024;
 

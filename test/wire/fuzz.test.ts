@@ -61,7 +61,7 @@ interface Decoder<T> {
   /** Returns the offset of the protobuf message, for bytes that have a prefix. */
   readonly from: (bytes: Uint8Array) => number;
   /** Repairs data that must match the message, such as a checksum, so that the mutation reaches the decoder. */
-  readonly mend?: (bytes: Uint8Array) => Uint8Array;
+  readonly repair?: (bytes: Uint8Array) => Uint8Array;
 }
 
 const decoder = <T>(
@@ -116,7 +116,7 @@ const decoders: Readonly<Record<string, Decoder<unknown>>> = {
   'state summary': decoder(any.summary, encodeSummary, decodeSummary),
   genesis: decoder(any.genesis, encodeGenesis, decodeGenesis),
   message: decoder(any.message, encodeMessage, decodeMessage),
-  chunk: decoder(any.chunk, chunkBytes, chunkOf, { from: () => 4, mend: checksummed }),
+  chunk: decoder(any.chunk, chunkBytes, chunkOf, { from: () => 4, repair: checksummed }),
   hello: decoder(any.hello, encodeHello, decodeHello),
   'form request': decoder(any.formRequest, encodeFormRequest, decodeFormRequest),
   'form response': decoder(any.formResponse, encodeFormResponse, decodeFormResponse),
@@ -184,7 +184,7 @@ function mutated(one: Decoder<unknown>, bytes: Uint8Array, other: Uint8Array, se
     if (from === undefined) wrong = mutateBytes(wrong, other, random);
     else wrong = Uint8Array.from([...wrong.subarray(0, from), ...mutateFields(wrong.subarray(from), random)]);
   }
-  return one.mend !== undefined && nextInt(random, 0, 9) > 0 ? one.mend(wrong) : wrong;
+  return one.repair !== undefined && nextInt(random, 0, 9) > 0 ? one.repair(wrong) : wrong;
 }
 
 /** Messages that are nested deeply enough to overflow the stack of a recursive decoder. */
@@ -211,7 +211,7 @@ describe.each(Object.entries(decoders))('%s', (_name, one) => {
         const bytes = one.encode(value);
         for (const nested of NESTED) {
           const wrong = Uint8Array.from(Buffer.concat([bytes.subarray(0, one.from(bytes)), nested]));
-          judge(one, one.mend === undefined ? wrong : one.mend(wrong));
+          judge(one, one.repair === undefined ? wrong : one.repair(wrong));
         }
       }),
       { numRuns: 2 },

@@ -1,8 +1,8 @@
 /**
  * A FIFO queue of rows with a fixed number of columns, stored in two flat ring buffers.
  *
- * It holds records that a node keeps for seconds or minutes. As objects, they would all outlive V8's
- * young generation, and the garbage collector would copy, mark and sweep each of them. A row allocates nothing.
+ * It holds records that a node keeps for seconds or minutes. As objects, they would all outlive V8's young generation,
+ * and the garbage collector would copy, mark and sweep each of them. A row allocates nothing.
  */
 
 const FIRST_CAPACITY = 16;

@@ -79,6 +79,10 @@ const SIGNAL: PropertyDescriptor = {
   get(this: WithSources) {
     return this[SOURCES].signal();
   },
+  // Only the type is read-only. A JavaScript program may assign a combined signal, as it can on a plain object.
+  set(this: WithSources, value: unknown) {
+    Object.defineProperty(this, 'signal', { configurable: true, enumerable: true, writable: true, value });
+  },
 };
 const STATE: PropertyDescriptor = {
   configurable: true,

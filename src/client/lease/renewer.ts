@@ -41,6 +41,7 @@ export interface TrackedLease {
   call: number;
   /** The number of failed attempts since the last successful renewal. */
   failures: number;
+  /** The lease's place in the list of tracked leases. */
   entry: ListEntry | undefined;
 }
 

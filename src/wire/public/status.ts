@@ -122,8 +122,6 @@ function digitsOf(trailers: Trailers, key: string): number | undefined {
   return Number.isSafeInteger(value) ? value : undefined;
 }
 
-/** Wire types of protobuf. */
-
 function encodeStatus(failure: Failure, code: number, retryDelayMs: number): Uint8Array {
   // google.rpc.Status: code = 1, message = 2, details = 3 (repeated google.protobuf.Any).
   const status = protobuf.Writer.create();

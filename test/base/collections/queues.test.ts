@@ -25,6 +25,13 @@ it('a FIFO queue behaves like an array', () => {
   fc.assert(property);
 });
 
+it('a FIFO queue does not keep a removed item alive', () => {
+  const fifo = createFifo<number>();
+  push(fifo, 1);
+  shift(fifo);
+  expect(fifo.ring).not.toContain(1);
+});
+
 it('a row queue behaves like an array of rows, and a new row has no values', () => {
   const property = fc.property(actions, (list) => {
     const rows = new RowQueue(2, 2);

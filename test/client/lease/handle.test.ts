@@ -58,6 +58,13 @@ describe('a lease handle', () => {
     expect([deep(lease).state, deep(lease).signal.aborted]).toEqual(['held', false]);
   });
 
+  test('lets a JavaScript program replace its signal', async () => {
+    const { lease } = await setUp();
+    const signal = AbortSignal.any([lease.signal]);
+    Object.assign(lease, { signal });
+    expect({ ...lease }.signal).toBe(signal);
+  });
+
   test('can be written as JSON and logged', async () => {
     const { lease } = await setUp();
     expect(JSON.parse(JSON.stringify(lease))).toEqual({

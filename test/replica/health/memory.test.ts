@@ -4,10 +4,12 @@ import type { LeaseView } from '../../../src/base/api.js';
 import type { BootId } from '../../../src/base/ids.js';
 import { MIN_MEMORY_QUOTA_BYTES } from '../../../src/base/limits.js';
 import { memoryQuota } from '../../../src/node/heap.js';
+import { footprintOf } from '../../../src/replica/watch/changes.js';
 import { MANY_PAIRS } from '../../support/largest.js';
 import type { MemoryCluster } from '../../support/memory-cluster.js';
 import { acquireOf, responseOf, failureOf, granted, release, renew } from '../helpers.js';
 import { heldScene, scene, WAITING } from '../waiters/kit.js';
+import { bufferedSize } from '../watch/kit.js';
 
 const QUOTA = MIN_MEMORY_QUOTA_BYTES;
 const SMALL = { options: { memoryQuotaBytes: QUOTA } };
@@ -96,6 +98,7 @@ it('the watch history counts the heap of the ended leases that it keeps alive', 
   const { ring } = cluster.replica(leader).context.watching;
   // By their encoded size all 120 revisions would fit.
   expect(ring.end - ring.positionOf(ring.oldest)).toBeLessThan(70);
+  expect(bufferedSize(ring, footprintOf)).toBeLessThanOrEqual(QUOTA);
 });
 
 it.each([

@@ -6,6 +6,8 @@ import { queueOf } from '../../../src/lease/lookup.js';
 import { summaryOf } from '../../../src/lease/state.js';
 import { entriesBetween } from '../../../src/raft/raft.js';
 import { entryCodec } from '../../../src/wire/record/command.js';
+import type { Change } from '../../../src/replica/watch/changes.js';
+import type { ChangeRing } from '../../../src/replica/watch/ring.js';
 import type { MemoryCluster } from '../../support/memory-cluster.js';
 
 /** One line for each change under `prefix` in `node`'s applied log, from `from` on. The log must not be compacted. */
@@ -36,4 +38,12 @@ export function historyOf(cluster: MemoryCluster, node: string, prefix = '', fro
     }
   }
   return lines;
+}
+
+/** Sums `sizeOf` over the changes that the ring holds. */
+export function bufferedSize(ring: ChangeRing, sizeOf: (change: Change) => number): number {
+  let total = 0;
+  for (let position = ring.positionOf(ring.oldest); position < ring.end; position++)
+    total += sizeOf(ring.changeAt(position));
+  return total;
 }

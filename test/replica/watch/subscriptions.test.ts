@@ -2,12 +2,13 @@ import { describe, expect, it } from 'vitest';
 import type { Domain } from '../../../src/base/ids.js';
 import { WATCH_LIMITS } from '../../../src/base/limits.js';
 import type { Revision } from '../../../src/base/revision.js';
+import { bytesOf } from '../../../src/replica/watch/changes.js';
 import { createWatchState } from '../../../src/replica/watch/state.js';
 import { MemoryCluster } from '../../support/memory-cluster.js';
 import { changesSeen, describeChange, type MemoryWatch, seenUpTo } from '../../support/memory-watches.js';
 import { acquireOf, responseOf, granted, others, release } from '../helpers.js';
 import { heldScene, scene, TTL_MS, wait } from '../waiters/kit.js';
-import { historyOf } from './kit.js';
+import { bufferedSize, historyOf } from './kit.js';
 
 const LONG = { ttlMs: TTL_MS } as const;
 
@@ -257,6 +258,7 @@ describe('a slow watcher', () => {
     }
     expect(slow.messages).toHaveLength(1);
     const { ring, watchers } = cluster.replica(leader).context.watching;
+    expect(bufferedSize(ring, bytesOf)).toBeLessThanOrEqual(ringBytes);
     expect(historyLength(cluster, leader)).toBeLessThan(250);
     // The node keeps only the watcher's position.
     for (const value of Object.values(watchers.get(slow.id) ?? {})) expect(typeof value).not.toBe('object');

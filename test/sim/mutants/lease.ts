@@ -1,6 +1,6 @@
 import type { Mutant } from './mutant.js';
 
-/** Mutants of the lease state machine, the leader's lease clock and the calls that a leader serves. */
+/** Mutants of the leader's lease clock and the calls that a leader serves. */
 export const LEASE_MUTANTS: readonly Mutant[] = [
   // Forwarded calls and commands from another term.
   {
@@ -329,85 +329,5 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
 `,
     rule: 'A leader that steps down returns its open calls to the nodes that received them.',
     source: 'scenario E9; docs/internals/raft.md',
-  },
-  // Requests and their ids.
-  {
-    name: 'known-id-not-looked-up',
-    area: 'lease',
-    file: 'src/lease/acquire.ts',
-    text: 'if (found !== undefined) return repeatAcquire(state, command, found, effects);',
-    replacement: "if (found?.type === 'waiting') return repeatAcquire(state, command, found, effects);",
-    rule: 'A request with a known id gets a response from the state and is not executed again.',
-    source: 'docs/guarantees.md',
-    quick: true,
-  },
-  {
-    name: 'forgotten-off',
-    area: 'lease',
-    file: 'src/lease/acquire.ts',
-    text: 'if (command.seenRevision < forgotten) return',
-    replacement: 'if (command.seenRevision < 0) return',
-    rule: 'A request that may be a copy of an evicted one is rejected as too old.',
-    source: 'docs/guarantees.md; docs/internals/leases.md',
-  },
-  {
-    name: 'lease-drops-its-id',
-    area: 'lease',
-    file: 'src/lease/mutate.ts',
-    text: `  markHolding(state.requests, requestId, domain);
-`,
-    replacement: `  if (token < 0) markHolding(state.requests, requestId, domain);
-`,
-    rule: 'The request id of a live lease is remembered.',
-    source: 'docs/internals/leases.md',
-  },
-  {
-    name: 'early-withdrawal-forgotten',
-    area: 'lease',
-    file: 'src/lease/release.ts',
-    text: "    finishUngranted(state, command, undefined, 'withdrawn');\n",
-    replacement: "    if (requestId.length === 0) finishUngranted(state, command, undefined, 'withdrawn');\n",
-    rule: 'A request id that was withdrawn before its Acquire arrived is never granted.',
-    source: 'docs/internals/leases.md',
-  },
-  {
-    name: 'release-of-another-token',
-    area: 'lease',
-    file: 'src/lease/release.ts',
-    text: `const lease = liveLease(state, command);
-  if (lease !== undefined) {
-    if (hasOtherOwner`,
-    replacement: `const lease = state.leases.get(command.domain);
-  if (lease !== undefined) {
-    if (hasOtherOwner`,
-    rule: 'A Release ends only the lease that it names, so a late copy is harmless.',
-    source: 'docs/internals/leases.md',
-  },
-  {
-    name: 'held-domain-granted',
-    area: 'lease',
-    file: 'src/lease/slots.ts',
-    text: 'return state.leases.has(name) || state.coolDowns.has(name) ? undefined : name;',
-    replacement: 'return state.coolDowns.has(name) ? undefined : name;',
-    rule: 'A domain has at most one live lease.',
-    source: 'scenario L4; docs/guarantees.md',
-  },
-  {
-    name: 'hold-off',
-    area: 'lease',
-    file: 'src/lease/acquire.ts',
-    text: 'if (target === undefined || state.holding) return',
-    replacement: 'if (target === undefined) return',
-    rule: 'Nothing is granted during the grant freeze of a new incarnation.',
-    source: 'docs/internals/leases.md',
-  },
-  {
-    name: 'hold-ends-at-once',
-    area: 'lease',
-    file: 'src/replica/leadership.ts',
-    text: 'nowMs - ready.since >= context.genesis.holdMs) {',
-    replacement: 'nowMs - ready.since >= 0) {',
-    rule: 'The grant freeze lasts for the time given in Genesis, measured on the clock of a single leader.',
-    source: 'docs/internals/leases.md',
   },
 ];

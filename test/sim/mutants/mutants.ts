@@ -1,5 +1,6 @@
 import { BOOTSTRAP_MUTANTS } from './bootstrap.js';
 import { CLIENT_MUTANTS } from './client.js';
+import { GRANT_MUTANTS } from './grants.js';
 import { LEASE_MUTANTS } from './lease.js';
 import { LIMITS_MUTANTS } from './limits.js';
 import { MEMBERS_MUTANTS } from './members.js';
@@ -14,6 +15,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...RAFT_MUTANTS,
   ...MEMBERS_MUTANTS,
   ...LEASE_MUTANTS,
+  ...GRANT_MUTANTS,
   ...WAITING_MUTANTS,
   ...LIMITS_MUTANTS,
   ...WATCHING_MUTANTS,
