@@ -54,6 +54,7 @@ export class Timeline {
   /** The last reading for which the uptime was read. */
   #lastFull: Reading | undefined;
   #wallBackMs = 0;
+  #lastMessage: object | undefined;
 
   constructor(clocks: Clocks) {
     this.#clocks = clocks;
@@ -77,6 +78,16 @@ export class Timeline {
     const wallMs = this.#clocks.wallMs();
     if (Math.max(monotonicMs - full.monotonicMs, Math.abs(wallMs - full.wallMs)) >= UPTIME_REUSE_MS) return this.now();
     return this.#momentOf({ uptimeMs: full.uptimeMs, monotonicMs, wallMs });
+  }
+
+  /**
+   * Works like {@link recent}, but the uptime was read after `message` arrived. The reading therefore includes any
+   * suspend during the calls to which the message responds, and all of them share one read.
+   */
+  afterArrival(message: object): Moment {
+    if (message === this.#lastMessage) return this.recent();
+    this.#lastMessage = message;
+    return this.now();
   }
 
   /** Reads only the monotonic clock. It is enough for timeouts and pauses, which do not concern safety. */

@@ -91,7 +91,7 @@ export async function acquire(ports: AcquirePorts, acquisition: Acquisition): Pr
     const attempt = await acquireWithId(ports, acquisition, endsAtMs, {
       requestId: ports.runtime.newRequestId(),
       seenRevision: seen > seenRevision ? seen : seenRevision,
-      waitMs: Math.ceil(Math.max(0, settings.waitMs - waitedMs())),
+      waitMs: settings.waitMs === 0 ? 0 : Math.ceil(Math.max(0, settings.waitMs - waitedMs())),
     });
     if (attempt.type === 'notGranted') return withWaitOverReason(attempt, settings.waitMs, waitedMs());
     if (attempt.type !== 'again') return attempt;
@@ -182,7 +182,9 @@ async function acquireWithId(
           );
         }
         try {
-          const confirmedAt = await confirmGrant(ports, lease, sentAt, endsAtMs, abort);
+          // The results of one message share its header.
+          const isFresh = isRecentlyConfirmed(lease, sentAt, ports.timeline.afterArrival(header));
+          const confirmedAt = isFresh ? sentAt : await confirmGrant(ports, lease, sentAt, endsAtMs, abort);
           throwIfAborted(abort);
           if (confirmedAt !== undefined) return { type: 'granted', lease, header, sentAt: confirmedAt };
         } catch (error) {
@@ -217,6 +219,10 @@ function endedBeforeGrantError(domain: Domain, reason: EndReason): FencepostErro
   });
 }
 
+function isRecentlyConfirmed({ ttlMs }: LeaseView, sentAt: Moment, now: Moment): boolean {
+  return elapsedMs(sentAt, now) <= ttlMs / 3;
+}
+
 /**
  * Returns the moment from which the grant's safe deadline counts. If the granting call took more than a third of the
  * TTL, the lease is renewed before the caller gets it. Throws if that renewal fails or comes too late. Returns
@@ -233,7 +239,7 @@ async function confirmGrant(
   let sentAt = grantSentAt;
   for (;;) {
     const now = timeline.now();
-    if (elapsedMs(sentAt, now) <= lease.ttlMs / 3) return sentAt;
+    if (isRecentlyConfirmed(lease, sentAt, now)) return sentAt;
     const limitMs = Math.min(endsAtMs - now.monotonicMs, leftMs(sentAt, lease.ttlMs, now));
     if (limitMs <= 0) {
       throw new ClusterError(

@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { elapsedMs, Timeline } from '../../../src/client/clock.js';
 import type { Lease } from '../../../src/client/lease/lease.js';
-import { clientWorld, FakeTime, grantEverything, settle, within } from '../world.js';
+import { clientWorld, FakeTime, grantEverything, header, settle, within } from '../world.js';
 
 const TTL = 15_000;
 
@@ -13,6 +13,16 @@ test('an acquire and its release read the uptime once', async () => {
   time.uptimeReads = 0;
   for (let cycle = 0; cycle < 10; cycle++) await (await client.acquire('d')).release();
   expect(time.uptimeReads).toBe(10);
+});
+
+test('the grants of one message share a reading of the uptime', async () => {
+  const { time, net, client } = clientWorld();
+  await client.get('d');
+  const [grant, shared] = [grantEverything(), header()];
+  net.respond = (arrived) => ({ ...grant(arrived), header: shared });
+  time.uptimeReads = 0;
+  await Promise.all(['a', 'b', 'c'].map((domain) => client.acquire(domain)));
+  expect(time.uptimeReads).toBe(1);
 });
 
 describe('a suspend that only the uptime shows', () => {
@@ -30,7 +40,7 @@ describe('a suspend that only the uptime shows', () => {
 
   test('is seen before a grant is returned', async () => {
     const { time, net, client } = clientWorld();
-    await client.get('d');
+    await client.acquire('earlier');
     net.respond = () => undefined;
     const acquiring = client.acquire('d', { ttlMs: TTL });
     await settle();
