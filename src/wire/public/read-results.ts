@@ -10,6 +10,7 @@ import {
 } from './pipeline-messages.js';
 import { int64, kindsOf, type LongWords, type Raw, refOrNull, safe } from './raw.js';
 import { readHeader, readResponse } from './response-decode.js';
+import { scanResults } from './results-scan.js';
 import { receivedFailure, type ReceivedFailure } from './status.js';
 import type { ResponseMessages, WireEnded, WireHeader, WireLease, WireResponse } from './types.js';
 import { UnexpectedResponse } from './unexpected-response.js';
@@ -30,8 +31,21 @@ type RawResult = { readonly id: number; readonly error: RawError | null } & {
   readonly [T in PipelineCall['type']]: Raw<ResponseMessages[T]> | null;
 };
 
+interface Results {
+  readonly header: Header;
+  readonly results: readonly PipelineResult[];
+}
+
 /** Decodes the header and results of a PipelineResponse. Throws {@link UnexpectedResponse}. */
-export function readResults(bytes: Buffer): { readonly header: Header; readonly results: readonly PipelineResult[] } {
+export function readResults(bytes: Buffer): Results {
+  const scanned = scanResults(bytes);
+  if (scanned === undefined) return readAnyResults(bytes);
+  const header = readHeader(scanned.header);
+  return { header, results: scanned.results.map(({ id, response }) => answerOf(id, response)) };
+}
+
+/** Works like {@link readResults}, but always uses protobufjs. */
+export function readAnyResults(bytes: Buffer): Results {
   let message: { readonly header: Raw<WireHeader> | null; readonly results: readonly RawResult[] };
   try {
     message = PIPELINE_RESPONSE.decode(new StrictReader(bytes)) as unknown as typeof message;
@@ -56,8 +70,12 @@ function resultIn(raw: RawResult): PipelineResult {
     const fields = { name, message, outcome, retryDelayMs, revision: revision > 0 ? revision : undefined } as const;
     return { id, type: 'failure', ...receivedFailure(fields) };
   }
+  return answerOf(id, responseIn(raw));
+}
+
+function answerOf(id: number, response: WireResponse): PipelineResult {
   // The result has the type of the response, which is always a pipeline call's.
-  return { id, type: 'answer', answer: readResponse(responseIn(raw)).answer as PipelineAnswer };
+  return { id, type: 'answer', answer: readResponse(response).answer as PipelineAnswer };
 }
 
 function responseIn(raw: RawResult): WireResponse {

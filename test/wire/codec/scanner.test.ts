@@ -6,13 +6,20 @@ import { MAX_RENEW_LEASES } from '../../../src/base/limits.js';
 import { createRandom, nextInt } from '../../../src/base/random.js';
 import type { Command } from '../../../src/lease/commands.js';
 import { readAnyOperations } from '../../../src/wire/public/read-operations.js';
-import { MAX_MESSAGE_OPERATIONS, type PipelineCall } from '../../../src/wire/public/pipeline-messages.js';
+import {
+  MAX_MESSAGE_OPERATIONS,
+  type PipelineAnswer,
+  type PipelineCall,
+} from '../../../src/wire/public/pipeline-messages.js';
 import { scanOperations } from '../../../src/wire/public/pipeline-scan.js';
+import { readAnyResults, readResults } from '../../../src/wire/public/read-results.js';
 import { RequestBatch } from '../../../src/wire/public/request-batch.js';
+import { ResponseBatch } from '../../../src/wire/public/response-batch.js';
+import { scanResults } from '../../../src/wire/public/results-scan.js';
 import { scanCommand } from '../../../src/wire/record/command-scan.js';
 import { decodeAnyCommand, encodeCommand } from '../../../src/wire/record/command.js';
 import * as any from '../arbitraries.js';
-import { call } from '../arbitrary-answers.js';
+import { call, header, leaseView } from '../arbitrary-answers.js';
 import { mutateBytes, mutateFields } from '../mutations.js';
 
 const MUTATIONS = 20_000;
@@ -42,9 +49,38 @@ const plainCall = fc
   .map(([each, holder]) => (each.type === 'acquire' ? { ...each, holder, metadata: [] } : each) as PipelineCall);
 const plainOperations = fc.array(fc.tuple(any.uint32, any.ttlMs, plainCall), { maxLength: 3 }).map(encodeOperations);
 
+const plainAnswer = fc.oneof(
+  fc.constant<PipelineAnswer>({ type: 'release', released: true, ended: undefined }),
+  fc.tuple(any.requestId, leaseView, ascii).map(([requestId, lease, holder]): PipelineAnswer => {
+    return { type: 'acquire', requestId, outcome: { type: 'granted', lease: { ...lease, holder, metadata: [] } } };
+  }),
+);
+const plainResults = fc
+  .tuple(fc.array(fc.tuple(any.uint32, plainAnswer), { maxLength: 3 }), header, ascii)
+  .map(([results, each, cluster]) => {
+    const batch = new ResponseBatch();
+    for (const [id, answer] of results) batch.add(id, { type: 'answer', answer });
+    return batch.finish({ ...each, cluster });
+  });
+
+/** Both decoders of a response validate it, so they must also agree on the error. */
+function outcomeOf(read: typeof readResults, bytes: Uint8Array): unknown {
+  try {
+    return read(Buffer.from(bytes));
+  } catch (error) {
+    return String(error);
+  }
+}
+
 describe.each([
   { what: 'command', plain: plainCommand, scan: scanCommand, decode: decodeAnyCommand },
   { what: 'pipeline request', plain: plainOperations, scan: scanOperations, decode: readAnyOperations },
+  {
+    what: 'pipeline response',
+    plain: plainResults,
+    scan: (bytes: Uint8Array) => scanResults(bytes) && outcomeOf(readResults, bytes),
+    decode: (bytes: Uint8Array) => outcomeOf(readAnyResults, bytes),
+  },
 ])('the scanner of a $what', ({ plain, scan, decode }) => {
   it('reads every plain message as protobufjs does', () => {
     fc.assert(
