@@ -8,11 +8,12 @@ interface Subscription {
   readonly notify: () => void;
 }
 
+const doNothing = (): void => undefined;
 const subscriptions = new WeakMap<AbortSignal, Subscription>();
 
 /** Calls `listener` once when `signal` aborts, unless it has aborted already. Returns a function that unsubscribes. */
 export function onAbort(signal: AbortSignal | undefined, listener: () => void): () => void {
-  if (signal === undefined) return () => undefined;
+  if (signal === undefined) return doNothing;
   const subscription = subscriptions.get(signal) ?? subscribe(signal);
   subscription.listeners.add(listener);
   return () => {
@@ -24,10 +25,11 @@ export function onAbort(signal: AbortSignal | undefined, listener: () => void): 
 
 /** Aborts `controller` when `signal` aborts or has aborted. Returns a function that unsubscribes. */
 export function follow(signal: AbortSignal | undefined, controller: Pick<AbortController, 'abort'>): () => void {
+  if (signal === undefined) return doNothing;
   const abort = (): void => {
-    controller.abort(signal?.reason);
+    controller.abort(signal.reason);
   };
-  if (signal?.aborted === true) abort();
+  if (signal.aborted) abort();
   return onAbort(signal, abort);
 }
 

@@ -81,18 +81,15 @@ export class Client implements AsyncDisposable {
    * {@link FencepostError} if the call fails. A failed call withdraws any grant that it may have received.
    */
   acquire(domain: string, options: AcquireOptions = {}): Promise<Lease> {
-    return this.#holdings.acquireOrThrow(domain, options);
+    return this.#holdings.acquire(domain, options);
   }
 
   /**
    * Works like {@link acquire}, but returns undefined if the lease is not granted. Throws {@link NotGrantedError} only
    * if the name is in use with a different number of slots, because no retry can fix that.
    */
-  async tryAcquire(domain: string, options: AcquireOptions = {}): Promise<Lease | undefined> {
-    const outcome = await this.#holdings.acquire(domain, options);
-    if (outcome.type === 'notGranted' && outcome.reason === 'slots_differ')
-      throw this.#holdings.notGranted(domain, outcome, options);
-    return outcome.type === 'held' ? outcome.lease : undefined;
+  tryAcquire(domain: string, options: AcquireOptions = {}): Promise<Lease | undefined> {
+    return this.#holdings.tryAcquire(domain, options);
   }
 
   /**
@@ -136,7 +133,7 @@ export class Client implements AsyncDisposable {
     if (this.#closing !== undefined) close.abort(new ClosedError('The client was closed.', { outcome: 'not-done' }));
     try {
       const acquireLease = (settings: AcquireOptions, retrying: (error: FencepostError) => void): Promise<Lease> =>
-        this.#holdings.acquireOrThrow(domain, settings, retrying);
+        this.#holdings.acquire(domain, settings, retrying);
       return await elect({ runtime: this.#runtime, close: close.signal, acquire: acquireLease }, options, lead);
     } finally {
       this.#elections.delete(close);

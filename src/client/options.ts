@@ -161,11 +161,23 @@ export function clientSettings(options: ConnectOptions): ClientSettings {
   return { endpoints: [...endpoints], holder, callTimeoutMs };
 }
 
+const ACQUIRE_OPTIONS: Readonly<Record<keyof AcquireOptions, true>> = {
+  ttlMs: true,
+  waitMs: true,
+  coolDownMs: true,
+  slots: true,
+  metadata: true,
+  signal: true,
+};
+
 /** Validates the arguments of an acquire. */
 export function acquireSettings(domain: string, options: AcquireOptions): AcquireSettings {
   requireObject('acquire', options);
-  const { ttlMs = DEFAULT_TTL_MS, waitMs = 0, coolDownMs = 0, slots = 1, metadata = {}, signal, ...others } = options;
-  const problems = [...domainProblems(domain), ...unknownOptionProblems(others)];
+  const { ttlMs = DEFAULT_TTL_MS, waitMs = 0, coolDownMs = 0, slots = 1, metadata = {}, signal } = options;
+  const problems = domainProblems(domain);
+  // A rest pattern would cost more than all other checks together.
+  for (const name of Object.keys(options))
+    if (!Object.hasOwn(ACQUIRE_OPTIONS, name)) problems.push(`unknown option ${name}`);
   if (!isInteger(ttlMs, 1, MAX_TTL_MS))
     problems.push(`ttlMs must be an integer from 1 to ${MAX_TTL_MS}, not ${show(ttlMs)}`);
   if (!isInteger(waitMs, 0, MAX_WAIT_MS))

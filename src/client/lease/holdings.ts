@@ -13,10 +13,7 @@ import { FirstHeader } from './first-header.js';
 import { holdLease, type Lease, type LeasePorts } from './lease.js';
 import { type TrackedLease, Renewer, type RenewReply } from './renewer.js';
 
-interface Held {
-  readonly type: 'held';
-  readonly lease: Lease;
-}
+type Retrying = (error: FencepostError) => void;
 
 /** How long `close` waits for pending releases and withdrawals, in milliseconds. */
 const CLOSE_MS = 2_000;
@@ -86,23 +83,27 @@ export class Holdings {
     this.#transport.close();
   }
 
-  /** Works like {@link acquire}, but throws if the lease is not granted. */
-  async acquireOrThrow(
-    domain: string,
-    options: AcquireOptions,
-    retrying?: (error: FencepostError) => void,
-  ): Promise<Lease> {
-    const outcome = await this.acquire(domain, options, retrying);
-    if (outcome.type === 'held') return outcome.lease;
-    throw this.notGranted(domain, outcome, options);
+  /** Acquires a lease and starts to renew it. `retrying` is called with each error after which the wait continues. */
+  acquire(domain: string, options: AcquireOptions, retrying?: Retrying): Promise<Lease> {
+    return this.#acquire(domain, options, retrying, (rejection) => {
+      throw this.#notGranted(domain, rejection, options);
+    });
   }
 
-  /** Acquires a lease and starts to renew it. `retrying` is called with each error after which the wait continues. */
-  async acquire(
+  /** Works like {@link acquire}, but returns undefined for a rejection that a later attempt may overcome. */
+  tryAcquire(domain: string, options: AcquireOptions): Promise<Lease | undefined> {
+    return this.#acquire(domain, options, undefined, (rejection) => {
+      if (rejection.reason === 'slots_differ') throw this.#notGranted(domain, rejection, options);
+      return undefined;
+    });
+  }
+
+  async #acquire<T>(
     domain: string,
     options: AcquireOptions,
-    retrying?: (error: FencepostError) => void,
-  ): Promise<Held | NotGranted> {
+    retrying: Retrying | undefined,
+    rejected: (rejection: NotGranted) => T,
+  ): Promise<Lease | T> {
     const settings = acquireSettings(domain, options);
     if (this.#closing) throw new ClosedError('The client was closed.', { outcome: 'not-done' });
     const abort = new LazyAbort();
@@ -111,9 +112,9 @@ export class Holdings {
     const entry = this.#acquiring.add({ abort, work });
     try {
       const outcome = await work;
-      if (outcome.type === 'notGranted') return outcome;
+      if (outcome.type === 'notGranted') return rejected(outcome);
       const lease = holdLease(this.#leasePorts, outcome, settings.coolDownMs);
-      if (!abort.aborted) return { type: 'held', lease };
+      if (!abort.aborted) return lease;
       // The signal aborted just as the grant arrived.
       this.#acquirePorts.background(lease.release());
       throw abortedError(abort.reason);
@@ -124,7 +125,7 @@ export class Holdings {
   }
 
   /** Creates the error for a rejected acquire. The message says so if this client itself holds the domain. */
-  notGranted(domain: string, { reason, current }: NotGranted, { waitMs = 0 }: AcquireOptions): NotGrantedError {
+  #notGranted(domain: string, { reason, current }: NotGranted, { waitMs = 0 }: AcquireOptions): NotGrantedError {
     if (current === undefined) return new NotGrantedError(domain, reason, undefined, waitMs);
     const own =
       (reason === 'held' || reason === 'wait_over') &&

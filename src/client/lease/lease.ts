@@ -123,9 +123,7 @@ export function holdLease(ports: LeasePorts, granted: Granted, coolDownMs: numbe
       releasing ??= ports.renewer.release(tracked) ? ports.sendRelease(tracked) : Promise.resolve();
       return releasing;
     },
-    [Symbol.asyncDispose]() {
-      return this.release();
-    },
+    [Symbol.asyncDispose]: dispose,
   };
   // A proxy may wrap the value of a property only if the property is configurable.
   const sources: WithSources[typeof SOURCES] = { signal: () => abort.signal, state };
@@ -133,6 +131,10 @@ export function holdLease(ports: LeasePorts, granted: Granted, coolDownMs: numbe
   Object.defineProperty(handle, 'signal', SIGNAL);
   Object.defineProperty(handle, 'state', STATE);
   return serializable(handle as Lease);
+}
+
+function dispose(this: Lease): Promise<void> {
+  return this.release();
 }
 
 function endOf(cause: LossCause): ReturnType<typeof endInfo> | undefined {
