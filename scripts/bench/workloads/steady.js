@@ -27,6 +27,8 @@ export async function steady(session) {
           await rig.load.run('closedLoop', { inFlight: CONTENDERS, count: Math.ceil(lone / 10), contended: true });
         }
       });
+      // V8 discards compiled code at the first election, and when the first finished request is evicted.
+      await rig.turn(() => rig.warmUp({ wide }));
       rigs.push(rig);
     });
   }
