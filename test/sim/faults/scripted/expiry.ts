@@ -3,8 +3,11 @@ import type { SimMember } from '../../member.js';
 import { plantExpiry } from '../old-expiry.js';
 import { DOMAIN, type Scenario, type Stage, TTL_MS } from './stage.js';
 
+/** Half of this TTL is well above the slack that the takeover bound has for a leader change. */
+const LONG_TTL_MS = 10_000;
+
 /**
- * Scenarios in which a call races with the Checkpoint or Expire of its lease. Each ends with another client trying to
+ * Scenarios in which a call or a leader change races with the Checkpoint or Expire of a lease. Each ends with another client trying to
  * acquire the domain.
  */
 export const EXPIRY_SCENARIOS: readonly Scenario[] = [
@@ -87,6 +90,16 @@ export const EXPIRY_SCENARIOS: readonly Scenario[] = [
       await stage.proposes(leader, 'expire');
       resume();
       await stage.call(leader, stage.request());
+    },
+  },
+  {
+    // A new leader that ignored the Checkpoint would keep the abandoned lease for a second full TTL.
+    name: 'leader change just before an expiry',
+    overrides: () => ({ durationMs: 2.5 * LONG_TTL_MS }),
+    async run(stage, leader) {
+      await stage.acquire(leader, stage.request({ ttlMs: LONG_TTL_MS }));
+      await stage.wait(0.95 * LONG_TTL_MS);
+      await stage.acquire(await stage.transferLeadership(leader), stage.request({ waitMs: LONG_TTL_MS }));
     },
   },
 ];
