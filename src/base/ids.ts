@@ -22,7 +22,18 @@ export type Domain = Brand<string, 'Domain'>;
 
 const NODE_ID = /^[A-Za-z0-9._-]{1,63}$/;
 const HEX_128 = /^[0-9a-f]{32}$/;
-const UUID = /^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$/;
+
+const HEX_DIGIT = 1;
+const DASH = 2;
+/** The class of each ASCII character, or 0 if no UUID contains it. */
+const CLASS_OF = Uint8Array.from({ length: 0x80 }, (_, code) => classOf(String.fromCharCode(code)));
+/** The class of the character at each position of a UUID. */
+const UUID_CLASSES = Uint8Array.from('00000000-0000-0000-0000-000000000000', classOf);
+
+function classOf(character: string): number {
+  if (character === '-') return DASH;
+  return '0123456789abcdef'.includes(character) ? HEX_DIGIT : 0;
+}
 
 /** Whether `text` is a valid node id. */
 export function isNodeId(text: string): text is NodeId {
@@ -36,7 +47,10 @@ export function isHexId(text: string): boolean {
 
 /** Whether `text` is a request id in its canonical lower-case form. */
 export function isRequestId(text: string): text is RequestId {
-  return UUID.test(text);
+  // A regular expression branches between digits and letters, which the CPU cannot predict in a random id.
+  if (text.length !== UUID_CLASSES.length) return false;
+  for (let at = 0; at < text.length; at++) if (CLASS_OF[text.charCodeAt(at)] !== UUID_CLASSES[at]) return false;
+  return true;
 }
 
 /** Returns the request id in its canonical lower-case form, or undefined if `text` is not a UUID. */
