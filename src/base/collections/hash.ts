@@ -3,39 +3,60 @@
  * depend on a table's order.
  */
 
-let processSeed = 0;
+/**
+ * A seed, with the last two strings that were hashed under it. One operation looks up its domain and its request id
+ * several times and in several tables, so all tables with one seed share these hashes.
+ */
+interface Seeded {
+  readonly seed: number;
+  newerText: string;
+  newerHash: number;
+  olderText: string;
+  olderHash: number;
+}
+
+let current = seeded(0);
 
 /**
  * Sets the seed of the tables that are created from now on. Clients choose many of the keys, so a node draws a random
  * seed at start. A client could otherwise compute keys that all collide. Tests and the simulator keep the default.
  */
 export function seedHashes(seed: number): void {
-  processSeed = seed | 0;
+  current = seeded(seed | 0);
 }
 
 /** Computes the 32-bit hashes of one table. Its seed never changes. */
 export class Hasher {
-  readonly #seed = processSeed;
-  /** One operation looks up the same key several times, so the last hash is kept. */
-  #lastString = '';
-  #lastHash = 0;
+  readonly #seeded = current;
 
-  /** Hashes every UTF-16 code unit, two at a time. */
+  /** Hashes every UTF-16 code unit. */
   ofString(text: string): number {
-    if (text === this.#lastString) return this.#lastHash;
-    const { length } = text;
-    if (length === 0) return 0;
-    let hash = this.#seed ^ length;
-    for (let at = 1; at < length; at += 2) hash = mixed(hash ^ text.charCodeAt(at - 1) ^ (text.charCodeAt(at) << 16));
-    this.#lastString = text;
-    this.#lastHash = mixed(mixed(hash ^ text.charCodeAt(length - 1)));
-    return this.#lastHash;
+    const shared = this.#seeded;
+    if (text === shared.newerText) return shared.newerHash;
+    return text === shared.olderText ? shared.olderHash : hashAndKeep(shared, text);
   }
 
   /** Hashes the low 32 bits of an integer. */
   ofInteger(value: number): number {
-    return mixed(mixed(this.#seed ^ value));
+    return mixed(mixed(this.#seeded.seed ^ value));
   }
+}
+
+function seeded(seed: number): Seeded {
+  return { seed, newerText: '', newerHash: 0, olderText: '', olderHash: 0 };
+}
+
+/** Hashes two code units at a time. The hash of the empty string is 0. */
+function hashAndKeep(shared: Seeded, text: string): number {
+  const { length } = text;
+  if (length === 0) return 0;
+  let hash = shared.seed ^ length;
+  for (let at = 1; at < length; at += 2) hash = mixed(hash ^ text.charCodeAt(at - 1) ^ (text.charCodeAt(at) << 16));
+  shared.olderText = shared.newerText;
+  shared.olderHash = shared.newerHash;
+  shared.newerText = text;
+  shared.newerHash = mixed(mixed(hash ^ text.charCodeAt(length - 1)));
+  return shared.newerHash;
 }
 
 /** The high bits of a product are better distributed, so they are mixed into the low bits. */
