@@ -1,6 +1,7 @@
 /** A table's record count and order-independent digest sum, which reveal lost, stale or damaged records. */
 import { StringMap } from '../base/collections/string-map.js';
 import { addDigest, digestBytes, subtractDigest, ZERO_DIGEST, type Digest } from '../base/digest.js';
+import { asciiString } from '../wire/codec/ascii.js';
 import { pooledBytes } from './format/sealed.js';
 
 /** A digest as two signed words. V8 stores those in place, but gives an unsigned word from 2^31 on its own object. */
@@ -57,6 +58,5 @@ export function recordDigest(key: Uint8Array, value: Uint8Array): Digest {
 }
 
 function nameOf(key: Uint8Array): string {
-  // Copying is cheaper than reading `key.buffer`, which makes V8 move a short array off the heap.
-  return Buffer.from(key).toString('latin1');
+  return asciiString(key, 0, key.length) ?? Buffer.from(key).toString('latin1');
 }

@@ -9,7 +9,7 @@
  * `records.ts`, `log-block.ts` and `src/wire/record/state.ts` encode the values. Each value carries its own format
  * version. MARK and IDENTITY are files outside the database; see `mark.ts` and `identity.ts`.
  */
-import { getUint64, setUint64, viewOf } from './sealed.js';
+import { getUint64, pooledBytes, setUint64, viewOf } from './sealed.js';
 
 const LOG_TAG = 3;
 const TABLE_TAG = 5;
@@ -63,7 +63,7 @@ export function tableKey(prefix: number, key: Uint8Array): Uint8Array {
 export function tableKeys(prefix: number): (key: Uint8Array) => Uint8Array {
   const head = numbered(TABLE_TAG, prefix, Uint8Array.of(RECORD_PART));
   return (key) => {
-    const out = new Uint8Array(head.length + key.length);
+    const out = pooledBytes(head.length + key.length);
     out.set(head);
     out.set(key, head.length);
     return out;
@@ -106,7 +106,7 @@ export function otherPrefixes(prefix: number): readonly KeyRange[] {
 }
 
 function numbered(tag: number, value: number, tail: Uint8Array): Uint8Array {
-  const key = new Uint8Array(9 + tail.length);
+  const key = pooledBytes(9 + tail.length);
   key[0] = tag;
   setUint64(viewOf(key), 1, value);
   key.set(tail, 9);

@@ -10,6 +10,11 @@ const TWO_32 = 2 ** 32;
 const CHECKSUM_BYTES = 4;
 const decoder = new TextDecoder('utf-8', { fatal: true });
 
+const POOL_BYTES = 8 * 1024;
+/** No byte of the pool is handed out twice. A full pool is replaced. */
+let pool = new ArrayBuffer(POOL_BYTES);
+let poolUsed = 0;
+
 /** Writes `value`, a safe integer ≥ 0, as 8 bytes. */
 export function setUint64(view: DataView, at: number, value: number): void {
   view.setUint32(at, Math.floor(value / TWO_32));
@@ -28,10 +33,15 @@ export function viewOf(bytes: Uint8Array): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 
-/** Returns `length` zero bytes. Small arrays come from Node's Buffer pool, which is cheaper than allocating. */
+/** Returns `length` zero bytes. Small arrays share a buffer, which is cheaper than allocating one for each. */
 export function pooledBytes(length: number): Uint8Array {
-  const { buffer, byteOffset } = Buffer.allocUnsafe(length);
-  return new Uint8Array(buffer, byteOffset, length).fill(0);
+  if (length > POOL_BYTES / 2) return new Uint8Array(length);
+  if (length > POOL_BYTES - poolUsed) {
+    pool = new ArrayBuffer(POOL_BYTES);
+    poolUsed = 0;
+  }
+  poolUsed += length;
+  return new Uint8Array(pool, poolUsed - length, length);
 }
 
 /** Collects the fields of one sealed record. */
