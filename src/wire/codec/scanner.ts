@@ -4,6 +4,7 @@
  * else it reports that it is incomplete, and the caller decodes the message with `protobufjs` instead. Tests fuzz each
  * caller against that library.
  */
+import { plain } from '../../base/plain-bytes.js';
 import { asciiString, recurringString } from './ascii.js';
 import { LENGTH_DELIMITED, MAX_UINT32, tagOf, VARINT } from './tags.js';
 
@@ -16,15 +17,23 @@ const UINT53_BYTES = 8;
  * No result may be used unless the scanner is {@link FieldScanner.complete} afterwards.
  */
 export class FieldScanner {
-  readonly #bytes: Uint8Array;
+  #bytes: Uint8Array;
   #at = 0;
   /** The end of the innermost message that was entered. */
   #end: number;
   #failed = false;
 
   constructor(bytes: Uint8Array) {
-    this.#bytes = bytes;
+    this.#bytes = plain(bytes);
     this.#end = bytes.length;
+  }
+
+  /** Starts to read another message. This costs less than a new scanner. */
+  restart(bytes: Uint8Array): void {
+    this.#bytes = plain(bytes);
+    this.#at = 0;
+    this.#end = bytes.length;
+    this.#failed = false;
   }
 
   /** Whether every byte was read, and all were in the plain form. */
@@ -50,6 +59,15 @@ export class FieldScanner {
   /** Reads a string that is unlikely to come again, such as a request id. */
   uniqueString(field: number): string {
     return this.#string(field, asciiString);
+  }
+
+  /** Reads a `bytes` field as a view into the message. The view is never a `Buffer`. */
+  bytes(field: number): Uint8Array {
+    if (!this.#next(field, LENGTH_DELIMITED)) return new Uint8Array(0);
+    const end = this.#contentEnd();
+    const start = this.#at;
+    this.#at = end;
+    return this.#bytes.subarray(start, end);
   }
 
   /** Enters a nested message, or the next one of a repeated field. Returns the value for {@link leave}, or 0 if absent. */
@@ -90,7 +108,15 @@ export class FieldScanner {
     return this.#at;
   }
 
+  /** Most varints have one byte. This method is small enough for V8 to inline it. */
   #varint(maxBytes: number, max: number): number {
+    const first = this.#at < this.#end ? (this.#bytes[this.#at] ?? 0) : 0x80;
+    if (first >= 0x80) return this.#longVarint(maxBytes, max);
+    this.#at++;
+    return first;
+  }
+
+  #longVarint(maxBytes: number, max: number): number {
     const end = Math.min(this.#end, this.#at + maxBytes);
     let value = 0;
     for (let at = this.#at, scale = 1; at < end; at++, scale *= 0x80) {

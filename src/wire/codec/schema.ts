@@ -4,6 +4,7 @@
  */
 import { isAbsolute, join } from 'node:path';
 import protobuf from 'protobufjs';
+import { plain } from '../../base/plain-bytes.js';
 import { PROTO_DIRECTORY } from '../public/proto-path.js';
 import { CorruptBytes } from './corrupt.js';
 import { FieldReader } from './reader.js';
@@ -42,9 +43,4 @@ export function decodeFields(type: protobuf.Type, bytes: Uint8Array, what: strin
   } catch (error) {
     throw new CorruptBytes(what, error instanceof Error ? error.message : 'cannot be read', { cause: error });
   }
-}
-
-/** Drops the `Buffer` class without copying. `Buffer.slice` shares memory, which the pure modules do not expect. */
-function plain(bytes: Uint8Array): Uint8Array {
-  return bytes.constructor === Uint8Array ? bytes : new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }

@@ -8,6 +8,7 @@ import { decodeFields, encodeFields, type Fields, messageType } from '../codec/s
 import { FieldWriter } from '../codec/writer.js';
 import { metaFields, readMember, readMeta } from '../record/configuration.js';
 import { readEntries, writeEntries } from './entry.js';
+import { scanMessage } from './message-scan.js';
 
 const MESSAGE = messageType('CoreMessage');
 const META = messageType('SnapshotMeta');
@@ -106,6 +107,11 @@ function writePosition(field: number, { index, term }: Position): void {
 
 /** Decodes one message. Throws {@link CorruptBytes}. Payloads are views into `bytes`, not copies. */
 export function decodeMessage(bytes: Uint8Array): Message {
+  return scanMessage(bytes) ?? decodeAnyMessage(bytes);
+}
+
+/** Decodes one message with `protobufjs`. Throws {@link CorruptBytes}. */
+export function decodeAnyMessage(bytes: Uint8Array): Message {
   return readMessage(decodeFields(MESSAGE, bytes, 'message'));
 }
 

@@ -5,6 +5,9 @@ import { describe, expect, it } from 'vitest';
 import { MAX_RENEW_LEASES } from '../../../src/base/limits.js';
 import { createRandom, nextInt } from '../../../src/base/random.js';
 import type { Command } from '../../../src/lease/commands.js';
+import type { Message } from '../../../src/raft/types.js';
+import { scanMessage } from '../../../src/wire/peer/message-scan.js';
+import { decodeAnyMessage, encodeMessage } from '../../../src/wire/peer/message.js';
 import { readAnyOperations } from '../../../src/wire/public/read-operations.js';
 import { MAX_MESSAGE_OPERATIONS, type PipelineCall } from '../../../src/wire/public/pipeline-messages.js';
 import { scanOperations } from '../../../src/wire/public/pipeline-scan.js';
@@ -42,7 +45,18 @@ const plainCall = fc
   .map(([each, holder]) => (each.type === 'acquire' ? { ...each, holder, metadata: [] } : each) as PipelineCall);
 const plainOperations = fc.array(fc.tuple(any.uint32, any.ttlMs, plainCall), { maxLength: 3 }).map(encodeOperations);
 
+function isPlain(message: Message): boolean {
+  if (message.type === 'appendReply') return message.result.type === 'matched' && message.result.index > 0;
+  return message.type === 'append' || message.type === 'heartbeat' || message.type === 'heartbeatReply';
+}
+
+const plainMessage = any.message.filter(isPlain).map((message) => {
+  if (message.type !== 'append') return encodeMessage(message);
+  return encodeMessage({ ...message, entries: message.entries.map((entry) => ({ ...entry, kind: 'command' })) });
+});
+
 describe.each([
+  { what: 'Raft message', plain: plainMessage, scan: scanMessage, decode: decodeAnyMessage },
   { what: 'command', plain: plainCommand, scan: scanCommand, decode: decodeAnyCommand },
   { what: 'pipeline request', plain: plainOperations, scan: scanOperations, decode: readAnyOperations },
 ])('the scanner of a $what', ({ plain, scan, decode }) => {
@@ -70,6 +84,14 @@ describe.each([
     expect(accepted).toBeGreaterThan(MUTATIONS / 50);
     expect(accepted).toBeLessThan(MUTATIONS / 2);
   });
+});
+
+it('the scanner declines a Raft message of any other form, or reads it as protobufjs does', () => {
+  fc.assert(
+    fc.property(any.message.map(encodeMessage), (bytes) => {
+      expect([undefined, decodeAnyMessage(bytes)]).toContainEqual(scanMessage(bytes));
+    }),
+  );
 });
 
 it('the scanner leaves oversized and empty lists to the decoder that limits them', () => {
