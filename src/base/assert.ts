@@ -11,10 +11,20 @@ export class AssertionFailed extends Error {
 /**
  * Throws {@link AssertionFailed} unless `condition` holds. Pass a function for a message that contains values:
  * formatting a revision costs more than most of the checks. Even that function is allocated at each call, so code that
- * runs for every log entry throws {@link AssertionFailed} itself.
+ * runs for every log entry throws a {@link violation} itself.
  */
 export function assert(condition: boolean, message: string | (() => string)): asserts condition {
   if (!condition) throw new AssertionFailed(typeof message === 'string' ? message : message());
+}
+
+/**
+ * A template tag that returns an {@link AssertionFailed}: `` throw violation`entry ${index} is missing` ``.
+ *
+ * An untagged template costs time even in a branch that never runs. If two messages contain the same number, V8's
+ * optimiser formats it once, before both branches. A tag receives the number unformatted.
+ */
+export function violation(parts: TemplateStringsArray, ...values: readonly (string | number)[]): AssertionFailed {
+  return new AssertionFailed(String.raw({ raw: parts }, ...values));
 }
 
 /** Marks a branch that the type checker has shown to be unreachable. */

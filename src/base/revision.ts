@@ -1,4 +1,4 @@
-import { AssertionFailed } from './assert.js';
+import { violation } from './assert.js';
 import type { Brand } from './ids.js';
 
 /**
@@ -21,9 +21,7 @@ export interface History {
 /** Returns `base + (index − start)`. No other function converts an index to a revision. */
 export function revisionAt(history: History, index: number): Revision {
   const revision = history.base + (index - history.start);
-  if (index < history.start)
-    throw new AssertionFailed(`index ${index} is before the incarnation's start ${history.start}`);
-  if (!Number.isSafeInteger(revision))
-    throw new AssertionFailed(`revision ${revision} of index ${index} is not a safe integer`);
+  if (index < history.start) throw violation`index ${index} is before the incarnation's start ${history.start}`;
+  if (!Number.isSafeInteger(revision)) throw violation`revision ${revision} of index ${index} is not a safe integer`;
   return revision as Revision;
 }

@@ -2,7 +2,7 @@
  * The FIFO queue of one domain or semaphore. Waiters are ordered by the revision that queued them. That revision is
  * stored in the record, so a member that loads its state from disk gets the same order as its peers.
  */
-import { AssertionFailed } from '../base/assert.js';
+import { violation } from '../base/assert.js';
 import type { RequestId } from '../base/ids.js';
 import type { Waiter } from './types.js';
 
@@ -15,9 +15,7 @@ export type Queue = Waiter[];
 export function enqueue(queue: Queue, waiter: Waiter): void {
   const last = queue.at(-1);
   if (last !== undefined && last.queuedAt >= waiter.queuedAt) {
-    throw new AssertionFailed(
-      `request ${waiter.requestId} is queued at ${waiter.queuedAt}, not after ${last.queuedAt}`,
-    );
+    throw violation`request ${waiter.requestId} is queued at ${waiter.queuedAt}, not after ${last.queuedAt}`;
   }
   queue.push(waiter);
 }
@@ -36,8 +34,7 @@ export function indexOfWaiter(queue: Queue, waiter: Waiter): number {
     if ((queue[middle]?.queuedAt ?? Infinity) < waiter.queuedAt) low = middle + 1;
     else high = middle;
   }
-  if (queue[low] !== waiter)
-    throw new AssertionFailed(`request ${waiter.requestId} is missing from the queue of ${waiter.domain}`);
+  if (queue[low] !== waiter) throw violation`request ${waiter.requestId} is missing from the queue of ${waiter.domain}`;
   return low;
 }
 

@@ -9,7 +9,7 @@
  * Eviction follows the stored field `finishedAt`, so a member that loaded its records in key order evicts the same ids
  * as its peers. Requests that finished at one revision are evicted together, because `forgotten` cannot separate them.
  */
-import { AssertionFailed } from '../base/assert.js';
+import { violation } from '../base/assert.js';
 import { StringMap } from '../base/collections/string-map.js';
 import type { Domain, RequestId } from '../base/ids.js';
 import type { Revision } from '../base/revision.js';
@@ -39,7 +39,7 @@ export function isKnown(table: RequestTable, requestId: RequestId): boolean {
 /** Records that `requestId` holds `domain`. The id must be unknown or waiting. */
 export function markHolding(table: RequestTable, requestId: RequestId, domain: Domain): void {
   if (typeof table.open.get(requestId) === 'string' || table.finished.byId(requestId) !== undefined) {
-    throw new AssertionFailed(`request ${requestId} is granted a second time, in ${domain}`);
+    throw violation`request ${requestId} is granted a second time, in ${domain}`;
   }
   table.open.set(requestId, domain);
 }
@@ -47,7 +47,7 @@ export function markHolding(table: RequestTable, requestId: RequestId, domain: D
 /** Records that `waiter` waits. Its id must be unknown. */
 export function markWaiting(table: RequestTable, waiter: Waiter): void {
   if (isKnown(table, waiter.requestId)) {
-    throw new AssertionFailed(`request ${waiter.requestId} is already known but is queued for ${waiter.domain}`);
+    throw violation`request ${waiter.requestId} is already known but is queued for ${waiter.domain}`;
   }
   table.open.set(waiter.requestId, waiter);
 }
@@ -59,10 +59,10 @@ export function markFinished({ open, finished }: RequestTable, request: Finished
   const { requestId, finishedAt } = request;
   const newest = finished.finishedAt(finished.length - 1);
   if (newest !== undefined && newest > finishedAt) {
-    throw new AssertionFailed(`request ${requestId} finished at ${finishedAt}, before the newest at ${newest}`);
+    throw violation`request ${requestId} finished at ${finishedAt}, before the newest at ${newest}`;
   }
   if (finished.byId(requestId) !== undefined) {
-    throw new AssertionFailed(`request ${requestId} finishes a second time at ${finishedAt}`);
+    throw violation`request ${requestId} finishes a second time at ${finishedAt}`;
   }
   open.delete(requestId);
   finished.push(request);

@@ -3,7 +3,7 @@
  * its own. The first grant fixes `n` permanently: if it could shrink, stale holders of the dropped slots would never be
  * fenced. A name is never an exclusive domain and a semaphore at the same time.
  */
-import { AssertionFailed } from '../base/assert.js';
+import { violation } from '../base/assert.js';
 import { slotOf } from '../base/domain.js';
 import type { Domain } from '../base/ids.js';
 import type { Slots, State } from './state.js';
@@ -20,7 +20,7 @@ export function setTaken(state: State, domain: Domain, taken: boolean): void {
   if (slot === undefined) return;
   const slots = state.slots.get(slot.name);
   if (slots?.taken[slot.number] !== !taken) {
-    throw new AssertionFailed(`slot ${domain} is already ${taken ? 'taken' : 'free'}, or does not exist`);
+    throw violation`slot ${domain} is already ${taken ? 'taken' : 'free'}, or does not exist`;
   }
   slots.taken[slot.number] = taken;
   slots.count += taken ? 1 : -1;

@@ -1,4 +1,4 @@
-import { assert } from '../base/assert.js';
+import { assert, violation } from '../base/assert.js';
 import { type ConfiguredMember, listMembers } from './member.js';
 import { type VoterSets, voterSetsOf } from './quorum.js';
 import type { Configuration, Entry, MemberKey, SnapshotMeta } from './types.js';
@@ -33,15 +33,13 @@ export function currentConfiguration(configurations: Configurations): Configurat
 
 /** Makes an appended entry's configuration current. Does nothing for other kinds of entry. */
 export function adopt(configurations: Configurations, entry: Entry): void {
-  assert(
-    (entry.kind === 'configuration') === (entry.configuration !== undefined),
-    () => `the kind ${entry.kind} of entry ${entry.index} does not match its configuration field`,
-  );
+  if ((entry.kind === 'configuration') !== (entry.configuration !== undefined)) {
+    throw violation`the kind ${entry.kind} of entry ${entry.index} does not match its configuration field`;
+  }
   if (entry.configuration === undefined) return;
-  assert(
-    entry.index > currentConfiguration(configurations).index,
-    () => `configuration entry ${entry.index} is out of order`,
-  );
+  if (entry.index <= currentConfiguration(configurations).index) {
+    throw violation`configuration entry ${entry.index} is out of order`;
+  }
   configurations.push(createRecord(entry.index, entry.configuration));
 }
 

@@ -1,4 +1,4 @@
-import { assert, AssertionFailed } from '../base/assert.js';
+import { assert, violation } from '../base/assert.js';
 import type { Entry, Position } from './types.js';
 
 /** The in-memory log after the compaction point. Only compaction after a snapshot limits its size. */
@@ -43,9 +43,8 @@ export function isUpToDate(other: Position, own: Position): boolean {
 export function appendEntry(log: Log, entry: Entry): void {
   const last: Position = log.entries.at(-1) ?? log.compactionPoint;
   if (entry.index !== last.index + 1)
-    throw new AssertionFailed(`entry ${entry.index} does not follow the last entry ${last.index}`);
-  if (entry.term < last.term)
-    throw new AssertionFailed(`entry ${entry.index} has term ${entry.term} after term ${last.term}`);
+    throw violation`entry ${entry.index} does not follow the last entry ${last.index}`;
+  if (entry.term < last.term) throw violation`entry ${entry.index} has term ${entry.term} after term ${last.term}`;
   log.entries.push(entry);
 }
 

@@ -1,7 +1,7 @@
 /** Log writes. Queued writes merge into one block, and MARK is lowered before a write removes entries. */
-import { assert, AssertionFailed } from '../base/assert.js';
+import { assert, violation } from '../base/assert.js';
 import { digestHex } from '../base/digest.js';
-import type { Entry, HardState, LogWrite, SnapshotMeta } from '../raft/types.js';
+import type { Entry, HardState, LogWrite, Position, SnapshotMeta } from '../raft/types.js';
 import type { Operation } from './database.js';
 import { chainStart, commit, markAt, type DiskState, type Staging } from './disk-state.js';
 import { blockKey, metaKey, POINTER_KEY } from './format/keys.js';
@@ -58,13 +58,14 @@ export async function performLogWrite(disk: DiskState, write: MergedWrite): Prom
 }
 
 function appendBlock(disk: DiskState, entries: readonly Entry[]): Operation {
-  const { index, term, chain } = disk.log.last;
+  const { index, chain } = disk.log.last;
   const first = index + 1;
   const terms = entries.map((entry) => entry.term);
-  for (const [i, entry] of entries.entries()) {
-    if (entry.index !== first + i) throw new AssertionFailed(`expected entry ${first + i}, found ${entry.index}`);
-    if (entry.term < (terms[i - 1] ?? term))
-      throw new AssertionFailed(`entry ${entry.index} has a lower term than the one before it`);
+  let previous: Position = disk.log.last;
+  for (const entry of entries) {
+    if (entry.index !== previous.index + 1) throw violation`expected entry ${previous.index + 1}, found ${entry.index}`;
+    if (entry.term < previous.term) throw violation`entry ${entry.index} has a lower term than the one before it`;
+    previous = entry;
   }
   const { value, chains } = encodeBlock(first, chain, entries);
   disk.log.append({ first, terms, chains });

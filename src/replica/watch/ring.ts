@@ -1,5 +1,5 @@
 /** Buffers the recent changes for the watchers of a node. */
-import { AssertionFailed } from '../../base/assert.js';
+import { violation } from '../../base/assert.js';
 import { RowQueue } from '../../base/collections/row-queue.js';
 import type { Domain } from '../../base/ids.js';
 import type { Revision } from '../../base/revision.js';
@@ -55,7 +55,7 @@ export class ChangeRing {
    */
   append(revision: Revision, changes: readonly Change[], maxBytes: number, maxFootprint: number): void {
     if (revision < this.#oldest)
-      throw new AssertionFailed(`revision ${revision} is below the ring's oldest revision ${this.#oldest}`);
+      throw violation`revision ${revision} is below the ring's oldest revision ${this.#oldest}`;
     const rows = this.#rows;
     const start = rows.end;
     for (const change of changes) this.#write(revision, change);

@@ -2,7 +2,7 @@
  * Converts between the 64-bit integers of internal messages and JavaScript numbers. Every internal integer is at most
  * 2^53 − 1. The wire can carry larger values, and protobuf libraries round them silently.
  */
-import { AssertionFailed } from '../../base/assert.js';
+import { violation } from '../../base/assert.js';
 import { CorruptBytes } from './corrupt.js';
 import { MAX_UINT32 } from './tags.js';
 
@@ -14,7 +14,7 @@ interface LongWords {
 /** Returns `value`, and asserts that it is an integer from 0 to 2^53 − 1. Any other value is a bug. */
 export function uint64(value: number, what: string): number {
   if (!Number.isSafeInteger(value) || value < 0) {
-    throw new AssertionFailed(`${what} is ${value}; it must be an integer from 0 to 2^53 - 1`);
+    throw violation`${what} is ${value}; it must be an integer from 0 to 2^53 - 1`;
   }
   return value;
 }
@@ -22,7 +22,7 @@ export function uint64(value: number, what: string): number {
 /** Returns `value`, and asserts that it is an integer from 0 to 2^32 − 1. */
 export function uint32(value: number, what: string): number {
   if (!Number.isInteger(value) || value < 0 || value > MAX_UINT32) {
-    throw new AssertionFailed(`${what} is ${value}; it must be an integer from 0 to 2^32 - 1`);
+    throw violation`${what} is ${value}; it must be an integer from 0 to 2^32 - 1`;
   }
   return value;
 }

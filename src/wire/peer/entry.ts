@@ -1,5 +1,5 @@
 /** Encodes and decodes the log entries of an Append. Indexes are not sent; they follow from the entries' order. */
-import { AssertionFailed } from '../../base/assert.js';
+import { violation } from '../../base/assert.js';
 import type { Entry, EntryKind } from '../../raft/types.js';
 import { CorruptBytes } from '../codec/corrupt.js';
 import { bytes as bytesOf, enumName, enumNumber, integer, type Names, parts } from '../codec/fields.js';
@@ -15,7 +15,7 @@ export const ENTRY_KINDS: Names<EntryKind> = ['noop', 'command', 'configuration'
 export function writeEntries(writer: FieldWriter, field: number, entries: readonly Entry[]): void {
   let next = entries[0]?.index ?? 0;
   for (const { index, term, kind, payload } of entries) {
-    if (index !== next) throw new AssertionFailed(`expected entry ${next}, found ${index}`);
+    if (index !== next) throw violation`expected entry ${next}, found ${index}`;
     next++;
     const entry = writer.begin(field);
     writer.integer(1, uint64(term, 'term'));

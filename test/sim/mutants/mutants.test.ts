@@ -51,6 +51,7 @@ describe('a kill', () => {
   it('is named by the function that threw', () => {
     expect(thrownIn(STACK)).toBe('cutEntries');
     expect(thrownIn(STACK.replace('at assert', 'at new AssertionFailed'))).toBe('cutEntries');
+    expect(thrownIn(STACK.replace('at assert', 'at violation'))).toBe('cutEntries');
     expect(thrownIn('    at Renewer.#answered (/fencepost/src/client/lease/renewer.ts:1:1)')).toBe('#answered');
     expect(thrownIn(STACK.replace('cutEntries$1', 'Array.<anonymous>'))).toBe('cutLog');
     expect(thrownIn(STACK.replace(/cutEntries.*/, 'Array.map (<anonymous>)'))).toBe('cutLog');
