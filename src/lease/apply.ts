@@ -2,7 +2,8 @@
  * Applies one log entry to the lease state. The outcome depends only on the state and the entry, so all members reach
  * the same state. This file dispatches the commands and asserts the postconditions.
  */
-import { AssertionFailed, unreachable } from '../base/assert.js';
+import { unreachable, violation } from '../base/assert.js';
+import { NO_ITEMS } from '../base/collections/short-list.js';
 import type { Revision } from '../base/revision.js';
 import { acquire } from './acquire.js';
 import { checkpoint, endCoolDown, endGrantFreeze, clearCheckpoints } from './checkpoint.js';
@@ -32,19 +33,23 @@ const DONE: Result = { type: 'done' };
  */
 export function apply(state: State, at: EntryAt, command: Command | undefined): Applied {
   if (at.revision !== state.revision + 1) {
-    throw new AssertionFailed(`revision ${at.revision} does not directly follow applied revision ${state.revision}`);
+    throw violation`revision ${at.revision} does not directly follow applied revision ${state.revision}`;
   }
   state.revision = at.revision;
-  const effects: ApplyEffects = { granted: [], ended: [], queued: undefined, left: [], closed: [], opened: [] };
-  if (command === undefined) return applied(DONE, effects);
-  const result = dispatch(state, at.term, command, effects) ?? DONE;
+  const effects: ApplyEffects = {
+    result: DONE,
+    granted: NO_ITEMS,
+    ended: NO_ITEMS,
+    queued: undefined,
+    left: NO_ITEMS,
+    closed: NO_ITEMS,
+    opened: NO_ITEMS,
+  };
+  if (command === undefined) return effects;
+  effects.result = dispatch(state, at.term, command, effects) ?? DONE;
   evictOldest(state);
   check(state, effects);
-  return applied(result, effects);
-}
-
-function applied(result: Result, { granted, ended, queued, left, closed, opened }: ApplyEffects): Applied {
-  return { result, granted, ended, queued, left, closed, opened };
+  return effects;
 }
 
 /** Returns the result for the client, or undefined for an internal command. */
@@ -90,28 +95,26 @@ function check(state: State, { granted, ended, queued, left, closed }: ApplyEffe
   const { revision } = state;
   for (const lease of granted) {
     if (lease.token !== revision || state.leases.get(lease.domain) !== lease) {
-      throw new AssertionFailed(`the grant of ${lease.domain} at revision ${revision} does not match the state`);
+      throw violation`the grant of ${lease.domain} at revision ${revision} does not match the state`;
     }
   }
   for (const { lease } of ended) {
-    const endedAt = state.requests.finished.leaseEndedAt(lease.domain, lease.token);
-    if (endedAt !== revision || state.leases.get(lease.domain) === lease) {
-      throw new AssertionFailed(
-        `the end of lease ${lease.token} of ${lease.domain} at revision ${revision} does not match the state`,
-      );
+    const { domain, token } = lease;
+    if (state.requests.finished.leaseEndedAt(domain, token) !== revision || state.leases.get(domain) === lease) {
+      throw violation`the end of lease ${token} of ${domain} at revision ${revision} does not match the state`;
     }
   }
   if (queued !== undefined && state.requests.open.get(queued.requestId) !== queued) {
-    throw new AssertionFailed(`request ${queued.requestId} was queued at revision ${revision} but is not waiting`);
+    throw violation`request ${queued.requestId} was queued at revision ${revision} but is not waiting`;
   }
   for (const waiter of left) {
     if (state.requests.open.get(waiter.requestId) === waiter) {
-      throw new AssertionFailed(`request ${waiter.requestId} left its queue at revision ${revision} but still waits`);
+      throw violation`request ${waiter.requestId} left its queue at revision ${revision} but still waits`;
     }
   }
   for (const { domain, since } of closed) {
     if (since !== revision || state.coolDowns.get(domain)?.since !== since) {
-      throw new AssertionFailed(`the cool-down of ${domain} at revision ${revision} does not match the state`);
+      throw violation`the cool-down of ${domain} at revision ${revision} does not match the state`;
     }
   }
 }

@@ -2,6 +2,7 @@
  * The commands that record the leader's timers in the state: Checkpoint, ClearCheckpoint, EndCoolDown and EndHold. No
  * clock is read here. A checkpoint is a duration that one leader measured and that later leaders resume from.
  */
+import { appended } from '../base/collections/short-list.js';
 import type { Domain } from '../base/ids.js';
 import type { CommandOf } from './commands.js';
 import { grantNextAll } from './grant-next.js';
@@ -47,7 +48,7 @@ export function endCoolDown(
     const coolDown = coolDownOf(state, key.domain);
     if (coolDown?.since !== key.since) continue;
     open(state, coolDown);
-    effects.opened.push(coolDown);
+    effects.opened = appended(effects.opened, coolDown);
     freed.push(key.domain);
   }
   grantNextAll(state, freed, command.domains, command.atUnixMs, effects);

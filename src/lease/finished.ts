@@ -30,11 +30,12 @@ const NO_ROW = -1;
  */
 export class FinishedRequests {
   readonly #rows = new RowQueue(Object.keys(NUMBER).length, Object.keys(VALUE).length);
-  readonly #ids = new Hasher();
-  readonly #domains = new Hasher();
+  readonly #hasher = new Hasher();
   /** Both have one bucket for each row that `#rows` can hold. */
   #idBuckets = emptyBuckets(this.#rows.capacity);
   #leaseBuckets = emptyBuckets(this.#rows.capacity);
+  /** The highest token that was ever pushed. Every new grant is above it, so its lookup reads no bucket. */
+  #highestToken = ZERO_REVISION;
 
   /** The number of requests. */
   get length(): number {
@@ -50,7 +51,7 @@ export class FinishedRequests {
     rows.setNumber(row, NUMBER.ttlMs, asked?.ttlMs ?? 0);
     rows.setNumber(row, NUMBER.coolDownMs, asked?.coolDownMs ?? 0);
     rows.setNumber(row, NUMBER.slots, asked?.slots ?? 0);
-    rows.setNumber(row, NUMBER.idHash, this.#ids.ofString(requestId));
+    rows.setNumber(row, NUMBER.idHash, this.#hasher.ofString(requestId));
     rows.setNumber(row, NUMBER.leaseHash, this.#leaseHash(domain, token ?? ZERO_REVISION));
     rows.setValue(row, VALUE.requestId, requestId);
     rows.setValue(row, VALUE.domain, domain);
@@ -59,6 +60,7 @@ export class FinishedRequests {
     rows.setValue(row, VALUE.note, note);
     rows.setValue(row, VALUE.owner, owner);
     rows.setValue(row, VALUE.holder, asked?.holder);
+    if (token !== undefined && token > this.#highestToken) this.#highestToken = token;
     if (rows.capacity === this.#idBuckets.length) this.#index(row);
     else this.#indexAll();
   }
@@ -84,7 +86,7 @@ export class FinishedRequests {
   /** The request with this id. */
   byId(id: RequestId): FinishedRequest | undefined {
     const rows = this.#rows;
-    const hash = this.#ids.ofString(id);
+    const hash = this.#hasher.ofString(id);
     for (let row = newest(this.#idBuckets, hash); row >= rows.first; row = rows.number(row, NUMBER.previousById)) {
       if (rows.number(row, NUMBER.idHash) === hash && rows.value(row, VALUE.requestId) === id) return this.#read(row);
     }
@@ -104,6 +106,7 @@ export class FinishedRequests {
   }
 
   #rowOfLease(domain: Domain, token: Revision): number {
+    if (token > this.#highestToken) return NO_ROW;
     const rows = this.#rows;
     const start = newest(this.#leaseBuckets, this.#leaseHash(domain, token));
     for (let row = start; row >= rows.first; row = rows.number(row, NUMBER.previousByLease)) {
@@ -114,7 +117,7 @@ export class FinishedRequests {
 
   /** One entry can grant many domains, so the token alone would put many rows into one bucket. */
   #leaseHash(domain: Domain, token: Revision): number {
-    return this.#domains.ofString(domain) ^ token;
+    return this.#hasher.ofString(domain) ^ token;
   }
 
   #index(row: number): void {

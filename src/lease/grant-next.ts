@@ -1,4 +1,5 @@
 /** Handoff: the entry that frees a domain also grants it to the next waiter. That entry's revision is the new token. */
+import { appended } from '../base/collections/short-list.js';
 import { nameOf } from '../base/domain.js';
 import type { Domain, RequestId } from '../base/ids.js';
 import type { SkipList, Timestamped } from './commands.js';
@@ -62,7 +63,7 @@ export function grantWaiter(
 ): Lease {
   leaveQueue(state, waiter);
   const lease = grantDomain(state, target, waiter, atUnixMs, effects);
-  effects.left.push(waiter);
+  effects.left = appended(effects.left, waiter);
   return lease;
 }
 
@@ -90,6 +91,6 @@ export function grantDomain(
     checkpointLeftMs: undefined,
   };
   grant(state, lease);
-  effects.granted.push(lease);
+  effects.granted = appended(effects.granted, lease);
   return lease;
 }

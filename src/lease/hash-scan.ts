@@ -28,7 +28,7 @@ export function createScan(state: State): HashScan {
 
 /** Collects the next few names. Returns false when none is left. */
 export function collectNext(state: State, scan: HashScan): boolean {
-  const names = namesFrom(state.names, '', scan.cursor, NAMES_PER_READ);
+  const names = namesFrom(state.names.sorted(), '', scan.cursor, NAMES_PER_READ);
   for (const name of names) {
     if (!scan.early.delete(name)) collect(state, scan, name);
     scan.cursor = name;

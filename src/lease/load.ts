@@ -4,7 +4,7 @@ import { leasedDomainProblem, MAX_SLOTS, prefixProblem, slotOf } from '../base/d
 import type { History, Revision } from '../base/revision.js';
 import { createFifo, push } from '../base/collections/fifo.js';
 import { coolDownFootprint, requestFootprint, semaphoreFootprint } from './footprint.js';
-import { addName } from './names.js';
+import { NameIndex } from './name-index.js';
 import { enqueue } from './queue.js';
 import { count, countSemaphore, createCounts } from './quotas.js';
 import { createRequests, isKnown, markHolding, markFinished, markWaiting } from './requests.js';
@@ -92,7 +92,7 @@ export function* loadInSteps(
     queues: new Map(),
     coolDowns: new StringMap(),
     slots: new Map(),
-    names: [],
+    names: new NameIndex(),
     requests: createRequests(forgotten),
     counts: createCounts(limits),
     changes: {
@@ -195,7 +195,7 @@ function loadLease(state: State, key: string, lease: Lease): void {
   markHolding(state.requests, requestId, domain);
   setTaken(state, domain, true);
   count(state, 'leases', lease, 1);
-  addName(state.names, domain);
+  state.names.addSorted(domain);
   state.footprint += requestFootprint(lease);
 }
 
@@ -207,7 +207,7 @@ function loadCoolDown(state: State, key: string, coolDown: CoolDown): void {
   checkDomain(state, domain);
   checkRevision(state, since, () => `the cool-down of ${domain} began at ${since}`);
   state.coolDowns.set(domain, coolDown);
-  addName(state.names, domain);
+  state.names.addSorted(domain);
   state.footprint += coolDownFootprint(coolDown);
   setTaken(state, domain, true);
 }
@@ -242,7 +242,7 @@ function* loadWaiters(state: State, waiters: Sorted['waiters'][number][]): Gener
     if (queue === undefined) state.queues.set(domain, [waiter]);
     else enqueue(queue, waiter);
     count(state, 'waiters', waiter, 1);
-    addName(state.names, domain);
+    state.names.addSorted(domain);
     state.footprint += requestFootprint(waiter);
     yield LOAD_COST;
   }

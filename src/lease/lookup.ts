@@ -1,6 +1,6 @@
 /** Read-only queries of the state. */
 import type { EndedView, EndReason } from '../base/api.js';
-import { AssertionFailed } from '../base/assert.js';
+import { violation } from '../base/assert.js';
 import { nameOf } from '../base/domain.js';
 import type { Domain, RequestId } from '../base/ids.js';
 import { type Revision, ZERO_REVISION } from '../base/revision.js';
@@ -52,7 +52,7 @@ export function findRequest(state: State, id: RequestId): FoundRequest | undefin
   }
   if (typeof known === 'object') return { type: 'waiting', waiter: known };
   const lease = state.leases.get(known);
-  if (lease?.requestId !== id) throw new AssertionFailed(`request ${id} should hold ${known} but does not`);
+  if (lease?.requestId !== id) throw violation`request ${id} should hold ${known} but does not`;
   return { type: 'live', lease };
 }
 
@@ -100,7 +100,7 @@ export function queues(state: State): Iterable<readonly [Domain, Readonly<Queue>
  * Returns at most `limit` names that start with `prefix` and sort after `after`. Each has a lease, cool-down or queue.
  */
 export function listNames(state: State, prefix: string, after: string, limit: number): readonly Domain[] {
-  return namesFrom(state.names, prefix, after, limit);
+  return namesFrom(state.names.sorted(), prefix, after, limit);
 }
 
 /** Returns the lease that blocks an Acquire of `name`. For a semaphore, that is the lease of the lowest held slot. */
@@ -122,8 +122,7 @@ export function blockingLease(state: State, name: Domain): Lease | undefined {
  */
 export function describeEnd(state: State, ref: LeaseKey): EndedView {
   const { domain, token } = ref;
-  if (liveLease(state, ref) !== undefined)
-    throw new AssertionFailed(`lease ${token} of ${domain} is live and has not ended`);
+  if (liveLease(state, ref) !== undefined) throw violation`lease ${token} of ${domain} is live and has not ended`;
   const request = finishedLease(state, ref);
   if (request !== undefined) return endedRequest(state, request);
   return {

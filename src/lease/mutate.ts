@@ -2,12 +2,11 @@
  * The functions through which commands modify the state. Each updates all indexes and marks the records that the next
  * snapshot must write. They assert their preconditions; `apply.ts` asserts the postconditions.
  */
-import { AssertionFailed } from '../base/assert.js';
+import { violation } from '../base/assert.js';
 import type { Domain, RequestId } from '../base/ids.js';
 import { at, shift } from '../base/collections/fifo.js';
 import { coolDownFootprint, requestFootprint, semaphoreFootprint } from './footprint.js';
 import { beforeChange } from './hash-scan.js';
-import { addName, removeName } from './names.js';
 import { dequeue, enqueue } from './queue.js';
 import { count, countSemaphore, recountPrefixes } from './quotas.js';
 import { evict, markHolding, markFinished, markWaiting } from './requests.js';
@@ -20,23 +19,23 @@ import type { AcquireTerms, CoolDown, Semaphore, FinishedRequest, Lease, StateLi
 export function grant(state: State, lease: Lease): void {
   const { domain, token, requestId } = lease;
   if (token !== state.revision) {
-    throw new AssertionFailed(`a grant of ${domain} at revision ${state.revision} has token ${token}`);
+    throw violation`a grant of ${domain} at revision ${state.revision} has token ${token}`;
   }
   const held = state.leases.get(domain);
   if (held !== undefined) {
-    throw new AssertionFailed(`${domain} is granted at ${token} while token ${held.token} is live`);
+    throw violation`${domain} is granted at ${token} while token ${held.token} is live`;
   }
-  if (state.coolDowns.has(domain)) throw new AssertionFailed(`${domain} is granted at ${token} during its cool-down`);
+  if (state.coolDowns.has(domain)) throw violation`${domain} is granted at ${token} during its cool-down`;
   // Two grants of one domain at one revision would create two leases with the same token.
   if (state.requests.finished.leaseEndedAt(domain, token) !== undefined) {
-    throw new AssertionFailed(`${domain} is granted at ${token} a second time`);
+    throw violation`${domain} is granted at ${token} a second time`;
   }
   beforeChange(state, domain);
   state.footprint += requestFootprint(lease);
   markHolding(state.requests, requestId, domain);
   markDirty(state, state.changes.dirty.domain, domain, false, recordBytes.asked(lease));
   state.leases.set(domain, lease);
-  addName(state.names, domain);
+  state.names.add(domain);
   setTaken(state, domain, true);
   count(state, 'leases', lease, 1);
 }
@@ -75,9 +74,9 @@ export function end(
 ): void {
   const { domain, token, requestId, owner } = lease;
   if (state.leases.get(domain) !== lease)
-    throw new AssertionFailed(`lease ${token} of ${domain} ends at ${state.revision}, but is not live`);
+    throw violation`lease ${token} of ${domain} ends at ${state.revision}, but is not live`;
   if (token >= state.revision)
-    throw new AssertionFailed(`lease ${token} of ${domain} ends at ${state.revision}, not after its grant`);
+    throw violation`lease ${token} of ${domain} ends at ${state.revision}, not after its grant`;
   beforeChange(state, domain);
   state.footprint -= requestFootprint(lease);
   markDirty(state, state.changes.dirty.domain, domain, true, recordBytes.domainKey(domain));
@@ -92,7 +91,7 @@ export function end(
 export function joinQueue(state: State, waiter: Waiter): void {
   const { domain, queuedAt } = waiter;
   if (queuedAt !== state.revision) {
-    throw new AssertionFailed(`a waiter that joins ${domain} at revision ${state.revision} has queuedAt ${queuedAt}`);
+    throw violation`a waiter that joins ${domain} at revision ${state.revision} has queuedAt ${queuedAt}`;
   }
   beforeChange(state, domain);
   state.footprint += requestFootprint(waiter);
@@ -100,7 +99,7 @@ export function joinQueue(state: State, waiter: Waiter): void {
   const queue = state.queues.get(domain);
   if (queue === undefined) state.queues.set(domain, [waiter]);
   else enqueue(queue, waiter);
-  addName(state.names, domain);
+  state.names.add(domain);
   count(state, 'waiters', waiter, 1);
   markDirty(state, state.changes.dirty.waiter, waiter, false, recordBytes.asked(waiter));
 }
@@ -132,8 +131,7 @@ export function finishUngranted(
 ): void {
   const { requestId, domain, owner } = request;
   const held = state.requests.open.get(requestId);
-  if (typeof held === 'string')
-    throw new AssertionFailed(`request ${requestId} holds ${held} but ends without a grant`);
+  if (typeof held === 'string') throw violation`request ${requestId} holds ${held} but ends without a grant`;
   const finishedAt = state.revision;
   finish(state, { requestId, domain, finishedAt, token: undefined, reason, by: '', note: '', owner, asked });
 }
@@ -142,21 +140,20 @@ export function finishUngranted(
 export function close(state: State, coolDown: CoolDown): void {
   const { domain } = coolDown;
   if (state.leases.has(domain) || state.coolDowns.has(domain)) {
-    throw new AssertionFailed(`${domain} starts a cool-down at ${state.revision} while it has a lease or a cool-down`);
+    throw violation`${domain} starts a cool-down at ${state.revision} while it has a lease or a cool-down`;
   }
   beforeChange(state, domain);
   state.footprint += coolDownFootprint(coolDown);
   markDirty(state, state.changes.dirty.coolDown, domain, false, recordBytes.coolDown(domain));
   state.coolDowns.set(domain, coolDown);
-  addName(state.names, domain);
+  state.names.add(domain);
   setTaken(state, domain, true);
 }
 
 /** Ends `coolDown`, which frees its domain or slot. */
 export function open(state: State, coolDown: CoolDown): void {
   const { domain } = coolDown;
-  if (state.coolDowns.get(domain) !== coolDown)
-    throw new AssertionFailed(`${domain} ends a cool-down that is not current`);
+  if (state.coolDowns.get(domain) !== coolDown) throw violation`${domain} ends a cool-down that is not current`;
   beforeChange(state, domain);
   state.footprint -= coolDownFootprint(coolDown);
   markDirty(state, state.changes.dirty.coolDown, domain, true, recordBytes.domainKey(domain));
@@ -168,7 +165,7 @@ export function open(state: State, coolDown: CoolDown): void {
 /** Makes a name a semaphore. This is permanent. */
 export function createSemaphore(state: State, semaphore: Semaphore): void {
   const { name } = semaphore;
-  if (state.slots.has(name)) throw new AssertionFailed(`${name} is already a semaphore`);
+  if (state.slots.has(name)) throw violation`${name} is already a semaphore`;
   markDirty(state, state.changes.dirty.semaphore, name, false, recordBytes.semaphore(semaphore));
   state.slots.set(name, createSlots(semaphore));
   state.footprint += semaphoreFootprint(semaphore);
@@ -204,7 +201,7 @@ export function evictOldest(state: State): void {
 
 /** Removes `name` from the sorted names once it has no lease, queue or cool-down. */
 function dropName({ names, leases, queues, coolDowns }: State, name: Domain): void {
-  if (!leases.has(name) && !queues.has(name) && !coolDowns.has(name)) removeName(names, name);
+  if (!leases.has(name) && !queues.has(name) && !coolDowns.has(name)) names.remove(name);
 }
 
 function finish(state: State, request: FinishedRequest): void {

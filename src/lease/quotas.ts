@@ -2,7 +2,7 @@
  * Counts the leases and waiters of each principal and of each prefix that has a quota. The counts are updated
  * incrementally, so a quota check needs no scan.
  */
-import { AssertionFailed } from '../base/assert.js';
+import { violation } from '../base/assert.js';
 import { countNames } from './names.js';
 import type { Usage, Counts, State } from './state.js';
 import type { Semaphore, QuotaKind, Result, StateLimits } from './types.js';
@@ -32,7 +32,7 @@ export function count({ counts }: State, what: keyof Usage, { domain, principal 
     counts.principals.set(principal, usage);
   }
   usage[what] += by;
-  if (usage[what] < 0) throw new AssertionFailed(`${principal} has ${usage[what]} ${what}`);
+  if (usage[what] < 0) throw violation`${principal} has ${usage[what]} ${what}`;
   if (usage.leases === 0 && usage.waiters === 0) counts.principals.delete(principal);
   for (const [prefix, below] of counts.prefixes) if (domain.startsWith(prefix)) below[what] += by;
 }
@@ -55,7 +55,7 @@ export function recountPrefixes(state: State): void {
 
 function below({ names, leases, queues, coolDowns }: State, prefix: string): Usage {
   // Every name has a lease, unless it is in a cool-down or only has a queue.
-  const usage = { leases: countNames(names, prefix), waiters: 0 };
+  const usage = { leases: countNames(names.sorted(), prefix), waiters: 0 };
   for (const name of coolDowns.keys()) if (name.startsWith(prefix)) usage.leases--;
   for (const [name, queue] of queues) {
     if (!name.startsWith(prefix)) continue;

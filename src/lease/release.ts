@@ -2,6 +2,7 @@
  * The commands that end leases and waits: Release, Withdraw, ForceRelease, Expire and EndWait. Each hands a freed
  * domain to the next waiter in the same entry.
  */
+import { appended } from '../base/collections/short-list.js';
 import { nameOf } from '../base/domain.js';
 import type { Domain } from '../base/ids.js';
 import { ZERO_REVISION } from '../base/revision.js';
@@ -84,7 +85,7 @@ export function expire(state: State, command: CommandOf<'expire'>, term: number,
     if (lease.coolDownMs > 0) {
       const coolDown = { domain: lease.domain, since: state.revision, ms: lease.coolDownMs };
       close(state, coolDown);
-      effects.closed.push(coolDown);
+      effects.closed = appended(effects.closed, coolDown);
     } else freed.push(lease.domain);
   }
   grantNextAll(state, freed, command.leases, command.atUnixMs, effects);
@@ -113,7 +114,7 @@ function endWaiter(state: State, waiter: Waiter, reason: 'withdrawn' | 'left_que
   leaveQueue(state, waiter);
   const { ttlMs, holder, coolDownMs, slots } = waiter;
   finishUngranted(state, waiter, { ttlMs, holder, coolDownMs, slots }, reason);
-  effects.left.push(waiter);
+  effects.left = appended(effects.left, waiter);
 }
 
 function endLease(
@@ -125,5 +126,5 @@ function endLease(
   note?: string,
 ): void {
   end(state, lease, termsOf(state, lease), reason, by, note);
-  effects.ended.push({ lease, reason });
+  effects.ended = appended(effects.ended, { lease, reason });
 }

@@ -6,7 +6,7 @@ import type { StringMap } from '../base/collections/string-map.js';
 import type { Domain } from '../base/ids.js';
 import type { History, Revision } from '../base/revision.js';
 import type { Fifo } from '../base/collections/fifo.js';
-import type { Names } from './names.js';
+import type { NameIndex } from './name-index.js';
 import type { Queue } from './queue.js';
 import type { RequestTable } from './requests.js';
 import type { CoolDown, Semaphore, FinishedRequest, Lease, StateLimits, StateSummary, Waiter } from './types.js';
@@ -29,7 +29,7 @@ export interface State {
   /** The semaphores, by name. */
   readonly slots: Map<Domain, Slots>;
   /** The sorted keys of `leases`, `queues` and `coolDowns`, for List. */
-  readonly names: Names;
+  readonly names: NameIndex;
   readonly requests: RequestTable;
   readonly counts: Counts;
   readonly changes: ChangeLog;

@@ -166,15 +166,8 @@ export interface Applied {
   readonly opened: readonly CoolDown[];
 }
 
-/** Collects the effects of an entry while it is applied: the mutable form of {@link Applied}, without the result. */
-export interface ApplyEffects {
-  readonly granted: Lease[];
-  readonly ended: { readonly lease: Lease; readonly reason: FinishedRequest['reason'] }[];
-  queued: Waiter | undefined;
-  readonly left: Waiter[];
-  readonly closed: CoolDown[];
-  readonly opened: CoolDown[];
-}
+/** Collects the effects of an entry while it is applied: the mutable form of {@link Applied}. */
+export type ApplyEffects = { -readonly [Field in keyof Applied]: Applied[Field] };
 
 /** A record of the state table. The records and the summary together describe the whole state. */
 export type StateRecord =

@@ -1,6 +1,7 @@
 /** Derives watch events from applied entries, and estimates their sizes. */
 import type { EndedView, LeaseView } from '../../base/api.js';
 import { assert } from '../../base/assert.js';
+import { appended, NO_ITEMS } from '../../base/collections/short-list.js';
 import type { Domain } from '../../base/ids.js';
 import { type Revision, ZERO_REVISION } from '../../base/revision.js';
 import { utf8Length } from '../../base/utf8.js';
@@ -24,21 +25,23 @@ export type Change =
   | { readonly type: 'queueChanged'; readonly domain: Domain; readonly queueLength: number };
 
 /** Returns the changes of the entry that was just applied: ended leases, then grants, then queue lengths. */
-export function changesOf(state: State, applied: Applied): Change[] {
-  const changes: Change[] = [];
+export function changesOf(state: State, applied: Applied): readonly Change[] {
+  let changes: readonly Change[] = NO_ITEMS;
   for (const { lease, reason } of applied.ended) {
     const { domain, token } = lease;
     const { by, note } = reason === 'force_released' ? operatorOf(state, lease) : NO_OPERATOR;
     // Only this entry can have granted it again.
     const current = applied.granted.length === 0 ? ZERO_REVISION : currentToken(state, domain);
-    changes.push({ type: 'ended', domain, token, reason, by, note, currentToken: current });
+    changes = appended(changes, { type: 'ended', domain, token, reason, by, note, currentToken: current });
   }
-  for (const lease of applied.granted) changes.push({ type: 'granted', domain: lease.domain, lease: leaseView(lease) });
+  for (const lease of applied.granted) {
+    changes = appended(changes, { type: 'granted', domain: lease.domain, lease: leaseView(lease) });
+  }
   if (applied.left.length === 0 && applied.queued === undefined) return changes;
   const names = new Set(applied.left.map(({ domain }) => domain));
   if (applied.queued !== undefined) names.add(applied.queued.domain);
   for (const domain of names) {
-    changes.push({ type: 'queueChanged', domain, queueLength: queueOf(state, domain).length });
+    changes = appended(changes, { type: 'queueChanged', domain, queueLength: queueOf(state, domain).length });
   }
   return changes;
 }

@@ -1,5 +1,6 @@
 /** Decodes the two most frequent commands in their plain form. `command.ts` decodes all others, and reports errors. */
 import { NO_METADATA } from '../../base/api.js';
+import { NO_ITEMS } from '../../base/collections/short-list.js';
 import { domainProblem, leasedDomainProblem, MAX_SLOTS } from '../../base/domain.js';
 import { type Domain, isRequestId } from '../../base/ids.js';
 import type { Revision } from '../../base/revision.js';
@@ -7,19 +8,21 @@ import type { Command } from '../../lease/commands.js';
 import { FieldScanner } from '../codec/scanner.js';
 import { FORMAT } from '../codec/schema.js';
 
+const scanner = new FieldScanner(new Uint8Array(0));
+
 /** Returns a valid Acquire without metadata or a valid Release without a skip list, and otherwise undefined. */
 export function scanCommand(bytes: Uint8Array): Command | undefined {
-  const scanner = new FieldScanner(bytes);
+  scanner.restart(bytes);
   if (scanner.uint32(1) !== FORMAT) return undefined;
   const acquire = scanner.enter(2);
   const outer = acquire === 0 ? scanner.enter(4) : acquire;
   if (outer === 0) return undefined;
-  const command = acquire === 0 ? scanRelease(scanner) : scanAcquire(scanner);
+  const command = acquire === 0 ? scanRelease() : scanAcquire();
   scanner.leave(outer);
   return scanner.complete ? command : undefined;
 }
 
-function scanAcquire(scanner: FieldScanner): Command | undefined {
+function scanAcquire(): Command | undefined {
   const domain = scanner.string(1) as Domain;
   const requestId = scanner.uniqueString(2);
   const holder = scanner.string(3);
@@ -50,11 +53,11 @@ function scanAcquire(scanner: FieldScanner): Command | undefined {
   };
 }
 
-function scanRelease(scanner: FieldScanner): Command | undefined {
+function scanRelease(): Command | undefined {
   const domain = scanner.string(1) as Domain;
   const token = scanner.uint64(2) as Revision;
   const owner = scanner.string(3);
   const atUnixMs = scanner.uint64(5);
   if (leasedDomainProblem(domain) !== undefined || token === 0) return undefined;
-  return { type: 'release', domain, token, owner, detached: [], atUnixMs };
+  return { type: 'release', domain, token, owner, detached: NO_ITEMS, atUnixMs };
 }
