@@ -2,7 +2,7 @@
  * Strict accessors for the fields of a decoded message. Each returns a validated value, or throws a `CorruptBytes` that
  * names the message (`what`) and the field.
  */
-import { AssertionFailed } from '../../base/assert.js';
+import { violation } from '../../base/assert.js';
 import { domainProblem, leasedDomainProblem, MAX_SLOTS } from '../../base/domain.js';
 import {
   type BootId,
@@ -19,6 +19,7 @@ import type { Revision } from '../../base/revision.js';
 import { CorruptBytes } from './corrupt.js';
 import { fromWire } from './numbers.js';
 import { type Fields, FORMAT } from './schema.js';
+import type { FieldWriter } from './writer.js';
 
 const REPLACEMENT = '\ufffd';
 
@@ -197,7 +198,7 @@ export type Names<T extends string> = readonly T[];
 /** Returns the wire number of an enum value. */
 export function enumNumber<T extends string>(names: Names<T>, value: T): number {
   const at = names.indexOf(value);
-  if (at < 0) throw new AssertionFailed(`'${value}' has no number on the wire`);
+  if (at < 0) throw violation`'${value}' has no number on the wire`;
   return at + 1;
 }
 
@@ -211,8 +212,13 @@ export function enumName<T extends string>(names: Names<T>, fields: Fields, fiel
 
 /** Returns `value`, and asserts that it has no lone surrogate or U+FFFD. Such a string would not survive decoding. */
 export function wellFormed(value: string, what: string): string {
-  if (!isClean(value)) throw new AssertionFailed(`${what} is not a well-formed string`);
+  if (!isClean(value)) throw violation`${what} is not a well-formed string`;
   return value;
+}
+
+/** Writes a string with the assertion of {@link wellFormed}. An ASCII string needs no second pass. */
+export function writeWellFormed(writer: FieldWriter, field: number, value: string, what: string): void {
+  if (!writer.text(field, value)) wellFormed(value, what);
 }
 
 function isClean(value: string): boolean {

@@ -53,8 +53,8 @@ export class FieldWriter {
     this.#at += value.length;
   }
 
-  /** Writes a string, which must be well formed. */
-  text(field: number, text: string): void {
+  /** Writes a string, which must be well formed. Returns whether it is ASCII. */
+  text(field: number, text: string): boolean {
     const { length } = text;
     this.#reserve(1 + MAX_VARINT + length);
     const start = this.#at;
@@ -68,11 +68,12 @@ export class FieldWriter {
         // A non-ASCII string has more bytes than code units, so the length prefix is wrong. This case is rare.
         this.#at = start;
         this.bytes(field, encodeUtf8(text));
-        return;
+        return false;
       }
       bytes[at++] = unit;
     }
     this.#at = at;
+    return true;
   }
 
   /** Starts a nested message. Returns the offset to pass to {@link end} after its fields are written. */
@@ -110,7 +111,13 @@ export class FieldWriter {
     this.#bytes[this.#at++] = tagOf(field, type);
   }
 
+  /** Most varints have one byte. This method and `#reserve` are small enough for V8 to inline them. */
   #varint(value: number): void {
+    if (value < 0x80) this.#bytes[this.#at++] = value;
+    else this.#longVarint(value);
+  }
+
+  #longVarint(value: number): void {
     const bytes = this.#bytes;
     let at = this.#at;
     let rest = value | 0;
@@ -125,7 +132,10 @@ export class FieldWriter {
   }
 
   #reserve(more: number): void {
-    if (this.#at + more <= this.#bytes.length) return;
+    if (this.#at + more > this.#bytes.length) this.#grow(more);
+  }
+
+  #grow(more: number): void {
     const written = this.#bytes.subarray(this.#start, this.#at);
     this.#bytes = new Uint8Array(Math.max(BUFFER_BYTES, 2 * (written.length + more)));
     this.#bytes.set(written);

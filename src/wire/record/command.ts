@@ -20,6 +20,7 @@ import {
   token,
   variant,
   wellFormed,
+  writeWellFormed,
 } from '../codec/fields.js';
 import { uint32, uint64 } from '../codec/numbers.js';
 import { decodeFields, encodeFields, type Fields, FORMAT, messageType } from '../codec/schema.js';
@@ -161,16 +162,16 @@ function acquireBytes(command: Of<'acquire'>): Uint8Array {
   const body = writer.begin(2);
   writer.text(1, command.domain);
   writer.text(2, command.requestId);
-  writer.text(3, wellFormed(command.holder, 'holder'));
+  writeWellFormed(writer, 3, command.holder, 'holder');
   writer.integer(4, uint32(command.ttlMs, 'ttlMs'));
   writeMetadata(writer, 5, command.metadata);
   writer.integer(6, uint64(command.seenRevision, 'seenRevision'));
   writer.integer(7, uint64(command.atUnixMs, 'atUnixMs'));
-  writer.text(8, wellFormed(command.owner, 'owner'));
+  writeWellFormed(writer, 8, command.owner, 'owner');
   writer.integer(9, uint32(command.waitMs, 'waitMs'));
   writer.integer(10, uint32(command.coolDownMs, 'coolDownMs'));
   writer.integer(11, uint32(command.slots, 'slots'));
-  writer.text(12, wellFormed(command.principal, 'principal'));
+  writeWellFormed(writer, 12, command.principal, 'principal');
   writer.end(body);
   return writer.take();
 }
@@ -182,7 +183,7 @@ function releaseBytes(command: Of<'release'>): Uint8Array {
   const body = writer.begin(4);
   writer.text(1, command.domain);
   writer.integer(2, uint64(command.token, 'token'));
-  writer.text(3, wellFormed(command.owner, 'owner'));
+  writeWellFormed(writer, 3, command.owner, 'owner');
   for (const requestId of command.detached) writer.text(4, requestId);
   writer.integer(5, uint64(command.atUnixMs, 'atUnixMs'));
   writer.end(body);

@@ -1,6 +1,6 @@
 import { type Metadata, NO_METADATA } from '../../base/api.js';
 import { CorruptBytes } from '../codec/corrupt.js';
-import { parts, text, wellFormed } from '../codec/fields.js';
+import { parts, text, wellFormed, writeWellFormed } from '../codec/fields.js';
 import type { Fields } from '../codec/schema.js';
 import type { FieldWriter } from '../codec/writer.js';
 
@@ -16,8 +16,8 @@ export function metadataFields(metadata: Metadata): readonly Fields[] {
 export function writeMetadata(writer: FieldWriter, field: number, metadata: Metadata): void {
   for (const [key, value] of metadata) {
     const pair = writer.begin(field);
-    writer.text(1, wellFormed(key, 'metadata key'));
-    writer.text(2, wellFormed(value, 'metadata value'));
+    writeWellFormed(writer, 1, key, 'metadata key');
+    writeWellFormed(writer, 2, value, 'metadata value');
     writer.end(pair);
   }
 }

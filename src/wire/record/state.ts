@@ -35,6 +35,7 @@ import {
   text,
   token,
   wellFormed,
+  writeWellFormed,
 } from '../codec/fields.js';
 import { uint32, uint64 } from '../codec/numbers.js';
 import { decodeFields, encodeFields, type Fields, FORMAT, messageType } from '../codec/schema.js';
@@ -67,13 +68,9 @@ export function recordKey(key: RecordKey): Uint8Array {
   switch (key.type) {
     case 'domain':
     case 'coolDown':
-    case 'semaphore': {
-      const bytes = encodeUtf8(key.domain);
-      const out = new Uint8Array(1 + bytes.length);
-      out[0] = TAGS[key.type];
-      out.set(bytes, 1);
-      return out;
-    }
+    case 'semaphore':
+      // A tag is an ASCII character.
+      return encodeUtf8(String.fromCharCode(TAGS[key.type]) + key.domain);
     case 'waiter':
       return revisionKey(TAGS.waiter, key.queuedAt);
     case 'finished':
@@ -323,15 +320,15 @@ function leaseBytes(lease: Lease): Uint8Array {
   writer.integer(1, FORMAT);
   writer.integer(2, uint64(lease.token, 'token'));
   writer.text(3, lease.requestId);
-  writer.text(4, wellFormed(lease.holder, 'holder'));
+  writeWellFormed(writer, 4, lease.holder, 'holder');
   writeMetadata(writer, 5, lease.metadata);
   writer.integer(6, uint32(lease.ttlMs, 'ttlMs'));
   writer.integer(7, uint64(lease.grantedAtUnixMs, 'grantedAtUnixMs'));
-  writer.text(8, wellFormed(lease.owner, 'owner'));
+  writeWellFormed(writer, 8, lease.owner, 'owner');
   writer.integer(9, uint64(lease.version, 'version'));
   if (lease.checkpointLeftMs !== undefined) writer.integer(10, uint64(lease.checkpointLeftMs, 'checkpointLeftMs'));
   writer.integer(11, uint32(lease.coolDownMs, 'coolDownMs'));
-  writer.text(12, wellFormed(lease.principal, 'principal'));
+  writeWellFormed(writer, 12, lease.principal, 'principal');
   return writer.take();
 }
 
@@ -346,9 +343,9 @@ function finishedBytes(requests: readonly FinishedRequest[]): Uint8Array {
     writer.integer(3, uint64(request.finishedAt, 'finishedAt'));
     if (request.token !== undefined) writer.integer(4, uint64(request.token, 'token'));
     writer.integer(5, enumNumber(FINISH_REASONS, request.reason));
-    writer.text(6, wellFormed(request.by, 'by'));
-    writer.text(7, wellFormed(request.note, 'note'));
-    writer.text(8, wellFormed(request.owner, 'owner'));
+    writeWellFormed(writer, 6, request.by, 'by');
+    writeWellFormed(writer, 7, request.note, 'note');
+    writeWellFormed(writer, 8, request.owner, 'owner');
     if (request.asked !== undefined) writeAsked(9, request.asked);
     writer.end(one);
   }
@@ -358,7 +355,7 @@ function finishedBytes(requests: readonly FinishedRequest[]): Uint8Array {
 function writeAsked(field: number, { ttlMs, holder, coolDownMs, slots }: AcquireTerms): void {
   const asked = writer.begin(field);
   writer.integer(1, uint32(ttlMs, 'ttlMs'));
-  writer.text(2, wellFormed(holder, 'holder'));
+  writeWellFormed(writer, 2, holder, 'holder');
   writer.integer(3, uint32(coolDownMs, 'coolDownMs'));
   writer.integer(4, uint32(slots, 'slots'));
   writer.end(asked);
