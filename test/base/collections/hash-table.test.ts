@@ -34,18 +34,17 @@ describe('a hash table', () => {
 
 describe('an integer map', () => {
   it('behaves like a Map that is sorted by key, also for keys with the same low 32 bits', () => {
-    const key = fc.tuple(fc.nat(20), fc.nat(2)).map(([low, high]) => low + high * 2 ** 32);
+    const key = fc.tuple(fc.nat(40), fc.nat(2)).map(([low, high]) => low + high * 2 ** 32);
     const property = fc.property(actions(key), (list) => {
       const map = new IntegerMap<number>();
       const model = new Map<number, number>();
       for (const [value, [sets, each]] of list.entries()) {
-        for (const target of [map, model]) {
-          if (sets) target.set(each, value);
-          else target.delete(each);
-        }
+        if (map.get(each) !== model.get(each)) return false;
+        if (sets) for (const target of [map, model]) target.set(each, value);
+        else if (map.delete(each) !== model.delete(each)) return false;
       }
       expect([...map]).toEqual([...model].sort(([left], [right]) => left - right));
-      expect(map.size).toBe(model.size);
+      return map.size === model.size;
     });
     fc.assert(property);
   });
