@@ -80,6 +80,8 @@ export class Node {
   #clientPort: number | undefined;
   /** The monotonic time of the last client call. A snapshot transfer yields to recent calls. */
   #lastCallAt = -Infinity;
+  /** The time at which the executor's latest turn was scheduled. All calls of that turn share this reading. */
+  #turnAt = -Infinity;
 
   /** `end` is called once. Status reports `version`. Throws {@link UsageError} if the certificate files are invalid. */
   constructor(
@@ -279,6 +281,7 @@ export class Node {
       time: this.#ports.time,
       watchers: this.#watches,
       schedule: (turn) => {
+        this.#turnAt = performance.now();
         setImmediate(turn);
       },
       observer: {
@@ -327,8 +330,8 @@ export class Node {
   }
 
   #dispatch(event: Event): void {
-    if (isClientCall(event)) this.#lastCallAt = performance.now();
     this.#executor?.dispatch(event);
+    if (isClientCall(event)) this.#lastCallAt = this.#turnAt;
   }
 
   /** The Raft configuration defines the membership. The `members` setting only seeds it, and may be out of date. */

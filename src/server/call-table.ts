@@ -6,11 +6,13 @@ import type { ClientPort } from '../replica/ports.js';
 import type { CallId, CallResult, Event, Principal } from '../replica/types.js';
 
 /** Receives the result of a call. */
-export type ResultCallback = (header: Header, result: CallResult) => void;
+export interface ResultReceiver {
+  onResult(header: Header, result: CallResult): void;
+}
 
 /** Assigns call ids, dispatches calls to the replica, and routes the responses back. */
 export class CallTable implements ClientPort {
-  readonly #open = new IntegerMap<ResultCallback>();
+  readonly #open = new IntegerMap<ResultReceiver>();
   #dispatch: ((event: Event) => void) | undefined;
   #last = 0;
 
@@ -30,12 +32,12 @@ export class CallTable implements ClientPort {
     return this.#open.size;
   }
 
-  /** Opens a call. `onResult` is called at most once, and never after {@link cancel} or if this method throws. */
-  open(principal: Principal, timeoutMs: number, call: Call, onResult: ResultCallback): CallId {
+  /** Opens a call. `receiver` gets at most one result, and none after {@link cancel} or if this method throws. */
+  open(principal: Principal, timeoutMs: number, call: Call, receiver: ResultReceiver): CallId {
     assert(this.#dispatch !== undefined, 'a call was opened before the replica started');
     this.#last++;
     const id = this.#last;
-    this.#open.set(id, onResult);
+    this.#open.set(id, receiver);
     try {
       this.#dispatch({ type: 'call', id, principal, timeoutMs, call });
     } catch (error) {
@@ -52,16 +54,16 @@ export class CallTable implements ClientPort {
 
   /** Ends every open call with `result`. The replica sees each call as cancelled. */
   endAll(header: Header, result: CallResult): void {
-    for (const [id, onResult] of this.#open) {
+    for (const [id, receiver] of this.#open) {
       this.cancel(id);
-      onResult(header, result);
+      receiver.onResult(header, result);
     }
   }
 
   answer(id: CallId, header: Header, result: CallResult): void {
-    const onResult = this.#open.get(id);
-    if (onResult === undefined) return;
+    const receiver = this.#open.get(id);
+    if (receiver === undefined) return;
     this.#open.delete(id);
-    onResult(header, result);
+    receiver.onResult(header, result);
   }
 }

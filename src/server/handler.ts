@@ -75,7 +75,7 @@ function handle(
   }
   const principal = callerOf(incoming);
   const timeoutMs = timeLeftMs(incoming.getDeadline());
-  const id = context.calls.open(principal, timeoutMs, call, (header, result) => {
+  const onResult = (header: Header, result: CallResult): void => {
     // This runs inside the replica's step. A response of the wrong type is a bug and ends the node.
     // A response that cannot be sent only fails its call.
     if (result.type === 'answer') {
@@ -86,7 +86,8 @@ function handle(
       if (overload === undefined) respondWith(context, header, result, respond);
       else fail(respond, overload);
     });
-  });
+  };
+  const id = context.calls.open(principal, timeoutMs, call, { onResult });
   incoming.on('cancelled', () => {
     context.calls.cancel(id);
   });

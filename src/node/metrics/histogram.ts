@@ -9,7 +9,8 @@ import { SECONDS } from './buckets.js';
 export function addHistogram(registry: Registry, name: string, help: string): (ms: number) => void {
   /** The observations in each bucket alone. The last element counts those above every bound. */
   const counts = new Float64Array(SECONDS.length + 1);
-  let sum = 0;
+  /** V8 would allocate each new value of a captured variable, but updates a field in place. */
+  const total = { seconds: 0 };
 
   const get = () => {
     let count = 0;
@@ -18,7 +19,7 @@ export function addHistogram(registry: Registry, name: string, help: string): (m
       return { metricName: `${name}_bucket`, labels: { le }, value: count };
     });
     const totals = [
-      { metricName: `${name}_sum`, labels: {}, value: sum },
+      { metricName: `${name}_sum`, labels: {}, value: total.seconds },
       { metricName: `${name}_count`, labels: {}, value: count },
     ];
     return Promise.resolve({ name, help, type: 'histogram', aggregator: 'sum', values: [...buckets, ...totals] });
@@ -31,6 +32,6 @@ export function addHistogram(registry: Registry, name: string, help: string): (m
     let at = 0;
     while (seconds > (SECONDS[at] ?? Infinity)) at++;
     counts[at] = (counts[at] ?? 0) + 1;
-    sum += seconds;
+    total.seconds += seconds;
   };
 }

@@ -17,18 +17,22 @@ export interface Ordered {
  * and blocks all of them.
  */
 export class DomainOrder<T extends Ordered> {
-  /** The unfinished operations by name, in arrival order. Only the first of each queue may be in flight. */
-  readonly #queues = new StringMap<string, T[]>();
+  /** The oldest unfinished operation of each name. Only this one may be in flight. */
+  readonly #first = new StringMap<string, T>();
+  /** The operations behind it, in arrival order. Most names have none, and then have no entry. */
+  readonly #behind = new StringMap<string, T[]>();
 
   /** Appends an operation to its queues. Returns true if it may start immediately. */
   enter(operation: T): boolean {
     for (const name of operation.names) {
-      const queue = this.#queues.get(name);
-      if (queue === undefined) this.#queues.set(name, [operation]);
-      else {
-        queue.push(operation);
-        operation.blockers++;
+      if (!this.#first.has(name)) {
+        this.#first.set(name, operation);
+        continue;
       }
+      const queue = this.#behind.get(name);
+      if (queue === undefined) this.#behind.set(name, [operation]);
+      else queue.push(operation);
+      operation.blockers++;
     }
     return operation.blockers === 0;
   }
@@ -37,19 +41,20 @@ export class DomainOrder<T extends Ordered> {
   leave(operation: T): T[] {
     const freed: T[] = [];
     for (const name of operation.names) {
-      const queue = this.#queues.get(name) ?? [];
-      const position = queue.indexOf(operation);
-      if (position < 0) continue;
-      if (queue.length === 1) {
-        this.#queues.delete(name);
-        continue;
+      const queue = this.#behind.get(name);
+      if (this.#first.get(name) === operation) {
+        const next = queue?.shift();
+        if (next === undefined) this.#first.delete(name);
+        else {
+          this.#first.set(name, next);
+          if (--next.blockers === 0) freed.push(next);
+        }
+      } else {
+        // Removing an operation from the middle of a queue unblocks nothing.
+        const position = queue?.indexOf(operation) ?? -1;
+        if (position >= 0) queue?.splice(position, 1);
       }
-      queue.splice(position, 1);
-      const next = queue[position];
-      // Removing an operation from the middle of a queue unblocks nothing.
-      if (position > 0 || next === undefined) continue;
-      next.blockers--;
-      if (next.blockers === 0) freed.push(next);
+      if (queue?.length === 0) this.#behind.delete(name);
     }
     return freed;
   }

@@ -1,6 +1,9 @@
 import type { Header } from '../../base/api.js';
 import { type OperationOutcome, ResponseBatch } from '../../wire/public/response-batch.js';
 
+/** Result bytes are reported to the sink when this many have gathered, and at each flush. */
+const REPORT_BYTES = 1_024;
+
 /** The writable half of a grpc-js stream. */
 export interface ResultSink {
   /** Returns false to signal backpressure, which lasts until {@link ResultWriter.drained}. */
@@ -17,6 +20,8 @@ export class ResultWriter {
   readonly #messages: { readonly bytes: Buffer; readonly count: number }[] = [];
   #header: Header | undefined;
   #unsent = 0;
+  /** The bytes of `#batch` that the sink knows of. */
+  #reported = 0;
   #scheduled = false;
   #backpressured = false;
   #closed = false;
@@ -39,9 +44,8 @@ export class ResultWriter {
     const seen = this.#header;
     this.#header =
       seen === undefined || seen.revision <= header.revision ? header : { ...header, revision: seen.revision };
-    const before = this.#batch.bytes;
     this.#batch.add(id, outcome);
-    this.#sink.queued(this.#batch.bytes - before);
+    if (this.#batch.bytes - this.#reported >= REPORT_BYTES) this.#report(this.#batch.bytes);
     this.#unsent++;
     if (this.#batch.full) this.#pack();
     if (this.#scheduled) return;
@@ -66,16 +70,24 @@ export class ResultWriter {
 
   #pack(): void {
     if (this.#header === undefined || this.#batch.count === 0) return;
-    const { count, bytes: resultBytes } = this.#batch;
+    const { count } = this.#batch;
     const bytes = this.#batch.finish(this.#header);
-    this.#sink.queued(bytes.length - resultBytes);
+    this.#report(bytes.length);
+    this.#reported = 0;
     this.#messages.push({ bytes, count });
     this.#header = undefined;
   }
 
+  #report(batchBytes: number): void {
+    const added = batchBytes - this.#reported;
+    this.#reported = batchBytes;
+    this.#sink.queued(added);
+  }
+
   #flush(): void {
     if (this.#closed) return;
-    if (!this.#backpressured) {
+    if (this.#backpressured) this.#report(this.#batch.bytes);
+    else {
       this.#pack();
       for (const { bytes, count } of this.#messages.splice(0)) {
         this.#unsent -= count;

@@ -1,3 +1,4 @@
+import { performance } from 'node:perf_hooks';
 import { getHeapStatistics } from 'node:v8';
 
 /** The limit on operations in flight across all streams of a node. */
@@ -11,8 +12,8 @@ const OPERATIONS_PER_TURN = 64;
 export interface ScheduledStream {
   /** True if the stream has a ready operation and is below its own limit. */
   readonly startable: boolean;
-  /** Starts one operation. It counts as in flight until {@link StreamScheduler.freed}. */
-  startOne(): void;
+  /** Starts one operation at the monotonic time `now`. It counts as in flight until {@link StreamScheduler.freed}. */
+  startOne(now: number): void;
 }
 
 /**
@@ -74,9 +75,10 @@ export class StreamScheduler {
       if (this.#running >= MAX_NODE_RUNNING) return;
       // Re-adding moves the stream to the back. A Set iterates in insertion order and visits entries added meanwhile.
       this.#queue.delete(stream);
+      const now = performance.now();
       for (let n = 0; n < OPERATIONS_PER_TURN && this.#running < MAX_NODE_RUNNING && stream.startable; n++) {
         this.#running++;
-        stream.startOne();
+        stream.startOne(now);
       }
       if (stream.startable) this.#queue.add(stream);
     }

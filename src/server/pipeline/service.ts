@@ -124,15 +124,14 @@ export class Pipelines {
       scheduler: this.#scheduler,
       isWaiting,
       parse: (operation) => this.#parse(operation),
-      open: (call, timeoutMs, onResult) => {
-        if (!calls.attached) return notFormed(this.#context);
-        return calls.open(principal, timeoutMs, call, (header, result) => {
-          // This runs inside the replica's step. A response of the wrong type is a bug and ends the node.
-          this.#header = header;
-          const outcome = outcomeOf(call.type, result);
-          const overload = outcome.type === 'answer' ? bulkOverload(outcome.answer, account) : undefined;
-          onResult(header, overload === undefined ? outcome : { type: 'failure', failure: overload });
-        });
+      open: (call, timeoutMs, receiver) =>
+        calls.attached ? calls.open(principal, timeoutMs, call, receiver) : notFormed(this.#context),
+      outcomeOf: (call, header, result) => {
+        // This runs inside the replica's step. A response of the wrong type is a bug and ends the node.
+        this.#header = header;
+        const outcome = outcomeOf(call.type, result);
+        const overload = outcome.type === 'answer' ? bulkOverload(outcome.answer, account) : undefined;
+        return overload === undefined ? outcome : { type: 'failure', failure: overload };
       },
       cancel: (id) => {
         calls.cancel(id);
@@ -195,7 +194,7 @@ function outcomeOf(type: string, result: CallResult): OperationOutcome {
     case 'answer': {
       const { answer } = result;
       if (answer.type !== type) throw new AssertionFailed(`expected a response to ${type}, got ${answer.type}`);
-      return { type: 'answer', answer: answer as Extract<OperationOutcome, { readonly type: 'answer' }>['answer'] };
+      return result as OperationOutcome;
     }
     case 'failure':
       return result;

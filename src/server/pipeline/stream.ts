@@ -1,30 +1,26 @@
 import { performance } from 'node:perf_hooks';
 import type { Call, Header } from '../../base/api.js';
 import { IntegerMap } from '../../base/collections/integer-map.js';
-import { nameOf } from '../../base/domain.js';
 import { failure, type Failure } from '../../base/errors.js';
 import type { RequestId } from '../../base/ids.js';
 import { RESPOND_BEFORE_DEADLINE_MS, MAX_CALL_MS } from '../../base/limits.js';
-import { contentFootprint } from '../../replica/health/memory.js';
-import type { CallId } from '../../replica/types.js';
+import type { CallId, CallResult } from '../../replica/types.js';
 import { operationCountProblem, readOperations } from '../../wire/public/read-operations.js';
 import type { PipelineCall } from '../../wire/public/pipeline-messages.js';
 import type { PipelineOperation } from '../../wire/public/pipeline-scan.js';
 import type { OperationOutcome } from '../../wire/public/response-batch.js';
-import { DomainOrder, type Ordered } from './ordering.js';
+import type { ResultReceiver } from '../call-table.js';
+import { Operation, type ResultHandler } from './operation.js';
+import { DomainOrder } from './ordering.js';
 import { ResultWriter, type ResultSink } from './responses.js';
 import type { ScheduledStream, StreamScheduler } from './scheduler.js';
 
 /** Reading pauses when a stream has this many open operations. Acquires that may wait do not count. */
 export const STREAM_WINDOW = 2_048;
-/** This many leases or metadata entries count as one more operation in the window, because they take as much heap. */
-const ELEMENTS_PER_OPERATION = 32;
 /** The limit on operations in flight for one stream. */
 export const MAX_STREAM_RUNNING = 1_024;
 /** The limit on a stream's open acquires that may wait. They never pause reading, so further ones are rejected. */
 export const MAX_STREAM_WAITING = 10_000;
-/** The heap of an open operation without its metadata and leases, in bytes. */
-const OPERATION_BYTES = 512;
 /** The timeout of an operation that sets none. */
 const DEFAULT_OPERATION_MS = 10_000;
 /** The interval at which the deadlines of unstarted operations are checked. */
@@ -36,10 +32,12 @@ export interface StreamPorts {
   /** Returns the call of a valid operation, or the validation failure. */
   parse(operation: PipelineOperation): PipelineCall | Failure;
   /**
-   * Dispatches a call to the replica, or returns a failure if the replica has not started. `onResult` is called at most
-   * once, and never synchronously.
+   * Dispatches a call to the replica, or returns a failure if the replica has not started. `receiver` gets at most
+   * one result, and never synchronously.
    */
-  open(call: Call, timeoutMs: number, onResult: (header: Header, outcome: OperationOutcome) => void): CallId | Failure;
+  open(call: Call, timeoutMs: number, receiver: ResultReceiver): CallId | Failure;
+  /** Returns the outcome to send for the replica's result of `call`. */
+  outcomeOf(call: PipelineCall, header: Header, result: CallResult): OperationOutcome;
   cancel(id: CallId): void;
   /** Whether the request is queued in this node's applied state. */
   isWaiting(request: RequestId): boolean;
@@ -54,19 +52,6 @@ export interface PipelineDuplex extends ResultSink {
   pause(): unknown;
   resume(): unknown;
   end(): unknown;
-}
-
-interface Operation extends Ordered {
-  readonly id: number;
-  readonly call: PipelineCall;
-  /** The estimated heap of the operation, in bytes. */
-  readonly footprint: number;
-  /** The latest time to respond. It is shortly before `deadline`, when the client gives up. */
-  readonly respondBy: number;
-  readonly deadline: number;
-  /** Only `running` counts as in flight. `waiting` is an acquire that is known to be in its domain's queue. */
-  phase: 'blocked' | 'ready' | 'running' | 'waiting' | 'done';
-  callId: CallId | undefined;
 }
 
 /**
@@ -95,6 +80,9 @@ export class PipelineStream implements ScheduledStream {
   /** Set when the client has half-closed or the node is stopping. The stream then ends after its last result. */
   #ending = false;
   #ended = false;
+  readonly #onResult: ResultHandler = (operation, header, result) => {
+    this.#respond(operation, header, this.#ports.outcomeOf(operation.call, header, result));
+  };
 
   constructor(duplex: PipelineDuplex, ports: StreamPorts) {
     this.#duplex = duplex;
@@ -128,11 +116,14 @@ export class PipelineStream implements ScheduledStream {
       this.#paused = true;
       this.#duplex.pause();
     }
-    if (!this.idle) this.#ports.requestPoll();
+    // The scheduler's microtask runs first and usually starts every operation. No timer is needed then.
+    queueMicrotask(() => {
+      if (!this.idle) this.#ports.requestPoll();
+    });
     return undefined;
   }
 
-  startOne(): void {
+  startOne(now: number): void {
     const operation = this.#ready[this.#next];
     this.#next++;
     if (this.#next === this.#ready.length) {
@@ -145,14 +136,12 @@ export class PipelineStream implements ScheduledStream {
     }
     this.#running++;
     operation.phase = 'running';
-    if (isWaitable(operation.call)) {
+    if (operation.waitable) {
       this.#mayWait.add(operation);
       this.#ports.requestPoll();
     }
-    const timeoutMs = Math.max(1, operation.deadline - performance.now());
-    const callId = this.#ports.open(operation.call, timeoutMs, (header, outcome) => {
-      this.#respond(operation, header, outcome);
-    });
+    const timeoutMs = Math.max(1, operation.receivedAt + operation.timeoutMs - now);
+    const callId = this.#ports.open(operation.call, timeoutMs, operation);
     if (typeof callId === 'number') operation.callId = callId;
     else this.#respond(operation, this.#ports.header(), { type: 'failure', failure: callId });
   }
@@ -215,6 +204,7 @@ export class PipelineStream implements ScheduledStream {
 
   #problemOf(operations: readonly PipelineOperation[]): string | undefined {
     if (operations.length === 0) return operationCountProblem(0);
+    if (ascend(operations) && !operations.some(({ id }) => this.#open.has(id))) return undefined;
     const ids = new Set<number>();
     const twice = new Set<number>();
     for (const { id } of operations) {
@@ -231,34 +221,23 @@ export class PipelineStream implements ScheduledStream {
       this.#results.add(incoming.id, this.#ports.header(), { type: 'failure', failure: call });
       return;
     }
-    const waitable = isWaitable(call);
+    const timeoutMs = Math.min(incoming.timeoutMs === 0 ? DEFAULT_OPERATION_MS : incoming.timeoutMs, MAX_CALL_MS);
+    const operation = new Operation(incoming.id, call, now, timeoutMs, this.#onResult);
+    const { waitable, weight } = operation;
     if (waitable && this.#waitable >= MAX_STREAM_WAITING) {
       const text = `this stream already has ${MAX_STREAM_WAITING} acquires that may wait; let some finish, or open another stream`;
       this.#results.add(incoming.id, this.#ports.header(), { type: 'failure', failure: failure('OVERLOADED', text) });
       return;
     }
-    const footprint = OPERATION_BYTES + contentFootprint(call);
     // Small renewals, releases and withdrawals must always be accepted. The window bounds their memory.
-    if (!this.#ports.scheduler.reserve(footprint, call.type !== 'acquire' && weightOf(call) === 1)) {
+    if (!this.#ports.scheduler.reserve(operation.footprint, call.type !== 'acquire' && weight === 1)) {
       const text = 'the open pipelined operations of this node take too much memory; send fewer at a time';
       this.#results.add(incoming.id, this.#ports.header(), { type: 'failure', failure: failure('OVERLOADED', text) });
       return;
     }
-    const timeoutMs = Math.min(incoming.timeoutMs === 0 ? DEFAULT_OPERATION_MS : incoming.timeoutMs, MAX_CALL_MS);
-    const operation: Operation = {
-      id: incoming.id,
-      call,
-      footprint,
-      names: namesOf(call),
-      blockers: 0,
-      respondBy: now + timeoutMs - Math.min(RESPOND_BEFORE_DEADLINE_MS, timeoutMs / 4),
-      deadline: now + timeoutMs,
-      phase: 'ready',
-      callId: undefined,
-    };
     this.#open.set(operation.id, operation);
     if (waitable) this.#waitable++;
-    else this.#weight += weightOf(call);
+    else this.#weight += weight;
     if (this.#order.enter(operation)) this.#ready.push(operation);
     else {
       operation.phase = 'blocked';
@@ -267,7 +246,9 @@ export class PipelineStream implements ScheduledStream {
   }
 
   #timeOutIfDue(operation: Operation, now: number): void {
-    if (now < operation.respondBy) return;
+    const { receivedAt, timeoutMs } = operation;
+    // The response must leave shortly before the client gives up.
+    if (now < receivedAt + timeoutMs - Math.min(RESPOND_BEFORE_DEADLINE_MS, timeoutMs / 4)) return;
     const text =
       operation.phase === 'blocked'
         ? 'the operation timed out behind an earlier operation of its stream on the same domain'
@@ -281,14 +262,14 @@ export class PipelineStream implements ScheduledStream {
     if (operation.phase === 'running') this.#stopRunning();
     if (operation.phase !== 'waiting') {
       if (operation.phase === 'blocked') this.#blocked.delete(operation);
-      if (isWaitable(operation.call)) this.#mayWait.delete(operation);
+      if (operation.waitable) this.#mayWait.delete(operation);
       this.#release(operation);
     }
     operation.phase = 'done';
     this.#open.delete(operation.id);
     this.#ports.scheduler.unreserve(operation.footprint);
-    if (isWaitable(operation.call)) this.#waitable--;
-    else this.#weight -= weightOf(operation.call);
+    if (operation.waitable) this.#waitable--;
+    else this.#weight -= operation.weight;
     this.#results.add(operation.id, header, outcome);
     this.#ports.scheduler.enqueue(this);
   }
@@ -322,24 +303,12 @@ export class PipelineStream implements ScheduledStream {
   }
 }
 
-/** An acquire that may wait can stay open for long. It must not occupy the window, or it would block reading. */
-function isWaitable(call: PipelineCall): boolean {
-  return call.type === 'acquire' && call.waitMs > 0;
-}
-
-function weightOf(call: PipelineCall): number {
-  const elements = call.type === 'renew' ? call.leases.length : call.type === 'acquire' ? call.metadata.length : 0;
-  return 1 + Math.floor(elements / ELEMENTS_PER_OPERATION);
-}
-
-function namesOf(call: PipelineCall): readonly string[] {
-  switch (call.type) {
-    case 'acquire':
-    case 'withdraw':
-      return [call.domain];
-    case 'release':
-      return [nameOf(call.lease.domain)];
-    case 'renew':
-      return [...new Set(call.leases.map(({ domain }) => nameOf(domain)))];
+/** Whether the ids count up, as those of our own client do. They are then distinct. */
+function ascend(operations: readonly PipelineOperation[]): boolean {
+  let last = -1;
+  for (const { id } of operations) {
+    if (id <= last) return false;
+    last = id;
   }
+  return true;
 }

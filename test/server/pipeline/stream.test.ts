@@ -1,6 +1,7 @@
 /** Tests the backpressure and scheduling of pipeline streams, without a connection. */
 import { describe, expect, it } from 'vitest';
-import type { Call, Header } from '../../../src/base/api.js';
+import type { Call } from '../../../src/base/api.js';
+import type { ResultReceiver } from '../../../src/server/call-table.js';
 import { MAX_NODE_FOOTPRINT, MAX_NODE_RUNNING, StreamScheduler } from '../../../src/server/pipeline/scheduler.js';
 import { MAX_STREAM_RUNNING, PipelineStream, STREAM_WINDOW } from '../../../src/server/pipeline/stream.js';
 import { readResults } from '../../../src/wire/public/read-results.js';
@@ -15,8 +16,7 @@ const LIMITS = { minTtlMs: 3_000, maxTtlMs: 86_400_000, defaultTtlMs: 15_000 };
 
 /** A stream whose other end is this object. */
 class Bench {
-  readonly under: { readonly call: Call; readonly answered: (header: Header, outcome: OperationOutcome) => void }[] =
-    [];
+  readonly under: { readonly call: Call; readonly receiver: ResultReceiver }[] = [];
   readonly written: Buffer[] = [];
   /** Whether the connection accepts more data after a write. */
   room = true;
@@ -46,10 +46,11 @@ class Bench {
         if (!('ok' in parsed)) throw new Error(parsed.problems.join());
         return parsed.ok as PipelineCall;
       },
-      open: (call, _timeoutMs, answered) => {
-        this.under.push({ call, answered });
+      open: (call, _timeoutMs, receiver) => {
+        this.under.push({ call, receiver });
         return ++this.#id;
       },
+      outcomeOf: (_call, _header, result) => result as OperationOutcome,
       cancel: () => undefined,
       isWaiting: () => false,
       header: () => HEADER,
@@ -71,8 +72,8 @@ class Bench {
   }
 
   async answer(count: number): Promise<void> {
-    for (const { call, answered } of this.under.splice(0, count)) {
-      answered(HEADER, { type: 'answer', answer: answerTo(call) as never });
+    for (const { call, receiver } of this.under.splice(0, count)) {
+      receiver.onResult(HEADER, { type: 'answer', answer: answerTo(call), revision: HEADER.revision });
     }
     await turn();
   }
