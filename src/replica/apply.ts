@@ -2,7 +2,6 @@
 import { assert, AssertionFailed } from '../base/assert.js';
 import { revisionAt } from '../base/revision.js';
 import { apply } from '../lease/apply.js';
-import { requestFootprint } from '../lease/footprint.js';
 import type { Applied } from '../lease/types.js';
 import { entriesBetween, step } from '../raft/raft.js';
 import type { Entry, SnapshotMeta } from '../raft/types.js';
@@ -77,7 +76,7 @@ function takePending(leadership: Leadership | undefined, entry: Entry): PendingE
   if (pending.term !== entry.term)
     throw new AssertionFailed(`entry ${entry.index} of term ${entry.term} was proposed in term ${pending.term}`);
   leadership.pending.delete(entry.index);
-  if (pending.command.type === 'acquire') leadership.proposedFootprint -= requestFootprint(pending.command);
+  leadership.proposedFootprint -= pending.footprint;
   return pending;
 }
 
@@ -93,7 +92,7 @@ function afterApply(
   index: number,
 ): void {
   if (pending !== undefined) measure(context, leadership, applied, pending);
-  countFreeing(leadership, pending?.frees ?? [], -1);
+  if (pending !== undefined) countFreeing(leadership, pending.frees, -1);
   const released: (() => void)[] = [];
   for (const { lease } of applied.ended) {
     for (const resume of stopTimer(leadership.clock, lease.domain, lease.token)) released.push(resume);

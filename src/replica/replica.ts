@@ -94,9 +94,12 @@ export function createReplica(
       context.time = time;
       handle(context, watchLoop(context));
       resumeDeferred(context);
-      const ticks = events.filter((event) => event.type === 'tick');
-      for (const event of events) if (event.type !== 'tick') handleEvent(context, event);
-      if (ticks.length > 0) tick(context);
+      let ticked = false;
+      for (const event of events) {
+        if (event.type === 'tick') ticked = true;
+        else handleEvent(context, event);
+      }
+      if (ticked) tick(context);
       finishStep(context);
       const { out } = context;
       context.out = [];

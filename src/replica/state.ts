@@ -38,18 +38,16 @@ export interface ClientRequest extends Scheduled {
   readonly id: CallId;
   readonly principal: Principal;
   readonly call: ForwardableCall;
-  /** The timeout of a parked call. It is earlier than `deadline`, so that the response still reaches the client. */
-  readonly respondBy: number;
-  /** The timeout while a leader has the call. For a long poll, it is slightly later than `respondBy`. */
-  readonly giveUpAt: number;
-  readonly deadline: number;
-  /** The end of the long poll, when a waiting acquire gets `queued`. Forwarding the call again does not extend it. */
-  readonly holdUntil: number;
+  /** The client gives up `timeoutMs` after this time. `requests/deadlines.ts` derives the call's timeouts from both. */
+  readonly acceptedAt: number;
+  readonly timeoutMs: number;
   /** The heap that the call takes, in bytes. */
   readonly footprint: number;
   /** True once an earlier attempt may have reached a log. Every later failure then has the outcome `unknown`. */
   attempted: boolean;
+  /** Where the call is. It is `new` only until it is first routed, in the step that accepts it. */
   at:
+    | { readonly type: 'new' }
     | {
         readonly type: 'parked';
         readonly since: number;
@@ -95,6 +93,8 @@ export interface PendingEntry {
   readonly resume: (() => void) | undefined;
   /** One name for each domain or slot that the entry may free; see `waiters/skip.ts`. */
   readonly frees: readonly Domain[];
+  /** Its part of `Leadership.proposedFootprint`. */
+  readonly footprint: number;
 }
 
 /** The leader's state for one term. It is discarded at step-down, so a re-elected node cannot use outdated timers. */

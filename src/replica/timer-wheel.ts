@@ -2,17 +2,20 @@
  * A timer wheel with buckets of 20 ms. Adding, moving and removing an item take constant time, and a removed item
  * leaves nothing behind.
  */
+import { LinkedList, type ListEntry } from '../base/collections/linked-list.js';
 
-/** An item of a timer wheel. Only the functions of this file modify `dueAt`. */
+/** An item of a timer wheel. Only the functions of this file modify these fields. */
 export interface Scheduled {
   /** Monotonic milliseconds; Infinity while the item is not scheduled. */
   dueAt: number;
+  /** Its entry in a bucket; undefined while the item is not scheduled. */
+  bucketEntry: ListEntry | undefined;
 }
 
 /** Items grouped by due time. An item is in at most one wheel. */
 export interface TimerWheel<T extends Scheduled> {
   /** The non-empty buckets, by number. */
-  readonly buckets: Map<number, Set<T>>;
+  readonly buckets: Map<number, LinkedList<T>>;
   /** All buckets below this number are empty. */
   first: number;
 }
@@ -38,16 +41,21 @@ export function setDue<T extends Scheduled>(wheel: TimerWheel<T>, item: T, at: n
   item.dueAt = at;
   if (bucket === Infinity) return;
   wheel.first = wheel.buckets.size === 0 ? bucket : Math.min(wheel.first, bucket);
-  const items = wheel.buckets.get(bucket);
-  if (items === undefined) wheel.buckets.set(bucket, new Set([item]));
-  else items.add(item);
+  let items = wheel.buckets.get(bucket);
+  if (items === undefined) {
+    items = new LinkedList();
+    wheel.buckets.set(bucket, items);
+  }
+  item.bucketEntry = items.add(item);
 }
 
 /** Removes `item` if it is scheduled. */
 export function dropDue<T extends Scheduled>(wheel: TimerWheel<T>, item: T): void {
+  if (item.bucketEntry === undefined) return;
+  item.bucketEntry.remove();
+  item.bucketEntry = undefined;
   const bucket = bucketOf(item.dueAt);
-  const items = wheel.buckets.get(bucket);
-  if (items?.delete(item) === true && items.size === 0) wheel.buckets.delete(bucket);
+  if (wheel.buckets.get(bucket)?.empty === true) wheel.buckets.delete(bucket);
   item.dueAt = Infinity;
 }
 
@@ -56,7 +64,8 @@ export function takeDue<T extends Scheduled>(wheel: TimerWheel<T>, now: number, 
   const taken: T[] = [];
   const last = Math.floor(now / BUCKET_MS);
   for (; wheel.buckets.size > 0 && wheel.first <= last; wheel.first++) {
-    for (const item of wheel.buckets.get(wheel.first) ?? []) {
+    const items = wheel.buckets.get(wheel.first);
+    for (let item = items?.first; item !== undefined; item = items?.first) {
       if (taken.length === limit) return taken;
       dropDue(wheel, item);
       taken.push(item);

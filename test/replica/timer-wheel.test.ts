@@ -8,7 +8,7 @@ interface Item extends Scheduled {
 }
 
 function items(count: number): Item[] {
-  return Array.from({ length: count }, (_, name) => ({ name, dueAt: Infinity }));
+  return Array.from({ length: count }, (_, name) => ({ name, dueAt: Infinity, bucketEntry: undefined }));
 }
 
 describe('a timer wheel', () => {
@@ -48,8 +48,8 @@ describe('a timer wheel', () => {
           }
           for (const item of all) expect(item.dueAt).toBe(due.get(item) ?? Infinity);
         }
-        expect([...list.buckets.values()].reduce((sum, step) => sum + step.size, 0)).toBe(due.size);
-        expect([...list.buckets.values()].every((step) => step.size > 0)).toBe(true);
+        expect([...list.buckets.values()].reduce((sum, step) => sum + step.values().length, 0)).toBe(due.size);
+        expect([...list.buckets.values()].every((step) => !step.empty)).toBe(true);
       }),
     );
   });

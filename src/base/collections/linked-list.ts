@@ -33,6 +33,11 @@ export class LinkedList<T extends object> {
     return this.#head.next === this.#head;
   }
 
+  /** The oldest value. */
+  get first(): T | undefined {
+    return this.#head.next.value;
+  }
+
   /** Adds `value` at the end. */
   add(value: T): ListEntry {
     const link = new Link(value);

@@ -40,7 +40,7 @@ export function settleCoolDowns(context: Context, leadership: Leadership, applie
 function startCoolDownTimer({ coolDownTimers, coolDownsDue }: Leadership, coolDown: CoolDown, from: number): void {
   const { domain, ms } = coolDown;
   assert(!coolDownTimers.has(domain), () => `domain ${domain} already has a cool-down timer`);
-  const begun: CoolDownTimer = { coolDown, until: from + ms, dueAt: Infinity };
+  const begun: CoolDownTimer = { coolDown, until: from + ms, dueAt: Infinity, bucketEntry: undefined };
   coolDownTimers.set(domain, begun);
   setDue(coolDownsDue, begun, begun.until);
 }

@@ -137,6 +137,7 @@ function renewOne(
  * Proposes the needed ClearCheckpoints in batches. Called at the end of each step, which also retries rejected ones.
  */
 export function proposeClearCheckpoints(context: Context, leadership: Leadership): void {
+  if (leadership.clearsWanted.length === 0) return;
   const wanted = leadership.clearsWanted.splice(0).filter((timer) => timer.live);
   for (const batch of batches(wanted, ({ domain }) => 40 + domain.length)) {
     const leases = batch.map(({ domain, token }) => ({ domain, token }));

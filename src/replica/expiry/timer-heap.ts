@@ -14,6 +14,8 @@ export interface Queued {
 /** Items ordered by due time. An item is in at most one heap. */
 export class TimerHeap<T extends Queued> {
   readonly #items: T[] = [];
+  /** The `queuedAt` of each item. Comparing neighbours in this array touches far less memory than reading the items. */
+  readonly #keys: number[] = [];
 
   /** The item that is due first. */
   get first(): T | undefined {
@@ -32,32 +34,34 @@ export class TimerHeap<T extends Queued> {
     if (position === NOT_QUEUED) return;
     item.position = NOT_QUEUED;
     const last = this.#items.pop();
+    this.#keys.pop();
     if (last !== undefined && last !== item) this.#settle(last, position);
   }
 
   /** Stores `item` at index `from`, or as far below or above it as the heap order requires. */
   #settle(item: T, from: number): void {
-    const items = this.#items;
+    const keys = this.#keys;
+    const key = item.queuedAt;
     let index = from;
-    for (let left = 2 * index + 1; left < items.length; left = 2 * index + 1) {
-      const rightIsEarlier = left + 1 < items.length && (items[left + 1]?.queuedAt ?? 0) < (items[left]?.queuedAt ?? 0);
-      const child = items[rightIsEarlier ? left + 1 : left];
-      if (child === undefined || child.queuedAt >= item.queuedAt) break;
+    for (let left = 2 * index + 1; left < keys.length; left = 2 * index + 1) {
+      const child = left + 1 < keys.length && (keys[left + 1] ?? 0) < (keys[left] ?? 0) ? left + 1 : left;
+      if ((keys[child] ?? 0) >= key) break;
       index = this.#move(child, index);
     }
-    while (index > 0) {
-      const parent = items[(index - 1) >> 1];
-      if (parent === undefined || parent.queuedAt <= item.queuedAt) break;
-      index = this.#move(parent, index);
-    }
-    this.#move(item, index);
+    while (index > 0 && (keys[(index - 1) >> 1] ?? 0) > key) index = this.#move((index - 1) >> 1, index);
+    this.#store(item, key, index);
   }
 
-  /** Returns the item's previous position. */
-  #move(item: T, to: number): number {
-    const { position } = item;
-    this.#items[to] = item;
-    item.position = to;
-    return position;
+  /** Returns `from`, which is then free. */
+  #move(from: number, to: number): number {
+    const item = this.#items[from];
+    if (item !== undefined) this.#store(item, this.#keys[from] ?? 0, to);
+    return from;
+  }
+
+  #store(item: T, key: number, index: number): void {
+    this.#items[index] = item;
+    this.#keys[index] = key;
+    item.position = index;
   }
 }

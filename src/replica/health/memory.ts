@@ -70,6 +70,8 @@ export function overCallLimit(context: Context, call: Call, bytes: number): stri
     const what = bulk.type === 'renew' ? 'leases' : 'metadata pairs';
     return `the large open calls at node ${node} have ${context.bulkElements[bulk.type]} ${what}; the limit is ${MAX_BULK_ELEMENTS}`;
   }
+  // Every kind of call gets at least this share. Finding the exact one takes a lookup of the request id.
+  if (context.callFootprint + bytes <= Math.floor(context.callLimitBytes * ACQUIRE_SHARE)) return undefined;
   const limit = Math.floor(context.callLimitBytes * shareOf(context, call));
   if (context.callFootprint + bytes <= limit) return undefined;
   return `the open calls at node ${node} take ${context.callFootprint} bytes of memory, and the limit for this kind of call is ${limit}`;

@@ -4,7 +4,7 @@
  * gets the result of an entry only if both the index and the term match its proposal.
  */
 import type { GetAnswer, ListAnswer } from '../../base/api.js';
-import { assert } from '../../base/assert.js';
+import { assert, AssertionFailed } from '../../base/assert.js';
 import { nameOf } from '../../base/domain.js';
 import type { Domain } from '../../base/ids.js';
 import { differenceOf } from '../../lease/acquire.js';
@@ -23,10 +23,10 @@ import { type Context, type Leadership, type PendingEntry, type LeaderRequest } 
 import { startLongPoll } from '../waiters/queue.js';
 import { waitersToSkip } from '../waiters/skip.js';
 import { getResponse, listResponse } from './local-responses.js';
-import { bulkOf, callCost, pace, type PacedQueue, readCost } from './pacing.js';
+import { bulkOf, callCost, charge, hasBudget, pace, type PacedQueue, readCost } from './pacing.js';
 import { acquireBytes, acquireCommand, ownerOf, tryPropose } from './propose.js';
-import { respond, respondGranted, respondWithResult, reject, rejectReuse } from './respond.js';
-import { belongsToOther, leaseState, renewedState } from './views.js';
+import { respond, respondGranted, respondToAcquire, respondWithResult, reject, rejectReuse } from './respond.js';
+import { belongsToOther, leaseState, leaseView, renewedState } from './views.js';
 
 /** Accepts a request. It gets exactly one result through `context.completed`, unless it is cancelled. */
 export function serve(context: Context, leadership: Leadership, request: LeaderRequest): void {
@@ -56,11 +56,17 @@ export function returnRequests(context: Context, leadership: Leadership): void {
 
 /** Starts a call now, or in a later step if too many have arrived at once. */
 function start(context: Context, leadership: Leadership, request: LeaderRequest): void {
-  pace(queueFor(leadership, request), request.arrivedAt, () => {
-    if (request.done) return 1;
-    startNow(context, leadership, request);
-    return callCost(request.call);
-  });
+  const queue = queueFor(leadership, request);
+  // Nearly every call starts at once, and then needs no closure.
+  if (hasBudget(queue)) charge(queue, startUnlessDone(context, leadership, request));
+  else pace(queue, request.arrivedAt, () => startUnlessDone(context, leadership, request));
+}
+
+/** Returns the cost. */
+function startUnlessDone(context: Context, leadership: Leadership, request: LeaderRequest): number {
+  if (request.done) return 1;
+  startNow(context, leadership, request);
+  return callCost(request.call);
 }
 
 function queueFor(leadership: Leadership, { call }: LeaderRequest): PacedQueue {
@@ -163,7 +169,7 @@ function startNow(context: Context, leadership: Leadership, request: LeaderReque
 /** Starts an acquire, or restarts it after the Expire or EndWait that it waited for is applied. */
 export function startAcquire(context: Context, leadership: Leadership, request: LeaderRequest): void {
   const { call } = request;
-  assert(call.type === 'acquire', () => `expected an acquire, got ${call.type}`);
+  if (call.type !== 'acquire') throw new AssertionFailed(`expected an acquire, got ${call.type}`);
   if (deferForEndWait(context, leadership, request)) return;
   const known = findRequest(context.lease, call.requestId);
   const command = acquireCommand(context, request, call);
@@ -274,7 +280,11 @@ export function respondToEntry(context: Context, leadership: Leadership, entry: 
   const { result } = applied;
   // Another Acquire of this id may have been in flight when its EndWait was proposed. The EndWait revokes that grant.
   if (result.type === 'granted' && deferForEndWait(context, leadership, request)) return;
-  if (result.type === 'granted') respondGranted(context, leadership, request, result.lease);
+  // The timer of a lease that this entry granted already counts from the call's arrival or later. No Checkpoint or Expire
+  // of that lease can exist yet, so the response has nothing to renew or to wait for.
+  if (result.type === 'granted' && result.lease === applied.granted[0])
+    respondToAcquire(context, request, { type: 'granted', lease: leaseView(result.lease) });
+  else if (result.type === 'granted') respondGranted(context, leadership, request, result.lease);
   else if (result.type === 'queued') startLongPoll(context, leadership, request, result.waiter);
   else respondWithResult(context, request, result);
 }

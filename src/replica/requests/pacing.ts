@@ -29,8 +29,18 @@ export function createPacedQueue(budget: number): PacedQueue {
 
 /** Runs `task` now if the budget allows it, and otherwise in a later step. `sinceMs` is when its call arrived. */
 export function pace(queue: PacedQueue, sinceMs: number, task: Task): void {
-  if (queue.left > 0 && queue.waiting.length === 0) spend(queue, task);
+  if (hasBudget(queue)) charge(queue, task());
   else push(queue.waiting, { task, sinceMs });
+}
+
+/** Whether a new task may run in this step. */
+export function hasBudget(queue: PacedQueue): boolean {
+  return queue.left > 0 && queue.waiting.length === 0;
+}
+
+/** Subtracts the cost of a finished task from the budget. */
+export function charge(queue: PacedQueue, cost: number): void {
+  queue.left -= cost;
 }
 
 /** Renews the budget and runs waiting tasks. Called at the start of a step. */
@@ -40,7 +50,7 @@ export function resumePaced(queue: PacedQueue): void {
   while (queue.left > 0) {
     const next = shift(queue.waiting);
     if (next === undefined) return;
-    spend(queue, next.task);
+    charge(queue, next.task());
   }
 }
 
@@ -70,10 +80,4 @@ export function readCost(answer: GetAnswer | ListAnswer): number {
 
 function metadataCost(metadata: LeaseView['metadata']): number {
   return metadata.reduce((sum, [key, value]) => sum + 4 + (key.length + value.length) / 100, 0);
-}
-
-function spend(queue: PacedQueue, task: Task): void {
-  // A task may run further tasks, so the budget is read after it.
-  const cost = task();
-  queue.left -= cost;
 }

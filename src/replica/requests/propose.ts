@@ -29,10 +29,12 @@ export function tryPropose(
   assert(effects.length === 1 && effect !== undefined, 'a proposal has one immediate effect');
   if (effect.type === 'proposed') {
     request.proposed = true;
-    if (command.type === 'acquire') leadership.proposedFootprint += requestFootprint(command);
+    const footprint = command.type === 'acquire' ? requestFootprint(command) : 0;
+    leadership.proposedFootprint += footprint;
     const frees = freedBy(command);
     const at = context.time.nowMs;
-    leadership.pending.set(effect.index, { term: effect.term, command, at, request, resume: undefined, frees });
+    const { index, term } = effect;
+    leadership.pending.set(index, { term, command, at, request, resume: undefined, frees, footprint });
     context.meter?.proposed();
     countFreeing(leadership, frees, 1);
   }
@@ -95,7 +97,8 @@ export function proposeInternal(
   const payload = context.codec.encode(command);
   const [effect] = step(context.raft, { type: 'propose', payload, onlyInTerm: leadership.term, exempt });
   if (effect?.type !== 'proposed') return undefined;
-  const entry: PendingEntry = { term: effect.term, command, at: context.time.nowMs, request: undefined, resume, frees };
+  const at = context.time.nowMs;
+  const entry: PendingEntry = { term: effect.term, command, at, request: undefined, resume, frees, footprint: 0 };
   leadership.pending.set(effect.index, entry);
   context.meter?.proposed();
   countFreeing(leadership, frees, 1);

@@ -7,19 +7,14 @@ import type { Call, ForwardableCall } from '../../base/api.js';
 import { assert, AssertionFailed } from '../../base/assert.js';
 import { failure, type Failure, type Reason } from '../../base/errors.js';
 import type { NodeId } from '../../base/ids.js';
-import {
-  ACQUIRE_SHARE,
-  RESPOND_BEFORE_DEADLINE_MS,
-  MAX_PARKED_MS,
-  MAX_LONG_POLL_MS,
-  MEMBER_CHANGE_POLL_MS,
-} from '../../base/limits.js';
+import { ACQUIRE_SHARE, MAX_PARKED_MS } from '../../base/limits.js';
 import { revisionAt } from '../../base/revision.js';
 import { commitIndex, isMember, lastIndex, leaderOf } from '../../raft/view.js';
 import { callFootprint, countCall, overCallLimit } from '../health/memory.js';
-import { type Context, type ClientRequest, failed, type LeaderRequest } from '../state.js';
+import { type Context, type ClientRequest, failed, type Leadership, type LeaderRequest } from '../state.js';
 import { dropDue, setDue, takeDue } from '../timer-wheel.js';
 import type { CallId, CallResult, Event } from '../types.js';
+import { clientDeadline, giveUpAt, holdUntil, respondBy } from './deadlines.js';
 import { serve } from './dispatch.js';
 import { headerOf } from './header.js';
 import { takeLocalRead } from './local-reads.js';
@@ -29,11 +24,7 @@ import { abandon } from './respond.js';
 /** The delay before a call is forwarded again after `notLeader` or a lost forwarding stream, in milliseconds. */
 const RETRY_FORWARD_MS = 20;
 
-/**
- * The leader may keep a long poll open until `respondBy`, when other calls time out. Its response then still has to
- * reach this node. Such a call therefore times out later, by this fraction of the margin before its deadline.
- */
-const LONG_POLL_MARGIN = 0.4;
+const NEW = { type: 'new' } as const;
 
 /** Calls that a node never retries. After an unknown outcome, the operator should inspect the cluster first. */
 const OPERATOR_CALLS: ReadonlySet<Call['type']> = new Set(['forceRelease', 'transferLeadership', 'changeLimits']);
@@ -58,33 +49,26 @@ export function acceptCall(context: Context, event: Extract<Event, { type: 'call
     fail(context, id, 'OVERLOADED', overloaded, 'not-done');
     return;
   }
-  const { nowMs } = context.time;
-  const marginMs = Math.min(RESPOND_BEFORE_DEADLINE_MS, timeoutMs / 4);
-  const respondBy = nowMs + timeoutMs - marginMs;
   const clientRequest: ClientRequest = {
     id,
     principal,
     call: withSeenRevision(context, call as ForwardableCall),
-    respondBy,
-    giveUpAt:
-      call.type === 'acquire' || call.type === 'changeMembers' ? respondBy + marginMs * LONG_POLL_MARGIN : respondBy,
-    deadline: nowMs + timeoutMs,
-    holdUntil: holdUntil(call, nowMs, respondBy),
+    acceptedAt: context.time.nowMs,
+    timeoutMs,
     footprint,
     attempted: false,
-    at: { type: 'parked', since: nowMs, notBefore: nowMs },
+    at: NEW,
     dueAt: Infinity,
+    bucketEntry: undefined,
   };
   context.calls.set(id, clientRequest);
   countCall(context, clientRequest, 1);
-  context.parked++;
-  route(context, clientRequest);
-}
-
-/** Returns the end of the long poll for a queued acquire or a membership change. Other calls have no long poll. */
-function holdUntil(call: Call, now: number, respondBy: number): number {
-  if (call.type === 'changeMembers') return Math.min(now + MEMBER_CHANGE_POLL_MS, respondBy);
-  return call.type === 'acquire' ? Math.min(now + call.ttlMs / 2, now + MAX_LONG_POLL_MS, respondBy) : now;
+  if (context.leadership === undefined) {
+    park(context, clientRequest, context.time.nowMs);
+    return;
+  }
+  serveHere(context, context.leadership, clientRequest);
+  schedule(context, clientRequest);
 }
 
 /**
@@ -99,15 +83,43 @@ function withSeenRevision(context: Context, call: ForwardableCall): ForwardableC
 /** Sends a parked call to the leader, or leaves it parked if the limits allow that. */
 export function route(context: Context, clientRequest: ClientRequest): void {
   forwardOrPark(context, clientRequest);
+  schedule(context, clientRequest);
+}
+
+/** Parks a call and routes it. It is not forwarded before `notBefore`. */
+function park(context: Context, clientRequest: ClientRequest, notBefore: number): void {
+  clientRequest.at = { type: 'parked', since: context.time.nowMs, notBefore };
+  context.parked++;
+  route(context, clientRequest);
+}
+
+/** Schedules the next timeout or retry of a call, unless it has ended. */
+function schedule(context: Context, clientRequest: ClientRequest): void {
   if (context.calls.get(clientRequest.id) === clientRequest)
     setDue(context.callsDue, clientRequest, nextDueAt(clientRequest, context.time.nowMs));
 }
 
-/** Returns the time of the call's next timeout or retry. */
-function nextDueAt({ at, respondBy, giveUpAt }: ClientRequest, now: number): number {
-  if (at.type !== 'parked') return giveUpAt;
-  const until = Math.min(respondBy, at.since + MAX_PARKED_MS);
+function nextDueAt(clientRequest: ClientRequest, now: number): number {
+  const { at } = clientRequest;
+  if (at.type !== 'parked') return giveUpAt(clientRequest);
+  const until = Math.min(respondBy(clientRequest), at.since + MAX_PARKED_MS);
   return at.notBefore > now ? Math.min(at.notBefore, until) : until;
+}
+
+/** Passes a call to this node's own leadership. */
+function serveHere(context: Context, leadership: Leadership, clientRequest: ClientRequest): void {
+  const request: LeaderRequest = {
+    origin: { type: 'own', id: clientRequest.id },
+    principal: clientRequest.principal,
+    call: clientRequest.call,
+    arrivedAt: context.time.nowMs,
+    lastIndexAtArrival: lastIndex(context.raft),
+    holdUntil: holdUntil(clientRequest),
+    proposed: false,
+    done: false,
+  };
+  clientRequest.at = { type: 'served', request };
+  serve(context, leadership, request);
 }
 
 function forwardOrPark(context: Context, clientRequest: ClientRequest): void {
@@ -116,19 +128,8 @@ function forwardOrPark(context: Context, clientRequest: ClientRequest): void {
   const { nowMs } = context.time;
   const { leadership } = context;
   if (leadership !== undefined) {
-    const request: LeaderRequest = {
-      origin: { type: 'own', id: clientRequest.id },
-      principal: clientRequest.principal,
-      call: clientRequest.call,
-      arrivedAt: nowMs,
-      lastIndexAtArrival: lastIndex(context.raft),
-      holdUntil: clientRequest.holdUntil,
-      proposed: false,
-      done: false,
-    };
     context.parked--;
-    clientRequest.at = { type: 'served', request };
-    serve(context, leadership, request);
+    serveHere(context, leadership, clientRequest);
     return;
   }
   const leader = leaderOf(context.raft);
@@ -142,8 +143,8 @@ function forwardOrPark(context: Context, clientRequest: ClientRequest): void {
       id,
       term: context.raft.hard.term,
       principal,
-      timeoutMs: Math.max(1, clientRequest.deadline - nowMs),
-      holdMs: Math.max(0, clientRequest.holdUntil - nowMs),
+      timeoutMs: Math.max(1, clientDeadline(clientRequest) - nowMs),
+      holdMs: Math.max(0, holdUntil(clientRequest) - nowMs),
       call,
     });
     return;
@@ -151,7 +152,7 @@ function forwardOrPark(context: Context, clientRequest: ClientRequest): void {
   if (leader === undefined && !isMember(context.raft)) {
     // No leader will contact a node that is not a member, so parking the call is pointless.
     const { node } = context.options.self;
-    finish(context, clientRequest.id);
+    finish(context, clientRequest);
     const outcome = clientRequest.attempted ? 'unknown' : 'not-done';
     fail(
       context,
@@ -165,7 +166,7 @@ function forwardOrPark(context: Context, clientRequest: ClientRequest): void {
   const { maxHeldCalls } = context.options;
   const most = clientRequest.call.type === 'acquire' ? Math.ceil(maxHeldCalls * ACQUIRE_SHARE) : maxHeldCalls;
   if (context.parked > most) {
-    finish(context, clientRequest.id);
+    finish(context, clientRequest);
     fail(
       context,
       clientRequest.id,
@@ -217,7 +218,7 @@ function reroute(context: Context, clientRequest: ClientRequest, outcome: Failur
   assert(clientRequest.at.type !== 'parked', () => `call ${clientRequest.id} is rerouted while it is parked`);
   if (outcome === 'unknown') clientRequest.attempted = true;
   if (OPERATOR_CALLS.has(clientRequest.call.type)) {
-    finish(context, clientRequest.id);
+    finish(context, clientRequest);
     fail(
       context,
       clientRequest.id,
@@ -227,9 +228,7 @@ function reroute(context: Context, clientRequest: ClientRequest, outcome: Failur
     );
     return;
   }
-  clientRequest.at = { type: 'parked', since: context.time.nowMs, notBefore };
-  context.parked++;
-  route(context, clientRequest);
+  park(context, clientRequest, notBefore);
 }
 
 /** Drops a call without a response, and cancels it at the leader. */
@@ -237,7 +236,7 @@ export function cancelCall(context: Context, id: CallId): void {
   context.localReads.open.delete(id);
   const clientRequest = context.calls.get(id);
   if (clientRequest === undefined) return;
-  finish(context, id);
+  finish(context, clientRequest);
   if (clientRequest.at.type === 'forwarded') context.out.push({ type: 'forwardCancel', to: clientRequest.at.to, id });
   if (clientRequest.at.type === 'served') abandon(context, clientRequest.at.request);
 }
@@ -248,7 +247,7 @@ export function scanCalls(context: Context): void {
   for (const clientRequest of takeDue(context.callsDue, nowMs, Infinity)) {
     const { at } = clientRequest;
     const parkedTooLong = at.type === 'parked' && nowMs - at.since >= MAX_PARKED_MS;
-    if (nowMs >= (at.type === 'parked' ? clientRequest.respondBy : clientRequest.giveUpAt) || parkedTooLong) {
+    if (nowMs >= (at.type === 'parked' ? respondBy(clientRequest) : giveUpAt(clientRequest)) || parkedTooLong) {
       const mayBeInLog = at.type === 'forwarded' || (at.type === 'served' && at.request.proposed);
       const outcome = clientRequest.attempted || mayBeInLog ? 'unknown' : 'not-done';
       cancelCall(context, clientRequest.id);
@@ -289,17 +288,15 @@ function respondToOwnClient(context: Context, id: CallId, result: CallResult): v
 
 /** Sends a call's result. A failure gets the outcome `unknown` if an earlier attempt may have reached a log. */
 function conclude(context: Context, clientRequest: ClientRequest, result: CallResult): void {
-  finish(context, clientRequest.id);
+  finish(context, clientRequest);
   if (result.type === 'failure' && clientRequest.attempted)
     deliver(context, clientRequest.id, failed({ ...result.failure, outcome: 'unknown' }));
   else deliver(context, clientRequest.id, result);
 }
 
-function finish(context: Context, id: CallId): void {
-  const clientRequest = context.calls.get(id);
-  if (clientRequest === undefined) return;
+function finish(context: Context, clientRequest: ClientRequest): void {
+  if (!context.calls.delete(clientRequest.id)) return;
   if (clientRequest.at.type === 'parked') context.parked--;
-  context.calls.delete(id);
   countCall(context, clientRequest, -1);
   dropDue(context.callsDue, clientRequest);
 }

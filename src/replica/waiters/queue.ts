@@ -157,7 +157,7 @@ function whenConfirmed(
  */
 function offer(context: Context, leadership: Leadership, name: Domain): void {
   const { tracked, unoffered } = leadership.waits;
-  unoffered.delete(name);
+  if (unoffered.size > 0) unoffered.delete(name);
   const queue = queueOf(context.lease, name);
   if (queue.length === 0 || context.lease.holding || firstFree(context.lease, name) === undefined) return;
   for (const { requestId } of queue) {

@@ -37,6 +37,7 @@ function createTracked(
     offered: undefined,
     ending: undefined,
     dueAt: Infinity,
+    bucketEntry: undefined,
   };
   tracked.set(requestId, trackedWaiter);
   reschedule(context, leadership, trackedWaiter);

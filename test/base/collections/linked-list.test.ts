@@ -20,6 +20,7 @@ test('a linked list behaves like a Set', () => {
           leaving[1].remove();
         }
         expect([list.empty, list.values()]).toEqual([model.size === 0, [...model]]);
+        expect(list.first).toBe([...model][0]);
       }
     }),
   );
