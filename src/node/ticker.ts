@@ -46,7 +46,8 @@ export function startTicker(replica: SleepingReplica, { now, dispatch, fired }: 
 
   function fire(): void {
     const lateMs = Math.max(0, now() - dueAt);
-    setTimer(now() + tickMs);
+    // The tick's step sets the next timer. Node.js would wake up for one that is set here, even after it is cleared.
+    dueAt = now() + tickMs;
     fired(lateMs);
     if (lateMs > LATE_MS) setImmediate(dispatch, { type: 'tick' });
     else dispatch({ type: 'tick' });
@@ -56,14 +57,15 @@ export function startTicker(replica: SleepingReplica, { now, dispatch, fired }: 
     if (asleep) replica.skipIdleTicks(time.nowMs);
     const effects = replica.step(time, events);
     const idleMs = replica.idleMs();
+    const ticked = events.some(({ type }) => type === 'tick');
     if (asleep || idleMs > 0) {
       // A woken node resumes its own phase. Followers that wake together would otherwise campaign at the same instant.
       const nextTickMs = (context.lastTickAt ?? time.nowMs) + tickMs - time.nowMs;
       // The time counts from the start of the step, so that a slow step does not postpone the tick.
       const at = time.nowMs + Math.max(idleMs, nextTickMs, 0) + ROUNDING_MS;
       // Only a tick postpones the timer. A steady stream of other events could otherwise prevent all ticks.
-      if (at < dueAt - ROUNDING_MS || events.some(({ type }) => type === 'tick')) setTimer(at);
-    }
+      if (at < dueAt - ROUNDING_MS || ticked) setTimer(at);
+    } else if (ticked) setTimer(dueAt);
     asleep = idleMs > 0;
     return effects;
   };

@@ -120,6 +120,16 @@ describe('a sleeping replica', () => {
     expect(driven.delays.at(-1)).toBeGreaterThan(250);
   });
 
+  it('sets one timer for each tick, because Node.js also wakes up for a cleared one', async () => {
+    const driven = await drive('follower', true);
+    hearFor(3, driven);
+    const before = driven.delays.length;
+    const timers = vi.spyOn(globalThis, 'setTimeout');
+    hearFor(20, driven);
+    expect(timers).toHaveBeenCalledTimes(driven.delays.length - before);
+    timers.mockRestore();
+  });
+
   it('gets no tick after the ticker stops', async () => {
     const driven = await drive('follower', true);
     hearFor(3, driven);
