@@ -79,6 +79,8 @@ export type BootstrapEffect =
 /** One member's bootstrap state machine. */
 export interface Bootstrap {
   step(time: Time, events: readonly BootstrapEvent[]): BootstrapEffect[];
+  /** Whether ticks have no effect until the next other event. */
+  idle(): boolean;
 }
 
 interface Peer {
@@ -133,6 +135,7 @@ export function createBootstrap(options: BootstrapOptions): Bootstrap {
       machine.out = [];
       return out;
     },
+    idle: () => machine.state.type === 'member' && machine.peers.every((each) => each.response?.genesis !== undefined),
   };
 }
 

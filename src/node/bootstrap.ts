@@ -21,13 +21,15 @@ const TICK_MS = 50;
 
 /**
  * Connects the bootstrap state machine to the peer port and the data directory. The driver runs for the lifetime of the
- * node, because peers with an empty data directory may send bootstrap requests at any time.
+ * node, because peers with an empty data directory may send bootstrap requests at any time. It ticks only while the
+ * state machine has work, so that it does not wake an idle node.
  */
 export class BootstrapDriver {
   readonly #machine: Bootstrap;
   readonly #ports: BootstrapPorts;
   readonly #pending = new Map<number, (response: FormResponse) => void>();
   #lastRequestId = 0;
+  #running = false;
   #timer: NodeJS.Timeout | undefined;
 
   constructor(machine: Bootstrap, ports: BootstrapPorts) {
@@ -36,15 +38,13 @@ export class BootstrapDriver {
   }
 
   start(): void {
-    this.#timer = setInterval(() => {
-      this.#step({ type: 'tick' });
-    }, TICK_MS);
+    this.#running = true;
     this.#step({ type: 'tick' });
   }
 
   stop(): void {
-    clearInterval(this.#timer);
-    this.#timer = undefined;
+    this.#running = false;
+    this.#updateTimer();
   }
 
   /** Responds to a peer's bootstrap request. */
@@ -63,6 +63,18 @@ export class BootstrapDriver {
 
   #step(event: BootstrapEvent): void {
     for (const effect of this.#machine.step(this.#ports.time(), [event])) this.#perform(effect);
+    this.#updateTimer();
+  }
+
+  #updateTimer(): void {
+    if (this.#running && !this.#machine.idle()) {
+      this.#timer ??= setInterval(() => {
+        this.#step({ type: 'tick' });
+      }, TICK_MS);
+    } else {
+      clearInterval(this.#timer);
+      this.#timer = undefined;
+    }
   }
 
   #perform(effect: BootstrapEffect): void {
@@ -71,10 +83,10 @@ export class BootstrapDriver {
         const { peer, request } = effect;
         this.#ports.ask(peer, request, REQUEST_TIMEOUT_MS).then(
           (response) => {
-            if (this.#timer !== undefined) this.#step({ type: 'answered', peer, response });
+            if (this.#running) this.#step({ type: 'answered', peer, response });
           },
           () => {
-            if (this.#timer !== undefined) this.#step({ type: 'unreachable', peer });
+            if (this.#running) this.#step({ type: 'unreachable', peer });
           },
         );
         return;
