@@ -1,5 +1,5 @@
 /** Applies committed entries. A leader then responds to the requests for which it proposed them in its current term. */
-import { assert, AssertionFailed } from '../base/assert.js';
+import { assert, violation } from '../base/assert.js';
 import { revisionAt } from '../base/revision.js';
 import { apply } from '../lease/apply.js';
 import type { Applied } from '../lease/types.js';
@@ -48,8 +48,7 @@ export function restore(context: Context, meta: SnapshotMeta): void {
 }
 
 function applyEntry(context: Context, entry: Entry): void {
-  if (entry.index !== context.applied + 1)
-    throw new AssertionFailed(`entry ${entry.index} follows applied ${context.applied}`);
+  if (entry.index !== context.applied + 1) throw violation`entry ${entry.index} follows applied ${context.applied}`;
   const { leadership } = context;
   const pending = takePending(leadership, entry);
   const command = entry.kind === 'command' ? (pending?.command ?? context.codec.decode(entry.payload)) : undefined;
@@ -64,7 +63,7 @@ function applyEntry(context: Context, entry: Entry): void {
   if (leadership === undefined) return;
   if (leadership.ready !== undefined) afterApply(context, leadership, applied, pending, entry.index);
   else if (entry.term === leadership.term) {
-    if (entry.kind !== 'noop') throw new AssertionFailed(`the first entry of term ${entry.term} is a ${entry.kind}`);
+    if (entry.kind !== 'noop') throw violation`the first entry of term ${entry.term} is a ${entry.kind}`;
     becomeReady(context, leadership);
   }
   audit(context, command, applied, revision);
@@ -74,7 +73,7 @@ function takePending(leadership: Leadership | undefined, entry: Entry): PendingE
   const pending = leadership?.pending.get(entry.index);
   if (leadership === undefined || pending === undefined) return undefined;
   if (pending.term !== entry.term)
-    throw new AssertionFailed(`entry ${entry.index} of term ${entry.term} was proposed in term ${pending.term}`);
+    throw violation`entry ${entry.index} of term ${entry.term} was proposed in term ${pending.term}`;
   leadership.pending.delete(entry.index);
   leadership.proposedFootprint -= pending.footprint;
   return pending;
@@ -106,8 +105,7 @@ function afterApply(
   if (pending !== undefined) {
     const { command } = pending;
     if (command.type === 'expire' || command.type === 'checkpoint') leadership.leasesInFlight -= command.leases.length;
-    if (leadership.leasesInFlight < 0)
-      throw new AssertionFailed(`the count of leases in flight is ${leadership.leasesInFlight}`);
+    if (leadership.leasesInFlight < 0) throw violation`the count of leases in flight is ${leadership.leasesInFlight}`;
     respondToEntry(context, leadership, pending, applied);
     pending.resume?.();
     checkSeenRevision(context, pending);

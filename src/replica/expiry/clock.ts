@@ -5,7 +5,7 @@
  * The timers use only the monotonic clock. They report which leases are due for a Checkpoint or an Expire; a lease ends
  * only when the Expire is applied. See docs/internals/leases.md.
  */
-import { AssertionFailed } from '../../base/assert.js';
+import { violation } from '../../base/assert.js';
 import { StringMap } from '../../base/collections/string-map.js';
 import type { Domain } from '../../base/ids.js';
 import { CLOCK_DRIFT, EXPIRY_MARGIN_MS } from '../../base/limits.js';
@@ -85,11 +85,11 @@ export function timerOf(clock: ExpiryClock, lease: Lease): LeaseTimer {
   const { timers, inherited } = clock;
   const known = timers.get(lease.domain);
   if (known === undefined) {
-    if (inherited === undefined) throw new AssertionFailed(`the live lease of ${lease.domain} has no timer`);
+    if (inherited === undefined) throw violation`the live lease of ${lease.domain} has no timer`;
     return startTimer(clock, lease, inherited.from, inheritedTtl(lease));
   }
   if (known.token !== lease.token)
-    throw new AssertionFailed(`lease ${lease.token} of ${lease.domain} has the timer of ${known.token}`);
+    throw violation`lease ${lease.token} of ${lease.domain} has the timer of ${known.token}`;
   return known;
 }
 
@@ -110,7 +110,7 @@ function inheritedTtl({ ttlMs, checkpointLeftMs }: Lease): number {
 
 /** Starts the timer of a granted or inherited lease. The lease expires `leftMs` after `from`. */
 export function startTimer(clock: ExpiryClock, lease: Lease, from: number, leftMs: number): LeaseTimer {
-  if (clock.timers.has(lease.domain)) throw new AssertionFailed(`domain ${lease.domain} already has a timer`);
+  if (clock.timers.has(lease.domain)) throw violation`domain ${lease.domain} already has a timer`;
   const timer: LeaseTimer = {
     domain: lease.domain,
     token: lease.token,
@@ -131,8 +131,7 @@ export function startTimer(clock: ExpiryClock, lease: Lease, from: number, leftM
 
 /** Records a renewal that arrived at `at`. It never shortens the lease. No Expire of the lease may be in flight. */
 export function renewTimer(timer: LeaseTimer, at: number): void {
-  if (timer.expiring !== undefined)
-    throw new AssertionFailed(`lease ${timer.domain} is renewed while its Expire is in flight`);
+  if (timer.expiring !== undefined) throw violation`lease ${timer.domain} is renewed while its Expire is in flight`;
   timer.deadline = Math.max(timer.deadline, at + leaderTtl(timer.ttlMs));
   timer.renewedAt = Math.max(timer.renewedAt, at);
 }
@@ -206,6 +205,6 @@ export function takeDue(
 
 /** Schedules the next check of a live timer at `at`. */
 export function enqueue(clock: ExpiryClock, timer: LeaseTimer, at: number): void {
-  if (!timer.live) throw new AssertionFailed(`the timer of the ended lease of ${timer.domain} is queued`);
+  if (!timer.live) throw violation`the timer of the ended lease of ${timer.domain} is queued`;
   clock.queue.set(timer, at);
 }

@@ -4,7 +4,7 @@
  * gets the result of an entry only if both the index and the term match its proposal.
  */
 import type { GetAnswer, ListAnswer } from '../../base/api.js';
-import { assert, AssertionFailed } from '../../base/assert.js';
+import { assert, violation } from '../../base/assert.js';
 import { nameOf } from '../../base/domain.js';
 import type { Domain } from '../../base/ids.js';
 import { differenceOf } from '../../lease/acquire.js';
@@ -169,7 +169,7 @@ function startNow(context: Context, leadership: Leadership, request: LeaderReque
 /** Starts an acquire, or restarts it after the Expire or EndWait that it waited for is applied. */
 export function startAcquire(context: Context, leadership: Leadership, request: LeaderRequest): void {
   const { call } = request;
-  if (call.type !== 'acquire') throw new AssertionFailed(`expected an acquire, got ${call.type}`);
+  if (call.type !== 'acquire') throw violation`expected an acquire, got ${call.type}`;
   if (deferForEndWait(context, leadership, request)) return;
   const known = findRequest(context.lease, call.requestId);
   const command = acquireCommand(context, request, call);

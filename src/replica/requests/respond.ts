@@ -1,6 +1,6 @@
 /** Completes requests at the leader. Each request gets at most one result, through `context.completed`. */
 import type { EndedView, NotGrantedReason } from '../../base/api.js';
-import { assert, AssertionFailed } from '../../base/assert.js';
+import { assert, violation } from '../../base/assert.js';
 import { failure, type Reason } from '../../base/errors.js';
 import { revisionAt } from '../../base/revision.js';
 import { leaseOf, queueOf } from '../../lease/lookup.js';
@@ -49,7 +49,7 @@ type AcquireOutcome = Extract<Extract<CallResult, { type: 'answer' }>['answer'],
 
 /** Responds to an acquire. */
 export function respondToAcquire(context: Context, request: LeaderRequest, outcome: AcquireOutcome): void {
-  if (request.call.type !== 'acquire') throw new AssertionFailed(`expected an acquire, got ${request.call.type}`);
+  if (request.call.type !== 'acquire') throw violation`expected an acquire, got ${request.call.type}`;
   respond(context, request, { type: 'acquire', requestId: request.call.requestId, outcome });
 }
 

@@ -4,7 +4,7 @@
  * before its deadline, unless it is cancelled.
  */
 import type { Call, ForwardableCall } from '../../base/api.js';
-import { assert, AssertionFailed } from '../../base/assert.js';
+import { assert, violation } from '../../base/assert.js';
 import { failure, type Failure, type Reason } from '../../base/errors.js';
 import type { NodeId } from '../../base/ids.js';
 import { ACQUIRE_SHARE, MAX_PARKED_MS } from '../../base/limits.js';
@@ -32,7 +32,7 @@ const OPERATOR_CALLS: ReadonlySet<Call['type']> = new Set(['forceRelease', 'tran
 /** Accepts a client's call. Responds to it locally if possible, and otherwise routes it. */
 export function acceptCall(context: Context, event: Extract<Event, { type: 'call' }>): void {
   const { id, principal, timeoutMs, call } = event;
-  if (context.calls.has(id)) throw new AssertionFailed(`call ${id} is already open`);
+  if (context.calls.has(id)) throw violation`call ${id} is already open`;
   if (takeLocalRead(context, id, call)) return;
   const here = localResult(context, call);
   if (here !== undefined) {
@@ -124,7 +124,7 @@ function serveHere(context: Context, leadership: Leadership, clientRequest: Clie
 
 function forwardOrPark(context: Context, clientRequest: ClientRequest): void {
   const { at } = clientRequest;
-  if (at.type !== 'parked') throw new AssertionFailed(`call ${clientRequest.id} is routed while ${at.type}`);
+  if (at.type !== 'parked') throw violation`call ${clientRequest.id} is routed while ${at.type}`;
   const { nowMs } = context.time;
   const { leadership } = context;
   if (leadership !== undefined) {

@@ -8,7 +8,7 @@
  *
  * A "name" identifies a queue. It is a plain domain, or the semaphore that a slot belongs to.
  */
-import { AssertionFailed } from '../../base/assert.js';
+import { violation } from '../../base/assert.js';
 import { nameOf } from '../../base/domain.js';
 import type { Domain, RequestId } from '../../base/ids.js';
 import { MAX_SKIPPED_WAITERS } from '../../base/limits.js';
@@ -69,7 +69,7 @@ export function freedBy(command: Command): readonly Domain[] {
 export function countFreeing({ waits: { freeing } }: Leadership, names: readonly Domain[], by: 1 | -1): void {
   for (const name of names) {
     const now = (freeing.get(name) ?? 0) + by;
-    if (now < 0) throw new AssertionFailed(`the count of entries in flight that free ${name} is ${now}`);
+    if (now < 0) throw violation`the count of entries in flight that free ${name} is ${now}`;
     if (now === 0) freeing.delete(name);
     else freeing.set(name, now);
   }

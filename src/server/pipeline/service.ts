@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import type { ServerDuplexStream } from '@grpc/grpc-js';
 import type { Header } from '../../base/api.js';
-import { AssertionFailed } from '../../base/assert.js';
+import { violation } from '../../base/assert.js';
 import { failure, type Failure } from '../../base/errors.js';
 import type { RequestId } from '../../base/ids.js';
 import type { CallResult, Principal } from '../../replica/types.js';
@@ -154,8 +154,7 @@ export class Pipelines {
     const parsed = parseRequest(request, this.#context.limits);
     if ('problems' in parsed) return failure('INVALID_REQUEST', parsed.problems.join('; '));
     const { ok } = parsed;
-    if (ok.type !== request.type)
-      throw new AssertionFailed(`a request of type ${request.type} was parsed as ${ok.type}`);
+    if (ok.type !== request.type) throw violation`a request of type ${request.type} was parsed as ${ok.type}`;
     if (ok.type !== 'acquire' || ok.requestId !== undefined) return ok as PipelineCall;
     return { ...ok, requestId: randomUUID() as RequestId };
   }
@@ -193,7 +192,7 @@ function outcomeOf(type: string, result: CallResult): OperationOutcome {
   switch (result.type) {
     case 'answer': {
       const { answer } = result;
-      if (answer.type !== type) throw new AssertionFailed(`expected a response to ${type}, got ${answer.type}`);
+      if (answer.type !== type) throw violation`expected a response to ${type}, got ${answer.type}`;
       return result as OperationOutcome;
     }
     case 'failure':

@@ -1,6 +1,6 @@
 /** Writes the fields that pipeline requests and responses have in common. Default values are omitted, as in proto3. */
 import type { LeaseRef, Metadata } from '../../base/api.js';
-import { AssertionFailed } from '../../base/assert.js';
+import { violation } from '../../base/assert.js';
 import { MAX_UINT32 } from '../codec/tags.js';
 import type { FieldWriter } from '../codec/writer.js';
 
@@ -42,7 +42,7 @@ export function metadata(to: FieldWriter, field: number, pairs: Metadata): void 
 
 function integer(to: FieldWriter, field: number, value: number, max: number): void {
   if (!Number.isInteger(value) || value < 0 || value > max) {
-    throw new AssertionFailed(`field ${field} is ${value}; it must be an integer from 0 to ${max}`);
+    throw violation`field ${field} is ${value}; it must be an integer from 0 to ${max}`;
   }
   if (value !== 0) to.integer(field, value);
 }
