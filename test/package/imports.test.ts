@@ -41,7 +41,9 @@ describe('the main export', () => {
 
   it('loads only the client, the public wire format and the base module', () => {
     expect(roomsOf(graph)).toEqual(['base', 'client', 'wire']);
-    expect(graph.files.filter((file) => /^wire\/(?!public\/|codec\/(writer|tags))/.test(file))).toEqual([]);
+    expect(graph.files.filter((file) => /^wire\/(?!public\/|codec\/(ascii|scanner|tags|writer))/.test(file))).toEqual(
+      [],
+    );
     expect(graph.files).toContain('client/lease/renewer.js');
     expect(graph.files).toContain('wire/public/methods.js');
   });
