@@ -175,7 +175,7 @@ export function acquireSettings(domain: string, options: AcquireOptions): Acquir
   requireObject('acquire', options);
   const { ttlMs = DEFAULT_TTL_MS, waitMs = 0, coolDownMs = 0, slots = 1, metadata = {}, signal } = options;
   const problems = domainProblems(domain);
-  // A rest pattern would cost more than all other checks together.
+  // This runs for every acquire, and a rest pattern would copy the options in V8's runtime.
   for (const name of Object.keys(options))
     if (!Object.hasOwn(ACQUIRE_OPTIONS, name)) problems.push(`unknown option ${name}`);
   if (!isInteger(ttlMs, 1, MAX_TTL_MS))

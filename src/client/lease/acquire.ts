@@ -91,7 +91,7 @@ export async function acquire(ports: AcquirePorts, acquisition: Acquisition): Pr
     const attempt = await acquireWithId(ports, acquisition, endsAtMs, {
       requestId: ports.runtime.newRequestId(),
       seenRevision: seen > seenRevision ? seen : seenRevision,
-      waitMs: settings.waitMs === 0 ? 0 : Math.ceil(Math.max(0, settings.waitMs - waitedMs())),
+      waitMs: Math.ceil(Math.max(0, settings.waitMs - waitedMs())),
     });
     if (attempt.type === 'notGranted') return withWaitOverReason(attempt, settings.waitMs, waitedMs());
     if (attempt.type !== 'again') return attempt;

@@ -9,6 +9,7 @@
  * A "name" identifies a queue. It is a plain domain, or the semaphore that a slot belongs to.
  */
 import { violation } from '../../base/assert.js';
+import { NO_ITEMS } from '../../base/collections/short-list.js';
 import { nameOf } from '../../base/domain.js';
 import type { Domain, RequestId } from '../../base/ids.js';
 import { MAX_SKIPPED_WAITERS } from '../../base/limits.js';
@@ -21,8 +22,6 @@ import { trackedWaiterOf, isDisconnected } from './tracker.js';
 
 /** The encoded size of one request id in a skip list, in bytes. */
 const ID_BYTES = 38;
-const NO_WAITERS: readonly RequestId[] = [];
-const NO_NAMES: readonly Domain[] = [];
 
 /** An item of an internal command that may free a domain or slot, with its name and skip list. */
 export interface Freeing<T> {
@@ -34,7 +33,7 @@ export interface Freeing<T> {
 /** Returns the skip list for an entry that frees `frees` domains or slots of `name`, based on the applied state. */
 export function waitersToSkip(context: Context, leadership: Leadership, name: Domain, frees = 1): readonly RequestId[] {
   const queue = queueOf(context.lease, name);
-  if (queue.length === 0) return NO_WAITERS;
+  if (queue.length === 0) return NO_ITEMS;
   const detached: RequestId[] = [];
   const listed: RequestId[] = [];
   let left = maxFree(context, leadership, name) + frees;
@@ -62,7 +61,7 @@ export function maxFree({ lease }: Context, { waits }: Leadership, name: Domain)
 /** Returns the name whose queue a client's command may advance, by freeing a domain or slot or removing a waiter. */
 export function freedBy(command: Command): readonly Domain[] {
   const { type } = command;
-  return type === 'release' || type === 'withdraw' || type === 'forceRelease' ? [nameOf(command.domain)] : NO_NAMES;
+  return type === 'release' || type === 'withdraw' || type === 'forceRelease' ? [nameOf(command.domain)] : NO_ITEMS;
 }
 
 /** Counts an entry that may free one domain or slot for each of `names`, when it is appended (1) or applied (−1). */
