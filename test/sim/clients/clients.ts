@@ -247,6 +247,7 @@ export class Clients {
     this.#holds.incarnationStarted(incarnation, holdMs);
     this.#incarnations.push(incarnation);
     this.#tokens.incarnationStarted(incarnation, ahead);
+    if (!ahead) for (const { client } of this.#watchers) client.incarnationBeganBehind(incarnation);
   }
 
   /** Reports that the first member has applied the expiry of a lease. */

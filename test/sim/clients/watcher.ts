@@ -48,6 +48,8 @@ export class Watcher implements SimClient {
   #incarnation = '';
   /** The revision up to which the watcher has seen every change. */
   #known: number | undefined;
+  /** The latest incarnation that began below the revisions of an earlier one, because the clocks were set back. */
+  #begunBehind: string | undefined;
   #stopped = false;
   #ending = false;
   #idle = false;
@@ -94,6 +96,14 @@ export class Watcher implements SimClient {
     const instance = this.#instance;
     if (instance === undefined) this.#idle = true;
     else this.#reportErrors(instance.client.close());
+  }
+
+  /**
+   * Reports an incarnation that began below earlier revisions. No node can resume from those, so the watcher starts
+   * over after its next error, as its operator would make it do.
+   */
+  incarnationBeganBehind(incarnation: string): void {
+    this.#begunBehind = incarnation;
   }
 
   claims(): readonly Claim[] {
@@ -178,6 +188,7 @@ export class Watcher implements SimClient {
         if (!(error instanceof FencepostError)) throw error;
         this.#ports.runtime.coverage.count(`observer told ${error.code}`);
         if (error instanceof CompactedError) this.#startOver(error);
+        else if (this.#begunBehind !== undefined && this.#begunBehind !== this.#incarnation) this.#known = undefined;
       }
       await this.#pause(instance, between(this.#random, 1, 50));
     }

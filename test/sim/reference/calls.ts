@@ -175,6 +175,12 @@ export class Calls {
   /** Runs at the end of a step and removes the calls that ended in it. */
   settle(): void {
     if (this.#lost.size > 0) this.#lost.clear();
+    for (const call of this.#open) {
+      // A node passes on a result in the step in which it arrives. If it did not, it had already taken the call back.
+      if (!call.mayBeBack || call.forwardResult === undefined) continue;
+      call.forwardResult = undefined;
+      call.attempted = true;
+    }
     if (!this.#open.some(({ ended }) => ended)) return;
     this.#open = this.#open.filter(({ ended }) => !ended);
     if (this.decided.size === 0) return;
