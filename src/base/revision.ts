@@ -18,9 +18,12 @@ export interface History {
   readonly start: number;
 }
 
-/** Returns `base + (index − start)`. No other function converts an index to a revision. */
-export function revisionAt(history: History, index: number): Revision {
-  const revision = history.base + (index - history.start);
+/**
+ * Returns `base + (index − start) + skipped`. `skipped` is the number of revisions that leaders have skipped up to
+ * `index`, to keep up with the wall clock. No other function converts an index to a revision.
+ */
+export function revisionAt(history: History, index: number, skipped = 0): Revision {
+  const revision = history.base + (index - history.start) + skipped;
   if (index < history.start) throw violation`index ${index} is before the incarnation's start ${history.start}`;
   if (!Number.isSafeInteger(revision)) throw violation`revision ${revision} of index ${index} is not a safe integer`;
   return revision as Revision;

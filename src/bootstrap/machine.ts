@@ -9,6 +9,7 @@
  * because every member keeps offering the record to listed directories that lack it. See `docs/internals/leases.md`.
  */
 import { assert } from '../base/assert.js';
+import { LATEST_CLUSTER_VERSION } from '../base/cluster-version.js';
 import { digestBytes, digestHex } from '../base/digest.js';
 import type { BootId, DirectoryId, Incarnation, NodeId } from '../base/ids.js';
 import { MAX_BOOTSTRAP_CLOCK_SPREAD_MS } from '../base/limits.js';
@@ -20,8 +21,6 @@ import type { Member, MemberAddress } from '../raft/types.js';
 import type { FormRequest, FormResponse, Genesis, ListedMember, Time } from '../replica/types.js';
 import { clockProblem, clocksApart, waitingForPeers, notAddedYet, notAdmitted } from './messages.js';
 
-/** The newest format of frames and records that this release supports. */
-export const FORMAT = 1;
 /** The interval between two requests to the same peer. */
 const REQUEST_INTERVAL_MS = 200;
 /** After a failed bootstrap the node keeps responding for this long, so that its peers detect the problem too. */
@@ -245,7 +244,7 @@ function ownRequest(machine: Machine, node: NodeId, directory: DirectoryId | und
       node: options.self.node,
       directory: options.self.directory,
       boot: options.boot,
-      format: FORMAT,
+      format: LATEST_CLUSTER_VERSION,
     },
     initialMembersDigest: membersDigest(options.members),
     unixUs: Math.floor(time.unixMs * 1_000),

@@ -6,6 +6,7 @@ import { unreachable, violation } from '../base/assert.js';
 import { NO_ITEMS } from '../base/collections/short-list.js';
 import type { Revision } from '../base/revision.js';
 import { acquire } from './acquire.js';
+import { advance, raiseVersion } from './advance.js';
 import { checkpoint, endCoolDown, endGrantFreeze, clearCheckpoints } from './checkpoint.js';
 import type { Command } from './commands.js';
 import { changeLimits } from './limits.js';
@@ -16,7 +17,7 @@ import type { Applied, ApplyEffects, Result } from './types.js';
 
 /** The position of an entry in the log. */
 export interface EntryAt {
-  /** The entry's revision, which is one higher than the revision of the previous entry. */
+  /** The entry's revision, which is one higher than the revision of the previous entry. An Advance then raises it. */
   readonly revision: Revision;
   /** The entry's Raft term. Some internal commands take effect only if they were decided in this term. */
   readonly term: number;
@@ -82,6 +83,12 @@ function dispatch(state: State, term: number, command: Command, effects: ApplyEf
       return undefined;
     case 'endHold':
       endGrantFreeze(state, command, term);
+      return undefined;
+    case 'raiseVersion':
+      raiseVersion(state, command);
+      return undefined;
+    case 'advance':
+      advance(state, command);
       return undefined;
   }
   return unreachable(command);

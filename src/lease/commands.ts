@@ -85,7 +85,11 @@ export type Command =
   | { readonly type: 'checkpoint'; readonly leases: readonly LeaseCheckpoint[] }
   | { readonly type: 'clearCheckpoint'; readonly leases: readonly LeaseKey[] }
   /** Ends the grant freeze, if the entry's term is `term`. */
-  | { readonly type: 'endHold'; readonly term: number };
+  | { readonly type: 'endHold'; readonly term: number }
+  /** Raises the cluster version. Every member has reported that it supports `version`. */
+  | { readonly type: 'raiseVersion'; readonly version: number }
+  /** Moves the revision forward to `to`, the wall clock of a majority in microseconds. Needs cluster version 2. */
+  | { readonly type: 'advance'; readonly to: Revision };
 
 /** The command of one type. */
 export type CommandOf<Type extends Command['type']> = Extract<Command, { readonly type: Type }>;

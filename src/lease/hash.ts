@@ -3,6 +3,7 @@
  * of each lease, waiter, cool-down, semaphore and finished request. The sum depends neither on iteration order nor on
  * how a member's snapshots group the records. Members with different hashes at one revision have therefore diverged.
  */
+import { FIRST_CLUSTER_VERSION } from '../base/cluster-version.js';
 import { addDigest, digestHex, digestValue } from '../base/digest.js';
 import { collectNext, createScan } from './hash-scan.js';
 import type { HashScan, State } from './state.js';
@@ -55,11 +56,13 @@ function costOf({ metadata }: Lease | Waiter): number {
   return cost;
 }
 
-function summaryFields({ revision, requests, holding, limits }: State): readonly unknown[] {
+function summaryFields({ revision, requests, holding, limits, clusterVersion }: State): readonly unknown[] {
   const { finishedRequests, queue, leasesPerPrincipal, waitersPerPrincipal, semaphores, prefixes } = limits;
   const quotas = prefixes.map(({ prefix, leases, waiters }) => [prefix, leases, waiters]);
   const numbers = [finishedRequests, queue, leasesPerPrincipal, waitersPerPrincipal, semaphores];
-  return ['summary', revision, requests.forgotten, holding, numbers, quotas];
+  const fields = ['summary', revision, requests.forgotten, holding, numbers, quotas];
+  // Members of the first release run only at version 1, and must get the same hash.
+  return clusterVersion === FIRST_CLUSTER_VERSION ? fields : [...fields, clusterVersion];
 }
 
 function leaseFields(lease: Lease): readonly unknown[] {

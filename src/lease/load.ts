@@ -1,4 +1,5 @@
 /** Builds the state from its records, at startup or from a received snapshot. Inconsistent records are rejected. */
+import { FIRST_CLUSTER_VERSION } from '../base/cluster-version.js';
 import { StringMap } from '../base/collections/string-map.js';
 import { leasedDomainProblem, MAX_SLOTS, prefixProblem, slotOf } from '../base/domain.js';
 import type { History, Revision } from '../base/revision.js';
@@ -73,7 +74,7 @@ export function* loadInSteps(
   appliedRevision: Revision,
   records: Iterable<StateRecord>,
 ): Generator<number, State> {
-  const { limits, forgotten, holding } = summary;
+  const { limits, forgotten, holding, clusterVersion = FIRST_CLUSTER_VERSION, skipped = 0 } = summary;
   checkLimits(limits);
   check(
     appliedRevision >= history.base,
@@ -86,6 +87,8 @@ export function* loadInSteps(
   const state: State = {
     revision: appliedRevision,
     history,
+    skipped,
+    clusterVersion,
     limits,
     holding,
     leases: new StringMap(),

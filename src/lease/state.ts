@@ -2,6 +2,7 @@
  * The replicated state: live leases, waiters and finished requests. It is held in memory. `mutate.ts` modifies it,
  * `records.ts` converts it to records for the disk, and `load.ts` rebuilds it from those records.
  */
+import { FIRST_CLUSTER_VERSION } from '../base/cluster-version.js';
 import type { StringMap } from '../base/collections/string-map.js';
 import type { Domain } from '../base/ids.js';
 import type { History, Revision } from '../base/revision.js';
@@ -16,6 +17,10 @@ export interface State {
   /** The revision of the last entry applied. */
   revision: Revision;
   readonly history: History;
+  /** The number of revisions that the Advances of this incarnation have skipped. */
+  skipped: number;
+  /** See `base/cluster-version.ts`. */
+  clusterVersion: number;
   /** Replaced, never modified, because a snapshot in flight may refer to the previous object. */
   limits: StateLimits;
   /** True during the grant freeze, which an EndHold ends. The freeze lets leases of an earlier incarnation run out. */
@@ -105,5 +110,7 @@ export interface Dirty {
 
 /** Returns the part of the state that goes into a snapshot's meta record. */
 export function summaryOf(state: State): StateSummary {
-  return { forgotten: state.requests.forgotten, holding: state.holding, limits: state.limits };
+  const { clusterVersion, skipped } = state;
+  const summary = { forgotten: state.requests.forgotten, holding: state.holding, limits: state.limits };
+  return clusterVersion === FIRST_CLUSTER_VERSION ? summary : { ...summary, clusterVersion, skipped };
 }

@@ -194,6 +194,10 @@ export interface StateSummary {
   /** True during the grant freeze, which lasts from a bootstrap with `holdMs` until an EndHold. */
   readonly holding: boolean;
   readonly limits: StateLimits;
+  /** The cluster version. This field and the next are absent at version 1, so that the first release can read it. */
+  readonly clusterVersion?: number;
+  /** The number of revisions that the Advances of this incarnation have skipped. */
+  readonly skipped?: number;
 }
 
 /** The changes since the last snapshot. */

@@ -6,6 +6,7 @@ import { randomBytes } from 'node:crypto';
 import { performance } from 'node:perf_hooks';
 import { setTimeout as delay } from 'node:timers/promises';
 import { assert } from '../base/assert.js';
+import { LATEST_CLUSTER_VERSION } from '../base/cluster-version.js';
 import type { DirectoryId, Domain, NodeId } from '../base/ids.js';
 import {
   DEFAULT_TTL_MS,
@@ -145,6 +146,7 @@ function configOf(cluster: string): NodeConfig {
     form: true,
     floor: ZERO_REVISION,
     holdMs: 0,
+    maxClusterVersion: LATEST_CLUSTER_VERSION,
     clientCertFile: '',
     clientKeyFile: '',
     clientCaFile: '',

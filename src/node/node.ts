@@ -5,7 +5,7 @@ import { errorMessage } from '../base/error-message.js';
 import { failure } from '../base/errors.js';
 import type { BootId, DirectoryId, Incarnation } from '../base/ids.js';
 import { MAX_TTL_MS } from '../base/limits.js';
-import { createBootstrap, FORMAT } from '../bootstrap/machine.js';
+import { createBootstrap } from '../bootstrap/machine.js';
 import { findRequest } from '../lease/lookup.js';
 import { limitsAlarm } from '../replica/limits.js';
 import type { Store } from '../replica/ports.js';
@@ -317,7 +317,7 @@ export class Node {
       node,
       directory,
       boot: this.#boot,
-      format: FORMAT,
+      format: this.#config.maxClusterVersion,
       memoryQuotaBytes: replica.context.options.memoryQuotaBytes,
     };
     this.#transport.activate(hello);

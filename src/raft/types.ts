@@ -147,6 +147,8 @@ export interface HeartbeatReply extends Envelope {
   readonly type: 'heartbeatReply';
   readonly round: number;
   readonly diskLow: boolean;
+  /** The sender's wall clock in Unix milliseconds. The core neither sets nor reads it, and the first release sends none. */
+  readonly unixMs?: number;
 }
 /**
  * Asks the core to install a snapshot from `from` that is fully staged. The receiving node creates this message itself

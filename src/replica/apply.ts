@@ -1,23 +1,24 @@
 /** Applies committed entries. A leader then responds to the requests for which it proposed them in its current term. */
 import { assert, violation } from '../base/assert.js';
-import { revisionAt } from '../base/revision.js';
+import { StringMap } from '../base/collections/string-map.js';
 import { apply } from '../lease/apply.js';
 import type { Applied } from '../lease/types.js';
 import { entriesBetween, step } from '../raft/raft.js';
 import type { Entry, SnapshotMeta } from '../raft/types.js';
 import { audit } from './audit.js';
+import { trackCheckpoints } from './expiry/checkpoint-deadlines.js';
 import { deadlineOf, leaderTtl, startTimer, stopTimer } from './expiry/clock.js';
 import { settleCoolDowns } from './expiry/cool-down.js';
-import { alarmRevisionAhead } from './health/alarms.js';
 import { becomeReady } from './leadership.js';
 import { warnIfLimitsDiffer } from './limits.js';
 import { newLeaderApplied } from './membership/leader-transfer.js';
 import { respondToEntry } from './requests/dispatch.js';
+import { revisionOf } from './revisions/mapping.js';
 import { entryApplied, resetSnapshotState } from './snapshot/save.js';
 import { type Context, type Leadership, log, type PendingEntry } from './state.js';
 import { settleWaits } from './waiters/queue.js';
 import { countFreeing } from './waiters/skip.js';
-import { changesLost, noteChanges } from './watch/delivery.js';
+import { changesLost, noteChanges, revisionsSkipped } from './watch/delivery.js';
 
 /** Applies all entries up to the commit index `index`. */
 export function applyUpTo(context: Context, index: number): void {
@@ -28,21 +29,22 @@ export function applyUpTo(context: Context, index: number): void {
 
 /** Replaces the state with the received snapshot. */
 export function restore(context: Context, meta: SnapshotMeta): void {
-  const { incoming, genesis } = context;
+  const { incoming } = context;
   assert(
     incoming?.state !== undefined && incoming.meta.index === meta.index && incoming.meta.term === meta.term,
     () => `no staged snapshot at ${meta.index}`,
   );
   assert(meta.index > context.applied, () => `snapshot at ${meta.index} is not after applied index ${context.applied}`);
   context.incoming = undefined;
-  const revision = revisionAt(genesis.history, meta.index);
   const before = context.lease.limits;
   context.lease = incoming.state;
+  // The skipped entries may have cleared any of the checkpoints.
+  context.checkpointDeadlines = new StringMap();
   warnIfLimitsDiffer(context, before);
   context.applied = meta.index;
   context.appliedTerm = meta.term;
   resetSnapshotState(context, meta);
-  changesLost(context, revision);
+  changesLost(context, context.lease.revision);
   step(context.raft, { type: 'applied', index: meta.index });
   log(context, 'info', 'installed a snapshot', { index: meta.index, records: incoming.records.length });
 }
@@ -52,12 +54,14 @@ function applyEntry(context: Context, entry: Entry): void {
   const { leadership } = context;
   const pending = takePending(leadership, entry);
   const command = entry.kind === 'command' ? (pending?.command ?? context.codec.decode(entry.payload)) : undefined;
-  const revision = revisionAt(context.genesis.history, entry.index);
+  const revision = revisionOf(context, entry.index);
   const applied = apply(context.lease, { revision, term: entry.term }, command);
   context.applied = entry.index;
   context.appliedTerm = entry.term;
   entryApplied(context, entry);
+  trackCheckpoints(context, command, applied);
   noteChanges(context, revision, applied);
+  if (context.lease.revision > revision) revisionsSkipped(context, revision);
   if (applied.result.type === 'limitsChanged') warnIfLimitsDiffer(context, applied.result.before);
   newLeaderApplied(context, entry.term);
   if (leadership === undefined) return;
@@ -108,7 +112,6 @@ function afterApply(
     if (leadership.leasesInFlight < 0) throw violation`the count of leases in flight is ${leadership.leasesInFlight}`;
     respondToEntry(context, leadership, pending, applied);
     pending.resume?.();
-    checkSeenRevision(context, pending);
   }
   for (const resume of released) resume();
 }
@@ -121,9 +124,4 @@ function measure({ meter, time }: Context, { clock }: Leadership, applied: Appli
     const deadline = reason === 'expired' ? deadlineOf(clock, lease) : undefined;
     if (deadline !== undefined) meter.expired(time.nowMs - deadline);
   }
-}
-
-function checkSeenRevision(context: Context, { command }: PendingEntry): void {
-  if (command.type !== 'acquire' || command.seenRevision <= context.lease.revision) return;
-  alarmRevisionAhead(context, command.seenRevision);
 }

@@ -1,8 +1,8 @@
 /** Builds a member's in-memory state from the contents of its disk. */
 import { assert } from '../base/assert.js';
 import { IntegerMap } from '../base/collections/integer-map.js';
+import { StringMap } from '../base/collections/string-map.js';
 import { createRandom, nextUint32 } from '../base/random.js';
-import { revisionAt } from '../base/revision.js';
 import { createState } from '../lease/load.js';
 import { createRaft } from '../raft/raft.js';
 import type { RaftOptions } from '../raft/types.js';
@@ -11,6 +11,7 @@ import type { Meter } from './metrics.js';
 import type { EntryCodec } from './ports.js';
 import { createLocalReads } from './requests/local-reads.js';
 import { createPacedQueue } from './requests/pacing.js';
+import { snapshotRevision } from './revisions/mapping.js';
 import { createSnapshotState, entryApplied } from './snapshot/save.js';
 import type { Context } from './state.js';
 import { createTimerWheel } from './timer-wheel.js';
@@ -36,13 +37,15 @@ export function createContext(
     compactionPoint,
     entries,
   });
+  const revision = snapshotRevision(genesis.history, snapshot.index, loaded.summary);
   const context: Context = {
     options,
     codec,
     meter,
     genesis,
     raft,
-    lease: createState(loaded.summary, genesis.history, revisionAt(genesis.history, snapshot.index), loaded.records),
+    lease: createState(loaded.summary, genesis.history, revision, loaded.records),
+    checkpointDeadlines: new StringMap(),
     applied: snapshot.index,
     appliedTerm: snapshot.term,
     time: { nowMs: 0, unixMs: 0 },
@@ -64,7 +67,7 @@ export function createContext(
     outgoing: new Map(),
     snapshots: createSnapshotState(snapshot.index, compactionPoint.index),
     watchdog: createWatchdog(),
-    watching: createWatchState(revisionAt(genesis.history, snapshot.index), options.watch),
+    watching: createWatchState(revision, options.watch),
     diskFree: undefined,
     alarms: new Map(),
     rolledBack: new Map(),

@@ -74,6 +74,8 @@ function isLeaderBusy(leadership: Leadership): boolean {
   const { clock, waits, holderCalls, largeRenewals, otherCalls } = leadership;
   return (
     leadership.ready === undefined ||
+    leadership.revisions.wantedSince !== undefined ||
+    leadership.beforeTransfer !== undefined ||
     clock.inherited !== undefined ||
     leadership.inheritedCoolDowns !== undefined ||
     waits.found !== undefined ||

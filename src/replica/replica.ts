@@ -8,15 +8,15 @@ import type { Effect as RaftEffect } from '../raft/types.js';
 import { lastIndex, leaderOf } from '../raft/view.js';
 import { applyUpTo, restore } from './apply.js';
 import { createContext } from './create-context.js';
-import { proposeClearCheckpoints, roundConfirmed } from './expiry/renewal.js';
+import { roundConfirmed } from './expiry/renewal.js';
 import { alarmRolledBack } from './health/alarms.js';
 import { recordDiskFree } from './health/disk-space.js';
 import { heardFrom, probeAgain, probed, streamEnded, handleHello } from './health/failure-detector.js';
 import { checkMemory, updateMemoryLimits } from './health/memory.js';
 import { watchDisk, watchLoop, writeAge, writeStarted, writeEnded } from './health/watchdog.js';
 import { idleMs, skipIdleTicks } from './idle.js';
-import { syncLeadership, leaderTick } from './leadership.js';
-import { advanceMemberWork, handleIdentified } from './membership/change.js';
+import { finishLeaderStep, syncLeadership, leaderTick } from './leadership.js';
+import { handleIdentified } from './membership/change.js';
 import { currentConfiguration, listedMembers, reportMembers } from './membership/current.js';
 import { scanTransfers, transferAborted, transferBeforeStop } from './membership/leader-transfer.js';
 import type { Meter } from './metrics.js';
@@ -34,6 +34,7 @@ import {
   acceptCall,
   handleForwardResult,
 } from './requests/route.js';
+import { noteClock, withClock } from './revisions/clocks.js';
 import { saveSnapshotIfDue, snapshotWritten } from './snapshot/save.js';
 import {
   chunkStaged,
@@ -112,6 +113,7 @@ function handleEvent(context: Context, event: Exclude<Event, { type: 'tick' }>):
   switch (event.type) {
     case 'message':
       heardFrom(context, event.message.from.node);
+      if (event.message.type === 'heartbeatReply') noteClock(context, event.message);
       handle(context, step(context.raft, { type: 'message', message: event.message }));
       return;
     case 'call':
@@ -190,11 +192,8 @@ function handleEvent(context: Context, event: Exclude<Event, { type: 'tick' }>):
       return;
     case 'stop':
       if (context.stopping !== undefined) return;
-      context.stopping = {
-        since: context.time.nowMs,
-        transferring: context.leadership !== undefined && transferBeforeStop(context),
-        done: false,
-      };
+      context.stopping = { since: context.time.nowMs, transferring: context.leadership !== undefined, done: false };
+      if (context.leadership !== undefined) transferBeforeStop(context, context.leadership);
       endWatchers(context, stoppingWatch(context));
   }
 }
@@ -233,10 +232,7 @@ function tick(context: Context): void {
 /** Collects the effects of the batch. It loops, because handling an effect can produce further effects. */
 function finishStep(context: Context): void {
   for (;;) {
-    if (context.leadership !== undefined) {
-      proposeClearCheckpoints(context, context.leadership);
-      advanceMemberWork(context, context.leadership);
-    }
+    if (context.leadership !== undefined) finishLeaderStep(context, context.leadership);
     const effects = flush(context.raft);
     handle(context, effects);
     returnResults(context);
@@ -262,7 +258,7 @@ function handle(context: Context, effects: readonly RaftEffect[]): void {
 function handleOne(context: Context, effect: RaftEffect): void {
   switch (effect.type) {
     case 'send':
-      context.out.push({ type: 'send', message: effect.message });
+      context.out.push({ type: 'send', message: withClock(context, effect.message) });
       return;
     case 'persist':
       writeStarted(context, `log ${effect.write.seq}`);

@@ -11,7 +11,7 @@ import type { Revision } from '../base/revision.js';
 import type { Command } from '../lease/commands.js';
 import type { Queue } from '../lease/queue.js';
 import type { State } from '../lease/state.js';
-import type { CoolDown, StateRecord, StateSummary, Waiter } from '../lease/types.js';
+import type { CoolDown, Lease, StateRecord, StateSummary, Waiter } from '../lease/types.js';
 import type { Raft } from '../raft/raft.js';
 import type { Configuration, Member, SnapshotMeta } from '../raft/types.js';
 import type { ExpiryClock, LeaseTimer } from './expiry/clock.js';
@@ -19,6 +19,7 @@ import type { Meter } from './metrics.js';
 import type { EntryCodec } from './ports.js';
 import type { OpenRequests, Origin } from './requests/open-requests.js';
 import type { PacedQueue } from './requests/pacing.js';
+import type { RevisionState } from './revisions/state.js';
 import type { Scheduled, TimerWheel } from './timer-wheel.js';
 import type {
   CallId,
@@ -102,6 +103,7 @@ export interface Leadership {
   readonly term: number;
   /** Set when the leader's no-op is applied. No request starts before that. */
   ready: { readonly since: number } | undefined;
+  readonly revisions: RevisionState;
   /** The open requests, by origin. */
   readonly requests: OpenRequests<LeaderRequest>;
   /** The proposed entries that are not applied yet, by log index. */
@@ -113,7 +115,10 @@ export interface Leadership {
   leasesInFlight: number;
   /** The leases whose renewals wait for a ClearCheckpoint that is not appended yet. */
   readonly clearsWanted: LeaseTimer[];
-  /** The requests that arrived before `ready`, or that a leadership transfer blocked. */
+  /** Set while leases are checkpointed before a leadership transfer; see `expiry/before-transfer.ts`. */
+  beforeTransfer:
+    { readonly leases: Iterator<Lease>; readonly until: number; readonly transfers: (() => void)[] } | undefined;
+  /** The requests that arrived before `ready`, or that wait for the first Advance or a leadership transfer. */
   readonly waiting: LeaderRequest[];
   /** Calls deferred to a later step. Renewals and releases have their own queues, so other calls cannot delay them. */
   readonly holderCalls: PacedQueue;
@@ -239,6 +244,7 @@ export interface PeerView {
   boot: BootId | undefined;
   directory: DirectoryId | undefined;
   memoryQuotaBytes: number | undefined;
+  maxClusterVersion: number | undefined;
   /** Set when its incoming stream ends, and cleared by its next message. */
   silentSince: number | undefined;
   probesLeft: number;
@@ -272,6 +278,8 @@ export interface Context {
   readonly raft: Raft;
   /** Replaced as a whole when a snapshot is installed. */
   lease: State;
+  /** The deadline of each lease whose Checkpoint this process applied; see `expiry/checkpoint-deadlines.ts`. */
+  checkpointDeadlines: StringMap<Domain, number>;
   /** The Raft index up to which `lease` is applied. It equals the commit index after every step. */
   applied: number;
   appliedTerm: number;

@@ -23,7 +23,7 @@ import type {
 export interface Time {
   /** Monotonic milliseconds, possibly fractional. All timers use this clock. */
   readonly nowMs: number;
-  /** The wall clock in whole Unix milliseconds. After bootstrap it is used only for display and for an alarm. */
+  /** The wall clock in whole Unix milliseconds. No timer uses it, and no order of tokens depends on it. */
   readonly unixMs: number;
 }
 
@@ -54,7 +54,7 @@ export interface Hello {
   readonly node: NodeId;
   readonly directory: DirectoryId;
   readonly boot: BootId;
-  /** The newest wire format that the node supports. */
+  /** The highest cluster version that the node allows. In a bootstrap message, the highest that it supports. */
   readonly format: number;
   /** The bytes of leases and waiters that the node can hold. A node of the first release sends none. */
   readonly memoryQuotaBytes?: number | undefined;
@@ -97,6 +97,8 @@ export type Identity =
       readonly incarnation: Incarnation | '';
       readonly node: NodeId;
       readonly directory: DirectoryId;
+      /** The highest cluster version that the process supports. */
+      readonly format: number;
     }
   /** The process could not be identified. `reason` is for the operator. */
   | { readonly type: 'failed'; readonly reason: string };
@@ -190,7 +192,7 @@ export type Event =
   /** The result of the `identify` effect with the same node and address. */
   | { readonly type: 'identified'; readonly node: NodeId; readonly peerAddress: string; readonly outcome: Identity }
   /** The handshake of a new stream from `node`. */
-  | ({ readonly type: 'hello' } & Pick<Hello, 'node' | 'directory' | 'boot' | 'memoryQuotaBytes'>)
+  | ({ readonly type: 'hello' } & Pick<Hello, 'node' | 'directory' | 'boot' | 'format' | 'memoryQuotaBytes'>)
   /** The log write with this number is durable. */
   | { readonly type: 'written'; readonly seq: number }
   /** The snapshot at this applied index is durable. */
@@ -316,6 +318,8 @@ export interface ReplicaOptions {
   readonly electionMinMs: number;
   readonly electionMaxMs: number;
   readonly tickMs: number;
+  /** The highest cluster version that this member allows. */
+  readonly maxClusterVersion: number;
   /** See the Raft option of this name. */
   readonly immediateCommit?: boolean;
   /** The heap that leases and waiters may take on this node, in bytes. See `health/memory.ts`. */

@@ -47,8 +47,8 @@ export function identityRequest(self: Hello, unixMs: number): FormRequest {
 }
 
 /** Extracts the peer's identity from its response. */
-export function identityOf({ hello: { cluster, incarnation, node, directory } }: FormResponse): Identity {
-  return { type: 'answered', cluster, incarnation, node, directory };
+export function identityOf({ hello: { cluster, incarnation, node, directory, format } }: FormResponse): Identity {
+  return { type: 'answered', cluster, incarnation, node, directory, format };
 }
 
 /** Sends a `Form` request to `peer`. `timeoutMs` includes the time to connect. */

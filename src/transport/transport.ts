@@ -216,8 +216,8 @@ class GrpcTransport implements Transport {
   }
 
   #admitted(incoming: Incoming, hello: Hello): StreamHandler {
-    const { node, directory, boot, memoryQuotaBytes } = hello;
-    this.#emit({ type: 'hello', node, directory, boot, memoryQuotaBytes });
+    const { node, directory, boot, format, memoryQuotaBytes } = hello;
+    this.#emit({ type: 'hello', node, directory, boot, format, memoryQuotaBytes });
     this.#peers.get(hello.node)?.wake();
     switch (incoming.kind) {
       case 'control':

@@ -78,6 +78,9 @@ export class Model {
       case 'clearCheckpoint':
         for (const key of command.leases) this.mark(key, undefined);
         return DONE;
+      case 'raiseVersion':
+      case 'advance':
+        throw new Error('advance.test.ts tests these commands');
       case 'endHold':
         this.holding = false;
         return DONE;

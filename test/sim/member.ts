@@ -1,3 +1,4 @@
+import { FIRST_CLUSTER_VERSION, LATEST_CLUSTER_VERSION } from '../../src/base/cluster-version.js';
 import type { BootId, DirectoryId, Incarnation, NodeId } from '../../src/base/ids.js';
 import { nextUint32 } from '../../src/base/random.js';
 import { createBootstrap } from '../../src/bootstrap/machine.js';
@@ -54,6 +55,7 @@ export class SimMember implements Server {
   /** The free disk space that the process sees. */
   freeBytes = PLENTY_BYTES;
   readonly #ports: MemberPorts;
+  #upgraded = false;
   #state: ProcessState | undefined;
   #directory: DirectoryId | undefined;
 
@@ -272,7 +274,11 @@ export class SimMember implements Server {
     const { member } = this;
     if (store === undefined || member === undefined) throw new Error(`${this.node} runs before it has a directory`);
     const process: Process = { member, run: state.run, genesis };
+    // An upgrade is never undone, because a member could otherwise meet a version that was raised while it was down.
+    this.#upgraded ||= parameters.upgrades === 1_000 || chance(random, parameters.upgrades);
+    const maxClusterVersion = this.#upgraded ? LATEST_CLUSTER_VERSION : FIRST_CLUSTER_VERSION;
     const options = {
+      maxClusterVersion,
       self: member,
       addresses: this.#ports.addresses,
       ...parameters.replica,
@@ -296,6 +302,7 @@ export class SimMember implements Server {
       member,
       boot: state.boot,
       genesis,
+      maxClusterVersion,
       dispatch,
       openSnapshot: () => store.openSnapshot(),
     });

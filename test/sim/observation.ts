@@ -44,3 +44,8 @@ export interface Violation {
 
 /** Reports a violation. The first one ends the run. */
 export type Report = (violation: Violation) => void;
+
+/** Whether a leader's proposals are blocked, by a leadership transfer or because its first Advance is missing. */
+export function mayNotPropose({ raft: { role }, leadership }: Readonly<Context>): boolean {
+  return (role.type === 'leader' && role.transfer !== undefined) || leadership?.revisions.grantsBlocked === true;
+}

@@ -14,7 +14,7 @@ import type { NetworkParameters } from './network/parameters.js';
 import { between, chance, skewed, skewedInt, stream, weighted } from './random.js';
 
 /** The replica options that are the same for every member. */
-export type ReplicaParameters = Omit<ReplicaOptions, 'self' | 'addresses' | 'seed' | 'limits'>;
+export type ReplicaParameters = Omit<ReplicaOptions, 'self' | 'addresses' | 'seed' | 'limits' | 'maxClusterVersion'>;
 
 /** Disk latencies: `syncMs` for a sync and `stepMs` for any other operation. */
 export interface DiskParameters {
@@ -79,6 +79,8 @@ export interface Parameters {
   readonly clients: ClientParameters;
   readonly limits: StateLimits;
   readonly holdMs: number;
+  /** The probability that a member starts to allow the latest cluster version at a start. */
+  readonly upgrades: number;
   /** The maximum delay between the arrival of an event at a process and the executor turn that handles it. */
   readonly turnMs: number;
   /** The clock rate of each machine. The guarantees assume 0.99 to 1.01. */
@@ -154,6 +156,7 @@ export function drawParameters(seed: number): Parameters {
     },
     limits: drawLimits(stream(seed, 'limits')),
     holdMs: chance(random, 100) ? nextInt(random, 100, 2_000) : 0,
+    upgrades: chance(stream(seed, 'upgrades'), 120) ? 600 : 1_000,
     turnMs: chance(random, 400) ? skewed(random, 0.1, replica.tickMs) : 0,
     rates: Array.from({ length: nodes }, () => drawRate(random)),
     wallOffsetsMs: drawWallOffsets(random, nodes),
@@ -174,6 +177,7 @@ export function drawParameters(seed: number): Parameters {
       ['second leader unheard', 15, 0.3],
       ['short appends', 100, 0],
       ['term without the log', 20, 1],
+      ['roll back all', 120, 0.6],
     ],
     deaf: weighted(stream(seed, 'deaf'), [
       ['leader', 1],

@@ -77,6 +77,8 @@ export interface Endpoint {
   readonly member: Member;
   readonly boot: BootId;
   readonly genesis: Genesis;
+  /** The highest cluster version that the process allows. The default is the latest. */
+  readonly maxClusterVersion?: number;
   /** Queues an event for the executor. A paused process buffers it. */
   dispatch(event: Event): void;
   openSnapshot(): SnapshotReader;

@@ -2,10 +2,13 @@ import { AssertionFailed } from '../../src/base/assert.js';
 import type { NodeId } from '../../src/base/ids.js';
 import { createRandom, nextUint32 } from '../../src/base/random.js';
 import type { Member } from '../../src/raft/types.js';
+import { lastIndex } from '../../src/raft/view.js';
+import { revisionOf } from '../../src/replica/revisions/mapping.js';
 import { IdleChecker } from './checkers/idle.js';
 import { LeaderTimingChecker } from './checkers/leader-timing.js';
 import { QueueChecker } from './checkers/queues.js';
 import { ReplayChecker } from './checkers/replay.js';
+import { RevisionChecker } from './checkers/revisions.js';
 import { BootstrapChecker } from './checkers/safety/bootstrap.js';
 import { countLimits } from './checkers/safety/limit-paths.js';
 import { MemberPathCounter } from './checkers/safety/member-paths.js';
@@ -13,7 +16,7 @@ import { PathCounter } from './checkers/safety/paths.js';
 import { SafetyChecker } from './checkers/safety/safety.js';
 import { countWaiting } from './checkers/safety/waiting-paths.js';
 import { checkSizes } from './checkers/sizes.js';
-import { HARM } from './checkers/violations.js';
+import { AFTER_ROLLBACK, HARM } from './checkers/violations.js';
 import { WatchChecker } from './checkers/watches.js';
 import { Clients } from './clients/clients.js';
 import { Coverage } from './coverage.js';
@@ -61,6 +64,8 @@ export class World {
    * holds from here on.
    */
   checksDisabled = false;
+  /** All directories were put back to copies. Only the checks that need no complete history run from here on. */
+  rolledBack = false;
   /** The safety phase has ended, and no more planned faults start. A multi-step fault may still finish. */
   healed = false;
   /** A leader that stays down after healing until the others elect a new one. Setting it ends the safety phase. */
@@ -78,6 +83,7 @@ export class World {
   readonly #queues: QueueChecker;
   readonly #patience = new LeaderTimingChecker(this.report);
   readonly #watches: WatchChecker;
+  readonly #revisions = new RevisionChecker(this.report, this.coverage);
   /** Both maps are keyed by incarnation. */
   readonly #safeties = new Map<string, SafetyChecker>();
   readonly #replays = new Map<string, ReplayChecker>();
@@ -180,6 +186,13 @@ export class World {
     this.#bootstrapChecker.reset();
   }
 
+  /** Tells the checkers that all directories were put back to copies that were made at `clusterVersion`. */
+  rollBack(clusterVersion: number): void {
+    this.rolledBack = true;
+    this.#watches.referenceEnded();
+    this.#revisions.rolledBack(clusterVersion);
+  }
+
   /** Makes the safety checkers forget what a member had stored, because its disk was wiped or rolled back. */
   forget(member: SimMember): void {
     const process = member.member;
@@ -265,6 +278,7 @@ export class World {
     if (this.#judges === 'relation' && by === 'check') return;
     if (this.#judges === 'checks' && by === 'relation') return;
     if (this.#judges === 'harm' && (by === 'relation' || !HARM.has(violation.code))) return;
+    if (this.rolledBack && !AFTER_ROLLBACK.has(violation.code)) return;
     if (this.checksDisabled) {
       this.coverage.count('broken by a copy of a directory');
       return;
@@ -289,6 +303,8 @@ export class World {
       ]);
     return {
       started: (process, loaded, context) => {
+        this.#revisions.started(process, loaded, context);
+        if (this.rolledBack) return;
         const begun = this.#bootstrapChecker.replicaStarted(process, this.#revision);
         if (begun !== undefined) {
           this.coverage.count(begun.ahead ? 'history begun' : 'history begun behind an older one');
@@ -301,6 +317,8 @@ export class World {
       },
       stepped: (step) => {
         this.trace.stepped(step);
+        this.#revisions.stepped(step);
+        if (this.rolledBack) return;
         checkSizes(step, this.report, this.coverage);
         this.#safety(step.process).stepped(step);
         for (const each of all()) each.stepped(step);
@@ -308,6 +326,8 @@ export class World {
         this.stepTriggers.stepped(step);
       },
       ended: (process) => {
+        this.#revisions.ended(process);
+        if (this.rolledBack) return;
         this.#safety(process).ended();
         for (const each of all()) each.ended(process);
       },
@@ -345,11 +365,9 @@ export class World {
     return safety;
   }
 
-  #note({ context, process }: Step): void {
-    const { base, start } = process.genesis.history;
-    const { log } = context.raft;
+  #note({ context }: Step): void {
     this.#admitted.note(context.raft);
-    this.#revision = Math.max(this.#revision, base + log.compactionPoint.index + log.entries.length - start);
+    this.#revision = Math.max(this.#revision, revisionOf(context, lastIndex(context.raft)));
   }
 
   #ended(member: SimMember, ending: ExitReason): void {

@@ -20,6 +20,8 @@ export interface ClusterNode {
       }
     | undefined;
   paused: boolean;
+  /** The error of the wall clock. */
+  wallOffsetMs: number;
   readonly inbox: Event[];
   readonly logs: {
     readonly level: string;

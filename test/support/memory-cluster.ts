@@ -88,6 +88,7 @@ export class MemoryCluster {
       disk: createMemoryDisk(this.genesis),
       running: undefined,
       paused: false,
+      wallOffsetMs: 0,
       inbox: [],
       logs: [],
       failed: undefined,
@@ -112,8 +113,8 @@ export class MemoryCluster {
     return running.replica;
   }
 
-  /** Starts a node from the contents of its disk. */
-  start(name: string): void {
+  /** Starts a node from the contents of its disk. `options` take precedence over those of the cluster. */
+  start(name: string, options: ClusterSettings['options'] = {}): void {
     const node = this.node(name);
     if (node.running !== undefined) throw new Error(`${name} is already running`);
     const store = openMemoryStore(node.disk, {
@@ -125,7 +126,12 @@ export class MemoryCluster {
       },
     });
     const replica = createReplica(
-      { ...defaultOptions(node.member, this.genesis), ...this.#settings.options, seed: nextUint32(this.#random) },
+      {
+        ...defaultOptions(node.member, this.genesis),
+        ...this.#settings.options,
+        ...options,
+        seed: nextUint32(this.#random),
+      },
       entryCodec,
       store.loaded,
       this.#settings.meter?.(name),
@@ -133,7 +139,7 @@ export class MemoryCluster {
     const boot = hex(this.#random) as BootId;
     const executor = createExecutor(replica, {
       store,
-      time: () => ({ nowMs: this.now, unixMs: START_UNIX_MS + Math.floor(this.now) }),
+      time: () => ({ nowMs: this.now, unixMs: START_UNIX_MS + Math.floor(this.now) + node.wallOffsetMs }),
       schedule: (turn) => {
         this.after(0, () => {
           if (node.running?.executor === executor && !node.paused) turn();
@@ -286,8 +292,12 @@ export class MemoryCluster {
     return best?.node;
   }
 
+  /** Runs until a leader has applied its Advance, and returns it. */
   async untilLeader(): Promise<NodeId> {
-    await this.until('a leader', () => this.leader() !== undefined);
+    await this.until('a leader', () => {
+      const leader = this.leader();
+      return leader !== undefined && hasAdvanced(this.replica(leader).context);
+    });
     const leader = this.leader();
     if (leader === undefined) throw new Error('no leader');
     return leader;
@@ -326,7 +336,7 @@ export class MemoryCluster {
   }
 
   #tick(node: ClusterNode, executor: Executor): void {
-    this.after(TICK_MS, () => {
+    this.after(this.#settings.options?.tickMs ?? TICK_MS, () => {
       if (node.running?.executor !== executor) return;
       if (!node.paused) executor.dispatch({ type: 'tick' });
       this.#tick(node, executor);
@@ -334,9 +344,9 @@ export class MemoryCluster {
   }
 
   #sendHello(from: ClusterNode, to: ClusterNode): void {
-    const boot = from.running?.boot;
-    if (boot === undefined) return;
-    this.#deliver(from, to, { type: 'hello', node: from.member.node, directory: from.member.directory, boot });
+    if (from.running === undefined) return;
+    const { boot, replica } = from.running;
+    this.#deliver(from, to, { type: 'hello', ...from.member, boot, format: replica.context.options.maxClusterVersion });
   }
 
   #deliver(from: ClusterNode, to: ClusterNode, event: Event): void {
@@ -396,7 +406,13 @@ export class MemoryCluster {
             outcome:
               running === undefined
                 ? { type: 'failed', reason: 'it does not run' }
-                : { type: 'answered', cluster, incarnation, ...member },
+                : {
+                    type: 'answered',
+                    cluster,
+                    incarnation,
+                    ...member,
+                    format: running.replica.context.options.maxClusterVersion,
+                  },
           });
         });
         return;
@@ -414,6 +430,10 @@ export class MemoryCluster {
   #between([low, high]: readonly [number, number]): number {
     return low + (nextUint32(this.#random) / 2 ** 32) * (high - low);
   }
+}
+
+function hasAdvanced({ leadership, lease }: SleepingReplica['context']): boolean {
+  return leadership?.revisions.grantsBlocked === false && lease.revision >= leadership.revisions.advancedTo;
 }
 
 function hex(random: Random): string {

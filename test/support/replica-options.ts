@@ -1,3 +1,4 @@
+import { LATEST_CLUSTER_VERSION } from '../../src/base/cluster-version.js';
 import {
   SNAPSHOT_AFTER_BYTES,
   SNAPSHOT_AFTER_MS,
@@ -32,6 +33,7 @@ export function defaultOptions(self: Member, genesis: Genesis): Omit<ReplicaOpti
     electionMinMs: ELECTION_MIN_MS,
     electionMaxMs: ELECTION_MAX_MS,
     tickMs: TICK_MS,
+    maxClusterVersion: LATEST_CLUSTER_VERSION,
     memoryQuotaBytes: 2 ** 30,
     diskFloorBytes: DISK_FLOOR_BYTES,
     maxAppendBytes: MAX_APPEND_BYTES,

@@ -166,6 +166,8 @@ export const command: fc.Arbitrary<Command> = fc.oneof(
   }),
   fc.record({ type: fc.constant('clearCheckpoint' as const), leases: fc.array(fc.record(key), { maxLength: 4 }) }),
   fc.record({ type: fc.constant('endHold' as const), term: count }),
+  fc.record({ type: fc.constant('raiseVersion' as const), version: fc.constant(2) }),
+  fc.record({ type: fc.constant('advance' as const), to: revision }),
   fc.record({ type: fc.constant('limits' as const), change: limitsChange, by: text }),
 );
 
@@ -214,7 +216,10 @@ export const stateRecord: fc.Arbitrary<StateRecord> = fc.oneof(
     return { type: 'finished' as const, lastRevision: last.finishedAt, requests: sorted };
   }),
 );
-export const summary: fc.Arbitrary<StateSummary> = fc.record({ forgotten: revision, holding: fc.boolean(), limits });
+export const summary: fc.Arbitrary<StateSummary> = fc.oneof(
+  fc.record({ forgotten: revision, holding: fc.boolean(), limits }),
+  fc.record({ forgotten: revision, holding: fc.boolean(), limits, clusterVersion: fc.constant(2), skipped: count }),
+);
 
 export const genesis: fc.Arbitrary<Genesis> = fc.record({
   incarnation,
@@ -286,6 +291,13 @@ export const message: fc.Arbitrary<Message> = fc.oneof(
   }),
   fc.record({ type: fc.constant('heartbeat' as const), ...envelope, commit: count, round: count }),
   fc.record({ type: fc.constant('heartbeatReply' as const), ...envelope, round: count, diskLow: fc.boolean() }),
+  fc.record({
+    type: fc.constant('heartbeatReply' as const),
+    ...envelope,
+    round: count,
+    diskLow: fc.boolean(),
+    unixMs: count.filter((ms) => ms > 0),
+  }),
   fc.record({ type: fc.constant('installSnapshot' as const), ...envelope, meta, request: count }),
   fc.record({ type: fc.constantFrom('timeoutNow' as const, 'notMember' as const), ...envelope }),
 );

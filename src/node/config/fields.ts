@@ -1,6 +1,7 @@
 /** The settings of a node: schemas, defaults, and names in the file, the environment and the flags. */
 import { z } from 'zod';
 import { parseAddress } from '../../base/address.js';
+import { FIRST_CLUSTER_VERSION, LATEST_CLUSTER_VERSION } from '../../base/cluster-version.js';
 import { prefixProblem } from '../../base/domain.js';
 import { isNodeId, type NodeId } from '../../base/ids.js';
 import {
@@ -148,6 +149,12 @@ export const FIELDS: { readonly [K in keyof NodeConfig]: Field<NodeConfig[K]> } 
     schema: integer(0, DAY_MS),
     fallback: 0,
     about: 'at bootstrap: grant nothing for this long, because holders from an earlier cluster may still run',
+  },
+  maxClusterVersion: {
+    kind: 'integer',
+    schema: integer(FIRST_CLUSTER_VERSION, LATEST_CLUSTER_VERSION),
+    fallback: LATEST_CLUSTER_VERSION,
+    about: 'keep the cluster version from rising above this, so that the members can go back to the previous release',
   },
   clientCertFile: optionalFile('PEM file with the server certificate; enables TLS on the client port'),
   clientKeyFile: optionalFile('PEM file with the private key of clientCertFile'),

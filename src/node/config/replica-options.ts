@@ -35,6 +35,7 @@ export function replicaOptions(config: NodeConfig, directory: DirectoryId): Repl
     electionMinMs,
     electionMaxMs,
     tickMs,
+    maxClusterVersion: config.maxClusterVersion,
     memoryQuotaBytes: memoryQuota(config.memoryQuotaBytes),
     diskFloorBytes,
     maxAppendBytes: MAX_APPEND_BYTES,

@@ -41,6 +41,8 @@ export interface NodeConfig {
   readonly floor: Revision;
   /** At bootstrap: the length of the grant freeze in milliseconds, 0–86 400 000. Default 0. */
   readonly holdMs: number;
+  /** The cluster version does not rise above this while this node is a member, 1–2. Default 2, the latest. */
+  readonly maxClusterVersion: number;
   /** PEM file with the server certificate. Enables TLS on the client port. Default '', none. */
   readonly clientCertFile: string;
   /** PEM file with the private key of clientCertFile. Default '', none. */

@@ -2,7 +2,7 @@
 import { getHeapStatistics } from 'node:v8';
 import { Gauge, type Registry } from 'prom-client';
 import { commitIndex, followers, lastIndex, leaderOf, roleName, stableIndex } from '../../raft/view.js';
-import { revisionHeadroomUs } from '../../replica/leadership.js';
+import { revisionHeadroomUs } from '../../replica/revisions/headroom.js';
 import type { Context } from '../../replica/state.js';
 import { applyLag } from '../readiness.js';
 

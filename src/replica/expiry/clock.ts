@@ -13,6 +13,11 @@ import type { Revision } from '../../base/revision.js';
 import type { Lease } from '../../lease/types.js';
 import { NOT_QUEUED, type Queued, TimerHeap } from './timer-heap.js';
 
+/** The longest time between two checkpoints of a lease that is not renewed. It bounds what a crash adds to the lease. */
+const MAX_CHECKPOINT_INTERVAL_MS = 600_000;
+/** A checkpointed lease with less time left gets no further checkpoint, because the Expire follows soon. */
+const MIN_RECHECKPOINT_LEFT_MS = 1_000;
+
 /** The leader's timer for one live lease. All times are monotonic milliseconds. */
 export interface LeaseTimer extends Queued {
   readonly domain: Domain;
@@ -38,6 +43,8 @@ interface InheritedLeases {
   readonly leases: Iterator<Lease>;
   /** The time at which the leader became ready. Each inherited timer counts from it, whenever it is created. */
   readonly from: number;
+  /** The deadlines of the checkpointed leases; see `checkpoint-deadlines.ts`. */
+  readonly deadlines: Pick<StringMap<Domain, number>, 'get'>;
 }
 
 /**
@@ -63,12 +70,22 @@ export function leaderTtl(ttlMs: number): number {
   return ttlMs * (1 + CLOCK_DRIFT) + EXPIRY_MARGIN_MS;
 }
 
+/** Returns the time without a renewal after which a lease is checkpointed, and the time between its checkpoints. */
+export function checkpointIntervalMs(ttlMs: number): number {
+  return Math.min(ttlMs / 2, MAX_CHECKPOINT_INTERVAL_MS);
+}
+
 /**
  * Inherits `leases` at time `from`. {@link startInheritedTimers} creates their timers over several ticks. Creating a
  * million timers at once would stall this leader until it steps down, and then each of its successors.
  */
-export function inheritLeases(clock: ExpiryClock, leases: Iterable<Lease>, from: number): void {
-  clock.inherited = { leases: leases[Symbol.iterator](), from };
+export function inheritLeases(
+  clock: ExpiryClock,
+  leases: Iterable<Lease>,
+  from: number,
+  deadlines: InheritedLeases['deadlines'],
+): void {
+  clock.inherited = { leases: leases[Symbol.iterator](), from, deadlines };
 }
 
 /** Creates the timers of at most `limit` inherited leases that are still live. */
@@ -86,7 +103,7 @@ export function timerOf(clock: ExpiryClock, lease: Lease): LeaseTimer {
   const known = timers.get(lease.domain);
   if (known === undefined) {
     if (inherited === undefined) throw violation`the live lease of ${lease.domain} has no timer`;
-    return startTimer(clock, lease, inherited.from, inheritedTtl(lease));
+    return startTimer(clock, lease, inherited.from, inheritedTtl(inherited, lease));
   }
   if (known.token !== lease.token)
     throw violation`lease ${lease.token} of ${lease.domain} has the timer of ${known.token}`;
@@ -97,14 +114,16 @@ export function timerOf(clock: ExpiryClock, lease: Lease): LeaseTimer {
 export function deadlineOf({ timers, inherited }: ExpiryClock, lease: Lease): number | undefined {
   const known = timers.get(lease.domain);
   if (known?.token === lease.token) return known.deadline;
-  return inherited === undefined ? undefined : inherited.from + inheritedTtl(lease);
+  return inherited === undefined ? undefined : inherited.from + inheritedTtl(inherited, lease);
 }
 
 /**
- * An inherited lease gets its checkpoint, or else a full TTL. This leader changes no checkpoint before the timer
- * exists.
+ * An inherited lease gets what is left of its checkpoint, which may be negative, or else a full TTL. This leader changes
+ * no checkpoint before the timer exists.
  */
-function inheritedTtl({ ttlMs, checkpointLeftMs }: Lease): number {
+function inheritedTtl({ from, deadlines }: InheritedLeases, { domain, ttlMs, checkpointLeftMs }: Lease): number {
+  const deadline = deadlines.get(domain);
+  if (deadline !== undefined) return deadline - from;
   return checkpointLeftMs ?? leaderTtl(ttlMs);
 }
 
@@ -125,7 +144,7 @@ export function startTimer(clock: ExpiryClock, lease: Lease, from: number, leftM
     position: NOT_QUEUED,
   };
   clock.timers.set(lease.domain, timer);
-  enqueue(clock, timer, from + Math.min(leftMs, lease.ttlMs / 2));
+  enqueue(clock, timer, from + Math.min(leftMs, checkpointIntervalMs(lease.ttlMs)));
   return timer;
 }
 
@@ -194,11 +213,12 @@ export function takeDue(
     const { first } = clock.queue;
     if (first === undefined || first.queuedAt > now) break;
     clock.queue.remove(first);
-    if (first.deadline <= now) expire.push(first);
-    else if (isCheckpointed(first)) enqueue(clock, first, first.deadline);
-    else if (first.renewedAt + first.ttlMs / 2 <= now) {
-      checkpoint.push(first);
-    } else enqueue(clock, first, Math.min(first.deadline, first.renewedAt + first.ttlMs / 2));
+    const { deadline } = first;
+    const checkpointAt = first.renewedAt + checkpointIntervalMs(first.ttlMs);
+    if (deadline <= now) expire.push(first);
+    else if (checkpointAt > now) enqueue(clock, first, Math.min(deadline, checkpointAt));
+    else if (deadline - now < MIN_RECHECKPOINT_LEFT_MS && isCheckpointed(first)) enqueue(clock, first, deadline);
+    else checkpoint.push(first);
   }
   return { expire, checkpoint };
 }

@@ -48,6 +48,7 @@ export function handleHello(context: Context, hello: Extract<Event, { type: 'hel
   const before = peer.boot;
   peer.boot = boot;
   peer.memoryQuotaBytes = hello.memoryQuotaBytes;
+  peer.maxClusterVersion = hello.format;
   if (peer.directory !== directory) {
     peer.directory = directory;
     const alarm = directoryAlarm(context, node, directory);
@@ -107,6 +108,7 @@ function viewOf(context: Context, node: NodeId): PeerView {
       boot: undefined,
       directory: undefined,
       memoryQuotaBytes: undefined,
+      maxClusterVersion: undefined,
       silentSince: undefined,
       probesLeft: 0,
       nextProbeAt: 0,

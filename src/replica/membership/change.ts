@@ -3,13 +3,14 @@
  * again after every batch of events. Each step ends in a configuration from which any leader can continue.
  */
 import type { ChangeMembersCall } from '../../base/api.js';
-import { revisionAt } from '../../base/revision.js';
 import { keyOf } from '../../raft/member.js';
 import { step } from '../../raft/raft.js';
 import type { MemberAddress } from '../../raft/types.js';
 import { followers, lastIndex, membershipOf } from '../../raft/view.js';
 import { memberViews } from '../requests/local-responses.js';
 import { respond, reject } from '../requests/respond.js';
+import { nextEntryVersion } from '../revisions/cluster-version.js';
+import { revisionOf } from '../revisions/mapping.js';
 import type { Context, Leadership, MemberWork, LeaderRequest } from '../state.js';
 import type { Event } from '../types.js';
 import { listedMembers } from './current.js';
@@ -83,6 +84,7 @@ function nextOf(context: Context, { call, found }: MemberWork): MemberStep {
     self: options.self,
     cluster: genesis.cluster,
     incarnation: genesis.incarnation,
+    clusterVersion: nextEntryVersion(context),
     roster: { voters: configuration.voters, learners: configuration.learners, addresses: addressesOf(context) },
     since: index,
     lastIndex: lastIndex(raft),
@@ -115,7 +117,7 @@ function auditChange(context: Context, leadership: Leadership): void {
     addresses: addressesOf(context)
       .map(({ node, peerAddress }) => `${node}=${peerAddress}`)
       .join(' '),
-    revision: revisionAt(context.genesis.history, index),
+    revision: revisionOf(context, index),
   };
   context.out.push({ type: 'log', level: 'audit', message: 'members changed', fields, detail: false });
 }

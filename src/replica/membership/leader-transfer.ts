@@ -2,15 +2,20 @@
 import { assert } from '../../base/assert.js';
 import { failure } from '../../base/errors.js';
 import type { NodeId } from '../../base/ids.js';
-import { revisionAt } from '../../base/revision.js';
 import { step } from '../../raft/raft.js';
 import type { Member } from '../../raft/types.js';
 import { leaderOf } from '../../raft/view.js';
-import { type Context, failed, log, type LeaderRequest, type TransferWaiter } from '../state.js';
+import { checkpointBefore } from '../expiry/before-transfer.js';
+import { type Context, failed, type Leadership, log, type LeaderRequest, type TransferWaiter } from '../state.js';
 import { currentConfiguration } from './current.js';
 
 /** Starts a transfer. {@link newLeaderApplied} responds once this node applies an entry of the new leader. */
-export function transferTo(context: Context, request: LeaderRequest, to: NodeId | undefined): void {
+export function transferTo(
+  context: Context,
+  leadership: Leadership,
+  request: LeaderRequest,
+  to: NodeId | undefined,
+): void {
   const { options, raft } = context;
   const { voters, learners } = currentConfiguration(context);
   const target: Member | undefined = [...voters, ...learners].find((member) => member.node === to);
@@ -22,19 +27,23 @@ export function transferTo(context: Context, request: LeaderRequest, to: NodeId 
     finishTransfer(context, request, transferredTo(context, options.self.node));
     return;
   }
-  const [effect] = step(raft, { type: 'transfer', to: target });
-  if (effect?.type === 'rejected') {
-    const message = `leadership was not transferred: ${effect.reason === 'notVoter' ? 'the target is not a voter, or there is no other voter' : effect.reason}`;
-    finishTransfer(
-      context,
-      request,
-      failed(
-        failure(effect.reason === 'notVoter' ? 'NOT_A_VOTER' : 'TRANSFER_FAILED', message, { outcome: 'not-done' }),
-      ),
-    );
-    return;
-  }
-  context.transfers.push({ request, term: raft.hard.term, until: context.time.nowMs + 2 * options.electionMaxMs });
+  // The checkpoints take at most one election timeout, and the transfer and the election two more.
+  context.transfers.push({ request, term: raft.hard.term, until: context.time.nowMs + 3 * options.electionMaxMs });
+  checkpointBefore(context, leadership, () => {
+    if (!request.done) startTransfer(context, request, target);
+  });
+}
+
+function startTransfer(context: Context, request: LeaderRequest, target: Member | undefined): void {
+  const [effect] = step(context.raft, { type: 'transfer', to: target });
+  if (effect?.type !== 'rejected') return;
+  const notVoter = effect.reason === 'notVoter';
+  const message = `leadership was not transferred: ${notVoter ? 'the target is not a voter, or there is no other voter' : effect.reason}`;
+  endTransfers(
+    context,
+    (waiter) => waiter.request === request,
+    () => failed(failure(notVoter ? 'NOT_A_VOTER' : 'TRANSFER_FAILED', message, { outcome: 'not-done' })),
+  );
 }
 
 /** Completes the transfers that started before `term`, of which an entry was just applied. */
@@ -62,13 +71,15 @@ export function scanTransfers(context: Context): void {
   endTransfers(context, (waiter) => waiter.until <= context.time.nowMs, timedOut);
 }
 
-/** Starts a transfer to the most up-to-date voter, unless one is in progress. Returns false if none is possible. */
-export function transferBeforeStop(context: Context): boolean {
-  const [effect] = step(context.raft, { type: 'transfer', to: undefined });
-  if (effect?.type !== 'rejected' || effect.reason === 'transferring') return true;
-  // The only voter of a cluster has no successor, and a node that has just lost leadership needs none.
-  log(context, 'info', 'stopping without transferring leadership', { reason: effect.reason });
-  return false;
+/** Starts a transfer to the most up-to-date voter, unless one is in progress. The node stops without it if none is possible. */
+export function transferBeforeStop(context: Context, leadership: Leadership): void {
+  checkpointBefore(context, leadership, () => {
+    const [effect] = step(context.raft, { type: 'transfer', to: undefined });
+    if (effect?.type !== 'rejected' || effect.reason === 'transferring') return;
+    // The only voter of a cluster has no successor, and a node that has just lost leadership needs none.
+    log(context, 'info', 'stopping without transferring leadership', { reason: effect.reason });
+    if (context.stopping !== undefined) context.stopping.transferring = false;
+  });
 }
 
 function endTransfers(
@@ -87,7 +98,7 @@ function timedOut(): ReturnType<typeof failed> {
 }
 
 function transferredTo(context: Context, leader: NodeId): Context['completed'][number]['result'] {
-  const revision = revisionAt(context.genesis.history, context.applied);
+  const revision = context.lease.revision;
   return { type: 'answer', answer: { type: 'transferLeadership', leader }, revision };
 }
 

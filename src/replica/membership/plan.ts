@@ -17,6 +17,8 @@ export interface MemberFacts {
   readonly self: Member;
   readonly cluster: string;
   readonly incarnation: string;
+  /** The cluster version, including a rise that is not committed yet. */
+  readonly clusterVersion: number;
   /** The current configuration, with the nodes' addresses. It is committed and not joint. */
   readonly roster: Roster;
   /** The index of the entry that set `roster`. */
@@ -163,7 +165,7 @@ function setAddress(
  * be empty or belong to this incarnation. Otherwise returns the step to take instead.
  */
 function directoryAt(
-  { cluster, incarnation }: MemberFacts,
+  { cluster, incarnation, clusterVersion }: MemberFacts,
   { node, peerAddress }: MemberAddress,
   found: Identity | undefined,
 ): DirectoryId | MemberStep {
@@ -180,6 +182,10 @@ function directoryAt(
   if (found.node !== node) return reject('MEMBER_REFUSED', `${at} is ${found.node}, not ${node}`);
   if (found.incarnation !== '' && found.incarnation !== incarnation) {
     const text = `the data directory of ${at} belongs to another incarnation of this cluster: start it with an empty one`;
+    return reject('MEMBER_REFUSED', text);
+  }
+  if (found.format < clusterVersion) {
+    const text = `${at} supports cluster version ${found.format}, but the cluster is at ${clusterVersion}: upgrade it first`;
     return reject('MEMBER_REFUSED', text);
   }
   return found.directory;

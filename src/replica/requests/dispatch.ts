@@ -11,7 +11,6 @@ import { differenceOf } from '../../lease/acquire.js';
 import type { Command, SkipList, Timestamped } from '../../lease/commands.js';
 import { findRequest } from '../../lease/lookup.js';
 import type { Applied } from '../../lease/types.js';
-import type { Effect as RaftEffect } from '../../raft/types.js';
 import { timerOf } from '../expiry/clock.js';
 import { afterRound, renewNow } from '../expiry/renewal.js';
 import { diskIsLow } from '../health/disk-space.js';
@@ -19,12 +18,13 @@ import { overMemoryQuota } from '../health/memory.js';
 import { stateChange } from '../limits.js';
 import { changeMembers } from '../membership/change.js';
 import { transferTo } from '../membership/leader-transfer.js';
+import { hasSeenMore, rejectAhead } from '../revisions/seen-revision.js';
 import { type Context, type Leadership, type PendingEntry, type LeaderRequest } from '../state.js';
 import { startLongPoll } from '../waiters/queue.js';
 import { waitersToSkip } from '../waiters/skip.js';
 import { getResponse, listResponse } from './local-responses.js';
 import { bulkOf, callCost, charge, hasBudget, pace, type PacedQueue, readCost } from './pacing.js';
-import { acquireBytes, acquireCommand, ownerOf, tryPropose } from './propose.js';
+import { acquireBytes, acquireCommand, ownerOf, type Proposal, tryPropose } from './propose.js';
 import { respond, respondGranted, respondToAcquire, respondWithResult, reject, rejectReuse } from './respond.js';
 import { belongsToOther, leaseState, leaseView, renewedState } from './views.js';
 
@@ -35,7 +35,7 @@ export function serve(context: Context, leadership: Leadership, request: LeaderR
   else start(context, leadership, request);
 }
 
-/** Starts the requests that waited for the leader's no-op, or for a leadership transfer that was aborted. */
+/** Starts the requests that waited for the leader's no-op or first Advance, or for a transfer that was aborted. */
 export function serveWaiting(context: Context, leadership: Leadership): void {
   for (const request of leadership.waiting.splice(0)) if (!request.done) start(context, leadership, request);
 }
@@ -161,7 +161,7 @@ function startNow(context: Context, leadership: Leadership, request: LeaderReque
       });
       return;
     case 'transferLeadership':
-      transferTo(context, request, call.to);
+      transferTo(context, leadership, request, call.to);
       return;
   }
 }
@@ -171,6 +171,12 @@ export function startAcquire(context: Context, leadership: Leadership, request: 
   const { call } = request;
   if (call.type !== 'acquire') throw violation`expected an acquire, got ${call.type}`;
   if (deferForEndWait(context, leadership, request)) return;
+  if (hasSeenMore(context, leadership, call)) {
+    rejectAhead(context, leadership, request, call, () => {
+      startAcquire(context, leadership, request);
+    });
+    return;
+  }
   const known = findRequest(context.lease, call.requestId);
   const command = acquireCommand(context, request, call);
   switch (known?.type) {
@@ -238,7 +244,7 @@ function propose(context: Context, leadership: Leadership, command: Command, req
   if (effect.type !== 'proposed') rejected(context, leadership, request, effect);
 }
 
-function rejected(context: Context, leadership: Leadership, request: LeaderRequest, effect: RaftEffect): void {
+function rejected(context: Context, leadership: Leadership, request: LeaderRequest, effect: Proposal): void {
   assert(effect.type === 'rejected', () => `a proposal had the unexpected effect ${effect.type}`);
   switch (effect.reason) {
     case 'uncommittedLimit': {
@@ -260,8 +266,9 @@ function rejected(context: Context, leadership: Leadership, request: LeaderReque
         `more than ${context.options.maxUnappliedEntries} entries wait to be applied`,
       );
       return;
+    case 'grantsBlocked':
     case 'transferring':
-      // The transfer ends within an election timeout. The request then starts here, or is routed to the new leader.
+      // Both end within an election timeout. The request then starts here, or is routed to the new leader.
       leadership.waiting.push(request);
       return;
     case 'notLeader':

@@ -11,7 +11,6 @@ import {
   SHOWN_WAITERS,
 } from '../../base/api.js';
 import type { Domain } from '../../base/ids.js';
-import { revisionAt } from '../../base/revision.js';
 import { leaseOf, listNames, queueOf } from '../../lease/lookup.js';
 import { sameMember } from '../../raft/member.js';
 import { commitIndex, followers, isMember, lastIndex, leaderOf, roleName, stableIndex } from '../../raft/view.js';
@@ -21,6 +20,7 @@ import { historyAlarms } from '../health/alarms.js';
 import { directoryAlarms } from '../health/failure-detector.js';
 import { limitsAlarm, sharedLimits } from '../limits.js';
 import { currentConfiguration, listedMembers } from '../membership/current.js';
+import { revisionOf } from '../revisions/mapping.js';
 import type { Context } from '../state.js';
 import type { CallResult } from '../types.js';
 import { domainBytes } from './sizes.js';
@@ -30,7 +30,7 @@ import { leaseState, leaseView, waiterView } from './views.js';
 export function localResult(context: Context, call: Call): CallResult | undefined {
   const answer = localResponse(context, call);
   if (answer === undefined) return undefined;
-  return { type: 'answer', answer, revision: revisionAt(context.genesis.history, context.applied) };
+  return { type: 'answer', answer, revision: context.lease.revision };
 }
 
 function localResponse(context: Context, call: Call): Answer | undefined {
@@ -94,18 +94,17 @@ function domainView(context: Context, domain: Domain): DomainView {
 
 function status(context: Context): GetStatusAnswer {
   const { raft, options, genesis } = context;
-  const { history } = genesis;
   return {
     type: 'getStatus',
     node: options.self.node,
     leader: leaderOf(raft)?.node,
     role: roleName(raft),
     term: raft.hard.term,
-    base: history.base,
-    lastRevision: revisionAt(history, lastIndex(raft)),
-    durableRevision: revisionAt(history, stableIndex(raft)),
-    committedRevision: revisionAt(history, commitIndex(raft)),
-    appliedRevision: revisionAt(history, context.applied),
+    base: genesis.history.base,
+    lastRevision: revisionOf(context, lastIndex(raft)),
+    durableRevision: revisionOf(context, stableIndex(raft)),
+    committedRevision: revisionOf(context, commitIndex(raft)),
+    appliedRevision: context.lease.revision,
     members: memberViews(context),
     alarms: [
       ...context.alarms.values(),

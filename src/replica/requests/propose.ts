@@ -12,13 +12,20 @@ import { uncommittedBytes } from '../../raft/view.js';
 import type { Context, Leadership, PendingEntry, LeaderRequest } from '../state.js';
 import { countFreeing, freedBy } from '../waiters/skip.js';
 
-/** Proposes the command of `request`. Returns the Raft core's `proposed` or `rejected` effect. */
+/** The commands that may precede a leader's first Advance. None of them can grant a lease. */
+const BEFORE_ADVANCE: ReadonlySet<Command['type']> = new Set(['raiseVersion', 'advance', 'clearCheckpoint']);
+
+/** The Raft core's `proposed` or `rejected` effect, or a rejection because the leader's first Advance is still missing. */
+export type Proposal = RaftEffect | { readonly type: 'rejected'; readonly reason: 'grantsBlocked' };
+
+/** Proposes the command of `request`. */
 export function tryPropose(
   context: Context,
   leadership: Leadership,
   command: Command,
   request: LeaderRequest,
-): RaftEffect {
+): Proposal {
+  if (leadership.revisions.grantsBlocked) return { type: 'rejected', reason: 'grantsBlocked' };
   const payload = context.codec.encode(command);
   const uncommitted = uncommittedBytes(context.raft);
   if (command.type === 'acquire' && uncommitted > 0 && uncommitted + payload.length > acquireBytes(context)) {
@@ -94,6 +101,7 @@ export function proposeInternal(
   more: { readonly resume?: () => void; readonly exempt?: boolean; readonly frees?: readonly Domain[] } = {},
 ): number | undefined {
   const { resume, exempt = true, frees = [] } = more;
+  if (leadership.revisions.grantsBlocked && !BEFORE_ADVANCE.has(command.type)) return undefined;
   const payload = context.codec.encode(command);
   const [effect] = step(context.raft, { type: 'propose', payload, onlyInTerm: leadership.term, exempt });
   if (effect?.type !== 'proposed') return undefined;

@@ -2,7 +2,6 @@
 import type { EndedView, NotGrantedReason } from '../../base/api.js';
 import { assert, violation } from '../../base/assert.js';
 import { failure, type Reason } from '../../base/errors.js';
-import { revisionAt } from '../../base/revision.js';
 import { leaseOf, queueOf } from '../../lease/lookup.js';
 import type { Lease, Result } from '../../lease/types.js';
 import { coolDownLeftMs } from '../expiry/cool-down.js';
@@ -141,7 +140,7 @@ export function respond(
   request: LeaderRequest,
   value: Extract<CallResult, { type: 'answer' }>['answer'],
 ): void {
-  const revision = revisionAt(context.genesis.history, context.applied);
+  const revision = context.lease.revision;
   complete(context, request, { type: 'answer', answer: value, revision });
 }
 

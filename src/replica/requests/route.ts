@@ -8,9 +8,9 @@ import { assert, violation } from '../../base/assert.js';
 import { failure, type Failure, type Reason } from '../../base/errors.js';
 import type { NodeId } from '../../base/ids.js';
 import { ACQUIRE_SHARE, MAX_PARKED_MS } from '../../base/limits.js';
-import { revisionAt } from '../../base/revision.js';
 import { commitIndex, isMember, lastIndex, leaderOf } from '../../raft/view.js';
 import { callFootprint, countCall, overCallLimit } from '../health/memory.js';
+import { revisionOf } from '../revisions/mapping.js';
 import { type Context, type ClientRequest, failed, type Leadership, type LeaderRequest } from '../state.js';
 import { dropDue, setDue, takeDue } from '../timer-wheel.js';
 import type { CallId, CallResult, Event } from '../types.js';
@@ -77,7 +77,7 @@ export function acceptCall(context: Context, event: Extract<Event, { type: 'call
  */
 function withSeenRevision(context: Context, call: ForwardableCall): ForwardableCall {
   if (call.type !== 'acquire' || call.seenRevision > 0) return call;
-  return { ...call, seenRevision: revisionAt(context.genesis.history, commitIndex(context.raft)) };
+  return { ...call, seenRevision: revisionOf(context, commitIndex(context.raft)) };
 }
 
 /** Sends a parked call to the leader, or leaves it parked if the limits allow that. */

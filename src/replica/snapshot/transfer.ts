@@ -4,13 +4,13 @@
  * ends it.
  */
 import { assert } from '../../base/assert.js';
-import { revisionAt } from '../../base/revision.js';
 import { loadInSteps } from '../../lease/load.js';
 import { currentConfiguration, isVoter } from '../../raft/configuration.js';
 import { keyOf } from '../../raft/member.js';
 import { step } from '../../raft/raft.js';
 import type { Effect as RaftEffect, Member } from '../../raft/types.js';
 import { isInstalling } from '../../raft/view.js';
+import { snapshotRevision } from '../revisions/mapping.js';
 import type { Context } from '../state.js';
 import type { SnapshotChunk } from '../types.js';
 
@@ -93,7 +93,7 @@ export function handleChunk(context: Context, from: Member, chunk: SnapshotChunk
 export function chunkStaged(context: Context, request: number, sequence: number): RaftEffect[] {
   const { incoming, genesis } = context;
   if (incoming?.request !== request || incoming.last !== sequence) return [];
-  const revision = revisionAt(genesis.history, incoming.meta.index);
+  const revision = snapshotRevision(genesis.history, incoming.meta.index, incoming.summary);
   incoming.loading = loadInSteps(incoming.summary, genesis.history, revision, incoming.records);
   return loadSnapshot(context);
 }

@@ -17,6 +17,8 @@ import { appliedRevision, sendMessage } from './subscriptions.js';
 /** The revisions that one watcher reads in a turn, and that all watchers together read in a step. */
 const READ_A_TURN = 2_000;
 const READ_A_STEP = 20_000;
+/** The number of gaps that a node remembers. Each leader change leaves one. */
+const MAX_GAPS = 100;
 
 /** Adds the events of the entry at `revision` to the ring, and wakes the watchers whose prefixes match. */
 export function noteChanges(context: Context, revision: Revision, applied: Applied): void {
@@ -41,6 +43,25 @@ export function changesLost({ watching }: Context, revision: Revision): void {
     // A watcher that starts after the snapshot has missed nothing.
     if (!watcher.behind && watcher.from <= revision) setBehind(watching, watcher);
   }
+}
+
+/** Handles an Advance that skipped the revisions from `first` up to the applied one, exclusive. */
+export function revisionsSkipped(context: Context, first: Revision): void {
+  const { watching } = context;
+  watching.gaps.push({ first, last: (appliedRevision(context) - 1) as Revision });
+  if (watching.gaps.length > MAX_GAPS) watching.gaps.shift();
+  for (const watcher of watching.watchers.values()) {
+    if (!watcher.behind && oldestFor(watching, watcher) > watcher.from) setBehind(watching, watcher);
+  }
+}
+
+/**
+ * Returns the lowest revision from which the watcher can continue. A watcher whose last revision lies in a gap has seen
+ * entries that a rollback erased. Its view is wrong, so it must start over like one whose events were dropped.
+ */
+function oldestFor({ ring, gaps }: WatchState, { from }: Watcher): Revision {
+  const gap = gaps.find(({ first, last }) => from > first && from <= last);
+  return gap !== undefined && gap.last >= ring.oldest ? next(gap.last) : ring.oldest;
 }
 
 /** Sends pending events to the watchers that are ready. Called at the end of each step. */
@@ -74,8 +95,9 @@ function deliver(context: Context, watcher: Watcher): number {
   const { watching, options } = context;
   const { ring } = watching;
   assert(watcher.behind && watcher.ready, () => `watch ${watcher.id} is not due for delivery`);
-  if (watcher.from < ring.oldest) {
-    sendMessage(context, watcher, appliedRevision(context), { type: 'compacted', oldest: ring.oldest });
+  const oldest = oldestFor(watching, watcher);
+  if (watcher.from < oldest) {
+    sendMessage(context, watcher, appliedRevision(context), { type: 'compacted', oldest });
     return 1;
   }
   const { batchBytes, messageBytes } = options.watch;

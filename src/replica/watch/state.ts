@@ -24,6 +24,8 @@ export interface Watcher {
 /** The watches of one node. */
 export interface WatchState {
   readonly ring: ChangeRing;
+  /** The ranges of revisions that the most recent Advances skipped, oldest first. */
+  readonly gaps: { readonly first: Revision; readonly last: Revision }[];
   readonly watchers: Map<WatchId, Watcher>;
   /**
    * The principal of each accepted stream that is still open. A watch that has ended counts until its stream closes.
@@ -48,6 +50,7 @@ export function createWatchState(applied: Revision, { batchBytes, messageBytes }
   );
   return {
     ring: new ChangeRing(next(applied)),
+    gaps: [],
     watchers: new Map(),
     streams: new Map(),
     principals: new Map(),

@@ -6,7 +6,7 @@
 import { assert } from '../../base/assert.js';
 import { failure, type Failure } from '../../base/errors.js';
 import { WATCH_AHEAD_MS, WATCH_PROGRESS_MS } from '../../base/limits.js';
-import { type Revision, revisionAt, ZERO_REVISION } from '../../base/revision.js';
+import { type Revision, ZERO_REVISION } from '../../base/revision.js';
 import type { WatchUpdate } from '../../base/watch.js';
 import { leaderOf } from '../../raft/view.js';
 import { headerAt } from '../requests/header.js';
@@ -107,8 +107,8 @@ export function stoppingWatch({ options }: Context): Failure {
 }
 
 /** The revision of the last entry applied. */
-export function appliedRevision({ genesis, applied }: Context): Revision {
-  return revisionAt(genesis.history, applied);
+export function appliedRevision({ lease }: Context): Revision {
+  return lease.revision;
 }
 
 function rejectionOf(context: Context, principal: string, count: number): Failure | undefined {

@@ -23,13 +23,14 @@ import type { FieldWriter } from './writer.js';
 
 const REPLACEMENT = '\ufffd';
 
-/** Rejects a record whose format version is missing or newer than this build's. */
-export function checkFormat(fields: Fields, what: string): void {
+/** Returns a record's format version. Rejects one that is missing or above `newest`. */
+export function checkFormat(fields: Fields, what: string, newest = FORMAT): number {
   const format = integer(fields, 'format', what);
   if (format === 0) throw new CorruptBytes(what, 'has no format version');
-  if (format > FORMAT) {
-    throw new CorruptBytes(what, `has format ${format}, but this version reads up to ${FORMAT}; start a newer version`);
+  if (format > newest) {
+    throw new CorruptBytes(what, `has format ${format}, but this version reads up to ${newest}; start a newer version`);
   }
+  return format;
 }
 
 /** True when an optional field or a message field was on the wire. */

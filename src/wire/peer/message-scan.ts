@@ -79,5 +79,9 @@ function scanHeartbeat(scanner: FieldScanner, from: Member, to: Member, term: nu
 }
 
 function scanHeartbeatReply(scanner: FieldScanner, from: Member, to: Member, term: number): Message {
-  return { type: 'heartbeatReply', from, to, term, round: scanner.uint64(1), diskLow: scanner.uint32(2) !== 0 };
+  const round = scanner.uint64(1);
+  const diskLow = scanner.uint32(2) !== 0;
+  const unixMs = scanner.uint64(3);
+  if (unixMs === 0) return { type: 'heartbeatReply', from, to, term, round, diskLow };
+  return { type: 'heartbeatReply', from, to, term, round, diskLow, unixMs };
 }

@@ -79,6 +79,7 @@ function writeBody(message: Message): void {
     case 'heartbeatReply':
       writer.integer(1, uint64(message.round, 'round'));
       writer.flag(2, message.diskLow);
+      writer.integer(3, uint64(message.unixMs ?? 0, 'unixMs'));
       return;
     case 'installSnapshot':
       writer.bytes(1, encodeFields(META, metaFields(message.meta)));
@@ -158,8 +159,11 @@ export function readMessage(fields: Fields): Message {
       };
     case 'heartbeat':
       return { type, from, to, term, commit: integer(body, 'commit', what), round: integer(body, 'round', what) };
-    case 'heartbeatReply':
-      return { type, from, to, term, round: integer(body, 'round', what), diskLow: flag(body, 'diskLow', what) };
+    case 'heartbeatReply': {
+      const reply = { type, from, to, term, round: integer(body, 'round', what), diskLow: flag(body, 'diskLow', what) };
+      const unixMs = integer(body, 'unixMs', what);
+      return unixMs === 0 ? reply : { ...reply, unixMs };
+    }
     case 'installSnapshot':
       return {
         type,

@@ -1,5 +1,6 @@
 /** Encodes and decodes state machine commands as log entry payloads (Command in `record.proto`). */
 import { unreachable } from '../../base/assert.js';
+import { ADVANCE_VERSION, LATEST_CLUSTER_VERSION } from '../../base/cluster-version.js';
 import type { Command, LeaseKey, SkipList, Timestamped } from '../../lease/commands.js';
 import type { EntryCodec } from '../../replica/ports.js';
 import { CorruptBytes } from '../codec/corrupt.js';
@@ -42,7 +43,13 @@ export function encodeCommand(command: Command): Uint8Array {
   if (command.type === 'acquire') return acquireBytes(command);
   if (command.type === 'release') return releaseBytes(command);
   // A command's type is also the name of its field in the oneof.
-  return encodeFields(COMMAND, { format: FORMAT, [command.type]: bodyOf(command) });
+  return encodeFields(COMMAND, { format: formatOf(command), [command.type]: bodyOf(command) });
+}
+
+/** Returns the cluster version that a member must support to apply the command. */
+function formatOf(command: Command): number {
+  if (command.type === 'raiseVersion') return command.version;
+  return command.type === 'advance' ? ADVANCE_VERSION : FORMAT;
 }
 
 /** Decodes a command. Throws {@link CorruptBytes}. */
@@ -53,7 +60,14 @@ export function decodeCommand(bytes: Uint8Array): Command {
 /** Decodes a command with `protobufjs`. Throws {@link CorruptBytes}. */
 export function decodeAnyCommand(bytes: Uint8Array): Command {
   const fields = decodeFields(COMMAND, bytes, 'command');
-  checkFormat(fields, 'command');
+  const format = checkFormat(fields, 'command', LATEST_CLUSTER_VERSION);
+  const command = readCommand(fields);
+  if (format !== formatOf(command))
+    throw new CorruptBytes(`command ${command.type}`, `has format ${format} instead of ${formatOf(command)}`);
+  return command;
+}
+
+function readCommand(fields: Fields): Command {
   const type = variant(fields, 'command', 'command');
   const what = `command ${type}`;
   const body = part(fields, type, what);
@@ -147,6 +161,10 @@ export function decodeAnyCommand(bytes: Uint8Array): Command {
       return { type, leases: parts(body, 'leases', what).map((lease) => readKey(lease, what)) };
     case 'endHold':
       return { type, term: integer(body, 'term', what) };
+    case 'raiseVersion':
+      return { type, version: positive(body, 'version', what) };
+    case 'advance':
+      return { type, to: revision(body, 'to', what) };
     default:
       throw new CorruptBytes(what, 'has a kind that this version does not know');
   }
@@ -247,6 +265,10 @@ function bodyOf(command: Exclude<Command, { readonly type: 'acquire' | 'release'
       return { leases: command.leases.map(keyOf) };
     case 'endHold':
       return { term: uint64(command.term, 'term') };
+    case 'raiseVersion':
+      return { version: uint32(command.version, 'version') };
+    case 'advance':
+      return { to: uint64(command.to, 'to') };
   }
   return unreachable(command);
 }

@@ -1,8 +1,9 @@
 /** Encodes and decodes the global state that every snapshot includes (StateSummary in `record.proto`). */
+import { FIRST_CLUSTER_VERSION, LATEST_CLUSTER_VERSION } from '../../base/cluster-version.js';
 import type { StateSummary } from '../../lease/types.js';
-import { checkFormat, flag, part, revision } from '../codec/fields.js';
+import { checkFormat, flag, integer, part, revision } from '../codec/fields.js';
 import { uint64 } from '../codec/numbers.js';
-import { decodeFields, encodeFields, type Fields, FORMAT, messageType } from '../codec/schema.js';
+import { decodeFields, encodeFields, type Fields, messageType } from '../codec/schema.js';
 import { limitsFields, readLimits } from './limits.js';
 
 const SUMMARY = messageType('StateSummary');
@@ -20,20 +21,22 @@ export function decodeSummary(bytes: Uint8Array): StateSummary {
 /** Returns the fields of a StateSummary message. */
 export function summaryFields(summary: StateSummary): Fields {
   return {
-    format: FORMAT,
+    format: summary.clusterVersion ?? FIRST_CLUSTER_VERSION,
     forgotten: uint64(summary.forgotten, 'forgotten'),
     holding: summary.holding,
     limits: limitsFields(summary.limits),
+    ...(summary.skipped !== undefined && { skipped: uint64(summary.skipped, 'skipped') }),
   };
 }
 
 /** Validates the fields of a StateSummary message. */
 export function readSummary(fields: Fields): StateSummary {
   const what = 'state summary';
-  checkFormat(fields, what);
+  const clusterVersion = checkFormat(fields, what, LATEST_CLUSTER_VERSION);
   return {
     forgotten: revision(fields, 'forgotten', what),
     holding: flag(fields, 'holding', what),
     limits: readLimits(part(fields, 'limits', what), what),
+    ...(clusterVersion > FIRST_CLUSTER_VERSION && { clusterVersion, skipped: integer(fields, 'skipped', what) }),
   };
 }

@@ -45,7 +45,7 @@ describe('the leases that a leader inherits', () => {
   function found(count: number) {
     const leases = new Map(Array.from({ length: count }, (_, at) => [at, leaseOf(at)]));
     const clock = createClock();
-    inheritLeases(clock, leases.values(), 1_000);
+    inheritLeases(clock, leases.values(), 1_000, new Map());
     return { leases, clock };
   }
 

@@ -3,14 +3,9 @@ import { expect, it } from 'vitest';
 import type { NodeId } from '../../../src/base/ids.js';
 import type { Revision } from '../../../src/base/revision.js';
 import { alarmRolledBack, REVISION_ALARM_MS } from '../../../src/replica/health/alarms.js';
-import type { MemoryCluster } from '../../support/memory-cluster.js';
-import { acquireOf, responseOf, granted } from '../helpers.js';
+import { acquireOf, granted } from '../helpers.js';
+import { alarmsOf } from '../revisions/kit.js';
 import { scene } from '../waiters/kit.js';
-
-async function alarmsOf(cluster: MemoryCluster, node: string): Promise<string> {
-  const answer = responseOf(await cluster.answered(cluster.call(node, { type: 'getStatus' })));
-  return answer.type === 'getStatus' ? answer.alarms.join('\n') : expect.fail(answer.type);
-}
 
 it('the alarm about a rolled-back member lasts until that member is gone', async () => {
   const { cluster, leader, followers } = await scene();
@@ -30,7 +25,7 @@ it('the alarm about a rolled-back member lasts until that member is gone', async
 it('the alarm about a client that has seen a higher revision ends when no such client calls any more', async () => {
   const { cluster, leader } = await scene();
   const { token } = await granted(cluster, leader, acquireOf('a'));
-  await granted(cluster, leader, acquireOf('b', { seenRevision: (token + 1_000) as Revision }));
+  await cluster.answered(cluster.call(leader, acquireOf('b', { seenRevision: (token + 1_000) as Revision })));
   await cluster.run(REVISION_ALARM_MS - 1_000);
   expect(await alarmsOf(cluster, leader)).toContain('a client has seen revision');
   await cluster.run(1_000);

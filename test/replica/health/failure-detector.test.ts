@@ -25,7 +25,7 @@ async function follower(): Promise<{ step: (...events: Event[]) => string[]; dow
       refused: { type: 'probed', node, outcome: 'refused' },
       other: { type: 'probed', node, outcome: 'other' },
       message: { type: 'message', message: heartbeat },
-      hello: { type: 'hello', node, directory, boot: 'f'.repeat(32) as BootId },
+      hello: { type: 'hello', node, directory, boot: 'f'.repeat(32) as BootId, format: 2 },
     },
   };
 }

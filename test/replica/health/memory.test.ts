@@ -69,7 +69,13 @@ it('acquires that are not yet committed count against the quota', async () => {
 it('the smallest member limits the cluster, also while it is down, until it is removed', async () => {
   const { cluster, leader, followers } = await scene();
   const { member } = cluster.node(followers[0]);
-  const hello = { type: 'hello', ...member, boot: 'b'.repeat(32) as BootId, memoryQuotaBytes: QUOTA } as const;
+  const hello = {
+    type: 'hello',
+    ...member,
+    boot: 'b'.repeat(32) as BootId,
+    format: 2,
+    memoryQuotaBytes: QUOTA,
+  } as const;
   cluster.dispatchTo(cluster.node(leader), hello);
   cluster.kill(member.node);
   expect((await fill(cluster, leader)).failure.message).toContain(`the memory quota of node ${member.node}`);

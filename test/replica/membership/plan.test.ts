@@ -36,6 +36,7 @@ function factsOf({ voters = 'n1/a n2/a n3/a', learners = '', heard, match = 5_00
     self: { node: N('n1'), directory: 'a' as DirectoryId },
     cluster: 'test',
     incarnation: 'i',
+    clusterVersion: 2,
     roster: { ...roster, addresses: nodes.map((node) => ({ node, peerAddress: `${node}:1` })) },
     since,
     lastIndex: 5_000,
@@ -50,10 +51,15 @@ function factsOf({ voters = 'n1/a n2/a n3/a', learners = '', heard, match = 5_00
 }
 
 /** The identity of the process at the address: its node, directory, cluster and incarnation. */
-function runs(node: string, directory: string, more: { cluster?: string; incarnation?: string } = {}): Identity {
-  const { cluster = 'test', incarnation = '' } = more;
+function runs(
+  node: string,
+  directory: string,
+  more: { cluster?: string; incarnation?: string; format?: number } = {},
+): Identity {
+  const { cluster = 'test', incarnation = '', format = 2 } = more;
   return {
     type: 'answered',
+    format,
     cluster,
     incarnation: incarnation as Incarnation,
     node: N(node),

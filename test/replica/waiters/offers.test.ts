@@ -185,6 +185,7 @@ describe('a free domain whose waiter calls during a leadership transfer', () => 
     target.running?.store.stall();
     cluster.call(leader, acquireOf('other'));
     cluster.call(leader, { type: 'transferLeadership', to: target.member.node });
+    await cluster.run(0.1);
     callAgain(cluster, leader, waiting);
     await cluster.run(100);
     expect(waiting.call.result).toBeUndefined();

@@ -15,14 +15,14 @@ export function historyOf(cluster: MemoryCluster, node: string, prefix = '', fro
   const { genesis } = cluster;
   const { context } = cluster.replica(node);
   const state = createState(
-    { ...summaryOf(context.lease), forgotten: 0 as Revision, holding: genesis.holdMs > 0 },
+    { ...summaryOf(context.lease), forgotten: 0 as Revision, holding: genesis.holdMs > 0, skipped: 0 },
     genesis.history,
     revisionAt(genesis.history, 0),
     [],
   );
   const lines: string[] = [];
   for (const entry of entriesBetween(context.raft, 0, context.applied)) {
-    const revision = revisionAt(genesis.history, entry.index);
+    const revision = revisionAt(genesis.history, entry.index, state.skipped);
     const command = entry.kind === 'command' ? entryCodec.decode(entry.payload) : undefined;
     const before = new Map([...state.queues].map(([name, queue]) => [name, queue.length]));
     const { ended, granted } = apply(state, { revision, term: entry.term }, command);

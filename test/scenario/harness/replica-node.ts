@@ -27,6 +27,8 @@ export const START_UNIX_MS = 1_800_000_000_000;
 const TIMES = { heartbeatMs: 100, electionMinMs: 500, electionMaxMs: 1000, tickMs: 10, snapshotAfterMs: 1_000_000 };
 const LIMITS = {
   immediateCommit: true,
+  // The scenarios name revisions by their log index, which an Advance would change.
+  maxClusterVersion: 1,
   memoryQuotaBytes: 2 ** 30,
   maxPageBytes: 2 ** 20,
   stepBudget: 15_000,

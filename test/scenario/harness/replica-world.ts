@@ -313,7 +313,7 @@ export class ReplicaWorld {
           outcome:
             running === undefined
               ? { type: 'failed', reason: 'it does not run' }
-              : { type: 'answered', ...running.replica.context.genesis, ...member },
+              : { type: 'answered', ...running.replica.context.genesis, ...member, format: 1 },
         });
         return;
       }

@@ -16,6 +16,7 @@ class Leader {
   readonly #coolDowns = new Map<string, object>();
   leadership = {
     ready: {},
+    revisions: { grantsBlocked: false },
     requests: new Map<number, object>(),
     pending: new Map<number, object>(),
     rounds: [],
@@ -39,7 +40,7 @@ class Leader {
     const requests = { open: this.#known, finished: { byId: () => undefined } };
     const context = {
       leadership: this.leadership,
-      lease: { queues, coolDowns: this.#coolDowns, leases: this.#leases, requests },
+      lease: { queues, coolDowns: this.#coolDowns, leases: this.#leases, requests, skipped: 0 },
       raft: {
         role: { type: 'leader', transfer: this.transfer },
         log: { compactionPoint: { index: 0 }, entries: this.#entries },

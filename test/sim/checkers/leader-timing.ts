@@ -3,7 +3,7 @@ import type { RequestId } from '../../../src/base/ids.js';
 import type { CoolDown, Waiter } from '../../../src/lease/types.js';
 import { entryAt, lastIndexOf } from '../../../src/raft/log.js';
 import type { Leadership } from '../../../src/replica/state.js';
-import type { Observer, Process, Report, Step } from '../observation.js';
+import { mayNotPropose, type Observer, type Process, type Report, type Step } from '../observation.js';
 import { isIdle } from './safety/forgotten.js';
 
 /** Tolerance for floating-point rounding, in milliseconds. */
@@ -87,8 +87,7 @@ export class LeaderTimingChecker implements Observer {
     const ticked = events.some(({ type }) => type === 'tick');
     if (seen !== known) this.#seen.set(process.run, seen);
     else if (ticked) seen.ticks++;
-    const { role } = context.raft;
-    if (role.type === 'leader' && role.transfer !== undefined) seen.transferAt = time.nowMs;
+    if (mayNotPropose(context)) seen.transferAt = time.nowMs;
     if (lease.queues.size + lease.coolDowns.size + seen.waits.size + seen.closed.size === 0) return;
     const fail: Fail = (code, text) => {
       this.#report({ code, text: `${at.toFixed(2)}: at ${process.member.node} ${text}` });
@@ -158,7 +157,7 @@ function checkLeaving({ time, context }: Step, wait: Wait, others: Iterable<Wait
     }
     return;
   }
-  const index = (lease.leases.get(now)?.token ?? 0) - genesis.history.base + genesis.history.start;
+  const index = (lease.leases.get(now)?.token ?? 0) - lease.skipped - genesis.history.base + genesis.history.start;
   if (!wait.inherited && index > (wait.called?.end ?? 0))
     fail('FAIR', `${now} is handed to ${requestId}, whose last call had ended`);
   const entry = entryAt(raft.log, index);

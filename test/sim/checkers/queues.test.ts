@@ -40,6 +40,7 @@ class Leader {
       queues: new Map([[DOMAIN, queue]]),
       requests: { open: known, finished: { byId: () => undefined } },
       holding: false,
+      skipped: 0,
       ...{ leases, slots, coolDowns },
     };
     const waits = this.ending.map((n) => ({ requestId: requestId(n) }));
@@ -48,7 +49,13 @@ class Leader {
     const commit = this.end - this.behind;
     const context = {
       lease,
-      leadership: { ready: 1, term: 1, pending, waits: { unoffered: new Set([DOMAIN]) } },
+      leadership: {
+        ready: 1,
+        term: 1,
+        revisions: { grantsBlocked: false },
+        pending,
+        waits: { unoffered: new Set([DOMAIN]) },
+      },
       raft: { role: { type: 'leader', transfer: undefined }, log, commit },
       applied: commit,
     };

@@ -7,7 +7,7 @@ import type { Waiter } from '../../../src/lease/types.js';
 import type { Context } from '../../../src/replica/state.js';
 import type { Event } from '../../../src/replica/types.js';
 import type { Coverage } from '../coverage.js';
-import type { Observer, Process, Report, Step } from '../observation.js';
+import { mayNotPropose, type Observer, type Process, type Report, type Step } from '../observation.js';
 
 /** A failed offer of a free domain is retried at the first tick after this many milliseconds of the leader's clock. */
 const OFFER_MS = 20;
@@ -114,7 +114,7 @@ export class QueueChecker implements Observer {
       if (typeof place !== 'string') continue;
       this.#coverage.count('waiter granted');
       const token = lease.leases.get(place)?.token ?? 0;
-      const index = token - genesis.history.base + genesis.history.start;
+      const index = token - lease.skipped - genesis.history.base + genesis.history.start;
       const proposed = seen.appended.find(({ end }) => end >= index)?.step;
       if (proposed === undefined) continue;
       for (const other of seen.waiting) {
@@ -136,7 +136,7 @@ export class QueueChecker implements Observer {
     if (lease.queues.size === 0 && seen.free.size === 0) return;
     const { role, log, commit } = raft;
     const loaded = log.compactionPoint.index + log.entries.length > commit && leadership?.waits.unoffered.size !== 0;
-    const busy = role.type !== 'leader' || role.transfer !== undefined || lease.holding || loaded;
+    const busy = role.type !== 'leader' || mayNotPropose(context) || lease.holding || loaded;
     const limitMs = leadership?.waits.found === undefined ? OFFER_MS : SCAN_MS + SCAN_TICKS * context.options.tickMs;
     const names = new Set<Domain>();
     for (const { requestId, domain } of busy ? [] : waitersOf(lease)) {

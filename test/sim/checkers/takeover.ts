@@ -26,6 +26,8 @@ interface RenewalMark {
   open: number;
   /** The number of leader terms up to `at`. `ledMs` is the served time up to `at`. */
   changes: number;
+  /** How many of those terms did not begin with a leadership transfer. */
+  unplanned: number;
   ledMs: number;
 }
 
@@ -48,6 +50,8 @@ interface IncarnationState {
   readonly requests: Map<string, RenewalMark>;
   /** The leader terms that began to serve, keyed by process and term. */
   readonly leaderships: Set<string>;
+  unplanned: number;
+  lastTerm: number;
   ledMs: number;
   /** The most recent commit by a leader. */
   last: { readonly leadership: string; readonly at: number } | undefined;
@@ -61,6 +65,8 @@ interface ProcessState {
   appended: { readonly end: number; readonly at: number }[];
   /** The last term in which the process served as leader. */
   led: { readonly term: number; readonly name: string } | undefined;
+  /** The last term in which the process was told to take over. */
+  toldIn: number | undefined;
   /** The leases that each open call may renew, by the call's origin. */
   readonly open: Map<string, readonly RenewalMark[]>;
 }
@@ -68,7 +74,7 @@ interface ProcessState {
 /**
  * Reports TAKEOVER if a lease outlives the takeover bound of docs/guarantees.md. A lease must end at most
  * 1.03 × TTL + 1 s after its last renewal reached a leader. Each leader change since then adds 0.52 × TTL + 1 s, and
- * time without a leader is added too.
+ * time without a leader is added too. Leadership transfers together raise the bound to at most 1.5 × TTL + 2 s.
  *
  * The checker uses the calls that processes received and the entries that they applied, never the product's timers.
  * It also notifies the other checkers of each grant.
@@ -97,6 +103,7 @@ export class TakeoverChecker implements Observer {
       appended: [],
       open: new Map(),
       led: undefined,
+      toldIn: undefined,
     };
     this.#seen.set(process.run, seen);
     this.#compare(process, seen, context, this.#now());
@@ -109,6 +116,7 @@ export class TakeoverChecker implements Observer {
     for (const event of events) {
       if (event.type === 'call') this.#opened(history, seen, `own ${event.id}`, event.call, at);
       else if (event.type === 'forwarded') this.#opened(history, seen, `${event.from} ${event.id}`, event.call, at);
+      else if (event.type === 'message' && event.message.type === 'timeoutNow') seen.toldIn = event.message.term;
     }
     this.#trackLeader(history, seen, process, context, at);
     if (context.applied !== seen.applied) {
@@ -143,6 +151,8 @@ export class TakeoverChecker implements Observer {
         applied: genesis.history.start,
         requests: new Map(),
         leaderships: new Set(),
+        unplanned: 0,
+        lastTerm: 0,
         ledMs: 0,
         last: undefined,
       };
@@ -207,6 +217,9 @@ export class TakeoverChecker implements Observer {
     if (seen.led?.term !== leadership.term) {
       seen.led = { term: leadership.term, name: `${process.run} ${leadership.term}` };
       history.leaderships.add(seen.led.name);
+      // A leader that never served has lost what its crashed predecessor knew, whoever succeeds it.
+      if (seen.toldIn !== leadership.term - 1 || history.lastTerm !== leadership.term - 1) history.unplanned++;
+      history.lastTerm = leadership.term;
     }
     const { name } = seen.led;
     if (context.applied === seen.applied) return;
@@ -281,7 +294,9 @@ export class TakeoverChecker implements Observer {
     if (passedMs <= lease.ttlMs) return;
     const changes = history.leaderships.size - last.changes;
     const leaderlessMs = passedMs - (history.ledMs - last.ledMs);
-    const allowedMs = 1.03 * lease.ttlMs + 1_000 + changes * (0.52 * lease.ttlMs + 1_000) + leaderlessMs;
+    const changeMs = 0.52 * lease.ttlMs + 1_000;
+    const plannedMs = 1.5 * lease.ttlMs + 2_000 + (history.unplanned - last.unplanned) * changeMs;
+    const allowedMs = Math.min(1.03 * lease.ttlMs + 1_000 + changes * changeMs, plannedMs) + leaderlessMs;
     if (what === 'has ended') this.#coverage.count('takeover judged');
     if (passedMs <= allowedMs) return;
     const text =
@@ -297,11 +312,12 @@ function sameTokens(left: Context['lease']['leases'], right: ReadonlyMap<Domain,
 }
 
 function newRenewalMark(history: IncarnationState, at: number): RenewalMark {
-  return { at, open: 0, changes: history.leaderships.size, ledMs: history.ledMs };
+  return { at, open: 0, changes: history.leaderships.size, unplanned: history.unplanned, ledMs: history.ledMs };
 }
 
 function touch(history: IncarnationState, of: RenewalMark, at: number): void {
   of.at = at;
   of.changes = history.leaderships.size;
+  of.unplanned = history.unplanned;
   of.ledMs = history.ledMs;
 }

@@ -24,6 +24,7 @@ interface Request {
  * Reports:
  *
  * - TOKEN: a later grant of a domain has a lower token, or the resource rejects a valid holder.
+ * - LOWER: a token is not above the revision that its client had seen.
  * - SHARED: two requests got the same (domain, token).
  * - ONCE: one request got two tokens within an incarnation, or got a token after its withdrawal.
  * - REVIVED: a lease is reported live after it was reported ended.
@@ -81,6 +82,12 @@ export class TokenChecker implements AttemptObserver {
       if (answer.outcome.type === 'granted') {
         const { lease } = answer.outcome;
         this.granted(incarnation, lease.domain, lease.token, call.requestId, receivedAt);
+        if (lease.token <= call.seenRevision)
+          this.#violation(
+            'LOWER',
+            receivedAt,
+            `token ${lease.token} went to a client that had seen ${call.seenRevision}`,
+          );
         this.#checkOrder(incarnation, lease, sentAt, receivedAt);
         this.#checkLive(lease, sentAt, receivedAt);
       } else if (answer.outcome.type === 'ended' && answer.outcome.ended.lease !== undefined) {

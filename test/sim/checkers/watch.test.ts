@@ -26,6 +26,7 @@ function judging(from: number, prefix = '') {
     ({ code }) => {
       faults.push(code);
     },
+    (after, upTo) => [...HISTORY.keys()].filter((each) => each > after && each <= upTo),
   );
   return { faults, judge };
 }

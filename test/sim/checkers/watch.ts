@@ -5,6 +5,9 @@ import type { Report } from '../observation.js';
 /** Returns the changes of a revision in API order, or undefined if no member has applied it yet. */
 export type AppliedChanges = (revision: number) => readonly ChangeView[] | undefined;
 
+/** Returns the revisions with changes that are above `after` and at most `upTo`, in order. */
+export type ChangedRevisions = (after: number, upTo: number) => readonly number[];
+
 /** The request that opened a watch stream. Every reconnection opens a new stream. */
 export interface WatchStart {
   readonly name: string;
@@ -33,6 +36,7 @@ export class WatchStreamChecker {
   readonly #start: WatchStart;
   readonly #applied: AppliedChanges;
   readonly #report: Report;
+  readonly #changed: ChangedRevisions;
   /** The stream is complete up to this revision. Undefined before the first message of a watch "from now on". */
   #known: number | undefined;
   /** How many changes of the revision after `#known` have been delivered. */
@@ -40,7 +44,8 @@ export class WatchStreamChecker {
   #heardAt: number;
   #ended = false;
 
-  constructor(start: WatchStart, applied: AppliedChanges, report: Report) {
+  constructor(start: WatchStart, applied: AppliedChanges, report: Report, changed: ChangedRevisions) {
+    this.#changed = changed;
     this.#start = start;
     this.#applied = applied;
     this.#report = report;
@@ -92,7 +97,7 @@ export class WatchStreamChecker {
   /** Compares the complete revisions, up to `revision`. Returns how many of the events belong to them. */
   #checkComplete(revision: number, events: readonly ChangeView[]): number {
     let position = 0;
-    for (let of = (this.#known ?? 0) + 1; of <= revision; of++) {
+    for (const of of this.#changed(this.#known ?? 0, revision)) {
       for (const change of this.#changes(of).slice(this.#part)) {
         const event = events[position];
         if (event === undefined || textOf(event) !== textOf(change)) {
@@ -106,6 +111,7 @@ export class WatchStreamChecker {
       this.#part = 0;
       this.#known = of;
     }
+    this.#known = revision;
     return position;
   }
 

@@ -65,7 +65,7 @@ class Node {
   applied: number = CHANGED.length;
 
   constructor() {
-    this.judge.started(PROCESS, { snapshot: { index: 0 } } as unknown as Loaded);
+    this.judge.started(PROCESS, {} as Loaded, { lease: { revision: 0 } } as Step['context']);
     for (const [at, domains] of CHANGED.entries()) {
       const revision = at + 1;
       const left = domains.map((domain) => ({ domain }));
@@ -77,7 +77,7 @@ class Node {
 
   step(at: number, events: readonly unknown[], effects: readonly unknown[] = []): void {
     const context = {
-      applied: this.applied,
+      lease: { revision: this.applied },
       raft: { leader: this.leader },
       options: { electionMaxMs: ELECTION_MS, tickMs: TICK_MS },
       watching: { watchers: { size: this.has } },

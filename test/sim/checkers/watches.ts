@@ -1,9 +1,9 @@
 /** Checks all watches of a run, at the nodes and at the clients. */
-import { revisionAt } from '../../../src/base/revision.js';
 import type { ChangeView } from '../../../src/base/watch.js';
 import { domainChange } from '../../../src/client/views.js';
 import type { Observation } from '../../../src/client/watch/observe.js';
 import { leaderOf } from '../../../src/raft/view.js';
+import type { Context } from '../../../src/replica/state.js';
 import type { Loaded, WatchId } from '../../../src/replica/types.js';
 import type { Coverage } from '../coverage.js';
 import type { Observer, Process, Report, Step } from '../observation.js';
@@ -81,10 +81,10 @@ export class WatchChecker implements Observer {
     this.#disabled = true;
   }
 
-  started({ run, genesis }: Process, { snapshot }: Loaded): void {
+  started({ run, genesis }: Process, _loaded: Loaded, { lease }: Readonly<Context>): void {
     this.#nodes.set(run, { streams: new Map(), leaderlessSince: undefined, led: false });
     const history = this.#history(genesis.incarnation);
-    history.end = Math.max(history.end, revisionAt(genesis.history, snapshot.index));
+    history.end = Math.max(history.end, lease.revision);
   }
 
   ended({ run }: Process): void {
@@ -125,10 +125,10 @@ export class WatchChecker implements Observer {
     observation: Observation,
   ): void {
     const { revision, changes } = observation;
-    const { changes: all } = this.#history(incarnation);
+    const { changes: all, revisions } = this.#history(incarnation);
     const first = known ?? Number(changes[0]?.revision ?? revision + 1n) - 1;
     const expected: string[] = [];
-    for (let of = first + 1; of <= revision; of++) {
+    for (const of of revisionsBetween(revisions, first, Number(revision))) {
       for (const change of all.get(of) ?? [])
         if (domainOf(change).startsWith(prefix)) expected.push(show(domainChange(change)));
     }
@@ -170,6 +170,7 @@ export class WatchChecker implements Observer {
       { name, prefix, from, at },
       (revision) => (revision <= history.end ? (history.changes.get(revision) ?? []) : undefined),
       this.#report,
+      (after, upTo) => revisionsBetween(history.revisions, after, upTo),
     );
     streams.set(event.id, { checker, from, ready: true });
   }
@@ -191,7 +192,7 @@ export class WatchChecker implements Observer {
     const said =
       update.type === 'events' && (update.events.at(-1)?.revision ?? 0) > header.revision ? 'part' : update.type;
     this.#coverage.count(`watch told ${said}`);
-    if (header.revision > revisionAt(step.process.genesis.history, step.context.applied))
+    if (header.revision > step.context.lease.revision)
       this.#report({
         code: 'WATCH_AHEAD',
         text: `watch ${effect.id} was sent the unapplied revision ${header.revision}`,
@@ -212,7 +213,7 @@ export class WatchChecker implements Observer {
       const text = `${process.member.node} has known no leader for ${leaderlessMs.toFixed(0)} ms but still serves watches`;
       this.#report({ code: 'WATCH_LEADERLESS', text });
     }
-    const applied = revisionAt(process.genesis.history, context.applied);
+    const applied = context.lease.revision;
     for (const { checker, from, ready } of node.streams.values()) {
       if (leader && node.led && ready && from <= applied) checker.checkSilence(at);
     }
@@ -225,6 +226,11 @@ export class WatchChecker implements Observer {
       this.#histories.set(incarnation, (history = { changes: new Map(), revisions: [], end: 0 }));
     return history;
   }
+}
+
+/** Returns those of the ascending `revisions` that are above `after` and at most `upTo`. */
+function revisionsBetween(revisions: readonly number[], after: number, upTo: number): readonly number[] {
+  return revisions.slice(revisions.findLastIndex((each) => each <= after) + 1).filter((each) => each <= upTo);
 }
 
 function show(change: unknown): string {

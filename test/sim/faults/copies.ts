@@ -32,6 +32,34 @@ export class Copies {
     });
   }
 
+  /** Copies all directories at one moment, as volume snapshots do, and puts the copies back after `ms`. */
+  rollBackAll(ms: number): void {
+    const world = this.#world;
+    const { members } = world;
+    const isIntact = ({ wiped, corrupted, gone }: SimMember): boolean => !wiped && !corrupted && !gone;
+    if (!members.every((member) => member.process !== undefined && isIntact(member))) return;
+    const version = Math.max(...members.map(({ replica }) => replica?.context.lease.clusterVersion ?? 0));
+    for (const member of members) {
+      member.kill(KILLED);
+      world.startLater(member, BACK_MS);
+    }
+    const copies = members.map((member) => [member, member.disk.copy()] as const);
+    for (const [member, copy] of copies) this.#copies.set(member, copy);
+    // The cluster needs an election before it issues tokens that the rollback can erase.
+    world.scheduler.after(ms + 2 * world.parameters.replica.electionMaxMs, () => {
+      if (!copies.every(([member, copy]) => this.#copies.get(member) === copy && isIntact(member))) return;
+      if (world.healed) return;
+      world.coverage.count('all directories rolled back');
+      this.discard();
+      for (const member of members) member.kill(KILLED);
+      world.rollBack(version);
+      for (const [member, copy] of copies) {
+        member.disk.restore(copy);
+        world.startLater(member, BACK_MS);
+      }
+    });
+  }
+
   /**
    * Copies the member's directory and starts a second process on the copy after `ms`. The checks stay on while all
    * peers reject the clone. A peer that cannot hear the original accepts the clone. One voter then has two votes, so no

@@ -157,6 +157,9 @@ export class FaultInjector {
       case 'roll back':
         this.#copies.rollBack(member, ms);
         return;
+      case 'roll back all':
+        this.#copies.rollBackAll(ms);
+        return;
       case 'clone':
         this.#copies.clone(member, ms);
         return;
@@ -307,7 +310,7 @@ export class FaultInjector {
   /** Wipes every disk. The initial members bootstrap again under the same name. The resource keeps its fence. */
   #bootstrapAgain(random: Random): void {
     const { members } = this.#world;
-    if (members.some(({ gone }) => gone)) return;
+    if (this.#world.rolledBack || members.some(({ gone }) => gone)) return;
     this.#count('cluster formed again');
     this.#copies.discard();
     for (const member of members) member.kill({ lose: 'unsynced', inFlight: 'lost' });

@@ -94,6 +94,8 @@ export type FaultKind =
   | 'wipe while new'
   /** A member's directory is replaced with an earlier copy. */
   | 'roll back'
+  /** All directories are copied at one moment, and put back after `ms`. The resource keeps its fence. */
+  | 'roll back all'
   /** A second process runs on a copy of a member's directory. */
   | 'clone'
   /** One byte on a disk is corrupted. */

@@ -118,7 +118,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
   {
     name: 'expiring-state-off',
     area: 'lease',
-    file: 'src/replica/leadership.ts',
+    file: 'src/replica/expiry/propose-due.ts',
     text: 'else timer.expiring = [];',
     replacement: 'else enqueue(clock, timer, context.time.nowMs + RETRY_MS);',
     rule: 'While an Expire is in flight, calls for that lease wait for its outcome.',
@@ -196,10 +196,9 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     name: 'checkpoint-not-read',
     area: 'lease',
     file: 'src/replica/expiry/clock.ts',
-    text: `function inheritedTtl({ ttlMs, checkpointLeftMs }: Lease): number {
+    text: `  if (deadline !== undefined) return deadline - from;
   return checkpointLeftMs ?? leaderTtl(ttlMs);`,
-    replacement: `function inheritedTtl({ ttlMs }: Lease): number {
-  return leaderTtl(ttlMs);`,
+    replacement: '  return Math.max(leaderTtl(ttlMs), (deadline ?? 0) - from, checkpointLeftMs ?? 0);',
     rule: 'A new leader gives a lease only its checkpointed TTL, so leader changes cannot keep it alive forever.',
     source: 'scenario L5; docs/guarantees.md',
   },
@@ -235,18 +234,18 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     name: 'wall-clock-deadline',
     area: 'lease',
     file: 'src/replica/leadership.ts',
-    text: `  inheritLeases(leadership.clock, liveLeases(context.lease), nowMs);
+    text: `  inheritLeases(leadership.clock, liveLeases(context.lease), nowMs, context.checkpointDeadlines);
 `,
-    replacement: `  inheritLeases(leadership.clock, liveLeases(context.lease), nowMs);
+    replacement: `  inheritLeases(leadership.clock, liveLeases(context.lease), nowMs, context.checkpointDeadlines);
   (leadership.clock as { unixMs?: number }).unixMs = context.time.unixMs;
 `,
     also: [
       {
         file: 'src/replica/expiry/clock.ts',
-        text: 'return startTimer(clock, lease, inherited.from, inheritedTtl(lease));',
+        text: 'return startTimer(clock, lease, inherited.from, inheritedTtl(inherited, lease));',
         replacement: `const { unixMs } = clock as { unixMs?: number };
     const leftMs = lease.grantedAtUnixMs + leaderTtl(lease.ttlMs) - (unixMs ?? 0);
-    return startTimer(clock, lease, inherited.from, lease.checkpointLeftMs ?? Math.max(0, leftMs));`,
+    return startTimer(clock, lease, inherited.from, lease.checkpointLeftMs === undefined ? Math.max(0, leftMs) : inheritedTtl(inherited, lease));`,
       },
     ],
     rule: 'A new leader never uses the wall clock to shorten a lease.',
@@ -267,12 +266,12 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
       },
       {
         file: 'src/replica/leadership.ts',
-        text: `  inheritLeases(leadership.clock, liveLeases(context.lease), nowMs);
+        text: `  inheritLeases(leadership.clock, liveLeases(context.lease), nowMs, context.checkpointDeadlines);
 `,
         replacement: `  for (const [domain, { token }] of leadership.clock.timers) {
-    if (leaseOf(context.lease, domain)?.token !== token) leadership.clock.timers.delete(domain);
+    if (context.lease.leases.get(domain)?.token !== token) leadership.clock.timers.delete(domain);
   }
-  inheritLeases(leadership.clock, liveLeases(context.lease), nowMs);
+  inheritLeases(leadership.clock, liveLeases(context.lease), nowMs, context.checkpointDeadlines);
 `,
       },
     ],

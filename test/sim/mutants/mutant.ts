@@ -20,7 +20,22 @@ export interface Mutant extends Patch {
    * source names a specific failure, or if the rule is a feature that those codes do not cover, such as queue order.
    */
   readonly code?:
-    'LIVE' | 'FAIR' | 'FREE' | 'WAIT' | 'COOL' | 'REPLAY' | 'ORPHAN' | 'MEMBER' | 'FORM' | 'IDLE' | `WATCH_${string}`;
+    | 'LIVE'
+    | 'FAIR'
+    | 'FREE'
+    | 'WAIT'
+    | 'COOL'
+    | 'REPLAY'
+    | 'ORPHAN'
+    | 'MEMBER'
+    | 'FORM'
+    | 'IDLE'
+    | 'ROLLBACK'
+    | 'LOWER'
+    | 'ADVANCE'
+    | 'VERSION'
+    | 'TAKEOVER'
+    | `WATCH_${string}`;
   /** Part of `--quick`, which `npm run test:all` runs. */
   readonly quick?: true;
 }

@@ -6,6 +6,7 @@ import { LIMITS_MUTANTS } from './limits.js';
 import { MEMBERS_MUTANTS } from './members.js';
 import type { Mutant } from './mutant.js';
 import { RAFT_MUTANTS } from './raft.js';
+import { REVISION_MUTANTS } from './revisions.js';
 import { STORAGE_MUTANTS } from './storage.js';
 import { WAITING_MUTANTS } from './waiting.js';
 import { WATCHING_MUTANTS } from './watching.js';
@@ -16,6 +17,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...MEMBERS_MUTANTS,
   ...LEASE_MUTANTS,
   ...GRANT_MUTANTS,
+  ...REVISION_MUTANTS,
   ...WAITING_MUTANTS,
   ...LIMITS_MUTANTS,
   ...WATCHING_MUTANTS,

@@ -133,8 +133,8 @@ export class IncomingStreams {
         this.end(older, 'replaced by a newer stream of this node', true);
       }
     this.#admitted.set(incoming.stream, incoming);
-    const { node, directory, boot } = hello;
-    this.#process.emit({ type: 'hello', node, directory, boot });
+    const { node, directory, boot, format } = hello;
+    this.#process.emit({ type: 'hello', node, directory, boot, format });
     this.#wake(node);
     incoming.handler = this.#handlerOf(incoming);
     if (kind === 'control') this.#callers.set(node, incoming);

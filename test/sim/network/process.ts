@@ -1,6 +1,6 @@
+import { LATEST_CLUSTER_VERSION } from '../../../src/base/cluster-version.js';
 import type { NodeId } from '../../../src/base/ids.js';
 import type { Event, Hello } from '../../../src/replica/types.js';
-import { FORMAT } from '../../../src/wire/codec/schema.js';
 import type { Endpoint, SimRuntime } from '../ports.js';
 
 /**
@@ -29,7 +29,7 @@ export class SimProcess {
       node: member.node,
       directory: member.directory,
       boot,
-      format: FORMAT,
+      format: endpoint.maxClusterVersion ?? LATEST_CLUSTER_VERSION,
     };
   }
 

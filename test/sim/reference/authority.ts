@@ -135,7 +135,7 @@ function checkAcquired(
   const { leases, step, nowMs, fail } = context;
   const { waits, clock } = leaderTerm;
   const { requestId } = call.call as AcquireCall;
-  if (waits.isEnding(requestId, step, revision - leases.base + leases.start)) {
+  if (waits.isEnding(requestId, step, leases.indexOf(revision))) {
     fail(`responds ${outcome.type} to call ${call.id} while an EndWait for ${requestId} is pending`);
   }
   switch (outcome.type) {
@@ -204,7 +204,7 @@ function requireLeaderTerm(
     fail(`responds to call ${call.id}, but is not the leader or has not applied its no-op`);
     return undefined;
   }
-  const index = result.revision - leases.base + leases.start;
+  const index = leases.indexOf(result.revision);
   const { lostAt } = model.facts;
   if (lostAt !== undefined && index > lostAt) fail(`responds to call ${call.id} after it stepped down`);
   return leaderTerm;

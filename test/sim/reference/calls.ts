@@ -81,6 +81,8 @@ export function subjectOf(call: Call | Command): string | undefined {
     case 'endCoolDown':
     case 'checkpoint':
     case 'clearCheckpoint':
+    case 'raiseVersion':
+    case 'advance':
     case 'endHold':
       return undefined;
   }

@@ -47,17 +47,25 @@ export class LeaderClock {
   readonly rounds: number[] = [0];
   /** When a leadership transfer was last in progress. The leader cannot propose during a transfer. */
   transferAt = -Infinity;
+  /** True once a leadership transfer was requested. The leader may then checkpoint any lease. */
+  transferWanted = false;
   /** The ticks left until the leader must have started a timer for every inherited lease. */
   #ticksToScan: number;
 
-  /** Starts every lease's timer at `nowMs`, with its full time or with its checkpointed remainder. */
-  constructor(term: number, state: LeaseModel, nowMs: number, timersPerTick: number) {
+  /** Starts every lease's timer at `nowMs`, with its full time or with what is left of its checkpoint. */
+  constructor(
+    term: number,
+    state: LeaseModel,
+    nowMs: number,
+    timersPerTick: number,
+    deadlineOf: (lease: Live) => number | undefined,
+  ) {
     this.term = term;
     this.readyAt = nowMs;
     this.#ticksToScan = Math.ceil(state.live.size / timersPerTick);
     for (const lease of state.live.values()) {
-      const leftMs = lease.leftMs ?? expiryDelayMs(lease.ttlMs);
-      this.#start(lease, nowMs, nowMs + leftMs, nowMs + leftMs);
+      const deadline = deadlineOf(lease) ?? nowMs + (lease.leftMs ?? expiryDelayMs(lease.ttlMs));
+      this.#start(lease, nowMs, deadline, Math.max(nowMs, deadline));
     }
   }
 
@@ -162,7 +170,7 @@ export class LeaderClock {
           this.checkpoints.set(leaseKey(key), index);
           if (timer === undefined) continue;
           const silent = nowMs - timer.renewedAt;
-          if (silent < timer.ttlMs / 2 - EPSILON_MS)
+          if (silent < timer.ttlMs / 2 - EPSILON_MS && !this.transferWanted)
             fail(`checkpoints ${leaseKey(key)} only ${silent} ms after a renewal`);
           const left = Math.max(0, timer.deadline - nowMs - EPSILON_MS);
           if (key.leftMs < left || !Number.isInteger(key.leftMs)) {
@@ -189,6 +197,8 @@ export class LeaderClock {
       case 'endWait':
       case 'endCoolDown':
       case 'limits':
+      case 'raiseVersion':
+      case 'advance':
         return;
     }
   }

@@ -2,6 +2,7 @@
 import type { Command } from '../../../src/lease/commands.js';
 import { isPlanted } from '../faults/old-expiry.js';
 import { type Calls, type OpenCall, subjectOf } from './calls.js';
+import type { CheckpointDeadlines } from './checkpoint-deadlines.js';
 import { CoolDowns } from './cool-downs.js';
 import { LeaderClock } from './leader-clock.js';
 import type { LeaseModel, Outcome } from './lease-model.js';
@@ -14,6 +15,7 @@ interface TermStart {
   readonly step: number;
   readonly graceMs: number;
   readonly timersPerTick: number;
+  readonly deadlines: CheckpointDeadlines;
 }
 
 /** Holds a leader's lease timers, waiters and cool-downs, from the step in which its no-op is applied. */
@@ -29,13 +31,13 @@ export class LeaderTerm {
     term: number,
     leases: LeaseModel,
     calls: Calls,
-    { nowMs, step, graceMs, timersPerTick }: TermStart,
+    { nowMs, step, graceMs, timersPerTick, deadlines }: TermStart,
     fail: (text: string) => void,
   ) {
     this.term = term;
     this.#calls = calls;
     this.#fail = fail;
-    this.clock = new LeaderClock(term, leases, nowMs, timersPerTick);
+    this.clock = new LeaderClock(term, leases, nowMs, timersPerTick, (lease) => deadlines.of(lease));
     this.waits = new Waits(term, leases, nowMs, graceMs, step);
     this.coolDowns = new CoolDowns(term, leases, nowMs);
   }
@@ -58,6 +60,7 @@ export class LeaderTerm {
 
   /** Records a call that this leader serves. */
   callArrived(call: OpenCall): void {
+    if (call.call.type === 'transferLeadership') this.clock.transferWanted = true;
     this.waits.callArrived(call);
   }
 

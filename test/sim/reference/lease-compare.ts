@@ -46,6 +46,7 @@ export function compareLeases(model: LeaseModel, state: State, all: boolean, fai
   if (state.requests.forgotten !== model.forgotten) {
     fail(`has forgotten requests up to revision ${state.requests.forgotten}, not ${model.forgotten}`);
   }
+  if (state.clusterVersion !== model.clusterVersion) fail(`has the wrong cluster version ${state.clusterVersion}`);
   if (state.holding !== model.holding) fail(state.holding ? 'still freezes grants' : 'has lost the grant freeze');
 }
 
@@ -105,6 +106,8 @@ export function checkSnapshot(
   const { summary, put, remove } = changes;
   if (summary.forgotten !== model.forgotten || summary.holding !== model.holding)
     fail('a snapshot has a wrong summary');
+  if ((summary.clusterVersion ?? 1) !== model.clusterVersion || (summary.skipped ?? 0) !== model.skipped)
+    fail('a snapshot has a wrong cluster version or a wrong number of skipped revisions');
   compareLimits(model, summary.limits, fail);
   const finished = new Set<Known>();
   const fresh = new Set<string>();

@@ -107,6 +107,13 @@ export class LeaseModel extends LeaseState {
           if (lease !== undefined) lease.cleared = { index: this.index, term };
         }
         return DONE;
+      case 'raiseVersion':
+        if (command.version > this.clusterVersion) this.clusterVersion = command.version;
+        return DONE;
+      case 'advance':
+        if (command.to > this.revision)
+          this.gaps.push({ to: command.to, skipped: this.skipped + command.to - this.revision });
+        return DONE;
       case 'endHold':
         if (command.term === term) this.holding = false;
         return DONE;

@@ -44,6 +44,9 @@ export class LeaseState {
   limits: StateLimits;
   forgotten: number;
   holding: boolean;
+  clusterVersion: number;
+  /** The target of each Advance since this state was created, and the number of revisions skipped up to it. */
+  readonly gaps: { readonly to: number; readonly skipped: number }[];
   /** By domain or slot. */
   readonly live = new Map<string, Live>();
   /** The waiters of all domains, in arrival order. */
@@ -63,15 +66,26 @@ export class LeaseState {
     this.limits = summary.limits;
     this.forgotten = summary.forgotten;
     this.holding = summary.holding;
+    this.clusterVersion = summary.clusterVersion ?? 1;
+    this.gaps = [{ to: 0, skipped: summary.skipped ?? 0 }];
   }
 
   get revision(): number {
-    return this.base + this.index - this.start;
+    return this.base + this.index - this.start + this.skipped;
+  }
+
+  get skipped(): number {
+    return this.gaps.at(-1)?.skipped ?? 0;
+  }
+
+  /** Returns the log index of a revision that this state has had. */
+  indexOf(revision: number): number {
+    return revision - this.base + this.start - (this.gaps.findLast(({ to }) => to <= revision)?.skipped ?? 0);
   }
 
   get summary(): StateSummary {
-    const { forgotten, holding, limits } = this;
-    return { forgotten: forgotten as StateSummary['forgotten'], holding, limits };
+    const { forgotten, holding, limits, clusterVersion, skipped } = this;
+    return { forgotten: forgotten as StateSummary['forgotten'], holding, limits, clusterVersion, skipped };
   }
 
   /** Fills the state from stored records. */

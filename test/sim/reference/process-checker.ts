@@ -1,10 +1,10 @@
 /** The refinement check for one process. */
-import { revisionAt } from '../../../src/base/revision.js';
 import type { Command } from '../../../src/lease/commands.js';
 import type { Context } from '../../../src/replica/state.js';
 import type { Effect, Event, Loaded } from '../../../src/replica/types.js';
-import type { Process, Step } from '../observation.js';
+import { mayNotPropose, type Process, type Step } from '../observation.js';
 import { Calls, type OpenCall } from './calls.js';
+import { CheckpointDeadlines } from './checkpoint-deadlines.js';
 import { leaseKey } from './leader-clock.js';
 import { LeaderTerm } from './leader-term.js';
 import { compareLeases, compareLimits } from './lease-compare.js';
@@ -42,6 +42,7 @@ export class ProcessChecker {
   readonly #calls = new Calls();
   readonly #responses: ResponseChecker;
   readonly #snapshot = new SnapshotIn();
+  readonly #deadlines = new CheckpointDeadlines();
   readonly #snapshots: SnapshotChecker;
   #leases: LeaseModel;
   #leaderTerm: LeaderTerm | undefined;
@@ -123,13 +124,13 @@ export class ProcessChecker {
     const model = this.#model;
     if (model.facts.unsure) return;
     const leaderTerm = this.#leaderTerm;
-    const { raft, options } = this.#context;
+    const { options } = this.#context;
     const { maxUncommittedBytes, maxUnappliedEntries } = options;
     const moment: StepConditions = {
       step: this.#step,
       nowMs: this.#nowMs,
       ticked,
-      transferring: raft.role.type === 'leader' && raft.role.transfer !== undefined,
+      transferring: mayNotPropose(this.#context),
       loaded: (maxUncommittedBytes < LITTLE_BYTES || maxUnappliedEntries < FEW_ENTRIES) && own > model.commit,
       called: leaderTerm?.called() ?? NO_REQUESTS,
     };
@@ -153,7 +154,7 @@ export class ProcessChecker {
     noticeGap(model, nowMs, context.options.electionMaxMs);
     // The leader stepped down before it handled any event, so it did not lead during this step.
     if (led !== undefined && model.leading === undefined) model.facts.led.clear();
-    this.#responses.begin(effects, this.#leases);
+    this.#responses.begin(effects);
   }
 
   #take(event: Exclude<Event, { readonly type: 'tick' }>): void {
@@ -233,6 +234,7 @@ export class ProcessChecker {
       return;
     }
     this.#leases = state;
+    this.#deadlines.clear();
     this.#snapshots.replaced(this.#model, state);
     // The states are comparable only if the member applied no further entry in this step.
     if (this.#context.applied === index) compareLeases(state, this.#context.lease, true, this.#fail);
@@ -247,8 +249,7 @@ export class ProcessChecker {
   #takeCall(event: CallEvent): void {
     const { call } = event;
     const model = this.#model;
-    const stamp = revisionAt(this.#process.genesis.history, model.commit);
-    const seen = call.type === 'acquire' ? call.seenRevision || stamp : undefined;
+    const seen = call.type === 'acquire' ? call.seenRevision || this.#leases.revision : undefined;
     const taken = this.#calls.take(event, this.#nowMs, this.#step, this.#logBefore, seen);
     this.#fresh.push(taken);
     for (const lease of leasesOf(taken, this.#leases)) this.#leaderTerm?.clock.mayRenew(lease, this.#nowMs);
@@ -270,6 +271,7 @@ export class ProcessChecker {
       }
       const command = this.#history.applied(entry, this.#decode, this.#fail);
       const outcome = this.#leases.apply(entry.term, command);
+      this.#deadlines.applied(this.#leases, command, this.#nowMs);
       const { leading } = model;
       if (leading?.term === entry.term && model.ready && command !== undefined) {
         this.#leaderTerm?.applied(this.#leases, command, outcome, { step: this.#step, nowMs: this.#nowMs });
@@ -285,7 +287,7 @@ export class ProcessChecker {
   #becomeReady(term: number): void {
     this.#model.ready = true;
     const { waiterGraceMs: graceMs, timersPerTick } = this.#context.options;
-    const begun = { nowMs: this.#nowMs, step: this.#step, graceMs, timersPerTick };
+    const begun = { nowMs: this.#nowMs, step: this.#step, graceMs, timersPerTick, deadlines: this.#deadlines };
     this.#leaderTerm = new LeaderTerm(term, this.#leases, this.#calls, begun, this.#fail);
     this.#fresh = [...this.#calls.all()];
     for (const call of this.#fresh) {
@@ -400,6 +402,7 @@ export class ProcessChecker {
       this.#fail(`proposes a ${command.type} before its no-op of term ${entry.term} is applied`);
       return;
     }
+    if (this.#stopping) this.#leaderTerm.clock.transferWanted = true;
     this.#leaderTerm.proposed(command, index, this.#leases, moment, this.#process.genesis.holdMs);
   }
 }

@@ -250,7 +250,7 @@ const BAD: readonly (readonly [string, RegExp, Tamper])[] = [
   ],
   [
     'a lease that expires too soon after a renewal',
-    /early|ms after a renewal/,
+    /early|ms after a renewal|ms are left/,
     events((event, { context: { lease, leadership } }) => {
       if (event.type !== 'tick' || leadership?.ready === undefined || lease.leases.size === 0) return undefined;
       const leases = [...lease.leases.values()].map(({ domain, token }) => ({ domain, token }));

@@ -11,7 +11,7 @@ type ResponseEffect = Extract<Effect, { readonly type: 'answer' | 'forwardResult
 export class ResponseChecker {
   readonly #calls: Calls;
   readonly #fail: (text: string) => void;
-  /** The current step's responses, by the log index of the state that they describe. Failures are under -1. */
+  /** The current step's responses, by the revision of the state that they describe. Failures are under -1. */
   #responses = new Map<number, ResponseEffect[]>();
 
   constructor(calls: Calls, fail: (text: string) => void) {
@@ -20,21 +20,21 @@ export class ResponseChecker {
   }
 
   /** Starts a step and collects the responses in its `effects`. */
-  begin(effects: readonly Effect[], { base, start }: LeaseModel): void {
+  begin(effects: readonly Effect[]): void {
     if (this.#responses.size > 0) this.#responses.clear();
     for (const effect of effects) {
       if (effect.type !== 'answer' && effect.type !== 'forwardResult') continue;
       const { result } = effect;
-      const index = result.type === 'answer' ? result.revision - base + start : -1;
-      const known = this.#responses.get(index);
-      if (known === undefined) this.#responses.set(index, [effect]);
+      const revision = result.type === 'answer' ? result.revision : -1;
+      const known = this.#responses.get(revision);
+      if (known === undefined) this.#responses.set(revision, [effect]);
       else known.push(effect);
     }
   }
 
   /** Checks the contents of the responses that describe the state that the model has just reached. */
   checkContents(leases: LeaseModel): void {
-    const responses = this.#responses.get(leases.index);
+    const responses = this.#responses.get(leases.revision);
     if (responses === undefined) return;
     for (const effect of responses) {
       const { result } = effect;

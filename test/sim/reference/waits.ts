@@ -180,6 +180,8 @@ export class Waits {
         return;
       case 'checkpoint':
       case 'clearCheckpoint':
+      case 'raiseVersion':
+      case 'advance':
       case 'endHold':
       case 'limits':
     }

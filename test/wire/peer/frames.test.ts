@@ -1,7 +1,6 @@
 /** The frame codec does not use the schema, but must match the messages in `peer.proto`. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { FORMAT as HELLO_FORMAT } from '../../../src/bootstrap/machine.js';
 import { CorruptBytes } from '../../../src/wire/codec/corrupt.js';
 import { decodeFields, encodeFields, type Fields, FORMAT, messageType } from '../../../src/wire/codec/schema.js';
 import {
@@ -75,9 +74,5 @@ describe('a frame', () => {
       }),
       { numRuns: 500 },
     );
-  });
-
-  it('has the same format version as a hello', () => {
-    expect(HELLO_FORMAT).toBe(FORMAT);
   });
 });

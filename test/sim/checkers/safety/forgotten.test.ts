@@ -6,7 +6,15 @@ import { forgottenCall, isIdle } from './forgotten.js';
 function leader(type: string, work: object = {}, role: object = { type: 'leader' }): Context {
   const requests = new Map([[1, { at: { type: 'served' }, call: { type } }]]);
   const paced = { holderCalls: { waiting: [] }, largeRenewals: { waiting: [] }, otherCalls: { waiting: [] } };
-  const leadership = { requests, pending: new Map(), rounds: [], waiting: [], ...paced, ...work };
+  const leadership = {
+    requests,
+    pending: new Map(),
+    rounds: [],
+    waiting: [],
+    revisions: { grantsBlocked: false },
+    ...paced,
+    ...work,
+  };
   return { calls: requests, leadership, raft: { role } } as unknown as Context;
 }
 

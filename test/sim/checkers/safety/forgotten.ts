@@ -3,13 +3,16 @@
  * at its deadline, so a check at the end of the run would miss it.
  */
 import type { Context } from '../../../../src/replica/state.js';
+import { mayNotPropose } from '../../observation.js';
 
 /**
  * Whether the process is a leader with no pending entry, ReadIndex round, deferred call or leadership transfer. Any
  * call that it still holds then waits for a timer or for a client.
  */
-export function isIdle({ leadership, raft: { role } }: Readonly<Context>): boolean {
-  if (leadership === undefined || role.type !== 'leader' || role.transfer !== undefined) return false;
+export function isIdle(context: Readonly<Context>): boolean {
+  const { leadership } = context;
+  if (leadership === undefined || mayNotPropose(context)) return false;
+  if (leadership.beforeTransfer !== undefined) return false;
   const { pending, rounds, waiting, holderCalls, largeRenewals, otherCalls } = leadership;
   if ([holderCalls, largeRenewals, otherCalls].some((queue) => queue.waiting.length > 0)) return false;
   return pending.size + rounds.length + waiting.length === 0;

@@ -68,6 +68,8 @@ export class PathCounter implements Observer {
       case 'expire':
         if (command.term !== term) this.#count('expiry refused by its term');
         return;
+      case 'raiseVersion':
+      case 'advance':
       case 'endHold':
         this.#count('hold ended');
         return;

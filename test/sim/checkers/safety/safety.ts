@@ -53,6 +53,8 @@ export class SafetyChecker implements Observer {
   readonly #applied = new Map<number, number>();
   readonly #hashes = new Map<number, string>();
   /** The highest index that any member has applied. */
+  /** The number of revisions that were skipped up to the highest applied index. */
+  #skipped = 0;
   #seen = 0;
 
   constructor(report: Report, listener: LogListener) {
@@ -172,7 +174,9 @@ export class SafetyChecker implements Observer {
       this.#seen = entry.index;
       this.#members.committed(entry);
       const command = entry.kind === 'command' ? context.codec.decode(entry.payload) : undefined;
-      const revision = revisionAt(genesis.history, entry.index);
+      const counted = revisionAt(genesis.history, entry.index, this.#skipped);
+      const revision = command?.type === 'advance' && command.to > counted ? command.to : counted;
+      this.#skipped += revision - counted;
       this.#listener.entry(entry, command, revision);
       if (command?.type !== 'expire') continue;
       for (const { domain, token } of command.leases) {

@@ -102,6 +102,18 @@ export const EXPIRY_SCENARIOS: readonly Scenario[] = [
       await stage.acquire(await stage.transferLeadership(leader), stage.request({ waitMs: LONG_TTL_MS }));
     },
   },
+  {
+    // No leader stays long enough for a Checkpoint to be due, so each must write one before it transfers leadership.
+    name: 'transfers under a dead holder',
+    overrides: () => ({ durationMs: 5 * TTL_MS }),
+    async run(stage, first) {
+      const { token } = await stage.acquire(first);
+      for (let leader = first; leader.replica?.context.lease.leases.get(DOMAIN)?.token === token;) {
+        await stage.wait(0.3 * TTL_MS);
+        leader = await stage.transferLeadership(leader);
+      }
+    },
+  },
 ];
 
 /** Acquires a lease and waits until its Checkpoint is proposed. Returns the two calls that would renew the lease. */

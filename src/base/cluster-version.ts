@@ -1,0 +1,11 @@
+/**
+ * The cluster version decides which kinds of entries and records the members may write. It is replicated, and rises only
+ * when every member supports the next one. See docs/operations/upgrade.md.
+ */
+
+/** The version of a cluster that has never raised it. */
+export const FIRST_CLUSTER_VERSION = 1;
+/** From this version on, each new leader commits an Advance before it grants. */
+export const ADVANCE_VERSION = 2;
+/** The highest version that this build supports. */
+export const LATEST_CLUSTER_VERSION = 2;

@@ -1,0 +1,58 @@
+/**
+ * Keeps tokens growing when all data directories are put back to earlier copies. The members then restart, so they elect
+ * a leader. Before a new leader appends anything that can grant, it appends an Advance, which moves the revision to the
+ * wall clock of a majority. The forgotten entries had lower revisions, because revisions grow more slowly than the clock.
+ *
+ * Reads and renewals do not wait for the Advance. See docs/internals/leases.md.
+ */
+import { ADVANCE_VERSION } from '../../base/cluster-version.js';
+import type { Revision } from '../../base/revision.js';
+import { afterRound } from '../expiry/renewal.js';
+import { proposeInternal } from '../requests/propose.js';
+import type { Context, Leadership } from '../state.js';
+import { majorityClock } from './clocks.js';
+import { awaitsHandshakes, nextEntryVersion, raiseClusterVersion } from './cluster-version.js';
+
+/** The least time between two Advances that clients cause. */
+const INTERVAL_MS = 1_000;
+
+/** Starts the first Advance of a term. Called when the leader's no-op is applied. */
+export function startAdvance(context: Context, leadership: Leadership): void {
+  leadership.revisions.wantedSince = context.time.nowMs;
+  raiseClusterVersion(context, leadership);
+  // The replies to a ReadIndex round bring the clocks sooner than the next heartbeat would.
+  if (nextEntryVersion(context) >= ADVANCE_VERSION) afterRound(context, leadership, () => undefined);
+  continueAdvance(context, leadership);
+}
+
+/** Asks for another Advance, unless the last one is recent. */
+export function advanceAgain({ time }: Context, { revisions }: Leadership): void {
+  if (time.nowMs - revisions.advancedAt >= INTERVAL_MS) revisions.wantedSince ??= time.nowMs;
+}
+
+/**
+ * Raises the cluster version if it may, and proposes the wanted Advance once the clocks are known. Returns true if that has unblocked the grants. The leader waits
+ * for a majority, and for the other members at most a minimum election timeout, so a dead member cannot stop the cluster.
+ */
+export function continueAdvance(context: Context, leadership: Leadership): boolean {
+  const { revisions } = leadership;
+  const { nowMs } = context.time;
+  // The directories may have been put back to copies from before the upgrade, so an Advance follows a rise.
+  if (raiseClusterVersion(context, leadership)) revisions.wantedSince ??= nowMs;
+  if (revisions.wantedSince === undefined) return false;
+  const mayWait = nowMs - revisions.wantedSince < context.options.electionMinMs;
+  if (nextEntryVersion(context) < ADVANCE_VERSION) {
+    if (mayWait && awaitsHandshakes(context)) return false;
+  } else {
+    const { unixMs, reported, settled } = majorityClock(context, leadership);
+    if (!reported || (mayWait && !settled)) return false;
+    const to = (unixMs * 1_000) as Revision;
+    if (proposeInternal(context, leadership, { type: 'advance', to }) === undefined) return false;
+    if (to > revisions.advancedTo) revisions.advancedTo = to;
+    revisions.advancedAt = nowMs;
+  }
+  const { grantsBlocked } = revisions;
+  revisions.wantedSince = undefined;
+  revisions.grantsBlocked = false;
+  return grantsBlocked;
+}

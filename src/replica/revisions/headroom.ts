@@ -1,0 +1,36 @@
+/** Watches the distance between the revision and the wall clock. A restore or a rollback relies on the clock being ahead. */
+import { MAX_BOOTSTRAP_CLOCK_SPREAD_MS, MIN_REVISION_HEADROOM_US } from '../../base/limits.js';
+import { lastIndex } from '../../raft/view.js';
+import { type Context, type Leadership, log } from '../state.js';
+import { revisionOf } from './mapping.js';
+
+/** Microseconds by which the wall clock is ahead of the last revision; negative when it is behind. */
+export function revisionHeadroomUs(context: Readonly<Context>): number {
+  return context.time.unixMs * 1_000 - revisionOf(context, lastIndex(context.raft));
+}
+
+/**
+ * Warns if a new bootstrap or a rollback might go below the tokens already issued. The revision is always close to the
+ * clock after a bootstrap or an Advance. The alarm therefore needs less than an hour of headroom, and also revisions that
+ * have used more than half of the time since then. A revision that is ahead of the clock meets both conditions.
+ */
+export function checkHeadroom(context: Context, { revisions }: Leadership): void {
+  const nowUs = context.time.unixMs * 1_000;
+  const headroomUs = revisionHeadroomUs(context);
+  const sinceUs = nowUs - Math.max(context.genesis.history.base, revisions.advancedTo);
+  // The revision was set from other members' clocks, which may be a little ahead of this one.
+  const toleranceUs = MAX_BOOTSTRAP_CLOCK_SPREAD_MS * 1_000;
+  const justSet = Math.abs(sinceUs) < toleranceUs && headroomUs > -toleranceUs;
+  if (justSet || headroomUs >= MIN_REVISION_HEADROOM_US || headroomUs >= Math.abs(sinceUs) / 2) {
+    context.alarms.delete('headroom');
+    return;
+  }
+  const known = context.alarms.has('headroom');
+  const seconds = Math.floor(Math.abs(headroomUs) / 1_000_000);
+  const text =
+    `the next revision is ${headroomUs < 0 ? `${seconds} s ahead of` : `only ${seconds} s behind`} the wall clock ` +
+    '(caused by a floor, or by clocks that were fast or are now behind): bootstrapping this cluster again needs --floor, ' +
+    'and a rollback of its data directories may issue tokens again';
+  context.alarms.set('headroom', text);
+  if (!known) log(context, 'warn', text);
+}

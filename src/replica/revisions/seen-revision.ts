@@ -1,0 +1,45 @@
+/**
+ * Rejects an acquire whose client has seen a higher revision than the leader has, because its token would be too low.
+ * The client's revision never enters the log, so a client that invents one cannot move the cluster's revision.
+ */
+import type { AcquireCall } from '../../base/api.js';
+import { MAX_BOOTSTRAP_CLOCK_SPREAD_MS } from '../../base/limits.js';
+import { afterRound } from '../expiry/renewal.js';
+import { alarmRevisionAhead } from '../health/alarms.js';
+import { reject } from '../requests/respond.js';
+import type { Context, LeaderRequest, Leadership } from '../state.js';
+import { advanceAgain } from './advance.js';
+
+/** Whether an entry that is appended now might get a revision that the client has already seen. */
+export function hasSeenMore({ lease }: Context, { revisions }: Leadership, { seenRevision }: AcquireCall): boolean {
+  return seenRevision > lease.revision && seenRevision > revisions.advancedTo;
+}
+
+/** Rejects the request, or calls `restart` if the revision has caught up in the meantime. */
+export function rejectAhead(
+  context: Context,
+  leadership: Leadership,
+  request: LeaderRequest,
+  call: AcquireCall,
+  restart: () => void,
+): void {
+  if (leadership.revisions.grantsBlocked) {
+    leadership.waiting.push(request);
+    return;
+  }
+  // A deposed leader is behind its successor's clients too. It never confirms the round, and the call is routed again.
+  afterRound(context, leadership, () => {
+    if (request.done) return;
+    if (!hasSeenMore(context, leadership, call)) {
+      restart();
+      return;
+    }
+    // A lost entry cannot have had a revision above the clock. Such a revision is no reason for an alarm or an entry.
+    if (call.seenRevision <= (context.time.unixMs + MAX_BOOTSTRAP_CLOCK_SPREAD_MS) * 1_000) {
+      alarmRevisionAhead(context, call.seenRevision);
+      advanceAgain(context, leadership);
+    }
+    const message = `the client has seen revision ${call.seenRevision}, but the leader is at ${context.lease.revision} and grants no lower token`;
+    reject(context, request, 'NODE_BEHIND', message);
+  });
+}
