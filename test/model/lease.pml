@@ -1,5 +1,5 @@
 /*
- * A Spin model of grant, renewal, checkpoint, expiry, leader change, crash, pause and a second bootstrap. It has three
+ * A Spin model of grant, renewal, checkpoint, expiry, leader change, crash, pause, a second bootstrap and a rollback. It has three
  * members, two clients and one domain. docs/testing/model.md says what is left out and why that is sound.
  *
  * The model is one process, and each of its alternatives is one step of one participant. No step is forced: a paused
@@ -16,6 +16,12 @@
 #endif
 #ifndef LOG
 #define LOG 6
+#endif
+/* The search for a rollback needs a long log, and leaves out renewals and checkpoints to stay small. */
+#ifdef ROLL_BACK
+#define RENEWALS false
+#else
+#define RENEWALS true
 #endif
 #define MEMBERS 3
 #define CLIENTS 2
@@ -43,6 +49,7 @@ bool Reached;       /* Not an invariant: the event REACH has happened (see model
 #define VOID 4
 #define EXPIRE 5 /* arg: version; from: the proposer's term */
 #define END_HOLD 6
+#define ADVANCE 7 /* arg: the clock of a majority, in tens of revisions */
 #define entry(kind, term, tok, arg, from) ((kind) | ((term) << 3) | ((tok) << 5) | ((arg) << 9) | ((from) << 12))
 #define kindOf(e) ((e) & 7)
 #define termOf(e) (((e) >> 3) & 3)
@@ -90,6 +97,23 @@ byte base;   /* token = base + index */
 bool formedAgain;
 bool begun;  /* a client has called; until then the clients are symmetric */
 short stray; /* a proposed Expire, which any later leader may append again */
+
+#ifdef ROLL_BACK
+/* Revisions before the rollback stay below ERASED. After it, the clock of a majority is above ERASED. */
+#define ERASED 29
+bool rolledBack;
+byte skipped[MEMBERS];  /* applied state: the revisions that Advances have skipped */
+bool advanced[MEMBERS]; /* the leader has appended its first Advance */
+#define revision(n) (base + applied[n] + skipped[n])
+#else
+#define rolledBack 0
+#define revision(n) (base + applied[n])
+#endif
+
+#ifdef TRANSFERS
+/* Ghost state: what is left of the committed checkpoints + 1, or 0. No member applies an entry before it is committed. */
+byte counted;
+#endif
 
 #ifdef CLOCK_KEPT
 byte keptToken[MEMBERS];
@@ -146,6 +170,9 @@ inline stopLeading(n) {
 #endif
   leads[n] = 0; ready[n] = 0; first[n] = 0; applied[n] = 0; owner[n] = 0; token[n] = 0; version[n] = 0;
   noted[n] = 0; closed[n] = 0; left[n] = 0; decided[n] = 0; open[n] = 0; round[n] = 0;
+#ifdef ROLL_BACK
+  skipped[n] = 0; advanced[n] = 0;
+#endif
   i = 0;
   do
   :: i < CLIENTS ->
@@ -170,6 +197,17 @@ inline follow(v, t) {
 /* Updates the ghost state and checks the properties when an index is applied for the first time. */
 inline judge(n) {
   committed = applied[n];
+#ifdef TRANSFERS
+  /* src/replica/expiry/checkpoint-deadlines.ts */
+  if
+  :: kindOf(e) == CHECKPOINT && tokOf(e) == token[n] && (counted == 0 || counted > argOf(e) + 1) -> counted = argOf(e) + 1
+#ifndef DEADLINE_KEPT
+  :: kindOf(e) == VOID && tokOf(e) == token[n] -> counted = 0
+#endif
+  :: kindOf(e) == EXPIRE && effect -> counted = 0
+  :: else
+  fi;
+#endif
   if
   :: effect && kindOf(e) == ACQUIRE ->
     if
@@ -177,7 +215,12 @@ inline judge(n) {
     :: else
     fi;
     if
-    :: base + applied[n] <= issued -> broken(4, TokensRise)
+    :: revision(n) <= issued -> broken(4, TokensRise)
+#ifdef ROLL_BACK
+    /* The arg of an Acquire says that it was appended after the rollback. */
+    :: argOf(e) && revision(n) <= ERASED -> broken(4, TokensRise)
+    :: argOf(e) && revision(n) > ERASED && revision(n) > issued -> reached(8)
+#endif
     :: else
     fi;
     if
@@ -185,7 +228,7 @@ inline judge(n) {
     :: !formedAgain && issued != 0 -> reached(3)
     :: else
     fi;
-    issued = base + applied[n]; liveOwner = owner[n]; liveToken = token[n]
+    issued = revision(n); liveOwner = owner[n]; liveToken = token[n]
   :: effect && kindOf(e) == EXPIRE ->
     if
     :: safe[owner[n] - 1] > 0 && holds[owner[n] - 1] == token[n] -> broken(2, NoEarlyExpiry)
@@ -268,6 +311,11 @@ inline applyNext(n) {
     :: else -> effect = 1
     fi
   :: kindOf(e) == END_HOLD && fromOf(e) == termOf(e) -> closed[n] = 0
+#if defined(ADVANCE_BACKWARD)
+  :: kindOf(e) == ADVANCE && 10 * argOf(e) >= applied[n] -> skipped[n] = 10 * argOf(e) - applied[n]
+#elif defined(ROLL_BACK)
+  :: kindOf(e) == ADVANCE && 10 * argOf(e) > revision(n) -> skipped[n] = 10 * argOf(e) - applied[n]
+#endif
   :: else
   fi;
   if
@@ -302,6 +350,9 @@ inline becomeReady(n) {
   :: !closed[n] && owner[n] == 0 -> left[n] = 0
 #ifdef CLOCK_KEPT
   :: !closed[n] && owner[n] != 0 && keptToken[n] == token[n] -> left[n] = keptLeft[n]
+#endif
+#ifdef TRANSFERS
+  :: !closed[n] && owner[n] != 0 && applied[n] == committed && counted != 0 -> left[n] = counted - 1; reached(9)
 #endif
   :: else ->
     if
@@ -413,13 +464,19 @@ inline roundOver(n) {
   od
 }
 
+#if defined(ROLL_BACK) && !defined(GRANTS_BEFORE_ADVANCE)
+#define mayGrant(n) advanced[n]
+#else
+#define mayGrant(n) true
+#endif
+
 /* An Acquire or a renewal. Renew and a repeated Acquire behave alike. By symmetry, client 0 calls first. */
-#define canCall(n, c) (ready[n] && called[c] == 0 && (begun || c == 0) && !closed[n] && (owner[n] == 0 && !full(n) || owner[n] == c + 1 && !expiring(n)))
+#define canCall(n, c) (ready[n] && called[c] == 0 && (begun || c == 0) && !closed[n] && (owner[n] == 0 && !full(n) && mayGrant(n) || RENEWALS && owner[n] == c + 1 && !expiring(n)))
 inline call(n, c) {
   begun = 1;
   called[c] = n + 1;
   if
-  :: owner[n] == 0 -> append(n, entry(ACQUIRE, term[n], c + 1, 0, 0)); needs[c] = length[n]
+  :: owner[n] == 0 -> append(n, entry(ACQUIRE, term[n], c + 1, rolledBack, 0)); needs[c] = length[n]
   :: else ->
     renewClock(n, c);
 #if defined(NO_ROUND)
@@ -475,7 +532,13 @@ inline answer(c) {
 #else
 #define remaining(n) (left[n])
 #endif
-#define canCheckpoint(n) (ready[n] && owner[n] != 0 && open[n] == 0 && decided[n] <= applied[n] && noted[n] == 0 && left[n] > 0 && left[n] <= TTL / 2 && !full(n))
+#ifdef TRANSFERS
+/* Before a leadership transfer, a leader may checkpoint any lease, also repeatedly (src/replica/expiry/before-transfer.ts). */
+#define checkpointDue(n) true
+#else
+#define checkpointDue(n) (decided[n] <= applied[n] && noted[n] == 0 && left[n] <= TTL / 2)
+#endif
+#define canCheckpoint(n) (RENEWALS && ready[n] && owner[n] != 0 && open[n] == 0 && left[n] > 0 && checkpointDue(n) && !full(n))
 inline checkpoint(n) {
   append(n, entry(CHECKPOINT, term[n], token[n], remaining(n), 0));
   decided[n] = length[n]
@@ -502,7 +565,12 @@ inline endHold(n) {
 }
 
 /* All clocks advance. Leaders measure TTL × 1.01 + ε and clients TTL × 0.99 − margin. Both are one TTL here. */
-#define anyTimer (left[0] + left[1] + left[2] + safe[0] + safe[1] + called[0] + called[1] > 0)
+#ifdef TRANSFERS
+#define counting (counted > 1)
+#else
+#define counting false
+#endif
+#define anyTimer (counting || left[0] + left[1] + left[2] + safe[0] + safe[1] + called[0] + called[1] > 0)
 inline tickClient(c) {
   down(safe[c]);
   if
@@ -521,6 +589,9 @@ inline tickClient(c) {
 }
 inline tick() {
   down(left[0]); down(left[1]); down(left[2]);
+#ifdef TRANSFERS
+  counted = (counted > 1 -> counted - 1 : counted);
+#endif
 #ifdef CLOCK_KEPT
   down(keptLeft[0]); down(keptLeft[1]); down(keptLeft[2]);
 #endif
@@ -554,6 +625,34 @@ inline formAgain(greatest, own) {
   formedAgain = 1
 }
 
+#ifdef ROLL_BACK
+/*
+ * The leader appends the clock of a majority (src/replica/revisions/advance.ts). Before the rollback it is 10 or 20, in
+ * any order, so clocks may be set back. After the rollback it is above ERASED, as the guarantee assumes.
+ */
+#define canAdvance(n) (ready[n] && !full(n) && (!advanced[n] || !rolledBack))
+inline advance(n, clock) {
+#ifdef ADVANCE_IGNORES_CLOCK
+  append(n, entry(ADVANCE, term[n], 0, 0, 0));
+#else
+  append(n, entry(ADVANCE, term[n], 0, (rolledBack -> 3 : clock), 0));
+#endif
+  advanced[n] = 1
+}
+#define ADVANCES(n) STEP(canAdvance(n), advance(n, 1)) STEP(canAdvance(n), advance(n, 2))
+
+/*
+ * The present disks are the copies. The cluster then runs on and may issue any token up to ERASED, until the copies are
+ * put back. Only that bound and the restart of all members remain of the erased future.
+ */
+inline rollBack() {
+  stopLeading(0); stopLeading(1); stopLeading(2);
+  rolledBack = 1
+}
+#else
+#define ADVANCES(n)
+#endif
+
 /* A leader stops leading: it crashes, stalls or loses its quorum. */
 #ifdef VOTE_NOT_DURABLE
 #define canStop(n) (leads[n] || term[n] > lastTerm(n))
@@ -585,6 +684,7 @@ inline stop(n) {
   STEP(canExpire(n), expire(n)) \
   STEP(canRepeat(n), repeat(n)) \
   STEP(canEndHold(n), endHold(n)) \
+  ADVANCES(n) \
   STEP(canStop(n), stop(n))
 
 active proctype world() {
@@ -598,6 +698,9 @@ active proctype world() {
   STEP(called[0] != 0, endCall(0))
   STEP(called[1] != 0, endCall(1))
   STEP(anyTimer, tick())
+#ifdef ROLL_BACK
+  STEP(!rolledBack, rollBack())
+#endif
 #ifdef FORM_AGAIN
   STEP(begun && !formedAgain, formAgain(issued, issued))
   STEP(begun && !formedAgain, formAgain(issued, base))

@@ -24,10 +24,14 @@ const completeModels: readonly (readonly [bounds: string, defines: Defines])[] =
       ['log 5, terms 3', { LOG: 5, TERMS: 3 }],
       ['log 4, terms 2, TTL of 4', { LOG: 4, TERMS: 2, TTL: 4 }],
       ['log 4, terms 2, formed again', { LOG: 4, TERMS: 2, FORM_AGAIN: true }],
+      ['log 5, terms 2, transfers', { LOG: 5, TERMS: 2, TRANSFERS: true }],
+      ['log 5, terms 2, rolled back', { LOG: 5, TERMS: 2, ROLL_BACK: true }],
     ]
   : [
       ['log 4, terms 2', { LOG: 4, TERMS: 2 }],
       ['log 3, terms 2, formed again', { LOG: 3, TERMS: 2, FORM_AGAIN: true }],
+      ['log 4, terms 2, transfers', { LOG: 4, TERMS: 2, TRANSFERS: true }],
+      ['log 4, terms 2, rolled back', { LOG: 4, TERMS: 2, ROLL_BACK: true }],
     ];
 
 /** Each mutant removes one rule from the model. The bounds are the smallest that show the violation. */
@@ -48,6 +52,10 @@ const mutants: readonly (readonly [rule: string, fails: string, defines: Defines
   ['BASE_NOT_RAISED', 'TokensRise', { LOG: 3, TERMS: 2, FORM_AGAIN: true }],
   ['BASE_OF_ONE_CLOCK', 'TokensRise', { LOG: 3, TERMS: 2, FORM_AGAIN: true }],
   ['NO_HOLD', 'NoOverlap', { LOG: 3, TERMS: 2, FORM_AGAIN: true }],
+  ['GRANTS_BEFORE_ADVANCE', 'TokensRise', { LOG: 3, TERMS: 1, ROLL_BACK: true }],
+  ['ADVANCE_IGNORES_CLOCK', 'TokensRise', { LOG: 3, TERMS: 1, ROLL_BACK: true }],
+  ['ADVANCE_BACKWARD', 'TokensRise', { LOG: 6, TERMS: 1, ROLL_BACK: true }],
+  ['DEADLINE_KEPT', 'NoEarlyExpiry', { LOG: 6, TERMS: 2, TRANSFERS: true }],
   // ONLY selects one property of the model by number. Other properties fail earlier and would hide it.
   ['NO_ROUND', 'NoDeadRenewal', { LOG: 4, TERMS: 2, ONLY: 3 }],
   ['EXPIRE_OF_ANY_TERM', 'NoOverlap', { LOG: 5, TERMS: 2, ONLY: 1 }],
@@ -65,6 +73,8 @@ const events: readonly (readonly [event: string, defines: Defines])[] = [
   ['an Expire is rejected for its term', { REACH: 5, LOG: 4, TERMS: 2 }],
   ['an Expire is rejected for its version', { REACH: 6, LOG: 4, TERMS: 2 }],
   ['a second incarnation grants', { REACH: 7, LOG: 3, TERMS: 2, FORM_AGAIN: true }],
+  ['a leader grants after a rollback', { REACH: 8, LOG: 4, TERMS: 2, ROLL_BACK: true }],
+  ['a leader counts a checkpoint from its apply', { REACH: 9, LOG: 4, TERMS: 2, TRANSFERS: true }],
 ];
 
 describe('in every order of events', () => {
