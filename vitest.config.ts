@@ -16,7 +16,7 @@ const servers = [
   'test/guard/{dynamodb,mysql,postgres,redis,s3,sqlite}/*.test.ts',
   'test/cli/fence/*.test.ts',
   'test/cli/supervise.test.ts',
-  'test/deploy/{kubernetes,prometheus,systemd}.test.ts',
+  'test/deploy/{chart,kubernetes,prometheus,rolling-update,systemd}.test.ts',
   'test/compat/fences.test.ts',
   'test/compat/api/*sql*.test.ts',
   'test/package/{guard-docs,install,tarball}.test.ts',

@@ -1,4 +1,5 @@
-# A node drain evicts one member at a time, and only while the other members are ready.
+# Generated from cluster/chart by `npm run fix:manifests`.
+# A node drain or an update evicts one member at a time, and only while the other members are ready.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

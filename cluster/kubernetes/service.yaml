@@ -1,3 +1,4 @@
+# Generated from cluster/chart by `npm run fix:manifests`.
 # Gives each member a stable DNS name, such as fencepost-0.fencepost. Members and clients dial these names.
 apiVersion: v1
 kind: Service

@@ -1,4 +1,5 @@
-# Three members with mutual TLS. For the prerequisites, see "Kubernetes" in docs/operations/deploy.md.
+# Generated from cluster/chart by `npm run fix:manifests`.
+# The members, with mutual TLS. For the prerequisites, see docs/operations/kubernetes.md.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -9,6 +10,8 @@ spec:
   replicas: 3
   # With OrderedReady, the first pod would wait for a quorum while the second pod waits for the first.
   podManagementPolicy: Parallel
+  # With Parallel, a RollingUpdate stops a member although another is down. The updater evicts the pods instead.
+  updateStrategy: { type: OnDelete }
   # During an update, clients get time to reconnect to a member before the next member stops.
   minReadySeconds: 10
   selector:
@@ -23,6 +26,13 @@ spec:
       terminationGracePeriodSeconds: 60
       automountServiceAccountToken: false
       enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        runAsGroup: 65532
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: { type: RuntimeDefault }
       affinity:
         podAntiAffinity:
           # The failure of a machine with two members would take down the majority.
@@ -38,29 +48,25 @@ spec:
           labelSelector:
             matchLabels:
               app.kubernetes.io/name: fencepost
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
-        fsGroup: 65532
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: { type: RuntimeDefault }
       containers:
         - name: fencepost
-          # Replace this with your pushed image. The placeholder is invalid, so that no stranger's image can be pulled.
-          image: YOUR-REGISTRY/YOUR-PROJECT/fencepost:0.1.0
+          image: "YOUR-REGISTRY/YOUR-PROJECT/fencepost:0.1.0"
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
           env:
             - name: FENCEPOST_NODE_ID
               valueFrom:
                 fieldRef: { fieldPath: metadata.name }
-            - { name: FENCEPOST_CLUSTER, value: production }
+            - { name: FENCEPOST_CLUSTER, value: "production" }
             - name: FENCEPOST_MEMBERS
               value: >-
                 fencepost-0=fencepost-0.fencepost:7201,
                 fencepost-1=fencepost-1.fencepost:7201,
                 fencepost-2=fencepost-2.fencepost:7201
             # Does nothing once the cluster exists.
-            - { name: FENCEPOST_FORM, value: 'true' }
+            - { name: FENCEPOST_FORM, value: "true" }
             - { name: FENCEPOST_DATA_DIR, value: /var/lib/fencepost/data }
             - { name: FENCEPOST_CLIENT_ADDRESS, value: '0.0.0.0:7101' }
             - { name: FENCEPOST_PEER_ADDRESS, value: '0.0.0.0:7201' }
@@ -71,6 +77,8 @@ spec:
             - { name: FENCEPOST_PEER_CA_FILE, value: /etc/fencepost/$(FENCEPOST_NODE_ID)/peer-ca.pem }
             - { name: FENCEPOST_PEER_CERT_FILE, value: /etc/fencepost/$(FENCEPOST_NODE_ID)/peer.pem }
             - { name: FENCEPOST_PEER_KEY_FILE, value: /etc/fencepost/$(FENCEPOST_NODE_ID)/peer-key.pem }
+            # The rest of the memory limit is for LevelDB, buffers and V8's young generation.
+            - { name: NODE_OPTIONS, value: --max-old-space-size=1433 }
           ports:
             - { name: client, containerPort: 7101 }
             - { name: peer, containerPort: 7201 }
@@ -89,24 +97,26 @@ spec:
             httpGet: { path: /readyz, port: http }
             periodSeconds: 2
             timeoutSeconds: 2
-          # Sized for about 100 000 leases. There is no CPU limit, because a throttled leader steps down.
+          # There is no CPU limit, because a throttled leader steps down.
           resources:
-            requests: { cpu: '1', memory: 2Gi }
-            limits: { memory: 2Gi }
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: { drop: [ALL] }
+            requests: { cpu: "1", memory: 2048Mi }
+            limits: { memory: 2048Mi }
           volumeMounts:
             - { name: data, mountPath: /var/lib/fencepost }
-            # Each pod mounts all three: a template cannot select a secret by pod, and a subPath mount is never updated.
+            # Each pod mounts all of them: a template cannot select a secret by pod, and a subPath mount is never updated.
             - { name: tls-0, mountPath: /etc/fencepost/fencepost-0, readOnly: true }
             - { name: tls-1, mountPath: /etc/fencepost/fencepost-1, readOnly: true }
             - { name: tls-2, mountPath: /etc/fencepost/fencepost-2, readOnly: true }
       volumes:
-        - { name: tls-0, secret: { secretName: fencepost-0 } }
-        - { name: tls-1, secret: { secretName: fencepost-1 } }
-        - { name: tls-2, secret: { secretName: fencepost-2 } }
+        - name: tls-0
+          secret:
+            secretName: fencepost-0
+        - name: tls-1
+          secret:
+            secretName: fencepost-1
+        - name: tls-2
+          secret:
+            secretName: fencepost-2
   volumeClaimTemplates:
     - apiVersion: v1
       kind: PersistentVolumeClaim

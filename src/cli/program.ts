@@ -56,6 +56,11 @@ export const COMMANDS: readonly Entry[] = [
     load: () => import('./commands/fence.js'),
   },
   { name: 'cert', about: 'create TLS certificates for development', load: () => import('./commands/cert.js') },
+  {
+    name: 'update-pods',
+    about: 'in Kubernetes: update the members one at a time',
+    load: () => import('./commands/update-pods.js'),
+  },
 ];
 
 const EXIT_CODES = `Exit codes: 0 success; 1 not granted, or the lease is not live; 2 usage or configuration error (one message lists all

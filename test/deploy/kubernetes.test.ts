@@ -60,7 +60,7 @@ describe('the schemas', () => {
 
   it.each([
     ['replicas: 3', 'replicas: three', /replicas must be integer/],
-    ["value: 'true'", 'value: true', /value must be string/],
+    ['value: "true"', 'value: true', /value must be string/],
     ['readinessProbe:', 'readynessProbe:', /unknown fields: .*readynessProbe/],
   ])('reject a mistake in "%s"', (right, wrong, says) => {
     const manifest = readManifest('stateful-set.yaml', (text) => text.replace(right, wrong));
@@ -104,7 +104,9 @@ describe.each(PODS)('the node of %s', (name) => {
   it('accepts its settings, which match the ports, names and volumes of the pod', () => {
     const { spec, pod, container } = statefulSet();
     const environment = environmentOf(name);
-    expect(FIELD_NAMES.map(environmentName)).toEqual(expect.arrayContaining(Object.keys(environment)));
+    expect(FIELD_NAMES.map(environmentName)).toEqual(
+      expect.arrayContaining(Object.keys(environment).filter((variable) => variable !== 'NODE_OPTIONS')),
+    );
     const config = loadConfig({ file: undefined, environment, flags: {} });
     expect(Object.fromEntries(container.ports.map((port) => [port.name, `0.0.0.0:${port.containerPort}`]))).toEqual({
       client: config.clientAddress,

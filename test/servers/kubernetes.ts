@@ -2,7 +2,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { resolve } from 'node:path';
-import type { parse } from 'yaml';
+import type { parseAllDocuments } from 'yaml';
 
 const require = createRequire(resolve('test/servers/package.json'));
 
@@ -17,10 +17,21 @@ export interface Manifest {
   readonly kind: string;
 }
 
-/** Parses a single-document file in `cluster/kubernetes`, after applying `edit` to its text. */
+/** Parses all documents in `text`. */
+export function parseManifests(text: string): Manifest[] {
+  const yaml = require('yaml') as { parseAllDocuments: typeof parseAllDocuments };
+  return yaml.parseAllDocuments(text, { version: '1.1' }).map((document) => {
+    const [error] = document.errors;
+    if (error !== undefined) throw error;
+    return document.toJS() as Manifest;
+  });
+}
+
+/** Parses the first document of a file in `cluster/kubernetes`, after applying `edit` to its text. */
 export function readManifest(name: string, edit = (text: string) => text): Manifest {
-  const yaml = require('yaml') as { parse: typeof parse };
-  return yaml.parse(edit(readFileSync(`cluster/kubernetes/${name}`, 'utf8')), { version: '1.1' }) as Manifest;
+  const [first] = parseManifests(edit(readFileSync(`cluster/kubernetes/${name}`, 'utf8')));
+  if (first === undefined) throw new Error(`${name} is empty`);
+  return first;
 }
 
 /** Throws if `manifest` violates the schema of its kind or has a field that the schema does not define. */

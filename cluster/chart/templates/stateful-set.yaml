@@ -1,0 +1,142 @@
+{{- $name := .Release.Name -}}
+{{- $ordinals := until (int .Values.replicas) -}}
+{{- $host := ternary "[::]" "0.0.0.0" .Values.ipv6 -}}
+# The members, with mutual TLS. For the prerequisites, see docs/operations/kubernetes.md.
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ $name }}
+spec:
+  serviceName: {{ $name }}
+  # Changing this number does not change the membership. See docs/operations/membership.md.
+  replicas: {{ .Values.replicas }}
+  # With OrderedReady, the first pod would wait for a quorum while the second pod waits for the first.
+  podManagementPolicy: Parallel
+  # With Parallel, a RollingUpdate stops a member although another is down. The updater evicts the pods instead.
+  updateStrategy: { type: OnDelete }
+  # During an update, clients get time to reconnect to a member before the next member stops.
+  minReadySeconds: 10
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: {{ $name }}
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: {{ $name }}
+    spec:
+      # SIGTERM is enough for a graceful stop. No preStop hook is needed, because a stopped node remains a member.
+      terminationGracePeriodSeconds: 60
+      automountServiceAccountToken: false
+      {{- include "fencepost.podDefaults" . | nindent 6 }}
+      affinity:
+        podAntiAffinity:
+          # The failure of a machine with two members would take down the majority.
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/name: {{ $name }}
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app.kubernetes.io/name: {{ $name }}
+      containers:
+        - name: fencepost
+          {{- include "fencepost.containerDefaults" . | nindent 10 }}
+          env:
+            - name: FENCEPOST_NODE_ID
+              valueFrom:
+                fieldRef: { fieldPath: metadata.name }
+            - { name: FENCEPOST_CLUSTER, value: {{ .Values.cluster | quote }} }
+            - name: FENCEPOST_MEMBERS
+              value: >-
+                {{- range $ordinals }}
+                {{ $name }}-{{ . }}={{ $name }}-{{ . }}.{{ $name }}:7201{{ if ne . (last $ordinals) }},{{ end }}
+                {{- end }}
+            # Does nothing once the cluster exists.
+            - { name: FENCEPOST_FORM, value: {{ .Values.form | quote }} }
+            - { name: FENCEPOST_DATA_DIR, value: /var/lib/fencepost/data }
+            - { name: FENCEPOST_CLIENT_ADDRESS, value: '{{ $host }}:7101' }
+            - { name: FENCEPOST_PEER_ADDRESS, value: '{{ $host }}:7201' }
+            - { name: FENCEPOST_HTTP_ADDRESS, value: '{{ $host }}:7301' }
+            {{- if .Values.tls.requireClientCertificates }}
+            - { name: FENCEPOST_CLIENT_CA_FILE, value: /etc/fencepost/$(FENCEPOST_NODE_ID)/ca.pem }
+            {{- end }}
+            - { name: FENCEPOST_CLIENT_CERT_FILE, value: /etc/fencepost/$(FENCEPOST_NODE_ID)/server.pem }
+            - { name: FENCEPOST_CLIENT_KEY_FILE, value: /etc/fencepost/$(FENCEPOST_NODE_ID)/server-key.pem }
+            - { name: FENCEPOST_PEER_CA_FILE, value: /etc/fencepost/$(FENCEPOST_NODE_ID)/peer-ca.pem }
+            - { name: FENCEPOST_PEER_CERT_FILE, value: /etc/fencepost/$(FENCEPOST_NODE_ID)/peer.pem }
+            - { name: FENCEPOST_PEER_KEY_FILE, value: /etc/fencepost/$(FENCEPOST_NODE_ID)/peer-key.pem }
+            {{- if .Values.accessSecret }}
+            - { name: FENCEPOST_ACCESS_FILE, value: /etc/fencepost/access/access.json }
+            {{- end }}
+            # The rest of the memory limit is for LevelDB, buffers and V8's young generation.
+            - { name: NODE_OPTIONS, value: --max-old-space-size={{ div (mul .Values.memoryMiB 7) 10 }} }
+            {{- range $variable, $value := .Values.env }}
+            {{- /* A values file gives floats, which Go would print with an exponent. */}}
+            - { name: {{ $variable | quote }}, value: {{ ternary (int64 $value) $value (kindIs "float64" $value) | quote }} }
+            {{- end }}
+          ports:
+            - { name: client, containerPort: 7101 }
+            - { name: peer, containerPort: 7201 }
+            - { name: http, containerPort: 7301 }
+          startupProbe:
+            httpGet: { path: /livez, port: http }
+            periodSeconds: 2
+            failureThreshold: 150
+          # Do not use /readyz here: restarting the survivors does not restore a majority.
+          livenessProbe:
+            httpGet: { path: /livez, port: http }
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: { path: /readyz, port: http }
+            periodSeconds: 2
+            timeoutSeconds: 2
+          # There is no CPU limit, because a throttled leader steps down.
+          resources:
+            requests: { cpu: {{ .Values.cpu | quote }}, memory: {{ int .Values.memoryMiB }}Mi }
+            limits: { memory: {{ int .Values.memoryMiB }}Mi }
+          volumeMounts:
+            - { name: data, mountPath: /var/lib/fencepost }
+            # Each pod mounts all of them: a template cannot select a secret by pod, and a subPath mount is never updated.
+            {{- range $ordinals }}
+            - { name: tls-{{ . }}, mountPath: /etc/fencepost/{{ $name }}-{{ . }}, readOnly: true }
+            {{- end }}
+            {{- if .Values.accessSecret }}
+            - { name: access, mountPath: /etc/fencepost/access, readOnly: true }
+            {{- end }}
+      volumes:
+        {{- range $ordinals }}
+        - name: tls-{{ . }}
+          secret:
+            secretName: {{ $name }}-{{ . }}
+            {{- if $.Values.tls.issuerRef }}
+            items:
+              - { key: ca.crt, path: ca.pem }
+              - { key: tls.crt, path: server.pem }
+              - { key: tls.key, path: server-key.pem }
+              - { key: ca.crt, path: peer-ca.pem }
+              - { key: tls.crt, path: peer.pem }
+              - { key: tls.key, path: peer-key.pem }
+            {{- end }}
+        {{- end }}
+        {{- with .Values.accessSecret }}
+        - { name: access, secret: { secretName: {{ . | quote }} } }
+        {{- end }}
+  volumeClaimTemplates:
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.storage.className }}
+        storageClassName: {{ . | quote }}
+        {{- end }}
+        resources:
+          requests: { storage: {{ .Values.storage.size }} }

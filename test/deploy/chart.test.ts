@@ -1,0 +1,141 @@
+/** Renders the Helm chart with different values, and checks the result as Kubernetes and a node would read it. */
+import { execFileSync } from 'node:child_process';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { beforeEach, expect, it, onTestFinished } from 'vitest';
+import { loadConfig } from '../../src/node/config/load.js';
+import { helm, NO_KUBERNETES } from '../servers/control-plane.js';
+import { checkSchema, type Manifest, NO_SCHEMAS, parseManifests } from '../servers/kubernetes.js';
+
+interface Container {
+  command: string[];
+  env: { name: string; value?: string }[];
+}
+interface Template {
+  template: { spec: { containers: [Container] } };
+}
+type Rendered = Manifest & { metadata: { name: string }; spec: Template & { jobTemplate: { spec: Template } } };
+
+const BACKUP = { schedule: '17 * * * *', claim: 'backups', keep: 2 };
+
+function scratch(): string {
+  const folder = mkdtempSync(join(tmpdir(), 'fencepost-chart-'));
+  onTestFinished(() => {
+    rmSync(folder, { recursive: true });
+  });
+  return folder;
+}
+
+function render(values: object, ...flags: string[]) {
+  const file = join(scratch(), 'values.json');
+  writeFileSync(file, JSON.stringify(values));
+  const all = parseManifests(
+    helm('template', 'locks', 'cluster/chart', '-n', 'shop', '-f', file, ...flags),
+  ) as Rendered[];
+  const one = (kind: string) => all.find((each) => each.kind === kind) ?? expect.fail(`no ${kind}`);
+  return { all, one };
+}
+
+function environmentOf({ spec }: Rendered): Record<string, string> {
+  return Object.fromEntries(spec.template.spec.containers[0].env.map(({ name, value = 'locks-4' }) => [name, value]));
+}
+
+beforeEach((context) => {
+  const missing = NO_KUBERNETES ?? NO_SCHEMAS;
+  context.skip(missing !== undefined, missing);
+});
+
+it('passes helm lint, and renders the plain manifests', () => {
+  helm('lint', '--strict', 'cluster/chart');
+  const folder = scratch();
+  execFileSync(process.execPath, ['scripts/manifests.js', folder]);
+  const contents = (of: string) => readdirSync(of).map((file) => [file, readFileSync(join(of, file), 'utf8')]);
+  expect(contents('cluster/kubernetes'), 'run npm run fix:manifests').toEqual(contents(folder));
+});
+
+it('gives a node settings that it accepts, and a heap within the memory limit', () => {
+  const env = { FENCEPOST_DISK_FLOOR_BYTES: 2_000_000_000, FENCEPOST_AUDIT_GRANTS: true, FENCEPOST_LOG_LEVEL: 'warn' };
+  const tls = { requireClientCertificates: false };
+  const { one } = render({
+    cluster: '007',
+    replicas: 5,
+    ipv6: true,
+    memoryMiB: 8_192,
+    accessSecret: 'roles',
+    env,
+    tls,
+  });
+  const environment = environmentOf(one('StatefulSet'));
+  const config = loadConfig({ file: undefined, environment, flags: {} });
+  expect(config).toMatchObject({
+    cluster: '007',
+    clientAddress: '[::]:7101',
+    peerAddress: '[::]:7201',
+    httpAddress: '[::]:7301',
+    clientCaFile: '',
+    accessFile: '/etc/fencepost/access/access.json',
+    diskFloorBytes: 2_000_000_000,
+    auditGrants: true,
+    logLevel: 'warn',
+  });
+  expect(config.members.at(-1)).toEqual({ nodeId: 'locks-4', peerAddress: 'locks-4.locks:7201' });
+  expect(environment['NODE_OPTIONS']).toBe('--max-old-space-size=5734');
+  expect(one('StatefulSet')).toHaveProperty('spec.template.spec.containers.0.resources.limits.memory', '8192Mi');
+});
+
+it('asks cert-manager for a certificate for each secret that a pod mounts', () => {
+  const { all, one } = render({ tls: { issuerRef: { name: 'ca', kind: 'Issuer' } }, backup: BACKUP });
+  const certificates = all.filter(({ kind }) => kind === 'Certificate');
+  const secrets = (of: unknown) => [...new Set(JSON.stringify(of).match(/"secretName":"[^"]+"/g))].sort();
+  expect(secrets(certificates)).toEqual(secrets([one('StatefulSet'), one('CronJob')]));
+  expect(certificates.find(({ metadata }) => metadata.name === 'locks-1')?.spec).toMatchObject({
+    dnsNames: ['locks-1.locks', 'locks-1.locks.shop.svc'],
+    uris: ['fencepost://node/locks-1'],
+  });
+  for (const manifest of all) if (manifest.kind !== 'Certificate') checkSchema(manifest);
+});
+
+it('passes the alert rules and the dashboard on unchanged', () => {
+  const [rules, dashboard] = ['cluster/monitoring/alerts.yml', 'cluster/monitoring/dashboard.json'];
+  const files = `--set-file=monitoring.rules=${rules},monitoring.dashboard=${dashboard}`;
+  const { one } = render({ monitoring: { podMonitor: true, labels: { release: 'metrics' } } }, files);
+  expect([one('PrometheusRule').spec]).toEqual(parseManifests(readFileSync(rules, 'utf8')));
+  expect(one('ConfigMap')).toHaveProperty(['data', 'fencepost.json'], readFileSync(dashboard, 'utf8'));
+  expect(one('PodMonitor')).toMatchObject({
+    metadata: { labels: { release: 'metrics' } },
+    spec: { selector: { matchLabels: { 'app.kubernetes.io/name': 'locks' } } },
+  });
+});
+
+it('deletes only the oldest backups of its own release', () => {
+  const [, ...args] = render({ backup: BACKUP }).one('CronJob').spec.jobTemplate.spec.template.spec.containers[0]
+    .command;
+  const folder = scratch();
+  const files = [
+    'notes.txt',
+    'other-backup-1.backup',
+    'locks-backup-9.backup',
+    'locks-backup-10.backup',
+    'locks-backup-11.backup',
+  ];
+  for (const [at, file] of files.entries()) {
+    writeFileSync(join(folder, file), '');
+    utimesSync(join(folder, file), at, at);
+  }
+  execFileSync(process.execPath, args, { cwd: folder });
+  expect(readdirSync(folder)).toEqual(files.filter((file) => file !== 'locks-backup-9.backup').sort());
+});
+
+it.each([
+  [{ replica: 5 }, /replica/],
+  [{ replicas: 2 }, /replicas/],
+  [{ memoryMiB: '2Gi' }, /memoryMiB/],
+  [{ backup: { schedule: '@daily' } }, /needs backup.claim/],
+  [
+    { backup: BACKUP, accessSecret: 'roles', tls: { requireClientCertificates: false } },
+    /authenticates with a certificate/,
+  ],
+])('rejects the values %j', (values, says) => {
+  expect(() => render(values)).toThrow(says);
+});

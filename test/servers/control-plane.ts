@@ -1,0 +1,148 @@
+/**
+ * Runs a Kubernetes API server and controller manager, from the folder in `FENCEPOST_KUBERNETES_BIN` (conda-forge's
+ * `kubernetes-server` and `kubernetes-helm`). There is no scheduler and no kubelet, so tests set the status of pods.
+ */
+import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
+import { generateKeyPairSync, randomUUID } from 'node:crypto';
+import { once } from 'node:events';
+import { existsSync, readFileSync } from 'node:fs';
+import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import type { IncomingMessage } from 'node:http';
+import { request } from 'node:https';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { freePort } from '../support/ports.js';
+import { until } from '../support/until.js';
+import { ETCD, EtcdServer } from './etcd.js';
+
+const BIN = process.env['FENCEPOST_KUBERNETES_BIN'] ?? '';
+
+/** The reason why the programs cannot run on this machine, or undefined if they can. */
+export const NO_KUBERNETES =
+  ETCD.isHere && BIN !== '' && existsSync(join(BIN, 'helm'))
+    ? undefined
+    : 'needs etcd, and FENCEPOST_KUBERNETES_BIN, the folder of helm, kube-apiserver and kube-controller-manager';
+
+/** Runs `helm`, and returns its output. Throws its error message if it fails. */
+export function helm(...args: string[]): string {
+  const env = { ...process.env, KUBECONFIG: '/dev/null' };
+  const { status, stdout, stderr } = spawnSync(join(BIN, 'helm'), args, { encoding: 'utf8', env, timeout: 120_000 });
+  if (status !== 0) throw new Error(stderr + stdout);
+  return stdout;
+}
+
+/** A running control plane. Use with `await using`. */
+export class ControlPlane implements AsyncDisposable {
+  readonly port: number;
+  /** The administrator's configuration file. */
+  readonly kubeconfig: string;
+  readonly #home: string;
+  readonly #etcd: EtcdServer;
+  readonly #token = randomUUID();
+  readonly #children: ChildProcess[] = [];
+
+  private constructor(home: string, etcd: EtcdServer, port: number) {
+    this.#home = home;
+    this.#etcd = etcd;
+    this.port = port;
+    this.kubeconfig = join(home, 'kubeconfig');
+  }
+
+  static async start(): Promise<ControlPlane> {
+    const home = await mkdtemp(join(tmpdir(), 'fencepost-kubernetes-'));
+    const plane = new ControlPlane(home, await EtcdServer.start(), await freePort());
+    try {
+      await plane.#start();
+    } catch (error) {
+      await plane[Symbol.asyncDispose]();
+      throw error;
+    }
+    return plane;
+  }
+
+  get #caFile(): string {
+    return join(this.#home, 'apiserver.crt');
+  }
+
+  async #start(): Promise<void> {
+    const [key, tokens] = [join(this.#home, 'accounts.key'), join(this.#home, 'tokens.csv')];
+    const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
+    await writeFile(key, privateKey.export({ type: 'pkcs1', format: 'pem' }));
+    await writeFile(tokens, `${this.#token},admin,admin,system:masters\n`);
+    const server = `https://127.0.0.1:${this.port}`;
+    const config = {
+      apiVersion: 'v1',
+      kind: 'Config',
+      clusters: [{ name: 'test', cluster: { server, 'certificate-authority': this.#caFile } }],
+      users: [{ name: 'test', user: { token: this.#token } }],
+      contexts: [{ name: 'test', context: { cluster: 'test', user: 'test' } }],
+      'current-context': 'test',
+    };
+    await writeFile(this.kubeconfig, JSON.stringify(config), { mode: 0o600 });
+    this.#run('kube-apiserver', {
+      'etcd-servers': this.#etcd.url,
+      'cert-dir': this.#home,
+      'bind-address': '127.0.0.1',
+      'advertise-address': '127.0.0.1',
+      'endpoint-reconciler-type': 'none',
+      'secure-port': this.port,
+      'token-auth-file': tokens,
+      'authorization-mode': 'RBAC',
+      'service-account-key-file': key,
+      'service-account-signing-key-file': key,
+      'service-account-issuer': server,
+      'service-cluster-ip-range': '10.0.0.0/24',
+    });
+    const exists = (path: string) => () => this.call('GET', path).then(Boolean, () => false);
+    await until('the API server', exists('/api/v1/namespaces/default'), { limitMs: 180_000, everyMs: 250 });
+    const controllers = 'statefulset,disruption,serviceaccount';
+    this.#run('kube-controller-manager', {
+      kubeconfig: this.kubeconfig,
+      controllers,
+      'leader-elect': false,
+      'secure-port': 0,
+    });
+    const account = exists('/api/v1/namespaces/default/serviceaccounts/default');
+    await until('the controller manager', account, { limitMs: 180_000, everyMs: 250 });
+  }
+
+  #run(program: string, flags: Record<string, string | number | boolean>): void {
+    const args = Object.entries(flags).map(([flag, value]) => `--${flag}=${String(value)}`);
+    this.#children.push(
+      spawn('setpriv', ['--pdeathsig', 'KILL', '--', join(BIN, program), ...args], { stdio: 'ignore' }),
+    );
+  }
+
+  /** Calls the API as the administrator. A PATCH is a merge patch. Rejects unless the call succeeds. */
+  async call<T>(method: string, path: string, body?: object): Promise<T> {
+    const type = method === 'PATCH' ? 'application/merge-patch+json' : 'application/json';
+    const headers = { authorization: `Bearer ${this.#token}`, 'content-type': type };
+    const options = { host: '127.0.0.1', port: this.port, ca: readFileSync(this.#caFile), method, path, headers };
+    const response = await new Promise<IncomingMessage>((resolve, reject) => {
+      request(options, resolve)
+        .on('error', reject)
+        .end(body && JSON.stringify(body));
+    });
+    const said = await text(response);
+    if ((response.statusCode ?? 0) >= 300) throw new Error(`${method} ${path}: ${said}`);
+    return JSON.parse(said) as T;
+  }
+
+  /** Returns a directory with the files that the kubelet mounts for a service account. */
+  async mount(account: string): Promise<string> {
+    const path = `/api/v1/namespaces/default/serviceaccounts/${account}/token`;
+    const { status } = await this.call<{ status: { token: string } }>('POST', path, {});
+    const directory = join(this.#home, account);
+    await mkdir(directory);
+    const files = { token: status.token, 'ca.crt': readFileSync(this.#caFile), namespace: 'default' };
+    for (const [name, contents] of Object.entries(files)) await writeFile(join(directory, name), contents);
+    return directory;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const child of this.#children) if (child.exitCode === null && child.kill('SIGKILL')) await once(child, 'exit');
+    await this.#etcd[Symbol.asyncDispose]();
+    await rm(this.#home, { recursive: true, force: true });
+  }
+}
