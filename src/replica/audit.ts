@@ -37,7 +37,10 @@ export function audit(context: Context, command: Command | undefined, applied: A
   }
   if (command?.type === 'limits') auditLimitsChange(context, command, applied.result, revision);
   if (!auditGrants) return;
-  for (const lease of applied.granted) auditLease(context, 'lease granted', lease, { ttlMs: lease.ttlMs }, true);
+  for (const lease of applied.granted) {
+    const reason = command?.type === 'acquire' && command.requestId === lease.requestId ? 'acquired' : 'handoff';
+    auditLease(context, 'lease granted', lease, { reason, revision, ttlMs: lease.ttlMs }, true);
+  }
 }
 
 /** Logs each limit, with its previous value if it changed. */

@@ -137,7 +137,7 @@ describe('audit lines', () => {
     const { logs, all } = await lines({ auditGrants: true });
     const grants = logs.filter(({ message }) => message === 'lease granted');
     expect(grants).toHaveLength(all.length + 1);
-    expect(Object.keys(grants[0]?.fields ?? {})).toEqual([...OF, 'ttlMs']);
+    expect(Object.keys(grants[0]?.fields ?? {})).toEqual([...OF, 'reason', 'revision', 'ttlMs']);
     expect(grants[0]?.fields).toMatchObject({ domain: 'expired', ttlMs: TTL_MS });
   });
 });
