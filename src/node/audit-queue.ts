@@ -18,7 +18,7 @@ export const MAX_AUDIT_DETAILS = 50_000;
 const WRITE_BYTES = 4_096;
 
 /**
- * Buffers audit lines on their way to standard error. Lines are added in the middle of a replica step, so they are
+ * Buffers audit or debug lines on their way to standard error. Lines are added in the middle of a replica step, so they are
  * written later, in small asynchronous batches. If the reader stalls, lines are dropped and counted. A slow reader
  * therefore never blocks the event loop, which could cost a leader its leadership.
  */

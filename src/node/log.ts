@@ -7,13 +7,20 @@ import { AuditQueue } from './audit-queue.js';
 export type LogFields = Readonly<Record<string, string | number | boolean>>;
 
 /** The lowest level that is written. `audit` lines are always written. */
-export type LogLevel = 'info' | 'warn' | 'error';
+export type LogLevel = 'debug' | 'info' | 'warn' | 'error';
 
 /**
- * The logger of a node. All levels except `audit` are written synchronously, so the last line before a fatal error is
+ * The logger of a node. All levels except `debug` and `audit` are written synchronously, so the last line before a fatal error is
  * never lost.
  */
 export interface Log {
+  /** Whether `debug` lines are written. Code that runs for every call checks this before it builds a line. */
+  readonly debugging: boolean;
+  /**
+   * Logs a detail for troubleshooting. There may be several for each call, so they are written asynchronously and
+   * dropped if the reader falls behind. They have their own queue, and never displace an audit line.
+   */
+  debug(message: string, fields?: LogFields): void;
   /** Logs a normal event that an operator wants to see once. */
   info(message: string, fields?: LogFields): void;
   /** Logs a problem that the node tolerates. */
@@ -25,9 +32,9 @@ export interface Log {
    * {@link AuditQueue}). If the reader falls behind, `detail` lines (grants and releases) are dropped first.
    */
   audit(message: string, fields?: LogFields, detail?: boolean): void;
-  /** Resolves when all audit lines are written, after {@link FLUSH_MS} at the latest. */
+  /** Resolves when all queued lines are written, after {@link FLUSH_MS} at the latest. */
   flush(): Promise<void>;
-  /** Writes the queued audit lines synchronously, before the process exits on a fatal error. */
+  /** Writes the queued lines synchronously, before the process exits on a fatal error. */
   flushNow(): void;
 }
 
@@ -39,7 +46,7 @@ const STANDARD_ERROR = 2;
 /** The delay between attempts to write to a full pipe. */
 const FULL_PIPE_MS = 20;
 
-interface AuditLine {
+interface QueuedLine {
   readonly unixMs: number;
   readonly message: string;
   readonly fields: LogFields;
@@ -48,7 +55,7 @@ interface AuditLine {
 /** Creates a log that adds the `base` fields (the node id) to every line. Tests replace standard error with `to`. */
 export function createLog(level: LogLevel, base: LogFields, to?: DestinationStream): Log {
   const logger = createLogger(level, base, Date.now, to ?? destination({ dest: STANDARD_ERROR, sync: true }));
-  let line: AuditLine = { unixMs: 0, message: '', fields: {} };
+  let line: QueuedLine = { unixMs: 0, message: '', fields: {} };
   let text = '';
   const formatter = createLogger(level, base, () => line.unixMs, {
     write: (formatted) => {
@@ -59,27 +66,35 @@ export function createLog(level: LogLevel, base: LogFields, to?: DestinationStre
     if (to === undefined) writeSync(STANDARD_ERROR, chunk);
     else to.write(chunk);
   };
-  const queue = new AuditQueue<AuditLine>({
-    format: (next) => {
-      line = next;
-      formatter.audit(next.fields, next.message);
-      return text;
-    },
-    dropped: (lines) => ({
-      unixMs: Date.now(),
-      message: 'audit lines were dropped because the log reader did not keep up',
-      fields: { lines },
-    }),
-    write: (chunk, done) => {
-      if (to === undefined) writeWhole(Buffer.from(chunk), done);
-      else {
-        to.write(chunk);
-        setImmediate(done, undefined);
-      }
-    },
-    defer: setImmediate,
-  });
+  const createQueue = (kind: 'audit' | 'debug') =>
+    new AuditQueue<QueuedLine>({
+      format: (next) => {
+        line = next;
+        formatter[kind](next.fields, next.message);
+        return text;
+      },
+      dropped: (lines) => ({
+        unixMs: Date.now(),
+        message: `${kind} lines were dropped because the log reader did not keep up`,
+        fields: { lines },
+      }),
+      write: (chunk, done) => {
+        if (to === undefined) writeWhole(Buffer.from(chunk), done);
+        else {
+          to.write(chunk);
+          setImmediate(done, undefined);
+        }
+      },
+      defer: setImmediate,
+    });
+  const audits = createQueue('audit');
+  const details = createQueue('debug');
+  const debugging = level === 'debug';
   return {
+    debugging,
+    debug: (message, fields = {}) => {
+      if (debugging) details.add({ unixMs: Date.now(), message, fields }, true);
+    },
     info: (message, fields = {}) => {
       logger.info(fields, message);
     },
@@ -90,18 +105,18 @@ export function createLog(level: LogLevel, base: LogFields, to?: DestinationStre
       logger.error(fields, message);
     },
     audit: (message, fields = {}, detail = false) => {
-      queue.add({ unixMs: Date.now(), message, fields }, detail);
+      audits.add({ unixMs: Date.now(), message, fields }, detail);
     },
     flush: async () => {
       let timer: NodeJS.Timeout | undefined;
       const enough = new Promise<void>((resolve) => {
         timer = setTimeout(resolve, FLUSH_MS);
       });
-      await Promise.race([queue.idle(), enough]);
+      await Promise.race([Promise.all([audits.idle(), details.idle()]), enough]);
       clearTimeout(timer);
     },
     flushNow: () => {
-      const rest = queue.takeRemaining();
+      const rest = audits.takeRemaining() + details.takeRemaining();
       try {
         if (rest !== '') writeTo(rest);
       } catch {

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { MAX_AUDIT_DETAILS } from '../../src/node/audit-queue.js';
 import { createLog, type LogLevel } from '../../src/node/log.js';
 
 function record(level: LogLevel) {
@@ -32,6 +33,22 @@ describe('createLog', () => {
     log.audit('d');
     await log.flush();
     expect(lines).toMatchObject([{ level: 'error' }, { level: 'audit', message: 'd' }]);
+  });
+
+  it('writes debug lines only at level debug, and drops them before any audit line', async () => {
+    const quiet = record('info');
+    quiet.log.debug('a');
+    await quiet.log.flush();
+    expect(quiet.lines).toEqual([]);
+    const { log, lines } = record('debug');
+    for (let at = 0; at < MAX_AUDIT_DETAILS + 3; at++) log.debug('a call ended');
+    log.audit('lease granted', {}, true);
+    log.flushNow();
+    expect(lines.slice(0, 3)).toMatchObject([
+      { level: 'audit', message: 'lease granted' },
+      { level: 'debug', message: expect.stringContaining('debug lines were dropped') as string, lines: 3 },
+      { level: 'debug', message: 'a call ended' },
+    ]);
   });
 
   it('writes an audit line after the call, with the time of the call', async () => {
