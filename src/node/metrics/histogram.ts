@@ -5,33 +5,59 @@
 import type { Metric, Registry } from 'prom-client';
 import { SECONDS } from './buckets.js';
 
-/** Registers a histogram of durations in seconds. Returns the function that observes a duration in milliseconds. */
-export function addHistogram(registry: Registry, name: string, help: string): (ms: number) => void {
+/** The label values of a series, by label name. */
+export type Labels = Readonly<Record<string, string>>;
+
+/** The durations of one series. */
+export class Durations {
   /** The observations in each bucket alone. The last element counts those above every bound. */
-  const counts = new Float64Array(SECONDS.length + 1);
-  /** V8 would allocate each new value of a captured variable, but updates a field in place. */
-  const total = { seconds: 0 };
+  readonly #counts = new Float64Array(SECONDS.length + 1);
+  #seconds = 0;
 
-  const get = () => {
-    let count = 0;
-    const buckets = [...SECONDS, '+Inf'].map((le, at) => {
-      count += counts[at] ?? 0;
-      return { metricName: `${name}_bucket`, labels: { le }, value: count };
-    });
-    const totals = [
-      { metricName: `${name}_sum`, labels: {}, value: total.seconds },
-      { metricName: `${name}_count`, labels: {}, value: count },
-    ];
-    return Promise.resolve({ name, help, type: 'histogram', aggregator: 'sum', values: [...buckets, ...totals] });
-  };
-  // A registry reads a metric only through these members, but its types admit only prom-client's classes.
-  registry.registerMetric({ name, help, type: 'histogram', get } as unknown as Metric);
-
-  return (ms) => {
+  /** Adds a duration in milliseconds. */
+  observe(ms: number): void {
     const seconds = ms / 1_000;
     let at = 0;
     while (seconds > (SECONDS[at] ?? Infinity)) at++;
-    counts[at] = (counts[at] ?? 0) + 1;
-    total.seconds += seconds;
+    this.#counts[at] = (this.#counts[at] ?? 0) + 1;
+    this.#seconds += seconds;
+  }
+
+  /** Returns the buckets, the sum and the count, as prom-client's registry expects them. */
+  samples(name: string, labels: Labels): { metricName: string; labels: object; value: number }[] {
+    let count = 0;
+    const buckets = [...SECONDS, '+Inf'].map((le, at) => {
+      count += this.#counts[at] ?? 0;
+      return { metricName: `${name}_bucket`, labels: { ...labels, le }, value: count };
+    });
+    return [
+      ...buckets,
+      { metricName: `${name}_sum`, labels, value: this.#seconds },
+      { metricName: `${name}_count`, labels, value: count },
+    ];
+  }
+}
+
+/** Registers a histogram of durations in seconds. Returns the function that adds a series. */
+export function addLabelledHistogram(registry: Registry, name: string, help: string): (labels: Labels) => Durations {
+  const series: { readonly labels: Labels; readonly durations: Durations }[] = [];
+  const get = () => {
+    const values = series.flatMap(({ labels, durations }) => durations.samples(name, labels));
+    return Promise.resolve({ name, help, type: 'histogram', aggregator: 'sum', values });
+  };
+  // A registry reads a metric only through these members, but its types admit only prom-client's classes.
+  registry.registerMetric({ name, help, type: 'histogram', get } as unknown as Metric);
+  return (labels) => {
+    const durations = new Durations();
+    series.push({ labels, durations });
+    return durations;
+  };
+}
+
+/** Registers a histogram without labels. Returns the function that observes a duration in milliseconds. */
+export function addHistogram(registry: Registry, name: string, help: string): (ms: number) => void {
+  const durations = addLabelledHistogram(registry, name, help)({});
+  return (ms) => {
+    durations.observe(ms);
   };
 }
