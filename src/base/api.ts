@@ -164,6 +164,8 @@ export interface TransferLeadershipCall {
 /** Reads this node's status. The call is never forwarded and needs no leader. */
 export interface GetStatusCall {
   readonly type: 'getStatus';
+  /** Also asks the other members for their status. */
+  readonly allMembers?: boolean;
 }
 /** Reads a digest of this node's state. The call is never forwarded and needs no leader. */
 export interface GetStateHashCall {
@@ -338,7 +340,15 @@ export interface GetStatusAnswer {
    * is older than this field.
    */
   readonly limits: SharedLimits | undefined;
+  /** The other members' status, if `allMembers` was set. Absent if there are none or the server is older than this field. */
+  readonly peers?: readonly PeerStatus[];
 }
+/** The status of another member, as the responding node obtained it. */
+export type PeerStatus =
+  | { readonly type: 'answered'; readonly node: NodeId; readonly status: GetStatusAnswer; readonly version: string }
+  /** The member is running, but in a version that reports its status only to clients. */
+  | { readonly type: 'unsupported'; readonly node: NodeId }
+  | { readonly type: 'failed'; readonly node: NodeId; readonly error: string };
 /** The digest of a node's state at `revision`. */
 export interface GetStateHashAnswer {
   readonly type: 'getStateHash';

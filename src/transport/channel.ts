@@ -16,13 +16,15 @@ export const CLOSE_GRACE_MS = 500;
 /** The kinds of long-lived stream between two nodes. Each stream has its own connection. */
 export type StreamKind = 'control' | 'append' | 'forward';
 
-/** gRPC paths of the peer service, `proto/fencepost/internal/v1/peer.proto`. */
+/** gRPC paths of the services in `proto/fencepost/internal/v1`. */
 export const PATHS = {
   control: '/fencepost.internal.v1.PeerService/Control',
   append: '/fencepost.internal.v1.PeerService/Append',
   forward: '/fencepost.internal.v1.PeerService/Forward',
   snapshot: '/fencepost.internal.v1.PeerService/InstallSnapshot',
   form: '/fencepost.internal.v1.PeerService/Form',
+  memberStatus: '/fencepost.internal.v1.MonitorService/GetMemberStatus',
+  hashState: '/fencepost.internal.v1.MonitorService/HashState',
 } as const;
 
 /** A server's view of a stream over raw bytes. */

@@ -19,6 +19,7 @@ import {
 } from './channel.js';
 import { helloProblem, secondBootProblem } from './handshake.js';
 import { Incoming, type IncomingKind, type IncomingOwner, type StreamHandler } from './incoming.js';
+import { type MemberReporter, respondWithHash, respondWithStatus } from './monitor.js';
 import { nameProblem, type PeerTls } from './peer-tls.js';
 
 /** The interval and the number of checks for an older process's reply to a liveness challenge. */
@@ -38,6 +39,7 @@ export interface PeerServerOptions {
   readonly admitted: (incoming: Incoming, hello: Hello) => StreamHandler;
   /** Handles a bootstrap request. A rejection reaches the caller as FAILED_PRECONDITION with the error's message. */
   readonly onForm: (request: FormRequest) => Promise<FormResponse>;
+  readonly reporter: MemberReporter;
   readonly log: Log;
 }
 
@@ -88,22 +90,21 @@ export class PeerServer implements IncomingOwner {
         Forward: method(PATHS.forward, true),
         InstallSnapshot: method(PATHS.snapshot, true),
         Form: method(PATHS.form, false),
+        GetMemberStatus: method(PATHS.memberStatus, false),
+        HashState: method(PATHS.hashState, false),
       },
       {
         Control: take('control'),
         Append: take('append'),
         Forward: take('forward'),
         InstallSnapshot: take('snapshot'),
-        Form: (call: grpc.ServerUnaryCall<Buffer, Buffer>, callback: grpc.sendUnaryData<Buffer>) => {
-          this.#form(call.request, call.getAuthContext().sslPeerCertificate).then(
-            (response) => {
-              callback(null, response);
-            },
-            (error: unknown) => {
-              callback({ code: grpc.status.FAILED_PRECONDITION, details: peerErrorMessage(error) });
-            },
-          );
-        },
+        Form: unary((bytes, certificate) => this.#form(bytes, certificate)),
+        GetMemberStatus: unary((bytes, certificate) =>
+          respondWithStatus(options.reporter, bytes, (hello) => this.#greet(certificate, hello)),
+        ),
+        HashState: unary((bytes, certificate) =>
+          respondWithHash(options.reporter, bytes, (hello) => this.#greet(certificate, hello)),
+        ),
       },
     );
   }
@@ -193,6 +194,15 @@ export class PeerServer implements IncomingOwner {
     return asBuffer(encodeFormResponse(await this.#options.onForm(request)));
   }
 
+  /** Returns this node's hello if the caller passes the checks of a stream's handshake. Throws otherwise. */
+  #greet(certificate: PeerCertificate | undefined, hello: Hello): Hello {
+    const self = this.#self;
+    if (self === undefined) throw new Error('it has not bootstrapped or joined a cluster yet');
+    const problem = this.#identityProblem(certificate, hello) ?? helloProblem(self, hello);
+    if (problem !== undefined) throw new Error(problem);
+    return self;
+  }
+
   /** With TLS, the certificate must name the node in the hello. Otherwise one stolen key could vote as a majority. */
   #identityProblem(certificate: PeerCertificate | undefined, hello: Hello): string | undefined {
     return this.#options.tls === undefined ? undefined : nameProblem(certificate, hello.node);
@@ -258,6 +268,23 @@ export class PeerServer implements IncomingOwner {
     }
     incoming.reject(grpc.status.FAILED_PRECONDITION, reason);
   }
+}
+
+/** Creates the handler of a unary method. A rejection reaches the caller as FAILED_PRECONDITION with its message. */
+function unary(
+  respond: (request: Buffer, certificate: PeerCertificate | undefined) => Uint8Array | Promise<Uint8Array>,
+): grpc.handleUnaryCall<Buffer, Buffer> {
+  return (call, callback) => {
+    const run = async (): Promise<Uint8Array> => await respond(call.request, call.getAuthContext().sslPeerCertificate);
+    run().then(
+      (response) => {
+        callback(null, asBuffer(response));
+      },
+      (error: unknown) => {
+        callback({ code: grpc.status.FAILED_PRECONDITION, details: peerErrorMessage(error) });
+      },
+    );
+  };
 }
 
 function method(path: string, streams: boolean): grpc.MethodDefinition<Buffer, Buffer> {

@@ -19,6 +19,7 @@ import type { Log } from './channel.js';
 import { ForwardedStream } from './forwarded-stream.js';
 import type { Incoming, StreamHandler } from './incoming.js';
 import { isReply, MessageStream } from './message-stream.js';
+import { type MemberReporter, MonitorClient, type PeerMonitor } from './monitor.js';
 import { PeerServer } from './peer-server.js';
 import type { PeerTls } from './peer-tls.js';
 import { Peer } from './peer.js';
@@ -43,6 +44,8 @@ export interface TransportOptions {
   readonly listener: (event: Event) => void;
   /** Handles a bootstrap request, before or after {@link Transport.activate}. The caller gets a rejection's message. */
   readonly onForm: (request: FormRequest) => Promise<FormResponse>;
+  /** Reports this node's status and state hash to other members. It is called only after {@link Transport.activate}. */
+  readonly reporter: MemberReporter;
   /** Opens the latest durable snapshot for a follower. */
   readonly openSnapshot: () => SnapshotReader;
   /** Returns the `performance.now()` of this node's last client call. A paced snapshot yields only to recent calls. */
@@ -52,6 +55,8 @@ export interface TransportOptions {
 
 /** The connections to the other members. */
 export interface Transport extends PeerPort {
+  /** Asks other members for their status and state hash. It works after {@link activate}. */
+  readonly monitor: PeerMonitor;
   /** Starts listening and resolves to the port. Rejects with an Error that names the address. */
   listen(): Promise<number>;
   /** Sends a bootstrap request, which works before `activate`. Rejects with {@link FormCallError}. */
@@ -70,6 +75,7 @@ export function createTransport(options: TransportOptions): Transport {
 }
 
 class GrpcTransport implements Transport {
+  readonly monitor: MonitorClient;
   readonly #options: TransportOptions;
   readonly #peers = new Map<NodeId, Peer>();
   readonly #server: PeerServer;
@@ -96,12 +102,14 @@ class GrpcTransport implements Transport {
       if (!this.#closing) options.listener(event);
     };
     parsePeerAddress(options.bind);
+    this.monitor = new MonitorClient(() => this.#self, options.tls);
     this.#server = new PeerServer({
       bind: options.bind,
       pool: options.pool,
       tls: options.tls,
       admitted: (incoming, hello) => this.#admitted(incoming, hello),
       onForm: options.onForm,
+      reporter: options.reporter,
       log: options.log,
     });
   }
@@ -202,6 +210,7 @@ class GrpcTransport implements Transport {
     this.#closing = true;
     for (const each of this.#probes) each.cancel();
     for (const formCall of this.#formCalls) formCall.cancel();
+    this.monitor.close();
     for (const sender of this.#transfers) sender.abort();
     await Promise.all([
       ...[...this.#transfers].map((sender) => sender.finished),

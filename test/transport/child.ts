@@ -4,7 +4,7 @@ import type { BootId } from '../../src/base/ids.js';
 import type { MemberAddress } from '../../src/raft/types.js';
 import { createTransport } from '../../src/transport/transport.js';
 import { poolOf } from '../support/pools.js';
-import { addressOf, INCARNATION, member } from './harness.js';
+import { addressOf, INCARNATION, member, NO_REPORTS } from './harness.js';
 
 const peers = JSON.parse(process.argv[2] ?? '[]') as MemberAddress[];
 const self = member('n2');
@@ -17,6 +17,7 @@ const transport = createTransport({
   openSnapshot: () => {
     throw new Error('has no snapshot');
   },
+  reporter: NO_REPORTS,
   lastCallAt: () => -Infinity,
   log: () => undefined,
 });

@@ -4,6 +4,7 @@ import type { BootId, DirectoryId, Incarnation, NodeId } from '../../src/base/id
 import type { Heartbeat, Member, MemberAddress, Message } from '../../src/raft/types.js';
 import type { SnapshotReader } from '../../src/replica/ports.js';
 import type { Event, FormRequest, FormResponse, Hello } from '../../src/replica/types.js';
+import type { MemberReporter } from '../../src/transport/monitor.js';
 import type { PeerTls } from '../../src/transport/peer-tls.js';
 import { createTransport, type Transport } from '../../src/transport/transport.js';
 import { poolOf } from '../support/pools.js';
@@ -40,9 +41,18 @@ export interface TestNodeOptions {
   readonly tls?: PeerTls | undefined;
   readonly onForm?: (request: FormRequest) => Promise<FormResponse>;
   readonly openSnapshot?: () => SnapshotReader;
+  readonly reporter?: MemberReporter;
   readonly lastCallAt?: () => number;
   readonly onEvent?: (event: Event) => void;
 }
+
+/** The reporter of a transport without a replica. */
+export const NO_REPORTS: MemberReporter = {
+  status: () => {
+    throw new Error('has no status');
+  },
+  hash: () => Promise.reject(new Error('has no state')),
+};
 
 let boots = 100;
 
@@ -85,6 +95,7 @@ export class TestNode {
         (() => {
           throw new Error('has no snapshot');
         }),
+      reporter: options.reporter ?? NO_REPORTS,
       lastCallAt: options.lastCallAt ?? (() => -Infinity),
       log: (level, message, fields) => this.lines.push({ level, message, fields }),
     });

@@ -111,6 +111,7 @@ const status: Kind<wire.WireGetStatusResponse> = {
   alarms: 'string[]',
   version: 'string',
   limits: 'Limits',
+  peers: 'PeerStatus[]',
 };
 const limits: Kind<wire.WireLimits> = {
   queueLimit: 'uint32',
@@ -223,7 +224,13 @@ const MESSAGES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   Limits: limits,
   PrefixQuotas: { quotas: 'PrefixQuota[]' } satisfies Kind<wire.WirePrefixQuotas>,
   PrefixQuota: { prefix: 'string', leases: 'uint32', waiters: 'uint32' } satisfies Kind<wire.WirePrefixQuota>,
-  GetStatusRequest: {},
+  GetStatusRequest: { allMembers: 'bool' } satisfies Kind<wire.WireGetStatusRequest>,
+  PeerStatus: {
+    nodeId: 'string',
+    status: 'GetStatusResponse',
+    error: 'string',
+    unsupported: 'bool',
+  } satisfies Kind<wire.WirePeerStatus>,
   GetStatusResponse: status,
   GetStateHashRequest: {},
   GetStateHashResponse: {

@@ -46,6 +46,7 @@ export function requestOf(call: Call): WireRequest {
     case 'changeMembers':
       return { type: call.type, message: { ...wireChange(call.change), force: call.force } };
     case 'getStatus':
+      return { type: call.type, message: { allMembers: call.allMembers ?? false } };
     case 'getStateHash':
       return { type: call.type, message: {} };
   }

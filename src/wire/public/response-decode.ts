@@ -10,6 +10,7 @@ import type {
   EndedView,
   EndReason,
   GetAnswer,
+  GetStatusAnswer,
   Header,
   LeaseRef,
   LeaseState,
@@ -17,6 +18,7 @@ import type {
   MemberView,
   Metadata,
   NotGrantedReason,
+  PeerStatus,
   RoleView,
 } from '../../base/api.js';
 import { unreachable } from '../../base/assert.js';
@@ -46,6 +48,7 @@ import type {
   WireLimits,
   WireLive,
   WireMember,
+  WirePeerStatus,
   WireResponse,
 } from './types.js';
 import { UnexpectedResponse } from './unexpected-response.js';
@@ -207,7 +210,8 @@ export function readHeader(header: WireHeader): Header {
   };
 }
 
-function readStatus(message: WireGetStatusResponse): PublicResponse {
+/** Validates a GetStatus response and converts it. Throws {@link UnexpectedResponse}. */
+export function readStatus(message: WireGetStatusResponse): PublicResponse & { readonly answer: GetStatusAnswer } {
   const leader = message.leaderId === '' ? undefined : node('leaderId', message.leaderId);
   const appliedRevision = revision('appliedRevision', message.appliedRevision);
   const of = node('nodeId', message.nodeId);
@@ -233,9 +237,16 @@ function readStatus(message: WireGetStatusResponse): PublicResponse {
       members: message.members.map(readMember),
       alarms: message.alarms,
       limits: message.limits === null ? undefined : readLimits('limits', message.limits),
+      ...(message.peers.length > 0 && { peers: message.peers.map(readPeer) }),
     },
     version: message.version,
   };
+}
+
+function readPeer({ nodeId, status, error, unsupported }: WirePeerStatus): PeerStatus {
+  const of = node('nodeId', nodeId);
+  if (status === null) return unsupported ? { type: 'unsupported', node: of } : { type: 'failed', node: of, error };
+  return { type: 'answered', node: of, status: readStatus(status).answer, version: status.version };
 }
 
 function readLimits(field: string, limits: WireLimits | null): SharedLimits {

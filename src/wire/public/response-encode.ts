@@ -4,6 +4,7 @@ import type {
   DomainView,
   EndedView,
   EndReason,
+  GetStatusAnswer,
   Header,
   LeaseState,
   LeaseView,
@@ -13,7 +14,16 @@ import type {
 } from '../../base/api.js';
 import { unreachable } from '../../base/assert.js';
 import { wireRef } from './request-encode.js';
-import type { WireDomain, WireEnded, WireHeader, WireLease, WireLive, WireMember, WireResponse } from './types.js';
+import type {
+  WireDomain,
+  WireEnded,
+  WireGetStatusResponse,
+  WireHeader,
+  WireLease,
+  WireLive,
+  WireMember,
+  WireResponse,
+} from './types.js';
 
 /** A response with its header and the server's version. */
 export interface PublicResponse {
@@ -115,32 +125,40 @@ export function responseOf({ header: of, answer, version }: PublicResponse): Wir
     case 'transferLeadership':
       return { type: answer.type, message: { leaderId: answer.leader } };
     case 'getStatus':
-      return {
-        type: answer.type,
-        message: {
-          cluster: of?.cluster ?? '',
-          incarnation: of?.incarnation ?? '',
-          nodeId: answer.node,
-          leaderId: answer.leader ?? '',
-          role: ROLES[answer.role],
-          term: BigInt(answer.term),
-          base: BigInt(answer.base),
-          lastRevision: BigInt(answer.lastRevision),
-          durableRevision: BigInt(answer.durableRevision),
-          committedRevision: BigInt(answer.committedRevision),
-          appliedRevision: BigInt(answer.appliedRevision),
-          members: answer.members.map(wireMember),
-          alarms: answer.alarms,
-          version,
-          limits: answer.limits ?? null,
-        },
-      };
+      return { type: answer.type, message: wireStatus(of, answer, version) };
     case 'getStateHash': {
       const hash = Buffer.from(answer.hash, 'hex');
       return { type: answer.type, message: { nodeId: answer.node, revision: BigInt(answer.revision), hash } };
     }
   }
   return unreachable(answer);
+}
+
+/** A peer's status gets the cluster and incarnation of `header`, because only such a peer responds. */
+function wireStatus(header: Header | undefined, answer: GetStatusAnswer, version: string): WireGetStatusResponse {
+  return {
+    cluster: header?.cluster ?? '',
+    incarnation: header?.incarnation ?? '',
+    nodeId: answer.node,
+    leaderId: answer.leader ?? '',
+    role: ROLES[answer.role],
+    term: BigInt(answer.term),
+    base: BigInt(answer.base),
+    lastRevision: BigInt(answer.lastRevision),
+    durableRevision: BigInt(answer.durableRevision),
+    committedRevision: BigInt(answer.committedRevision),
+    appliedRevision: BigInt(answer.appliedRevision),
+    members: answer.members.map(wireMember),
+    alarms: answer.alarms,
+    version,
+    limits: answer.limits ?? null,
+    peers: (answer.peers ?? []).map((peer) => ({
+      nodeId: peer.node,
+      status: peer.type === 'answered' ? wireStatus(header, peer.status, peer.version) : null,
+      error: peer.type === 'failed' ? peer.error : '',
+      unsupported: peer.type === 'unsupported',
+    })),
+  };
 }
 
 /** Builds a ResponseHeader message. */

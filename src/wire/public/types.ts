@@ -104,7 +104,11 @@ export interface WireChangeMembersRequest {
   readonly setAddress?: WireMemberAddress;
   readonly force: boolean;
 }
-/** GetStatusRequest, GetStateHashRequest and WatchProgress. */
+/** GetStatusRequest. */
+export interface WireGetStatusRequest {
+  readonly allMembers: boolean;
+}
+/** GetStateHashRequest and WatchProgress. */
 export type WireEmpty = Readonly<Record<string, never>>;
 
 /** The request message of each call. */
@@ -120,7 +124,7 @@ export interface RequestMessages {
   readonly transferLeadership: WireTransferLeadershipRequest;
   readonly changeLimits: WireChangeLimitsRequest;
   readonly changeMembers: WireChangeMembersRequest;
-  readonly getStatus: WireEmpty;
+  readonly getStatus: WireGetStatusRequest;
   readonly getStateHash: WireEmpty;
 }
 
@@ -321,6 +325,14 @@ export interface WireGetStatusResponse {
   readonly alarms: readonly string[];
   readonly version: string;
   readonly limits: WireLimits | null;
+  readonly peers: readonly WirePeerStatus[];
+}
+/** PeerStatus. */
+export interface WirePeerStatus {
+  readonly nodeId: string;
+  readonly status: WireGetStatusResponse | null;
+  readonly error: string;
+  readonly unsupported: boolean;
 }
 /** GetStateHashResponse. */
 export interface WireGetStateHashResponse {

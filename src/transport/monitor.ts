@@ -1,0 +1,137 @@
+/**
+ * Both sides of `MonitorService`, with which a member reads another's status and state hash. The calls are rare, so
+ * each has its own short-lived connection and never delays Raft messages.
+ */
+import * as grpc from '@grpc/grpc-js';
+import { assert } from '../base/assert.js';
+import { handshakeProblemIn } from '../base/handshake.js';
+import type { MemberAddress } from '../raft/types.js';
+import type { Hello } from '../replica/types.js';
+import {
+  decodeHashRequest,
+  decodeHashResponse,
+  decodeStatusRequest,
+  decodeStatusResponse,
+  encodeHashRequest,
+  encodeHashResponse,
+  encodeStatusRequest,
+  encodeStatusResponse,
+  type HashRequest,
+  type Identified,
+  type MemberReport,
+  type StateHash,
+} from '../wire/peer/monitor.js';
+import { asBuffer, identity, PATHS } from './channel.js';
+import { Connection } from './connection.js';
+import { helloProblem } from './handshake.js';
+import type { PeerTls } from './peer-tls.js';
+
+/** The time that a member gets to report its status, including the time to connect. */
+export const MEMBER_STATUS_MS = 2_000;
+/** A hash of millions of leases takes minutes. The connection's keepalive detects a dead member much earlier. */
+const HASH_MS = 3_600_000;
+
+/** Reports this node's status and state hash. */
+export interface MemberReporter {
+  status(): MemberReport;
+  /** Rejects with the reason if this node cannot hash the requested state. */
+  hash(request: HashRequest): Promise<StateHash>;
+}
+
+/** Asks other members. Each method rejects with the reason for the operator, or with {@link UnsupportedByPeer}. */
+export interface PeerMonitor {
+  status(peer: MemberAddress): Promise<Identified<MemberReport>>;
+  hash(peer: MemberAddress, request: HashRequest): Promise<Identified<StateHash>>;
+}
+
+/** The peer is running, but in a version without `MonitorService`. */
+export class UnsupportedByPeer extends Error {
+  override readonly name = 'UnsupportedByPeer';
+}
+
+/** Checks a caller's hello and returns this node's. Throws the reason if the caller is rejected. */
+type Greet = (caller: Hello) => Hello;
+
+/** Returns the response to a GetMemberStatus request. Throws if the request is malformed or rejected. */
+export function respondWithStatus(reporter: MemberReporter, request: Uint8Array, greet: Greet): Uint8Array {
+  const self = greet(decodeStatusRequest(request));
+  return encodeStatusResponse(self, reporter.status());
+}
+
+/** Resolves with the response to a HashState request. Rejects if the request is malformed or cannot be served. */
+export async function respondWithHash(
+  reporter: MemberReporter,
+  request: Uint8Array,
+  greet: Greet,
+): Promise<Uint8Array> {
+  const { hello, ...wanted } = decodeHashRequest(request);
+  const self = greet(hello);
+  return encodeHashResponse(self, await reporter.hash(wanted));
+}
+
+/** The {@link PeerMonitor} of the gRPC transport. */
+export class MonitorClient implements PeerMonitor {
+  readonly #self: () => Hello | undefined;
+  readonly #tls: PeerTls | undefined;
+  readonly #calls = new Set<grpc.ClientUnaryCall>();
+  #closed = false;
+
+  /** `self` returns this node's hello once the transport is activated. */
+  constructor(self: () => Hello | undefined, tls: PeerTls | undefined) {
+    this.#self = self;
+    this.#tls = tls;
+  }
+
+  status(peer: MemberAddress): Promise<Identified<MemberReport>> {
+    return this.#ask(peer, PATHS.memberStatus, MEMBER_STATUS_MS, encodeStatusRequest, decodeStatusResponse);
+  }
+
+  hash(peer: MemberAddress, request: HashRequest): Promise<Identified<StateHash>> {
+    return this.#ask(peer, PATHS.hashState, HASH_MS, (self) => encodeHashRequest(self, request), decodeHashResponse);
+  }
+
+  /** Cancels the calls in flight, and rejects all later ones. */
+  close(): void {
+    this.#closed = true;
+    for (const call of this.#calls) call.cancel();
+  }
+
+  async #ask<T extends { readonly hello: Hello }>(
+    peer: MemberAddress,
+    path: string,
+    timeoutMs: number,
+    encode: (self: Hello) => Uint8Array,
+    decode: (bytes: Uint8Array) => T,
+  ): Promise<T> {
+    if (this.#closed) throw new Error('the asking node is stopping');
+    if (peer.peerAddress === '') throw new Error('its peer address is unknown');
+    const self = this.#self();
+    assert(self !== undefined, 'the transport asked a member before it was activated');
+    const response = decode(await this.#send(peer, path, asBuffer(encode(self)), timeoutMs));
+    const problem = helloProblem(self, response.hello, peer.node);
+    if (problem !== undefined) throw new Error(problem);
+    return response;
+  }
+
+  #send(peer: MemberAddress, path: string, request: Buffer, timeoutMs: number): Promise<Buffer> {
+    return new Promise((resolve, reject) => {
+      const connection = new Connection(peer, this.#tls);
+      const options = { deadline: Date.now() + timeoutMs };
+      const call = connection.client.makeUnaryRequest(path, identity, identity, request, options, (error, bytes) => {
+        this.#calls.delete(call);
+        connection.close();
+        if (error === null) resolve(bytes ?? Buffer.alloc(0));
+        else reject(errorOf(error, timeoutMs));
+      });
+      this.#calls.add(call);
+    });
+  }
+}
+
+function errorOf({ code, details }: grpc.ServiceError, timeoutMs: number): Error {
+  if (code === grpc.status.UNIMPLEMENTED) return new UnsupportedByPeer('it runs an older version');
+  if (code === grpc.status.DEADLINE_EXCEEDED) return new Error(`no response within ${timeoutMs} ms`);
+  // The system error code, such as ECONNREFUSED, is the useful part of the grpc-js message.
+  const systemError = code === grpc.status.UNAVAILABLE ? /\bE[A-Z_]{3,}\b/.exec(details)?.[0] : undefined;
+  return new Error(handshakeProblemIn(details) ?? systemError ?? details);
+}
