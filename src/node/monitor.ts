@@ -1,14 +1,25 @@
 import { Registry } from 'prom-client';
+import { assert } from '../base/assert.js';
 import type { ConnectionPool } from '../base/connection-pool.js';
 import type { Meter } from '../replica/metrics.js';
+import type { ClientPort } from '../replica/ports.js';
 import type { Context } from '../replica/state.js';
 import type { Event } from '../replica/types.js';
+import type { CallMeter } from '../server/call-meter.js';
+import type { MemberReporter, PeerMonitor } from '../transport/monitor.js';
 import { NO_HTTP } from './config/types.js';
 import { createHttpServer, type HttpServer, type Page } from './http-server.js';
 import type { Log } from './log.js';
+import { ownStatus } from './members/own-status.js';
+import { PeerStatuses } from './members/peer-status.js';
+import { StateComparison } from './members/state-comparison.js';
+import { HASH_FORMAT, StateHasher } from './members/state-hasher.js';
+import { createCallMeter } from './metrics/calls.js';
+import { addComparisonMetrics } from './metrics/comparison.js';
 import { addGauges } from './metrics/gauges.js';
 import { addHistogram } from './metrics/histogram.js';
 import { createMeter } from './metrics/meter.js';
+import { addProcessMetrics } from './metrics/process.js';
 import { notReadyReasons } from './readiness.js';
 
 /** The node's current lifecycle state. */
@@ -18,14 +29,29 @@ export interface NodeView {
   readonly stopping: boolean;
 }
 
+/** The parts that exist once the replica's state is loaded. */
+interface Attached {
+  readonly context: Readonly<Context>;
+  readonly hasher: StateHasher;
+  readonly comparison: StateComparison;
+  readonly statuses: PeerStatuses;
+}
+
 const OK: Page = { status: 200, body: 'ok\n' };
 
-/** Serves the probes and metrics on the HTTP port. The monitor only reads the node's state and never changes it. */
+/**
+ * Serves the probes and metrics on the HTTP port, and exchanges status and state hashes with the other members. The
+ * monitor may raise an alarm, but never influences what the replica decides.
+ */
 export class Monitor {
   /** The metrics of `/metrics`. Each node has its own registry, because a process may run several nodes. */
   readonly registry = new Registry();
   /** The meter that the replica reports to. */
-  readonly meter: Meter = createMeter(this.registry);
+  readonly meter: Meter = createMeter(this.registry, (index) => this.#attached?.hasher.applied(index));
+  /** The meter that the client server reports to. */
+  readonly calls: CallMeter;
+  /** Responds to the monitoring calls of other members. It may be used after {@link attach}. */
+  readonly reporter: MemberReporter;
   /**
    * Observes an event-loop delay in milliseconds. The quantiles of prom-client's own collector are reset at each scrape,
    * so only one of two scrapers would see a stall.
@@ -37,13 +63,28 @@ export class Monitor {
   );
   readonly #view: () => NodeView;
   readonly #server: HttpServer | undefined;
-  #context: Readonly<Context> | undefined;
+  readonly #log: Log;
+  /** Different versions may keep different states, so their hashes are never compared. */
+  readonly #hashScheme: string;
+  #attached: Attached | undefined;
   /** The highest commit index that a leader has sent, in an append or as a snapshot; 0 before the first. */
   #leaderCommit = 0;
 
-  /** `address` is `host:port`, or {@link NO_HTTP}. */
-  constructor(address: string, pool: ConnectionPool, log: Log, view: () => NodeView) {
+  /** `address` is `host:port`, or {@link NO_HTTP}. `version` is the version of Fencepost. */
+  constructor(address: string, pool: ConnectionPool, version: string, log: Log, view: () => NodeView) {
     this.#view = view;
+    this.#log = log;
+    const hashScheme = `${version}/${HASH_FORMAT}`;
+    this.#hashScheme = hashScheme;
+    this.calls = createCallMeter(this.registry, log);
+    this.reporter = {
+      status: () => ({ status: ownStatus(this.#parts.context), version, hashScheme }),
+      hash: (request) =>
+        request.hashScheme === hashScheme
+          ? this.#parts.hasher.hashAt(request.index)
+          : Promise.reject(new Error(`it hashes as ${hashScheme}, not ${request.hashScheme}`)),
+    };
+    addProcessMetrics(this.registry, version);
     if (address === NO_HTTP) return;
     const pages = new Map<string, () => Page | Promise<Page>>([
       // Always 200: a restart restores neither a quorum nor a disk, and a failed node exits by itself.
@@ -61,15 +102,33 @@ export class Monitor {
     await this.#server?.listen();
   }
 
-  /** Releases the port. */
+  /** Releases the port and ends the background work. */
   async close(): Promise<void> {
+    this.#attached?.comparison.stop();
+    this.#attached?.hasher.stop();
     await this.#server?.close();
   }
 
   /** Attaches the replica's state. Called once, when the state has been loaded. */
-  attach(context: Readonly<Context>): void {
-    this.#context = context;
+  attach(context: Readonly<Context>, peers: PeerMonitor): void {
+    const hasher = new StateHasher(context);
+    const comparison = new StateComparison({ context, hasher, hashScheme: this.#hashScheme, peers, log: this.#log });
+    this.#attached = { context, hasher, comparison, statuses: new PeerStatuses(context, peers) };
     addGauges(this.registry, context, () => this.#leaderCommit);
+    addComparisonMetrics(this.registry, comparison);
+    comparison.start();
+  }
+
+  /** Returns a `dispatch` for client calls that serves GetStatus for all members itself, and passes on all else. */
+  withPeerStatus(dispatch: (event: Event) => void, clients: ClientPort): (event: Event) => void {
+    const { statuses } = this.#parts;
+    return (event) => {
+      if (event.type !== 'call' || event.call.type !== 'getStatus' || event.call.allMembers !== true) dispatch(event);
+      else
+        statuses.respond(event, clients).catch((error: unknown) => {
+          this.#log.error('a call failed unexpectedly', { error: String(error) });
+        });
+    };
   }
 
   /** Tracks the leader's commit index in the events from peers. */
@@ -79,6 +138,11 @@ export class Monitor {
     else if (event.type === 'chunk') this.#leaderCommit = Math.max(this.#leaderCommit, event.chunk.meta.index);
   }
 
+  get #parts(): Attached {
+    assert(this.#attached !== undefined, 'the monitor was used before the replica started');
+    return this.#attached;
+  }
+
   async #metrics(): Promise<Page> {
     return { status: 200, body: await this.registry.metrics(), contentType: this.registry.contentType };
   }
@@ -86,9 +150,9 @@ export class Monitor {
   #readyz(): Page {
     const { waitingFor, stopping } = this.#view();
     const reasons =
-      this.#context === undefined
+      this.#attached === undefined
         ? [`starting: ${waitingFor[0] ?? 'the data directory is being read'}`]
-        : notReadyReasons(this.#context, this.#leaderCommit);
+        : notReadyReasons(this.#attached.context, this.#leaderCommit);
     if (stopping) reasons.unshift('draining: this node is shutting down');
     return reasons.length === 0 ? OK : { status: 503, body: `${reasons.join('\n')}\n` };
   }

@@ -15,7 +15,7 @@ async function metered(settings: ClusterSettings = {}) {
     meter: (name) => {
       const registry = new Registry();
       registries.set(name, registry);
-      return createMeter(registry);
+      return createMeter(registry, () => undefined);
     },
   });
   for (const [name, registry] of registries) addGauges(registry, made.cluster.replica(name).context, () => 0);

@@ -17,11 +17,12 @@ const freeAddress = async () => `127.0.0.1:${(await freePorts(1)).join()}`;
 /** Gives a node of `cluster` an HTTP port. Returns a function that fetches a page from it. */
 async function monitored(cluster: MemoryCluster, name: string) {
   const httpAddress = await freeAddress();
-  const monitor = new Monitor(httpAddress, poolOf('http'), createLog('error', {}), () => ({
+  const monitor = new Monitor(httpAddress, poolOf('http'), 'test', createLog('error', {}), () => ({
     waitingFor: [],
     stopping: false,
   }));
-  monitor.attach(cluster.replica(name).context);
+  const unreachable = () => Promise.reject(new Error('unreachable'));
+  monitor.attach(cluster.replica(name).context, { status: unreachable, hash: unreachable });
   const dispatchTo = cluster.dispatchTo.bind(cluster);
   cluster.dispatchTo = (node, event) => {
     if (node.member.node === name) monitor.observe(event);

@@ -3,7 +3,9 @@ import { getHeapStatistics } from 'node:v8';
 import { Gauge, type Registry } from 'prom-client';
 import { commitIndex, followers, lastIndex, leaderOf, roleName, stableIndex } from '../../raft/view.js';
 import { revisionHeadroomUs } from '../../replica/leadership.js';
+import { currentConfiguration } from '../../replica/membership/current.js';
 import type { Context } from '../../replica/state.js';
+import { ownStatus } from '../members/own-status.js';
 import { applyLag } from '../readiness.js';
 
 const ROLES = ['leader', 'candidate', 'follower'] as const;
@@ -52,6 +54,29 @@ export function addGauges(registry: Registry, context: Readonly<Context>, leader
   gaugeBy('member', 'fencepost_member_lag_entries', 'On the leader: entries that a member has not acknowledged.', () =>
     memberLags(context),
   );
+  gaugeBy('member', 'fencepost_member_reachable', 'On the leader: 1 while it hears from a member.', () =>
+    reachability(context),
+  );
+  gauge(
+    'fencepost_voters',
+    'Voters in the current configuration, as this node knows it.',
+    () => currentConfiguration(context).voters.length,
+  );
+  gauge(
+    'fencepost_alarms',
+    'Current alarms of this node; fencepost status shows their texts.',
+    () => ownStatus(context).alarms.length,
+  );
+  gauge(
+    'fencepost_disk_free_bytes',
+    'Free space on the file system of the data directory.',
+    () => context.diskFree ?? NaN,
+  );
+  gauge(
+    'fencepost_disk_floor_bytes',
+    'The free space below which new leases may be rejected.',
+    () => context.options.diskFloorBytes,
+  );
   gauge('fencepost_leases', 'Leases currently held.', () => context.lease.leases.size);
   gauge('fencepost_waiters', 'Requests waiting in a queue.', () => waiters(context));
   gauge('fencepost_memory_used_bytes', 'Estimated heap of the leases and waiters.', () => context.lease.footprint);
@@ -79,6 +104,14 @@ function memberLags({ raft }: Readonly<Context>): Map<string, number> {
   for (const { member, match } of followers(raft))
     lags.set(member.node, Math.max(lags.get(member.node) ?? 0, lastIndex(raft) - match));
   return lags;
+}
+
+/** A node that is being replaced is reachable if either of its directories is. */
+function reachability({ raft }: Readonly<Context>): Map<string, number> {
+  const reachable = new Map<string, number>();
+  for (const { member, active } of followers(raft))
+    reachable.set(member.node, Math.max(reachable.get(member.node) ?? 0, Number(active)));
+  return reachable;
 }
 
 /** Sums over principals, because there are far fewer principals than queues. */

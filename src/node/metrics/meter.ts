@@ -7,7 +7,7 @@ import { addHistogram } from './histogram.js';
 const END_REASONS = ['expired', 'force_released', 'released', 'withdrawn', 'left_queue'] as const;
 
 /** Creates a meter and registers its metrics. The meter counts in plain numbers, which prom-client reads at a scrape. */
-export function createMeter(registry: Registry): Meter {
+export function createMeter(registry: Registry, applied: Meter['applied']): Meter {
   const registers = [registry];
   const counter = (name: string, help: string) => {
     const total = { count: 0 };
@@ -51,6 +51,7 @@ export function createMeter(registry: Registry): Meter {
 
   return {
     written: fsync,
+    applied,
     proposed: () => {
       proposals.count++;
     },
