@@ -257,9 +257,9 @@ describe('status', () => {
 incarnation  ${'f'.repeat(32)}
 leader       n2
 
-ENDPOINT  NODE  ROLE         TERM  COMMITTED  APPLIED
-a:1       n1    follower        6          5        4
-b:2       n2    leader          7          5        4
+ENDPOINT  NODE  ROLE         TERM  COMMITTED  APPLIED  VERSION
+a:1       n1    follower        6          5        4  1.2.3
+b:2       n2    leader          7          5        4  1.2.3
 c:3             no response
 
 MEMBER  PEER ADDRESS  PART   REACHABLE  LAG  DIRECTORY

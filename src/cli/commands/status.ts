@@ -1,4 +1,4 @@
-import type { GetStatusAnswer, GetStatusCall, MemberView } from '../../base/api.js';
+import type { GetStatusAnswer, GetStatusCall, PeerStatus } from '../../base/api.js';
 import { errorMessage } from '../../base/error-message.js';
 import { HANDSHAKE_FAILED } from '../../base/handshake.js';
 import type { NodeId } from '../../base/ids.js';
@@ -15,21 +15,30 @@ export type NodeStatus =
   | { readonly endpoint: string; readonly answered: CallResponse<GetStatusCall> }
   | { readonly endpoint: string; readonly error: string };
 
+/** The status of a member that no endpoint belongs to, as the node `via` obtained it. */
+export type RelayedStatus = PeerStatus & { readonly via: NodeId };
+
+/** The status of the endpoints, and of the other members. */
+export interface ClusterStatus {
+  readonly nodes: readonly NodeStatus[];
+  readonly relayed: readonly RelayedStatus[];
+}
+
 /** `fencepost status`. */
 export const spec: CommandSpec = {
   operands: '',
   options: CLUSTER_OPTIONS,
-  notes: 'Queries every endpoint.',
+  notes: 'Queries every endpoint, and asks one of them for the status of the remaining members.',
   exitCodes:
-    'Exit codes: 0 at least one endpoint knows a leader, even if there are alarms or other endpoints are down (scripts\nshould check alarms and error in --json); 2 usage error; 3 no endpoint knows a leader.',
+    'Exit codes: 0 at least one endpoint knows a leader, even if there are alarms or other endpoints are down (scripts\nshould use fencepost health); 2 usage error; 3 no endpoint knows a leader.',
   async run(input, io) {
     const where = readEndpoints(input, io);
     input.finish('status');
     return await withCluster(io, where, async (cluster) => {
-      const nodes = await Promise.all(cluster.endpoints.map((endpoint) => queryStatus(cluster, endpoint)));
-      const leader = leaderOf(nodes);
-      if (input.has('json')) io.out(printableJson(asJson(nodes, leader)));
-      else show(nodes, leader, io);
+      const status = await queryCluster(cluster);
+      const leader = leaderOf(status.nodes);
+      if (input.has('json')) io.out(printableJson(asJson(status, leader)));
+      else show(status, leader, io);
       return leader === undefined ? EXIT.failed : EXIT.ok;
     });
   },
@@ -43,10 +52,28 @@ export function leaderOf(nodes: readonly NodeStatus[]): NodeId | undefined {
   return best?.leader;
 }
 
+/** Queries every endpoint. If some members did not respond, one endpoint is asked for their status. */
+export async function queryCluster(cluster: Cluster): Promise<ClusterStatus> {
+  const nodes = await Promise.all(cluster.endpoints.map((endpoint) => queryStatus(cluster, endpoint)));
+  const responding = new Set(responsesOf(nodes).map(({ answer }) => answer.node));
+  const best = bestInformed(responsesOf(nodes).map(({ answer }) => answer));
+  const relay = nodes.find((node) => 'answered' in node && node.answered.answer === best);
+  if (relay === undefined || best === undefined || best.members.every(({ node }) => responding.has(node)))
+    return { nodes, relayed: [] };
+  const all = await queryStatus(cluster, relay.endpoint, { type: 'getStatus', allMembers: true });
+  if ('error' in all) return { nodes: nodes.map((node) => (node === relay ? all : node)), relayed: [] };
+  const peers = (all.answered.answer.peers ?? []).filter(({ node }) => !responding.has(node));
+  return { nodes, relayed: peers.map((peer) => ({ ...peer, via: best.node })) };
+}
+
 /** Queries one node. A failure is returned instead of thrown, because it is part of the status. */
-export async function queryStatus(cluster: Cluster, endpoint: string): Promise<NodeStatus> {
+export async function queryStatus(
+  cluster: Cluster,
+  endpoint: string,
+  call: GetStatusCall = { type: 'getStatus' },
+): Promise<NodeStatus> {
   try {
-    return { endpoint, answered: await cluster.ask(endpoint, { type: 'getStatus' }) };
+    return { endpoint, answered: await cluster.ask(endpoint, call) };
   } catch (error) {
     const text = errorMessage(error);
     // Strip the endpoint from the message, since it is printed separately.
@@ -55,7 +82,7 @@ export async function queryStatus(cluster: Cluster, endpoint: string): Promise<N
 }
 
 /** Appends advice, except after a failed TLS handshake: that node is running, and the reason names the problem. */
-function withNextStep(why: string): string {
+export function withNextStep(why: string): string {
   return why.startsWith(HANDSHAKE_FAILED) ? why : `${why}; start the node, check its log, or correct the address`;
 }
 
@@ -63,14 +90,32 @@ function responsesOf(nodes: readonly NodeStatus[]): CallResponse<GetStatusCall>[
   return nodes.flatMap((node) => ('answered' in node ? [node.answered] : []));
 }
 
-/** Returns the members as the leader reports them, or else as the first responding node does. */
-export function membersOf(nodes: readonly NodeStatus[]): Members {
-  const answers = responsesOf(nodes).map(({ answer }) => answer);
-  const leading = answers.find((answer) => answer.role === 'leader');
-  return { fromLeader: leading !== undefined, members: (leading ?? answers[0])?.members ?? [] };
+/** Returns each node's own view, whether an endpoint or another member reported it. */
+export function answersOf({ nodes, relayed }: ClusterStatus): GetStatusAnswer[] {
+  return [
+    ...responsesOf(nodes).map(({ answer }) => answer),
+    ...relayed.flatMap((peer) => (peer.type === 'answered' ? [peer.status] : [])),
+  ];
 }
 
-function show(nodes: readonly NodeStatus[], leader: NodeId | undefined, io: Io): void {
+/** Returns the view of the leader with the highest term, or else of a node that knows a leader or the members. */
+function bestInformed(answers: readonly GetStatusAnswer[]): GetStatusAnswer | undefined {
+  const newestFirst = answers.toSorted((left, right) => right.term - left.term);
+  return (
+    newestFirst.find(({ role }) => role === 'leader') ??
+    newestFirst.find(({ leader }) => leader !== undefined) ??
+    newestFirst.find(({ members }) => members.length > 0)
+  );
+}
+
+/** Returns the members as the leader reports them, or else as another responding node does. */
+export function membersOf(nodes: readonly NodeStatus[], relayed: readonly RelayedStatus[] = []): Members {
+  const best = bestInformed(answersOf({ nodes, relayed }));
+  return { fromLeader: best?.role === 'leader', members: best?.members ?? [] };
+}
+
+function show(status: ClusterStatus, leader: NodeId | undefined, io: Io): void {
+  const { nodes, relayed } = status;
   const header = responsesOf(nodes).find((answered) => answered.header !== undefined)?.header;
   io.out(
     pairs(
@@ -83,50 +128,71 @@ function show(nodes: readonly NodeStatus[], leader: NodeId | undefined, io: Io):
     ),
   );
   io.out('');
-  io.out(
-    table(
-      [
-        { title: 'endpoint' },
-        { title: 'node' },
-        { title: 'role' },
-        { title: 'term', numeric: true },
-        { title: 'committed', numeric: true },
-        { title: 'applied', numeric: true },
-      ],
-      nodes.map((node): readonly Cell[] => {
-        if ('error' in node) return [node.endpoint, '', { text: 'no response', tone: 'bad' }];
-        const { answer } = node.answered;
-        return [
-          node.endpoint,
-          answer.node,
-          { text: answer.role, tone: answer.role === 'leader' ? 'good' : answer.role === 'stopped' ? 'bad' : 'plain' },
-          String(answer.term),
-          String(answer.committedRevision),
-          String(answer.appliedRevision),
-        ];
-      }),
-      io.colour,
-    ),
-  );
-  const known = membersOf(nodes);
+  io.out(nodeTable(status, io.colour));
+  const known = membersOf(nodes, relayed);
   if (known.members.length > 0) {
     io.out('');
     io.out(memberTable(known, io.colour));
   }
-  for (const node of nodes) {
-    const lines =
-      'error' in node
-        ? [`${node.endpoint} did not respond: ${withNextStep(node.error)}`]
-        : node.answered.answer.alarms.map((alarm) => `${node.answered.answer.node}: ${alarm}`);
-    for (const line of lines) io.out(toned(line, 'bad', io.colour));
-  }
-  if (leader === undefined) io.out(toned(noLeader(nodes, known.members), 'bad', io.colour));
+  const problems = [
+    ...answersOf(status).flatMap(({ node, alarms }) => alarms.map((alarm) => `${node}: ${alarm}`)),
+    ...nodes.flatMap((node) =>
+      'error' in node ? [`${node.endpoint} did not respond: ${withNextStep(node.error)}`] : [],
+    ),
+    ...relayed.flatMap((peer) =>
+      peer.type === 'failed' ? [`${peer.node} did not respond to ${peer.via}: ${withNextStep(peer.error)}`] : [],
+    ),
+    ...(leader === undefined ? [noLeader(status)] : []),
+  ];
+  for (const line of problems) io.out(toned(line, 'bad', io.colour));
+  for (const peer of relayed)
+    if (peer.type === 'unsupported') io.out(toned(olderVersion(peer.node), 'plain', io.colour));
+}
+
+function nodeTable({ nodes, relayed }: ClusterStatus, colour: boolean): string {
+  const noResponse: Cell = { text: 'no response', tone: 'bad' };
+  const cells = ({ node, role, term, committedRevision, appliedRevision }: GetStatusAnswer, version = ''): Cell[] => [
+    node,
+    { text: role, tone: role === 'leader' ? 'good' : role === 'stopped' ? 'bad' : 'plain' },
+    ...[term, committedRevision, appliedRevision].map(String),
+    version,
+  ];
+  const direct = nodes.map((node) => [
+    node.endpoint,
+    ...('error' in node ? ['', noResponse] : cells(node.answered.answer, node.answered.version)),
+  ]);
+  const indirect = relayed.map((peer) => [
+    `via ${peer.via}`,
+    ...(peer.type === 'answered'
+      ? cells(peer.status, peer.version)
+      : [peer.node, peer.type === 'failed' ? noResponse : '?']),
+  ]);
+  return table(
+    [
+      { title: 'endpoint' },
+      { title: 'node' },
+      { title: 'role' },
+      { title: 'term', numeric: true },
+      { title: 'committed', numeric: true },
+      { title: 'applied', numeric: true },
+      { title: 'version' },
+    ],
+    [...direct, ...indirect],
+    colour,
+  );
+}
+
+/** Explains why the status of a running member is missing. */
+export function olderVersion(node: NodeId): string {
+  return `${node} runs an older version, which shows its alarms only on its own client address; add that to --endpoints`;
 }
 
 /** Compares the responding voters with the quorum. Counts endpoints instead if no node reports the membership. */
-function noLeader(nodes: readonly NodeStatus[], members: readonly MemberView[]): string {
-  const responding = new Set(responsesOf(nodes).map(({ answer }) => answer.node));
-  const voters = members.filter((member) => member.voter);
+export function noLeader(status: ClusterStatus): string {
+  const { nodes, relayed } = status;
+  const running = relayed.filter(({ type }) => type === 'unsupported');
+  const responding = new Set([...answersOf(status), ...running].map(({ node }) => node));
+  const voters = membersOf(nodes, relayed).members.filter((member) => member.voter);
   if (voters.length === 0)
     return `no leader: ${responding.size} of ${nodes.length} endpoints responded, and none reported the members`;
   const up = voters.filter((member) => responding.has(member.node)).length;
@@ -135,29 +201,38 @@ function noLeader(nodes: readonly NodeStatus[], members: readonly MemberView[]):
   return `no leader: ${up} of ${voters.length} voters responded, ${needed} are needed; ${next}`;
 }
 
-function asJson(nodes: readonly NodeStatus[], leader: NodeId | undefined): unknown {
+function asJson({ nodes, relayed }: ClusterStatus, leader: NodeId | undefined): unknown {
   const header = responsesOf(nodes).find((answered) => answered.header !== undefined)?.header;
   return {
     cluster: header?.cluster ?? null,
     incarnation: header === undefined || header.incarnation === '' ? null : header.incarnation,
     leader: leader ?? null,
-    nodes: nodes.map((node) => {
-      if ('error' in node) return { endpoint: node.endpoint, error: node.error };
-      const { answer } = node.answered;
-      return {
-        endpoint: node.endpoint,
-        node: answer.node,
-        role: answer.role,
-        leader: answer.leader ?? null,
-        term: answer.term,
-        base: String(answer.base),
-        lastRevision: String(answer.lastRevision),
-        durableRevision: String(answer.durableRevision),
-        committedRevision: String(answer.committedRevision),
-        appliedRevision: String(answer.appliedRevision),
-        alarms: answer.alarms,
-      };
-    }),
-    members: membersAsJson(membersOf(nodes)),
+    nodes: nodes.map((node) => ({
+      endpoint: node.endpoint,
+      ...('error' in node ? { error: node.error } : nodeAsJson(node.answered.answer, node.answered.version)),
+    })),
+    otherNodes: relayed.map((peer) => ({
+      via: peer.via,
+      ...(peer.type === 'answered'
+        ? nodeAsJson(peer.status, peer.version)
+        : { node: peer.node, ...(peer.type === 'failed' ? { error: peer.error } : { unsupported: true }) }),
+    })),
+    members: membersAsJson(membersOf(nodes, relayed)),
+  };
+}
+
+function nodeAsJson(answer: GetStatusAnswer, version = ''): object {
+  return {
+    node: answer.node,
+    version,
+    role: answer.role,
+    leader: answer.leader ?? null,
+    term: answer.term,
+    base: String(answer.base),
+    lastRevision: String(answer.lastRevision),
+    durableRevision: String(answer.durableRevision),
+    committedRevision: String(answer.committedRevision),
+    appliedRevision: String(answer.appliedRevision),
+    alarms: answer.alarms,
   };
 }
