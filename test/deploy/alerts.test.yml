@@ -1,0 +1,374 @@
+# `promtool test rules` runs this file. In each test, the first half of the samples is healthy or only briefly bad, and
+# the alert must stay silent throughout. The second half is bad, and the alert must fire.
+rule_files: [../../cluster/monitoring/alerts.yml]
+evaluation_interval: 1m
+tests:
+  - name: FencepostNoLeader
+    interval: 1m
+    input_series:
+      - series: 'up{job="fencepost", instance="a"}'
+        values: 1x40
+      - series: 'up{job="fencepost", instance="b"}'
+        values: 1x19 0x20
+      - series: 'fencepost_has_leader{job="fencepost", instance="a"}'
+        values: 1x4 0 1x13 0x20
+      - series: 'fencepost_has_leader{job="fencepost", instance="b"}'
+        values: 0x4 0 1x13 stale
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertname="FencepostNoLeader", alertstate="firing"}[19m])
+        eval_time: 19m
+        exp_samples: []
+    alert_rule_test:
+      - alertname: FencepostNoLeader
+        eval_time: 40m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: fencepost }
+            exp_annotations:
+              summary: 'No node of fencepost knows a leader, so no lease is granted or renewed.'
+              description: 'Run fencepost status, and start or reconnect a majority of the members.'
+  - name: FencepostStateMismatch
+    interval: 1m
+    input_series:
+      - series: 'fencepost_state_mismatch{job="fencepost", instance="a"}'
+        values: 0x19 1x20
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertname="FencepostStateMismatch", alertstate="firing"}[19m])
+        eval_time: 19m
+        exp_samples: []
+    alert_rule_test:
+      - alertname: FencepostStateMismatch
+        eval_time: 40m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: fencepost, instance: a }
+            exp_annotations:
+              summary: 'a found members whose states differ.'
+              description: 'Run fencepost status, which names the member to stop and replace.'
+  - name: FencepostCallsFailing
+    interval: 1m
+    input_series:
+      - series: 'fencepost_rpc_calls_total{job="fencepost", instance="a", result="OK"}'
+        values: 0+100x40
+      - series: 'fencepost_rpc_calls_total{job="fencepost", instance="a", result="INVALID_REQUEST"}'
+        values: 0+100x40
+      - series: 'fencepost_rpc_calls_total{job="fencepost", instance="a", result="OVERLOADED"}'
+        values: 0+5x19 200+100x20
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertname="FencepostCallsFailing", alertstate="firing"}[19m])
+        eval_time: 19m
+        exp_samples: []
+    alert_rule_test:
+      - alertname: FencepostCallsFailing
+        eval_time: 40m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: fencepost }
+            exp_annotations:
+              summary: 'More than 5% of the calls to fencepost fail.'
+              description: 'Find the reason in the result label of fencepost_rpc_calls_total.'
+  - name: FencepostNotScraped
+    interval: 1m
+    input_series:
+      - series: 'up{job="fencepost", instance="a"}'
+        values: 1x19 stale
+      - series: 'up{job="other"}'
+        values: 1x40
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertname="FencepostNotScraped", alertstate="firing"}[19m])
+        eval_time: 19m
+        exp_samples: []
+    alert_rule_test:
+      - alertname: FencepostNotScraped
+        eval_time: 40m
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: 'Prometheus has no Fencepost target.'
+              description: 'Check the scrape configuration; the name of the job must contain fencepost.'
+  - name: FencepostMemberDown
+    interval: 1m
+    input_series:
+      - series: 'up{job="fencepost", instance="a"}'
+        values: 1x4 0 0 1x12 0x20
+      - series: 'up{job="other"}'
+        values: 0x40
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertname="FencepostMemberDown", alertstate="firing"}[19m])
+        eval_time: 19m
+        exp_samples: []
+    alert_rule_test:
+      - alertname: FencepostMemberDown
+        eval_time: 40m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: fencepost, instance: a }
+            exp_annotations:
+              summary: 'a does not respond to scrapes.'
+              description: 'Start the node, or read its log.'
+  - name: FencepostMemberUnreachable
+    interval: 1m
+    input_series:
+      - series: 'fencepost_member_reachable{job="fencepost", instance="a", member="n3"}'
+        values: 1x4 0 0 1x12 0x8 stale
+      - series: 'fencepost_member_reachable{job="fencepost", instance="b", member="n3"}'
+        values: _x29 0x11
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertname="FencepostMemberUnreachable", alertstate="firing"}[19m])
+        eval_time: 19m
+        exp_samples: []
+    alert_rule_test:
+      - alertname: FencepostMemberUnreachable
+        eval_time: 40m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: fencepost, member: n3 }
+            exp_annotations:
+              summary: 'The leader does not hear from n3.'
+              description: 'Check that the member runs and that its peer address is reachable.'
+  - name: FencepostAlarm
+    interval: 1m
+    input_series:
+      - series: 'fencepost_alarms{job="fencepost", instance="a"}'
+        values: 0x4 1 0x13 2x20
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertname="FencepostAlarm", alertstate="firing"}[19m])
+        eval_time: 19m
+        exp_samples: []
+    alert_rule_test:
+      - alertname: FencepostAlarm
+        eval_time: 40m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: fencepost, instance: a }
+            exp_annotations:
+              summary: 'a has an alarm.'
+              description: 'Run fencepost status, which shows the alarm and the next step.'
+  - name: FencepostRestarting
+    interval: 1m
+    input_series:
+      - series: 'process_start_time_seconds{job="fencepost", instance="a"}'
+        values: 1x4 2x4 3x9 4+1x20
+      - series: 'process_start_time_seconds{job="other"}'
+        values: 0+1x40
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertname="FencepostRestarting", alertstate="firing"}[19m])
+        eval_time: 19m
+        exp_samples: []
+    alert_rule_test:
+      - alertname: FencepostRestarting
+        eval_time: 40m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: fencepost, instance: a }
+            exp_annotations:
+              summary: 'a restarted more than twice in 30 minutes.'
+              description: 'Read the end of its log, and look up its exit code.'
+  - name: FencepostFrequentElections
+    interval: 1m
+    input_series:
+      - series: 'fencepost_term{job="fencepost", instance="a"}'
+        values: 1+1x5 6x13 7+1x20
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertname="FencepostFrequentElections", alertstate="firing"}[19m])
+        eval_time: 19m
+        exp_samples: []
+    alert_rule_test:
+      - alertname: FencepostFrequentElections
+        eval_time: 40m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: fencepost }
+            exp_annotations:
+              summary: 'fencepost had more than five elections in 15 minutes.'
+              description: 'Check the disks, the CPUs and the network of the members.'
+  - name: FencepostMemberLagging
+    interval: 1m
+    input_series:
+      - series: 'fencepost_apply_lag_entries{job="fencepost", instance="a"}'
+        values: 0 9000x2 500x15 5000x20
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertname="FencepostMemberLagging", alertstate="firing"}[19m])
+        eval_time: 19m
+        exp_samples: []
+    alert_rule_test:
+      - alertname: FencepostMemberLagging
+        eval_time: 40m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: fencepost, instance: a }
+            exp_annotations:
+              summary: 'a is more than 1000 entries behind the leader.'
+              description: 'Check its disk, its CPU and its network.'
+  - name: FencepostSlowCalls
+    interval: 1m
+    input_series:
+      - series: 'fencepost_rpc_seconds_bucket{job="fencepost", instance="a", method="Renew", may_wait="false", le="0.25"}'
+        values: 0+100x19 1950+50x20
+      - series: 'fencepost_rpc_seconds_bucket{job="fencepost", instance="a", method="Renew", may_wait="false", le="0.5"}'
+        values: 0+100x40
+      - series: 'fencepost_rpc_seconds_bucket{job="fencepost", instance="a", method="Renew", may_wait="false", le="+Inf"}'
+        values: 0+100x40
+      - series: 'fencepost_rpc_seconds_bucket{job="fencepost", instance="a", method="Acquire", may_wait="true", le="0.25"}'
+        values: 0x40
+      - series: 'fencepost_rpc_seconds_bucket{job="fencepost", instance="a", method="Acquire", may_wait="true", le="0.5"}'
+        values: 0+100x40
+      - series: 'fencepost_rpc_seconds_bucket{job="fencepost", instance="a", method="Acquire", may_wait="true", le="+Inf"}'
+        values: 0+100x40
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertname="FencepostSlowCalls", alertstate="firing"}[19m])
+        eval_time: 19m
+        exp_samples: []
+    alert_rule_test:
+      - alertname: FencepostSlowCalls
+        eval_time: 40m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: fencepost }
+            exp_annotations:
+              summary: 'More than 1% of the lease calls to fencepost take over 250 ms.'
+              description: 'Compare the fsync time and the event loop of the leader.'
+  - name: FencepostSlowDisk
+    interval: 1m
+    input_series:
+      - series: 'fencepost_fsync_seconds_bucket{job="fencepost", instance="a", le="0.25"}'
+        values: 0+100x19 1950+50x20
+      - series: 'fencepost_fsync_seconds_bucket{job="fencepost", instance="a", le="0.5"}'
+        values: 0+100x40
+      - series: 'fencepost_fsync_seconds_bucket{job="fencepost", instance="a", le="+Inf"}'
+        values: 0+100x40
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertname="FencepostSlowDisk", alertstate="firing"}[19m])
+        eval_time: 19m
+        exp_samples: []
+    alert_rule_test:
+      - alertname: FencepostSlowDisk
+        eval_time: 40m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: fencepost, instance: a }
+            exp_annotations:
+              summary: 'More than 1% of the log writes of a take over 250 ms.'
+              description: 'Give the node a faster disk, or one of its own.'
+  - name: FencepostSaturated
+    interval: 1m
+    input_series:
+      - series: 'fencepost_event_loop_busy_seconds_total{job="fencepost", instance="a"}'
+        values: 0+45x19 914+59x20
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertname="FencepostSaturated", alertstate="firing"}[19m])
+        eval_time: 19m
+        exp_samples: []
+    alert_rule_test:
+      - alertname: FencepostSaturated
+        eval_time: 40m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: fencepost, instance: a }
+            exp_annotations:
+              summary: 'The event loop of a is busy more than 90% of the time.'
+              description: 'Give the node a faster core, or spread the domains over several clusters.'
+  - name: FencepostDiskFillingUp
+    interval: 1m
+    input_series:
+      - series: 'fencepost_disk_free_bytes{job="fencepost", instance="a"}'
+        values: 9000x19 8800-200x20
+      - series: 'fencepost_disk_floor_bytes{job="fencepost", instance="a"}'
+        values: 1000x40
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertname="FencepostDiskFillingUp", alertstate="firing"}[19m])
+        eval_time: 19m
+        exp_samples: []
+    alert_rule_test:
+      - alertname: FencepostDiskFillingUp
+        eval_time: 40m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: fencepost, instance: a }
+            exp_annotations:
+              summary: 'The data disk of a is near its floor, or will reach it in four hours.'
+              description: 'Free disk space; below the floor new leases may be rejected.'
+  - name: FencepostHeapNearLimit
+    interval: 1m
+    input_series:
+      - series: 'fencepost_heap_used_bytes{job="fencepost", instance="a"}'
+        values: 10 95x7 10 95x7 10 10 95x20
+      - series: 'fencepost_heap_limit_bytes{job="fencepost", instance="a"}'
+        values: 100x40
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertname="FencepostHeapNearLimit", alertstate="firing"}[19m])
+        eval_time: 19m
+        exp_samples: []
+    alert_rule_test:
+      - alertname: FencepostHeapNearLimit
+        eval_time: 40m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: fencepost, instance: a }
+            exp_annotations:
+              summary: 'a uses more than 85% of its heap.'
+              description: 'Restart the node with a larger heap.'
+  - name: FencepostConnectionsNearLimit
+    interval: 1m
+    input_series:
+      - series: 'fencepost_connections{job="fencepost", instance="a", port="client"}'
+        values: 80x19 95x20
+      - series: 'fencepost_max_connections{job="fencepost", instance="a", port="client"}'
+        values: 100x40
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertname="FencepostConnectionsNearLimit", alertstate="firing"}[19m])
+        eval_time: 19m
+        exp_samples: []
+    alert_rule_test:
+      - alertname: FencepostConnectionsNearLimit
+        eval_time: 40m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: fencepost, instance: a, port: client }
+            exp_annotations:
+              summary: 'The client port of a is near its connection limit.'
+              description: 'Find the clients that leak connections, or raise the open-file limit.'
+  - name: FencepostCertificateExpiring
+    interval: 1m
+    input_series:
+      - series: 'fencepost_certificate_expiry_timestamp_seconds{job="fencepost", instance="a", port="peer"}'
+        values: 1210800x40
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertname="FencepostCertificateExpiring", alertstate="firing"}[19m])
+        eval_time: 19m
+        exp_samples: []
+    alert_rule_test:
+      - alertname: FencepostCertificateExpiring
+        eval_time: 40m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: fencepost, instance: a, port: peer }
+            exp_annotations:
+              summary: 'A certificate of the peer port of a expires within 14 days.'
+              description: 'Replace the file; the node reloads it.'
+  - name: FencepostCertificateReloadFailing
+    interval: 1m
+    input_series:
+      - series: 'fencepost_certificate_reload_failing{job="fencepost", instance="a", port="peer"}'
+        values: 0 1 1 0x16 1x20
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertname="FencepostCertificateReloadFailing", alertstate="firing"}[19m])
+        eval_time: 19m
+        exp_samples: []
+    alert_rule_test:
+      - alertname: FencepostCertificateReloadFailing
+        eval_time: 40m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: fencepost, instance: a, port: peer }
+            exp_annotations:
+              summary: 'The certificate files of the peer port of a are invalid.'
+              description: 'Fix the problems that the log lists; a restart would fail.'
+  - name: FencepostStateNotCompared
+    interval: 1m
+    input_series:
+      - series: 'fencepost_state_comparisons_total{job="fencepost", instance="a", result="equal"}'
+        values: 0+1x599 599x600
+      - series: 'fencepost_state_comparisons_total{job="fencepost", instance="a", result="skipped"}'
+        values: 0+1x1200
+      - series: 'fencepost_voters{job="fencepost", instance="a"}'
+        values: 3x1200
+      - series: 'fencepost_state_comparisons_total{job="fencepost-single", result="equal"}'
+        values: 0x1200
+      - series: 'fencepost_voters{job="fencepost-single"}'
+        values: 1x1200
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertname="FencepostStateNotCompared", alertstate="firing"}[570m])
+        eval_time: 570m
+        exp_samples: []
+    alert_rule_test:
+      - alertname: FencepostStateNotCompared
+        eval_time: 1200m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: fencepost }
+            exp_annotations:
+              summary: 'The states of the members of fencepost have not been compared for hours.'
+              description: "Finish the upgrade, or read the reason in the leader's debug log."
