@@ -6,6 +6,8 @@ import type { Observation } from '../client/watch/observe.js';
 export interface CallResponse<C extends Call> {
   readonly answer: ResponseTo<C>;
   readonly header: Header | undefined;
+  /** The node's software version. Only a status response has one. */
+  readonly version?: string;
 }
 
 /** The connection that commands use to call a cluster. Every call rejects with a `FencepostError` on failure. */

@@ -37,5 +37,5 @@ export function connect(endpoints: readonly string[], timeoutMs: number, tls?: T
 async function responseOf<C extends Call>(open: OpenCall<C>): Promise<CallResponse<C>> {
   const outcome = await open.result;
   if (outcome.type === 'failed') throw outcome.error;
-  return { answer: outcome.answer, header: outcome.header };
+  return { answer: outcome.answer, header: outcome.header, version: outcome.version };
 }

@@ -1,7 +1,13 @@
 import { printable } from './printable.js';
 import { type Tone, toned } from './table.js';
 
-const TONES: Readonly<Record<string, Tone>> = { info: 'dim', warn: 'strong', error: 'bad', audit: 'strong' };
+const TONES: Readonly<Record<string, Tone>> = {
+  debug: 'dim',
+  info: 'dim',
+  warn: 'strong',
+  error: 'bad',
+  audit: 'strong',
+};
 /** Fields that are printed separately or would only add noise. */
 const LEFT_OUT = new Set(['level', 'time', 'message', 'node', 'cluster']);
 
@@ -11,7 +17,7 @@ const MAX_FIELDS = 120;
 /** Whether a line of a node's output is a log record that reports no problem. */
 export function isRoutine(line: string): boolean {
   const level = fieldsOf(line).get('level');
-  return level === 'info' || level === 'audit';
+  return level === 'debug' || level === 'info' || level === 'audit';
 }
 
 /** Formats a JSON log record of a node for humans. Returns any other line unchanged. */

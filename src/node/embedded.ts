@@ -53,6 +53,8 @@ const SKIP_MS = 10 * TICK_MS;
 const POLL_MS = 5;
 
 const NULL_LOG: Log = {
+  debugging: false,
+  debug: () => undefined,
   info: () => undefined,
   warn: () => undefined,
   error: () => undefined,
@@ -187,6 +189,10 @@ function embeddedPorts(createStore: (genesis: Genesis) => Store): NodePorts {
     createTransport: () => ({
       listen: () => Promise.resolve(0),
       ask: () => Promise.reject(new Error('there is no other member')),
+      monitor: {
+        status: () => Promise.reject(new Error('there is no other member')),
+        hash: () => Promise.reject(new Error('there is no other member')),
+      },
       activate: () => undefined,
       perform: () => undefined,
       chunkStaged: () => undefined,

@@ -24,6 +24,7 @@ import { BootstrapDriver } from './bootstrap.js';
 import { addressesOf, limitsOf, replicaOptions } from './config/replica-options.js';
 import type { NodeConfig } from './config/types.js';
 import { Connections } from './connections.js';
+import { traced } from './debug-trace.js';
 import { createExecutor, type Executor } from './executor.js';
 import type { Log } from './log.js';
 import { addCertificateGauges } from './metrics/certificates.js';
@@ -105,6 +106,10 @@ export class Node {
     const tls = loadTls(config, log);
     this.#timers.push(tls.watch());
     const connections = new Connections(log);
+    this.#monitor = new Monitor(config.httpAddress, connections.pools.http, version, log, () => ({
+      waitingFor: this.#waitingFor,
+      stopping: this.#stopping,
+    }));
     this.#server = createClientServer(
       config.clientAddress,
       connections.pools.client,
@@ -115,6 +120,7 @@ export class Node {
         limits,
         calls: this.#calls,
         watches: this.#watches,
+        meter: this.#monitor.calls,
         isWaiting: (request) => {
           const state = this.#replica?.context.lease;
           return state !== undefined && findRequest(state, request)?.type === 'waiting';
@@ -127,10 +133,6 @@ export class Node {
       },
       tls.client,
     );
-    this.#monitor = new Monitor(config.httpAddress, connections.pools.http, log, () => ({
-      waitingFor: this.#waitingFor,
-      stopping: this.#stopping,
-    }));
     addCertificateGauges(this.#monitor.registry, tls.certificates);
     addConnectionMetrics(this.#monitor.registry, connections, this.#server.backlog);
     this.#transport = ports.createTransport({
@@ -142,6 +144,7 @@ export class Node {
         this.#monitor.observe(event);
         this.#dispatch(event);
       },
+      reporter: this.#monitor.reporter,
       lastCallAt: () => this.#lastCallAt,
       onForm: (request) => this.#bootstrap?.respond(request) ?? Promise.reject(new Error('this node is starting')),
       openSnapshot: () => {
@@ -269,12 +272,12 @@ export class Node {
       this.#monitor.meter,
     );
     store.releaseLoaded();
-    this.#monitor.attach(replica.context);
+    this.#monitor.attach(replica.context, this.#transport.monitor);
     const dispatch = (event: Event): void => {
       this.#dispatch(event);
     };
     const ticker = startTicker(replica, { now: () => performance.now(), dispatch, fired: this.#monitor.loopDelay });
-    const executor = createExecutor(ticker.replica, {
+    const executor = createExecutor(traced(ticker.replica, this.#log), {
       store,
       peers: this.#transport,
       clients: this.#calls,
@@ -321,7 +324,7 @@ export class Node {
       memoryQuotaBytes: replica.context.options.memoryQuotaBytes,
     };
     this.#transport.activate(hello);
-    this.#calls.attach(dispatch);
+    this.#calls.attach(this.#monitor.withPeerStatus(dispatch, this.#calls));
     this.#ports.onReplicaStarted(replica, dispatch);
     this.#watches.attach(dispatch);
     this.#timers.push(ticker.stop, this.#watchDisk(dispatch));

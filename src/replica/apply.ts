@@ -56,6 +56,7 @@ function applyEntry(context: Context, entry: Entry): void {
   const applied = apply(context.lease, { revision, term: entry.term }, command);
   context.applied = entry.index;
   context.appliedTerm = entry.term;
+  context.meter?.applied(entry.index);
   entryApplied(context, entry);
   noteChanges(context, revision, applied);
   if (applied.result.type === 'limitsChanged') warnIfLimitsDiffer(context, applied.result.before);

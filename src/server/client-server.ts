@@ -8,6 +8,7 @@ import { PIPELINE_METHOD } from '../wire/public/pipeline.js';
 import { Backlog, BACKLOG_LIMITS, type BacklogBytes, type BacklogLimits } from './backlog.js';
 import { MAX_REQUEST_BYTES } from './call-account.js';
 import { CallAccounts } from './call-accounts.js';
+import { addMeteredService } from './call-meter.js';
 import { createHandler, type HandlerContext } from './handler.js';
 import { Intake } from './intake.js';
 import { Listener } from './listener.js';
@@ -83,7 +84,7 @@ export function createClientServer(
     Renew: renew.definition,
     Pipeline: PIPELINE_METHOD,
   };
-  server.addService(leaseService, {
+  addMeteredService(server, context.meter, leaseService, {
     Pipeline: identified(pipelines.handler),
     Acquire: acquire.handler,
     Renew: renew.handler,
@@ -94,7 +95,7 @@ export function createClientServer(
     List: handler,
     Watch: identified(createWatchHandler(context, accounts, report)),
   });
-  server.addService(CLUSTER_SERVICE, {
+  addMeteredService(server, context.meter, CLUSTER_SERVICE, {
     GetStatus: handler,
     TransferLeadership: handler,
     ForceRelease: handler,

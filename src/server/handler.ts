@@ -14,6 +14,7 @@ import type { WireRequest } from '../wire/public/types.js';
 import { bulkOverload } from './bulk.js';
 import type { CallAccount } from './call-account.js';
 import type { CallAccounts } from './call-accounts.js';
+import type { CallMeter } from './call-meter.js';
 import type { CallTable } from './call-table.js';
 import { callerOf } from './principal.js';
 import { callStatusOf } from './status.js';
@@ -27,6 +28,7 @@ export interface HandlerContext {
   readonly limits: TtlLimits;
   readonly calls: CallTable;
   readonly watches: WatchTable;
+  readonly meter?: CallMeter;
   /** Whether the request is queued in this node's applied state. */
   readonly isWaiting: (request: RequestId) => boolean;
   /** The conditions that the node is waiting for before it can bootstrap or join a cluster, one line each. */

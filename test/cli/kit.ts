@@ -75,7 +75,7 @@ export async function run(
         calls.push(call);
         const reply = replies(call, endpoint);
         if (reply instanceof Error) return Promise.reject(reply);
-        return Promise.resolve({ answer: reply as ResponseTo<C>, header: HEADER });
+        return Promise.resolve({ answer: reply as ResponseTo<C>, header: HEADER, version: '1.2.3' });
       };
       return {
         endpoints,

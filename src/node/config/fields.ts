@@ -229,9 +229,9 @@ export const FIELDS: { readonly [K in keyof NodeConfig]: Field<NodeConfig[K]> } 
   },
   logLevel: {
     kind: 'text',
-    schema: z.enum(['info', 'warn', 'error'], { error: 'must be info, warn or error' }),
+    schema: z.enum(['debug', 'info', 'warn', 'error'], { error: 'must be debug, info, warn or error' }),
     fallback: 'info',
-    about: 'lowest level to log: info, warn or error; audit lines are always logged',
+    about: 'lowest level to log: debug, info, warn or error; audit lines are always logged',
   },
   auditGrants: {
     kind: 'boolean',

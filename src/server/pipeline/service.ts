@@ -119,10 +119,11 @@ export class Pipelines {
   }
 
   #portsFor(principal: Principal, account: CallAccount | undefined): StreamPorts {
-    const { calls, isWaiting } = this.#context;
+    const { calls, isWaiting, meter } = this.#context;
     return {
       scheduler: this.#scheduler,
       isWaiting,
+      meter,
       parse: (operation) => this.#parse(operation),
       open: (call, timeoutMs, receiver) =>
         calls.attached ? calls.open(principal, timeoutMs, call, receiver) : notFormed(this.#context),

@@ -9,6 +9,7 @@ import { operationCountProblem, readOperations } from '../../wire/public/read-op
 import type { PipelineCall } from '../../wire/public/pipeline-messages.js';
 import type { PipelineOperation } from '../../wire/public/pipeline-scan.js';
 import type { OperationOutcome } from '../../wire/public/response-batch.js';
+import { type CallMeter, CANCELLED } from '../call-meter.js';
 import type { ResultReceiver } from '../call-table.js';
 import { Operation, type ResultHandler } from './operation.js';
 import { DomainOrder } from './ordering.js';
@@ -29,6 +30,7 @@ const DEADLINE_CHECK_MS = 20;
 /** The dependencies of a {@link PipelineStream}. */
 export interface StreamPorts {
   readonly scheduler: StreamScheduler;
+  readonly meter?: CallMeter | undefined;
   /** Returns the call of a valid operation, or the validation failure. */
   parse(operation: PipelineOperation): PipelineCall | Failure;
   /**
@@ -188,6 +190,7 @@ export class PipelineStream implements ScheduledStream {
       if (operation.callId !== undefined) this.#ports.cancel(operation.callId);
       if (operation.phase === 'running') this.#ports.scheduler.freed();
       operation.phase = 'done';
+      this.#ports.meter?.operation(operation.call.type).ended(CANCELLED);
       this.#ports.scheduler.unreserve(operation.footprint);
     }
     this.#open.clear();
@@ -218,7 +221,7 @@ export class PipelineStream implements ScheduledStream {
   #take(incoming: PipelineOperation, now: number): void {
     const call = this.#ports.parse(incoming);
     if ('reason' in call) {
-      this.#results.add(incoming.id, this.#ports.header(), { type: 'failure', failure: call });
+      this.#reject(incoming, call);
       return;
     }
     const timeoutMs = Math.min(incoming.timeoutMs === 0 ? DEFAULT_OPERATION_MS : incoming.timeoutMs, MAX_CALL_MS);
@@ -226,13 +229,13 @@ export class PipelineStream implements ScheduledStream {
     const { waitable, weight } = operation;
     if (waitable && this.#waitable >= MAX_STREAM_WAITING) {
       const text = `this stream already has ${MAX_STREAM_WAITING} acquires that may wait; let some finish, or open another stream`;
-      this.#results.add(incoming.id, this.#ports.header(), { type: 'failure', failure: failure('OVERLOADED', text) });
+      this.#reject(incoming, failure('OVERLOADED', text));
       return;
     }
     // Small renewals, releases and withdrawals must always be accepted. The window bounds their memory.
     if (!this.#ports.scheduler.reserve(operation.footprint, call.type !== 'acquire' && weight === 1)) {
       const text = 'the open pipelined operations of this node take too much memory; send fewer at a time';
-      this.#results.add(incoming.id, this.#ports.header(), { type: 'failure', failure: failure('OVERLOADED', text) });
+      this.#reject(incoming, failure('OVERLOADED', text));
       return;
     }
     this.#open.set(operation.id, operation);
@@ -243,6 +246,11 @@ export class PipelineStream implements ScheduledStream {
       operation.phase = 'blocked';
       this.#blocked.add(operation);
     }
+  }
+
+  #reject({ id, request }: PipelineOperation, problem: Failure): void {
+    this.#ports.meter?.operation(request?.type).ended(problem);
+    this.#results.add(id, this.#ports.header(), { type: 'failure', failure: problem });
   }
 
   #timeOutIfDue(operation: Operation, now: number): void {
@@ -270,6 +278,9 @@ export class PipelineStream implements ScheduledStream {
     this.#ports.scheduler.unreserve(operation.footprint);
     if (operation.waitable) this.#waitable--;
     else this.#weight -= operation.weight;
+    const meter = this.#ports.meter?.operation(operation.call.type);
+    meter?.ended(outcome.type === 'failure' ? outcome.failure : undefined);
+    meter?.took(performance.now() - operation.receivedAt, operation.waitable);
     this.#results.add(operation.id, header, outcome);
     this.#ports.scheduler.enqueue(this);
   }

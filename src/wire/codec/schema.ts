@@ -17,7 +17,7 @@ export type Fields = Readonly<Record<string, unknown>>;
 
 const root = new protobuf.Root();
 root.resolvePath = (_origin, target) => (isAbsolute(target) ? target : join(PROTO_DIRECTORY, target));
-root.loadSync(['fencepost/internal/v1/record.proto', 'fencepost/internal/v1/peer.proto']);
+root.loadSync(['record', 'peer', 'monitor'].map((name) => `fencepost/internal/v1/${name}.proto`));
 root.resolveAll();
 
 /** Looks up an internal message type by its short name. Throws for an unknown name. */

@@ -123,7 +123,7 @@ function judgeGood(config: NodeConfig): void {
   expect(electionMinMs >= 3 * heartbeatMs && electionMaxMs >= 1.5 * electionMinMs).toBe(true);
   expect(defaultTtlMs >= 3 * electionMaxMs).toBe(true);
   expect([typeof config.form, typeof config.insecure]).toEqual(['boolean', 'boolean']);
-  expect(['info', 'warn', 'error']).toContain(config.logLevel);
+  expect(['debug', 'info', 'warn', 'error']).toContain(config.logLevel);
   const { queueLimit, leasesPerPrincipal, waitersPerPrincipal, prefixQuotas } = config;
   const quotas = prefixQuotas.flatMap(({ leases, waiters }) => [leases, waiters]);
   for (const number of [queueLimit, leasesPerPrincipal, waitersPerPrincipal, ...quotas]) {

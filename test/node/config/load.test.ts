@@ -205,7 +205,7 @@ describe('configuration problems', () => {
       'FENCEPOST_INSECURE: insecure must be true or false, not "maybe"',
       '--tick-ms needs a value',
       '--default-ttl-ms: defaultTtlMs must be an integer from 1 to 86400000, not "x"',
-      'FENCEPOST_LOG_LEVEL: logLevel must be info, warn or error, not "loud"',
+      'FENCEPOST_LOG_LEVEL: logLevel must be debug, info, warn or error, not "loud"',
       'electionMaxMs (600) must be at least 1.5 times electionMinMs (500)',
     ];
     for (const text of expected) expect(faults.filter((fault) => fault.startsWith(text))).toHaveLength(1);
