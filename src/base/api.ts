@@ -340,6 +340,8 @@ export interface GetStatusAnswer {
    * is older than this field.
    */
   readonly limits: SharedLimits | undefined;
+  /** The cluster version, and the highest one that this node allows. Absent whenever `limits` may be. */
+  readonly clusterVersion?: { readonly current: number; readonly max: number };
   /** The other members' status, if `allMembers` was set. Absent if there are none or the server is older than this field. */
   readonly peers?: readonly PeerStatus[];
 }

@@ -1,4 +1,5 @@
 import type { GetStatusAnswer, GetStatusCall, PeerStatus } from '../../base/api.js';
+import { FIRST_CLUSTER_VERSION, LATEST_CLUSTER_VERSION } from '../../base/cluster-version.js';
 import { errorMessage } from '../../base/error-message.js';
 import { HANDSHAKE_FAILED } from '../../base/handshake.js';
 import type { NodeId } from '../../base/ids.js';
@@ -123,6 +124,7 @@ function show(status: ClusterStatus, leader: NodeId | undefined, io: Io): void {
         ['cluster', header?.cluster ?? { text: 'no node responded', tone: 'bad' }],
         ['incarnation', header === undefined || header.incarnation === '' ? 'none' : header.incarnation],
         ['leader', leader === undefined ? { text: 'none', tone: 'bad' } : { text: leader, tone: 'good' }],
+        ...clusterVersionLine(answersOf(status)),
       ],
       io.colour,
     ),
@@ -147,6 +149,16 @@ function show(status: ClusterStatus, leader: NodeId | undefined, io: Io): void {
   for (const line of problems) io.out(toned(line, 'bad', io.colour));
   for (const peer of relayed)
     if (peer.type === 'unsupported') io.out(toned(olderVersion(peer.node), 'plain', io.colour));
+}
+
+/** Shows the cluster version, and the members that hold it back. There is no line if no node reports a version. */
+function clusterVersionLine(answers: readonly GetStatusAnswer[]): [string, string][] {
+  const current = Math.max(0, ...answers.map(({ clusterVersion }) => clusterVersion?.current ?? 0));
+  if (current === 0) return [];
+  const allowed = answers.map(({ node, clusterVersion }) => ({ node, max: clusterVersion?.max ?? FIRST_CLUSTER_VERSION }));
+  const holding = allowed.filter(({ max }) => max <= current).map(({ node }) => node);
+  const heldBack = current < LATEST_CLUSTER_VERSION && holding.length > 0;
+  return [['cluster version', heldBack ? `${current}, held back by ${holding.join(', ')}` : String(current)]];
 }
 
 function nodeTable({ nodes, relayed }: ClusterStatus, colour: boolean): string {
@@ -225,6 +237,8 @@ function nodeAsJson(answer: GetStatusAnswer, version = ''): object {
   return {
     node: answer.node,
     version,
+    clusterVersion: answer.clusterVersion?.current ?? null,
+    maxClusterVersion: answer.clusterVersion?.max ?? null,
     role: answer.role,
     leader: answer.leader ?? null,
     term: answer.term,

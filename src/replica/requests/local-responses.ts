@@ -115,6 +115,7 @@ function status(context: Context): GetStatusAnswer {
       ...otherLimits(context),
     ],
     limits: sharedLimits(context.lease.limits),
+    clusterVersion: { current: context.lease.clusterVersion, max: options.maxClusterVersion },
   };
 }
 

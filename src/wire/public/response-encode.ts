@@ -152,6 +152,8 @@ function wireStatus(header: Header | undefined, answer: GetStatusAnswer, version
     alarms: answer.alarms,
     version,
     limits: answer.limits ?? null,
+    clusterVersion: answer.clusterVersion?.current ?? 0,
+    maxClusterVersion: answer.clusterVersion?.max ?? 0,
     peers: (answer.peers ?? []).map((peer) => ({
       nodeId: peer.node,
       status: peer.type === 'answered' ? wireStatus(header, peer.status, peer.version) : null,

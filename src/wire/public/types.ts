@@ -326,6 +326,8 @@ export interface WireGetStatusResponse {
   readonly version: string;
   readonly limits: WireLimits | null;
   readonly peers: readonly WirePeerStatus[];
+  readonly clusterVersion: number;
+  readonly maxClusterVersion: number;
 }
 /** PeerStatus. */
 export interface WirePeerStatus {
