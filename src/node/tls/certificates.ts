@@ -1,19 +1,12 @@
-import { readFileSync } from 'node:fs';
-import { readFile } from 'node:fs/promises';
 import { isDeepStrictEqual } from 'node:util';
-import { errorMessage } from '../../base/error-message.js';
 import type { NodeId } from '../../base/ids.js';
 import type { NodeConfig } from '../config/types.js';
 import type { Log } from '../log.js';
-import { checkMaterial, type FileContents, type TlsMaterial, type PortFiles } from './material.js';
+import { type FileContents, type FileSetting, read, readNow } from '../polled-files.js';
+import { checkMaterial, type TlsMaterial, type PortFiles } from './material.js';
 
 /** A port that can use TLS. The value is also the prefix of the port's settings. */
 export type Port = 'client' | 'peer';
-
-interface FileSetting {
-  readonly name: string;
-  readonly path: string;
-}
 
 interface Source {
   readonly port: Port;
@@ -21,10 +14,7 @@ interface Source {
   readonly member: NodeId | undefined;
 }
 
-/**
- * The current certificates of one port. Reloading polls the files by path and compares their contents, because
- * file-system events miss a swapped symbolic link (Kubernetes) and many changes on mounted volumes.
- */
+/** The current certificates of one port. */
 export class Certificates {
   readonly #source: Source;
   readonly #log: Log;
@@ -112,22 +102,5 @@ export class Certificates {
       this.#log.warn('the new certificate lacks names of the old one; clients that use them cannot connect', {
         names: lost.join(', '),
       });
-  }
-}
-
-function readNow({ name, path }: FileSetting): FileContents {
-  try {
-    return { name, text: readFileSync(path, 'utf8') };
-  } catch (error) {
-    return { name, error: errorMessage(error) };
-  }
-}
-
-/** Reads asynchronously, so that a hung volume cannot block the heartbeats of a running node. */
-async function read({ name, path }: FileSetting): Promise<FileContents> {
-  try {
-    return { name, text: await readFile(path, 'utf8') };
-  } catch (error) {
-    return { name, error: errorMessage(error) };
   }
 }

@@ -5,12 +5,10 @@ import { subjectProblem } from '../../server/principal.js';
 import { nodesNamed, type PeerTls } from '../../transport/peer-tls.js';
 import type { NodeConfig } from '../config/types.js';
 import type { Log } from '../log.js';
+import { keepPolling } from '../polled-files.js';
 import { UsageError } from '../usage-error.js';
 import { createAcceptor } from './acceptor.js';
 import { Certificates } from './certificates.js';
-
-/** The interval at which the files are polled. A change takes effect after two polls. */
-const RELOAD_POLL_MS = 500;
 
 /** The TLS configuration of the client and peer ports. `client` or `peer` is undefined if that port has no TLS. */
 export interface NodeTls {
@@ -42,20 +40,13 @@ export function loadTls(config: NodeConfig, log: Log): NodeTls {
     },
     certificates,
     watch() {
-      // The timer restarts when a poll ends, so polls neither overlap nor run back to back.
-      const timers = certificates.map((each) => {
-        const timer = setTimeout(() => {
-          each
-            .poll()
-            .finally(() => timer.refresh())
-            .catch((error: unknown) => {
-              log.error('the certificate files could not be checked', { port: each.port, error: String(error) });
-            });
-        }, RELOAD_POLL_MS);
-        return timer.unref();
-      });
+      const stops = certificates.map((each) =>
+        keepPolling(each, (error) => {
+          log.error('the certificate files could not be checked', { port: each.port, error: String(error) });
+        }),
+      );
       return () => {
-        for (const timer of timers) clearTimeout(timer);
+        for (const stop of stops) stop();
       };
     },
   };
