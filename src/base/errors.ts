@@ -22,10 +22,12 @@ interface Row {
 const INVALID_ARGUMENT = 3;
 const NOT_FOUND = 5;
 const DEADLINE_EXCEEDED = 4;
+const PERMISSION_DENIED = 7;
 const RESOURCE_EXHAUSTED = 8;
 const FAILED_PRECONDITION = 9;
 const INTERNAL = 13;
 const UNAVAILABLE = 14;
+const UNAUTHENTICATED = 16;
 
 /**
  * Every error that the server can return, by reason: its gRPC status code, whether a retry may help, its default
@@ -165,6 +167,21 @@ export const ERRORS = {
     remedy:
       'This node has not bootstrapped or joined a cluster yet. `fencepost status` and the log of the node give the reason.',
   },
+  UNAUTHENTICATED: {
+    code: UNAUTHENTICATED,
+    retryable: false,
+    outcome: 'not-done',
+    retryDelayMs: 0,
+    remedy: 'Present a bearer token or a client certificate that the access file of every node lists.',
+  },
+  PERMISSION_DENIED: {
+    code: PERMISSION_DENIED,
+    retryable: false,
+    outcome: 'not-done',
+    retryDelayMs: 0,
+    remedy:
+      'Stay within the roles of this principal, or have an operator add the role to the access file of every node.',
+  },
   INTERNAL: {
     code: INTERNAL,
     retryable: false,
@@ -176,6 +193,14 @@ export const ERRORS = {
 
 /** The stable, upper-case name of a server error: a key of {@link ERRORS}. */
 export type Reason = keyof typeof ERRORS;
+
+/** The reasons with which a node enforces its access file. */
+export type DenialReason = Extract<Reason, 'UNAUTHENTICATED' | 'PERMISSION_DENIED'>;
+
+/** Whether `code` is a {@link DenialReason}. */
+export function isDenial(code: string): code is DenialReason {
+  return code === 'UNAUTHENTICATED' || code === 'PERMISSION_DENIED';
+}
 
 /** An error as plain data, as it travels between modules, between nodes and to the client. */
 export interface Failure {

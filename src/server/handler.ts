@@ -11,11 +11,11 @@ import type { CallResult } from '../replica/types.js';
 import { type ParsedCall, parseRequest, type TtlLimits } from '../wire/public/request-parse.js';
 import type { PublicResponse } from '../wire/public/response-encode.js';
 import type { WireRequest } from '../wire/public/types.js';
+import { type Gate, isLongPoll } from './access/gate.js';
 import { bulkOverload } from './bulk.js';
 import type { CallAccount } from './call-account.js';
 import type { CallAccounts } from './call-accounts.js';
 import type { CallTable } from './call-table.js';
-import { callerOf } from './principal.js';
 import { callStatusOf } from './status.js';
 import type { WatchTable } from './watch-table.js';
 
@@ -25,6 +25,7 @@ export interface HandlerContext {
   readonly cluster: string;
   readonly version: string;
   readonly limits: TtlLimits;
+  readonly access: Gate;
   readonly calls: CallTable;
   readonly watches: WatchTable;
   /** Whether the request is queued in this node's applied state. */
@@ -63,17 +64,24 @@ function handle(
   respond: Respond,
   guarded: (work: () => void) => void,
 ): void {
+  const { access } = context;
+  const identity = access.identify(incoming);
   const parsed = parseRequest(incoming.request, context.limits);
   if ('problems' in parsed) {
-    fail(respond, failure('INVALID_REQUEST', parsed.problems.join('; ')));
+    const denial = access.check(identity, { type: 'invalidRequest' });
+    fail(respond, denial ?? failure('INVALID_REQUEST', parsed.problems.join('; ')));
     return;
   }
   const call = withRequestId(parsed.ok);
+  const denial = access.check(identity, call);
+  if (denial !== undefined) {
+    fail(respond, denial);
+    return;
+  }
   if (!context.calls.attached) {
     respondBeforeBootstrap(context, call, respond);
     return;
   }
-  const principal = callerOf(incoming);
   const timeoutMs = timeLeftMs(incoming.getDeadline());
   const onResult = (header: Header, result: CallResult): void => {
     // This runs inside the replica's step. A response of the wrong type is a bug and ends the node.
@@ -81,14 +89,22 @@ function handle(
     if (result.type === 'answer') {
       assert(result.answer.type === call.type, () => `expected a response to ${call.type}, got ${result.answer.type}`);
     }
+    unsubscribe?.();
     guarded(() => {
       const overload = result.type === 'answer' ? bulkOverload(result.answer, account) : undefined;
       if (overload === undefined) respondWith(context, header, result, respond);
       else fail(respond, overload);
     });
   };
-  const id = context.calls.open(principal, timeoutMs, call, { onResult });
+  let unsubscribe: (() => void) | undefined;
+  const id = context.calls.open(identity.principal, timeoutMs, call, { onResult });
+  if (isLongPoll(call))
+    unsubscribe = access.whenDenied(identity, call, (ended) => {
+      context.calls.cancel(id);
+      fail(respond, { ...ended, outcome: 'unknown' });
+    });
   incoming.on('cancelled', () => {
+    unsubscribe?.();
     context.calls.cancel(id);
   });
 }

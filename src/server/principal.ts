@@ -9,7 +9,7 @@ import type { Principal } from '../replica/types.js';
 
 const IPV4_IN_IPV6 = '::ffff:';
 /** The subject is stored with every lease and request of its client, so its size is limited. */
-const MAX_SUBJECT_BYTES = 512;
+export const MAX_SUBJECT_BYTES = 512;
 
 /** The connection information that every kind of call provides. */
 export type Caller = Pick<ServerUnaryCall<unknown, unknown>, 'getPeer' | 'getAuthContext'>;
@@ -44,14 +44,18 @@ function subjectOf(certificate: PeerCertificate): string {
   return subject;
 }
 
-/**
- * Returns the principal for a remote address, without the port. It is used for quotas and audit lines, but does not own
- * request ids. `peer` is the string from grpc-js: `127.0.0.1:53210`, or `::1:53210` without brackets. A listener on
- * `::` reports IPv4 clients as `::ffff:127.0.0.1`. They get the same name as on an IPv4 listener.
- */
+/** Returns the principal for a remote address. It is used for quotas and audit lines, but does not own request ids. */
 export function principalOf(peer: string): Principal {
+  return { name: `addr:${addressOf(peer)}`, authenticated: false };
+}
+
+/**
+ * Returns a remote address without its port. `peer` is the string from grpc-js: `127.0.0.1:53210`, or `::1:53210`
+ * without brackets. A listener on `::` reports IPv4 clients as `::ffff:127.0.0.1`. They get the same address as on an
+ * IPv4 listener.
+ */
+export function addressOf(peer: string): string {
   const end = peer.lastIndexOf(':');
   const address = end > 0 ? peer.slice(0, end) : peer;
-  const shown = address.startsWith(IPV4_IN_IPV6) ? address.slice(IPV4_IN_IPV6.length) : address;
-  return { name: `addr:${shown}`, authenticated: false };
+  return address.startsWith(IPV4_IN_IPV6) ? address.slice(IPV4_IN_IPV6.length) : address;
 }

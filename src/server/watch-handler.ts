@@ -4,10 +4,11 @@
  */
 import type { ServerWritableStream } from '@grpc/grpc-js';
 import { failure, type Failure } from '../base/errors.js';
+import type { WatchId } from '../replica/types.js';
 import { parseWatch, type UnvalidatedWatchRequest, type WatchMessage } from '../wire/public/watch.js';
+import type { Action } from './access/policy.js';
 import type { CallAccounts } from './call-accounts.js';
 import { type HandlerContext, notFormed } from './handler.js';
-import { callerOf } from './principal.js';
 import { callStatusOf } from './status.js';
 
 type Stream = ServerWritableStream<UnvalidatedWatchRequest, WatchMessage>;
@@ -25,6 +26,16 @@ export function createWatchHandler(
       else stream.emit('error', callStatusOf(error));
     };
     const parsed = parseWatch(stream.request);
+    let id: WatchId | undefined;
+    const close = (): void => {
+      if (id !== undefined) context.watches.close(id);
+    };
+    const action: Action = 'ok' in parsed ? { type: 'watch', prefix: parsed.ok.prefix } : { type: 'invalidRequest' };
+    const principal = context.access.admitStream(stream, action, (denial) => {
+      close();
+      end(denial);
+    });
+    if (principal === undefined) return;
     if ('problems' in parsed) {
       end(failure('INVALID_REQUEST', parsed.problems.join('; ')));
       return;
@@ -34,7 +45,7 @@ export function createWatchHandler(
       return;
     }
     try {
-      const id = context.watches.open(callerOf(stream), parsed.ok, {
+      id = context.watches.open(principal, parsed.ok, {
         send: (message, sent) => {
           // The watch ends if its connection has too many unread responses.
           const overload = message.update.type === 'events' ? accounts.of(stream)?.overload('not-done') : undefined;
@@ -49,9 +60,7 @@ export function createWatchHandler(
         end,
       });
       // Always emitted exactly once: after the trailers, or when the client or the connection has gone.
-      stream.once('cancelled', () => {
-        context.watches.close(id);
-      });
+      stream.once('cancelled', close);
     } catch (error) {
       report(error);
       end(failure('INTERNAL', "an unexpected error occurred; see this node's log"));

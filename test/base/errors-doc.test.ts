@@ -9,10 +9,12 @@ const CODES: Readonly<Record<number, string>> = {
   3: 'INVALID_ARGUMENT',
   4: 'DEADLINE_EXCEEDED',
   5: 'NOT_FOUND',
+  7: 'PERMISSION_DENIED',
   8: 'RESOURCE_EXHAUSTED',
   9: 'FAILED_PRECONDITION',
   13: 'INTERNAL',
   14: 'UNAVAILABLE',
+  16: 'UNAUTHENTICATED',
 };
 const BETWEEN = /(<!-- errors:.*?-->\n)(.*?)(<!-- \/errors -->)/s;
 

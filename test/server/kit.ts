@@ -17,6 +17,7 @@ import type { DirectoryId, Domain, Incarnation, NodeId, RequestId } from '../../
 import type { Revision } from '../../src/base/revision.js';
 import type { SharedLimits } from '../../src/base/shared-limits.js';
 import type { Event } from '../../src/replica/types.js';
+import { Gate } from '../../src/server/access/gate.js';
 import type { BacklogLimits } from '../../src/server/backlog.js';
 import { CallTable } from '../../src/server/call-table.js';
 import { type ClientServer, type ClientTls, createClientServer } from '../../src/server/client-server.js';
@@ -229,6 +230,7 @@ export function contextOf(
     cluster: 'test',
     version: '1.2.3',
     limits: { minTtlMs: 3_000, maxTtlMs: 86_400_000, defaultTtlMs: 15_000 },
+    access: new Gate(),
     calls,
     watches,
     isWaiting,
@@ -242,7 +244,11 @@ export async function serve(
   bind = '127.0.0.1:0',
   isWaiting?: HandlerContext['isWaiting'],
   tls?: ClientTls,
-  { pool = poolOf('client'), limits }: { readonly pool?: ConnectionPool; readonly limits?: BacklogLimits } = {},
+  {
+    pool = poolOf('client'),
+    limits,
+    access = new Gate(),
+  }: { readonly pool?: ConnectionPool; readonly limits?: BacklogLimits; readonly access?: Gate } = {},
 ): Promise<Served> {
   const calls = new CallTable();
   const watches = new WatchTable();
@@ -251,7 +257,7 @@ export async function serve(
   const server = createClientServer(
     bind,
     pool,
-    contextOf(calls, watches, isWaiting),
+    { ...contextOf(calls, watches, isWaiting), access },
     (error) => {
       reported.push(error);
     },

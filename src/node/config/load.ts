@@ -202,6 +202,11 @@ function checkTls(valid: Valid, problems: string[]): void {
     problems.push(
       `clientCaFile needs ${peer.join(', ')}: without them any process that reaches the peer port can act as any client`,
     );
+  const peerAddress = parseAddress(valid.peerAddress ?? '');
+  if (given('accessFile') && !peer.some(given) && peerAddress !== undefined && !isLoopback(peerAddress))
+    problems.push(
+      `accessFile needs ${peer.join(', ')} unless peerAddress is a loopback address: without them any machine that reaches the peer port can act as an operator`,
+    );
 }
 
 function deepFreeze<T>(value: T): T {

@@ -5,18 +5,18 @@ import type { Header } from '../../base/api.js';
 import { violation } from '../../base/assert.js';
 import { failure, type Failure } from '../../base/errors.js';
 import type { RequestId } from '../../base/ids.js';
-import type { CallResult, Principal } from '../../replica/types.js';
+import type { CallResult } from '../../replica/types.js';
 import { UnreadablePipeline } from '../../wire/public/read-operations.js';
 import type { PipelineCall } from '../../wire/public/pipeline-messages.js';
 import type { PipelineOperation } from '../../wire/public/pipeline-scan.js';
 import type { OperationOutcome } from '../../wire/public/response-batch.js';
 import { parseRequest } from '../../wire/public/request-parse.js';
+import type { Identity } from '../access/identity.js';
 import { bulkOverload } from '../bulk.js';
 import type { CallAccount } from '../call-account.js';
 import type { CallAccounts } from '../call-accounts.js';
 import { type HandlerContext, notFormed, defaultHeader } from '../handler.js';
 import type { Intake } from '../intake.js';
-import { callerOf } from '../principal.js';
 import { callStatusOf } from '../status.js';
 import { StreamScheduler } from './scheduler.js';
 import { type PipelineDuplex, PipelineStream, type StreamPorts } from './stream.js';
@@ -58,11 +58,25 @@ export class Pipelines {
 
   /** The gRPC handler of the method. It never throws. */
   readonly handler = (raw: RawStream): void => {
+    const { access } = this.#context;
+    const identity = access.identify(raw);
+    const denial = access.check(identity, { type: 'pipeline' });
+    if (denial !== undefined) {
+      raw.emit('error', callStatusOf(denial));
+      return;
+    }
     const account = this.#accounts.of(raw)?.bidirectional();
     const reading: Reading = { windowFull: false, deferred: false, ended: false };
     const connection = raw.getPeer();
-    const stream = new PipelineStream(duplexOf(raw, account, reading), this.#portsFor(callerOf(raw), account));
+    const stream = new PipelineStream(duplexOf(raw, account, reading), this.#portsFor(identity, account));
+    const unsubscribe = access.onChange(() => {
+      const ended = access.check(identity, { type: 'pipeline' });
+      if (ended === undefined) stream.failDenied((call) => access.check(identity, call));
+      // The status also applies to the operations in flight.
+      else reject({ ...ended, outcome: 'unknown' });
+    });
     const drop = (): void => {
+      unsubscribe();
       stream.drop();
       this.#streams.delete(stream);
     };
@@ -118,12 +132,16 @@ export class Pipelines {
     for (const stream of this.#streams) stream.finish();
   }
 
-  #portsFor(principal: Principal, account: CallAccount | undefined): StreamPorts {
-    const { calls, isWaiting } = this.#context;
+  #portsFor(identity: Identity, account: CallAccount | undefined): StreamPorts {
+    const { access, calls, isWaiting } = this.#context;
+    const { principal } = identity;
     return {
       scheduler: this.#scheduler,
       isWaiting,
-      parse: (operation) => this.#parse(operation),
+      parse: (operation) => {
+        const call = this.#parse(operation);
+        return 'reason' in call ? call : (access.check(identity, call) ?? call);
+      },
       open: (call, timeoutMs, receiver) =>
         calls.attached ? calls.open(principal, timeoutMs, call, receiver) : notFormed(this.#context),
       outcomeOf: (call, header, result) => {

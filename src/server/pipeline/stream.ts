@@ -29,7 +29,7 @@ const DEADLINE_CHECK_MS = 20;
 /** The dependencies of a {@link PipelineStream}. */
 export interface StreamPorts {
   readonly scheduler: StreamScheduler;
-  /** Returns the call of a valid operation, or the validation failure. */
+  /** Returns the call of an operation, or the failure if it is invalid or denied. */
   parse(operation: PipelineOperation): PipelineCall | Failure;
   /**
    * Dispatches a call to the replica, or returns a failure if the replica has not started. `receiver` gets at most
@@ -165,6 +165,18 @@ export class PipelineStream implements ScheduledStream {
       this.#release(operation);
     }
     this.#ports.scheduler.enqueue(this);
+  }
+
+  /** Fails the long polls and the unstarted operations that `denialOf` denies. The other operations in flight finish. */
+  failDenied(denialOf: (call: PipelineCall) => Failure | undefined): void {
+    for (const operation of [...this.#open.values()]) {
+      const { call, callId, waitable } = operation;
+      const denial = callId === undefined || waitable ? denialOf(call) : undefined;
+      if (denial === undefined) continue;
+      if (callId !== undefined) this.#ports.cancel(callId);
+      const outcome = callId === undefined ? 'not-done' : 'unknown';
+      this.#respond(operation, this.#ports.header(), { type: 'failure', failure: { ...denial, outcome } });
+    }
   }
 
   /** Resumes writing results after backpressure. */

@@ -3,7 +3,7 @@
  * the public request and response messages, so each call needs only one codec.
  */
 import type { ForwardableCall } from '../../base/api.js';
-import { ERRORS, type Failure, type Outcome, type Reason } from '../../base/errors.js';
+import { ERRORS, type Failure, isDenial, type Outcome, type Reason } from '../../base/errors.js';
 import { MAX_TTL_MS } from '../../base/limits.js';
 import type { CallId, CallResult, Principal } from '../../replica/types.js';
 import { CorruptBytes } from '../codec/corrupt.js';
@@ -49,6 +49,9 @@ export const FORWARDED_METHODS: Names<ForwardableCall['type']> = [
 ];
 /** In the order of their numbers on the wire. */
 export const FAILURE_OUTCOMES: Names<Outcome> = ['not-done', 'unknown'];
+
+/** The reason under which a denial is forwarded; see {@link failureFields}. */
+const DENIAL_CARRIER: Reason = 'INVALID_REQUEST';
 
 /** The forwarding node has already applied its TTL limits and its default TTL. */
 const NO_TTL_LIMITS: TtlLimits = { minTtlMs: 1, maxTtlMs: MAX_TTL_MS, defaultTtlMs: 0 };
@@ -169,10 +172,15 @@ function readAnswer(fields: Fields, what: string): CallResult {
   }
 }
 
+/**
+ * A member that predates access files drops the whole stream at a reason that it does not know. A denial therefore
+ * travels as INVALID_REQUEST, which is not retried either, with its real reason at the start of the message.
+ */
 function failureFields(failure: Failure): Fields {
+  const wrapped = isDenial(failure.reason);
   return {
-    reason: failure.reason,
-    message: failure.message,
+    reason: wrapped ? DENIAL_CARRIER : failure.reason,
+    message: wrapped ? `${failure.reason}: ${failure.message}` : failure.message,
     outcome: enumNumber(FAILURE_OUTCOMES, failure.outcome),
     revision: failure.revision === undefined ? undefined : uint64(failure.revision, 'revision'),
   };
@@ -181,10 +189,13 @@ function failureFields(failure: Failure): Fields {
 function readFailure(fields: Fields, what: string): Failure {
   const reason = name(fields, 'reason', what);
   if (!isReason(reason)) throw new CorruptBytes(what, `reason '${reason}' is not known to this version`);
+  // The message is only displayed, so damaged characters are harmless.
+  const message = anyText(fields, 'message', what);
+  const [start = ''] = message.split(': ', 1);
+  const wrapped = reason === DENIAL_CARRIER && isDenial(start);
   return {
-    reason,
-    // The message is only displayed, so damaged characters are harmless.
-    message: anyText(fields, 'message', what),
+    reason: wrapped ? start : reason,
+    message: wrapped ? message.slice(start.length + 2) : message,
     outcome: enumName(FAILURE_OUTCOMES, fields, 'outcome', what),
     ...(has(fields, 'revision') ? { revision: integer(fields, 'revision', what) } : {}),
   };

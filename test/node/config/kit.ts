@@ -22,6 +22,7 @@ export function configOf(nodeId: NodeId, dataDir: string, peerAddress: string, c
     peerCertFile: '',
     peerKeyFile: '',
     peerCaFile: '',
+    accessFile: '',
     insecure: false,
     diskFloorBytes: 0,
     memoryQuotaBytes: 0,

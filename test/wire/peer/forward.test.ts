@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Call, ForwardableCall } from '../../../src/base/api.js';
 import { CorruptBytes } from '../../../src/wire/codec/corrupt.js';
-import { encodeFields, messageType } from '../../../src/wire/codec/schema.js';
+import { decodeFields, encodeFields, messageType } from '../../../src/wire/codec/schema.js';
 import {
   decodeForwardedCall,
   decodeForwardedResult,
@@ -99,3 +99,18 @@ describe('a forwarded result', () => {
     );
   });
 });
+
+it.each(['UNAUTHENTICATED', 'PERMISSION_DENIED'] as const)(
+  '%s is forwarded under a reason that every version knows',
+  (reason) => {
+    const forwarded = {
+      id: 1,
+      result: { type: 'failure', failure: { reason, message: 'a: b', outcome: 'unknown' } },
+    } as const;
+    const bytes = encodeForwardedResult(forwarded);
+    expect(decodeFields(messageType('ForwardedResult'), bytes, 'result')).toMatchObject({
+      failure: { reason: 'INVALID_REQUEST', message: `${reason}: a: b` },
+    });
+    expect(decodeForwardedResult(bytes)).toEqual(forwarded);
+  },
+);

@@ -1,0 +1,66 @@
+/** Sets up the access control of a node. */
+import { Counter, Gauge, type Registry } from 'prom-client';
+import { isLoopback, parseAddress } from '../../base/address.js';
+import { Gate } from '../../server/access/gate.js';
+import type { NodeConfig } from '../config/types.js';
+import type { Log } from '../log.js';
+import { keepPolling } from '../polled-files.js';
+import { AccessFile } from './access-file.js';
+
+/** The access control of one node. */
+export interface NodeAccess {
+  readonly gate: Gate;
+  /** Registers the metrics and starts reloading the file. Returns a function that stops the reloading. */
+  start(registry: Registry): () => void;
+}
+
+/** Reads the access file, if `config` names one. @throws `UsageError` that lists the problems of the file. */
+export function loadAccess(config: NodeConfig, log: Log): NodeAccess {
+  if (config.accessFile === '') {
+    warnIfReachable(config, log);
+    return { gate: new Gate(), start: () => () => undefined };
+  }
+  const file = new AccessFile(config, log);
+  return {
+    gate: file.gate,
+    start(registry) {
+      addMetrics(registry, file);
+      const stop = keepPolling(file, (error) => {
+        log.error('the access file could not be checked', { error: String(error) });
+      });
+      return () => {
+        stop();
+        file.denials.endInterval();
+      };
+    },
+  };
+}
+
+function warnIfReachable({ clientAddress }: NodeConfig, log: Log): void {
+  const address = parseAddress(clientAddress);
+  if (address === undefined || isLoopback(address)) return;
+  log.warn('every client that can connect may end any lease and remove members; set accessFile to assign roles', {
+    clientAddress,
+  });
+}
+
+function addMetrics(registry: Registry, file: AccessFile): void {
+  new Counter({
+    name: 'fencepost_access_denials_total',
+    help: 'Calls, pipelined operations and streams that this node denied or ended because of its access file.',
+    labelNames: ['reason'],
+    registers: [registry],
+    collect() {
+      this.reset();
+      for (const [reason, count] of Object.entries(file.denials.totals)) this.inc({ reason }, count);
+    },
+  });
+  new Gauge({
+    name: 'fencepost_access_reload_failing',
+    help: '1 while the access file is invalid and its older contents remain in use.',
+    registers: [registry],
+    collect() {
+      this.set(Number(file.reloadFailing));
+    },
+  });
+}

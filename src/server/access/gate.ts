@@ -1,0 +1,127 @@
+/** Enforces the access file. Every handler asks the gate before a call reaches the replica. */
+import type { EventEmitter } from 'node:events';
+import type { Call } from '../../base/api.js';
+import { type DenialReason, failure, type Failure } from '../../base/errors.js';
+import type { Principal } from '../../replica/types.js';
+import { callerOf } from '../principal.js';
+import { identify, type Identity, type IncomingCall } from './identity.js';
+import { type Action, missingRole, type MissingRole, type Policy } from './policy.js';
+
+/** One denied call, for the audit log. It contains no secret. */
+export interface Denial {
+  readonly reason: DenialReason;
+  readonly principal: string;
+  /** See {@link Identity.from}. */
+  readonly from: string;
+  readonly call: Action['type'];
+  /** The message that the client gets. */
+  readonly why: string;
+}
+
+/** The settings of a {@link Gate} on a node with an access file. */
+export interface GateOptions {
+  readonly policy: Policy;
+  /** Whether the client port uses TLS. */
+  readonly encrypted: boolean;
+  /** Called for each denial. It must not throw. */
+  readonly denied: (denial: Denial) => void;
+}
+
+/** Whether `call` may stay open for long. A new policy ends such a call, and lets the others finish. */
+export function isLongPoll(call: Call): boolean {
+  return call.type === 'acquire' && call.waitMs > 0;
+}
+
+/** Decides who may do what on one node. */
+export class Gate {
+  #options: GateOptions | undefined;
+  readonly #listeners = new Set<() => void>();
+
+  /** Without `options` the gate allows everything and ignores bearer tokens. */
+  constructor(options?: GateOptions) {
+    this.#options = options;
+  }
+
+  /** Returns the sender of `call`. Bad credentials yield an identity that fails every {@link check}. */
+  identify(call: IncomingCall): Identity {
+    if (this.#options === undefined) return { principal: callerOf(call), from: '' };
+    return identify(call, this.#options.policy, this.#options.encrypted);
+  }
+
+  /** Returns undefined if the current policy allows `action`. Otherwise audits the denial and returns its error. */
+  check(identity: Identity, action: Action): Failure | undefined {
+    if (this.#options === undefined) return undefined;
+    const denial = denialOf(this.#options.policy, identity, action);
+    if (denial === undefined) return undefined;
+    const { principal, from } = identity;
+    this.#options.denied({ ...denial, principal: principal.name, from, call: action.type });
+    return failure(denial.reason, denial.why);
+  }
+
+  /**
+   * Checks a streaming call now and after each change of the policy, and returns its principal if it is allowed now.
+   * Calls `end` at most once, when the call is denied; it must then stop sending and end the stream with that error.
+   */
+  admitStream(
+    stream: IncomingCall & EventEmitter,
+    action: Action,
+    end: (denial: Failure) => void,
+  ): Principal | undefined {
+    const identity = this.identify(stream);
+    const denial = this.check(identity, action);
+    if (denial !== undefined) {
+      end(denial);
+      return undefined;
+    }
+    // grpc-js emits this event whenever a call ends, even after a normal status.
+    stream.once('cancelled', this.whenDenied(identity, action, end));
+    return identity.principal;
+  }
+
+  /** Calls `end` once if a later policy denies `action`. Returns a function that unsubscribes. */
+  whenDenied(identity: Identity, action: Action, end: (denial: Failure) => void): () => void {
+    const unsubscribe = this.onChange(() => {
+      const denial = this.check(identity, action);
+      if (denial === undefined) return;
+      unsubscribe();
+      end(denial);
+    });
+    return unsubscribe;
+  }
+
+  /** Calls `listener` after each change of the policy. Returns a function that unsubscribes. */
+  onChange(listener: () => void): () => void {
+    if (this.#options !== undefined) this.#listeners.add(listener);
+    return () => {
+      this.#listeners.delete(listener);
+    };
+  }
+
+  /** Replaces the policy, and ends the open streams and long polls that it denies. */
+  replace(policy: Policy): void {
+    this.#options &&= { ...this.#options, policy };
+    for (const listener of this.#listeners) listener();
+  }
+}
+
+function denialOf(policy: Policy, identity: Identity, action: Action): Pick<Denial, 'reason' | 'why'> | undefined {
+  const { principal, tokenHash, problem = 'the call has no bearer token and no client certificate' } = identity;
+  if (!principal.authenticated) return { reason: 'UNAUTHENTICATED', why: problem };
+  if (tokenHash !== undefined && policy.tokens.get(tokenHash) !== principal.name)
+    return {
+      reason: 'UNAUTHENTICATED',
+      why: `this bearer token of ${principal.name} was removed from the access file`,
+    };
+  const roles = policy.roles.get(principal.name);
+  if (roles === undefined) return { reason: 'PERMISSION_DENIED', why: `${principal.name} is not in the access file` };
+  const missing = missingRole(roles, action);
+  return missing && { reason: 'PERMISSION_DENIED', why: `${principal.name} ${lacks(missing, action)}` };
+}
+
+function lacks({ role, domain }: MissingRole, { type }: Action): string {
+  if (role === 'any') return 'has no role';
+  if (domain === undefined) return `lacks the ${role} role, which ${type} needs`;
+  const what = type === 'list' || type === 'watch' ? 'every domain with the prefix ' : '';
+  // A client reads a domain before its first acquire, so the role that it really needs may be `holder`.
+  return `lacks the ${role === 'reader' ? 'reader or holder' : role} role for ${what}${JSON.stringify(domain)}`;
+}

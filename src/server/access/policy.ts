@@ -1,0 +1,99 @@
+/** The roles, and the role that each call needs. `docs/operations/access.md` shows the same rules as a table. */
+import { createHash } from 'node:crypto';
+import type { Call } from '../../base/api.js';
+
+/** The roles of one principal. Prefixes are compared as bytes, and '' matches every domain. */
+export interface Roles {
+  readonly operator: boolean;
+  /** The prefixes under which the principal may hold leases. It may also read there. */
+  readonly holder: readonly string[];
+  /** The prefixes under which the principal may read. */
+  readonly reader: readonly string[];
+}
+
+/** The validated contents of an access file. */
+export interface Policy {
+  /** The roles by principal name: a certificate subject, or the result of {@link tokenPrincipal}. */
+  readonly roles: ReadonlyMap<string, Roles>;
+  /** The principal names by the result of {@link hashOfToken}. */
+  readonly tokens: ReadonlyMap<string, string>;
+}
+
+/** Something that a client asks for. */
+export type Action =
+  | Call
+  | { readonly type: 'watch'; readonly prefix: string }
+  /** Opens a pipeline stream. Each of its operations is an action of its own. */
+  | { readonly type: 'pipeline' }
+  /** A request that failed validation. Only a principal with a role learns what is wrong with it. */
+  | { readonly type: 'invalidRequest' }
+  | { readonly type: 'saveSnapshot' };
+
+/** The role that a principal lacks for an action. */
+export interface MissingRole {
+  readonly role: keyof Roles | 'any';
+  /** The domain or prefix for which a `reader` or `holder` role is missing. */
+  readonly domain?: string;
+}
+
+/** Returns the hash of a bearer token as the access file lists it. A token is random, so the hash needs no salt. */
+export function hashOfToken(token: string): string {
+  return `sha256:${createHash('sha256').update(token).digest('hex')}`;
+}
+
+/** Returns the principal of the bearer tokens that are listed under `name`. It has no `=`, so no subject equals it. */
+export function tokenPrincipal(name: string): string {
+  return `token:${name}`;
+}
+
+/**
+ * Returns the role that `action` needs and `roles` lacks, or undefined if the action is allowed.
+ *
+ * A granted prefix has no `#`, so it covers either all slots of a semaphore or none. A requested prefix that starts
+ * with a granted one matches only granted domains, so lists and watches need no filter. The state machine rejects a
+ * request id that belongs to another domain, so the domain of a Withdraw cannot be a pretext.
+ */
+export function missingRole(roles: Roles, action: Action): MissingRole | undefined {
+  if (roles.operator) return undefined;
+  switch (action.type) {
+    case 'acquire':
+    case 'withdraw':
+      return missingHolder(roles, action.domain);
+    case 'release':
+      return missingHolder(roles, action.lease.domain);
+    case 'renew':
+      for (const { domain } of action.leases) if (!covers(roles.holder, domain)) return { role: 'holder', domain };
+      return undefined;
+    case 'verify':
+      return missingReader(roles, action.lease.domain);
+    case 'get':
+      return missingReader(roles, action.domain);
+    case 'list':
+    case 'watch':
+      return missingReader(roles, action.prefix);
+    case 'getStatus':
+    case 'pipeline':
+    case 'invalidRequest':
+      return roles.holder.length + roles.reader.length > 0 ? undefined : { role: 'any' };
+    case 'forceRelease':
+    case 'transferLeadership':
+    case 'changeLimits':
+    case 'changeMembers':
+    case 'getStateHash':
+    case 'saveSnapshot':
+      return { role: 'operator' };
+  }
+}
+
+function missingHolder({ holder }: Roles, domain: string): MissingRole | undefined {
+  return covers(holder, domain) ? undefined : { role: 'holder', domain };
+}
+
+function missingReader({ holder, reader }: Roles, domain: string): MissingRole | undefined {
+  return covers(reader, domain) || covers(holder, domain) ? undefined : { role: 'reader', domain };
+}
+
+function covers(prefixes: readonly string[], domain: string): boolean {
+  for (const prefix of prefixes) if (domain.startsWith(prefix)) return true;
+  return false;
+}

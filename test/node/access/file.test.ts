@@ -1,0 +1,179 @@
+/** Which access files are rejected, how a node reloads its file, and what it logs. */
+import { rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { Metadata } from '@grpc/grpc-js';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import type { NodeId } from '../../../src/base/ids.js';
+import { AccessFile } from '../../../src/node/access/access-file.js';
+import { DENIAL_INTERVAL_MS, DenialLog, MAX_DENIAL_LINES } from '../../../src/node/access/denial-log.js';
+import { newBearerToken } from '../../../src/node/access/new-token.js';
+import { loadAccess } from '../../../src/node/access/node-access.js';
+import { parsePolicy } from '../../../src/node/access/parse.js';
+import { loadConfig } from '../../../src/node/config/load.js';
+import type { NodeConfig } from '../../../src/node/config/types.js';
+import { createLog, type LogFields } from '../../../src/node/log.js';
+import type { Denial } from '../../../src/server/access/gate.js';
+import { temporaryFolder } from '../../support/certificates.js';
+import { configOf } from '../config/kit.js';
+
+const { token, hash } = newBearerToken();
+const APP = { name: 'app', tokenHashes: [hash], reader: [''] };
+const CONFIG = configOf('n1' as NodeId, '', '127.0.0.1:1', '127.0.0.1:2');
+const fileOf = (...principals: unknown[]): string => JSON.stringify({ principals }, undefined, 2);
+
+function capturedLog() {
+  const lines: LogFields[] = [];
+  const note = (level: string) => (message: string, fields?: LogFields) =>
+    void lines.push({ level, message, ...fields });
+  return { lines, log: { ...createLog('error', {}), warn: note('warn'), error: note('error'), audit: note('audit') } };
+}
+
+function open(text: string, more: Partial<NodeConfig> = {}) {
+  const path = join(temporaryFolder(), 'access.json');
+  writeFileSync(path, text);
+  const { lines, log } = capturedLog();
+  const file = new AccessFile({ ...CONFIG, accessFile: path, ...more }, log);
+  const reload = async (): Promise<void> => {
+    await file.poll();
+    await file.poll();
+  };
+  /** Asks the gate about a status call that seems to come from `peer`. No connection is made. */
+  const ask = (authorization = `Bearer ${token}`, peer = '127.0.0.1:5'): string => {
+    const metadata = new Metadata();
+    metadata.set('authorization', authorization);
+    const identity = file.gate.identify({ metadata, getPeer: () => peer, getAuthContext: () => ({}) });
+    return file.gate.check(identity, { type: 'getStatus' })?.message ?? 'allowed';
+  };
+  return { path, file, lines, reload, ask };
+}
+
+describe('an access file', () => {
+  it.each([
+    ['nothing', '', /not valid JSON/],
+    ['half of its text', fileOf(APP).slice(0, 60), /not valid JSON at line 5/],
+    ['a bare token', `{"principals": [${token}]}`, /not valid JSON/],
+    ['a list at the top', '[]', /the file must be an object; its fields are principals/],
+    ['no principals', '{}', /principals must be a list/],
+    ['a misspelt role', fileOf({ ...APP, holders: ['a'] }), /principals\[0\] has the unknown field "holders"/],
+    ['a token as a field', fileOf({ ...APP, [token]: 1 }), /unknown field "fpbt_\*\*\*"/],
+    ['a token as its hash', fileOf({ ...APP, tokenHashes: [token] }), /tokenHashes\[0\] must be .* not the token/],
+    ['a token as its name', fileOf({ ...APP, name: token }), /name must be .* not a token/],
+    ['one prefix for a list', fileOf({ ...APP, holder: 'a/' }), /holder must be a list/],
+    ['a wildcard', fileOf({ ...APP, holder: ['a/*'] }), /holder\[0\] must be the start of a domain/],
+    ['a slot as a prefix', fileOf({ ...APP, reader: ['gpu#1'] }), /reader\[0\] must be the start of a domain/],
+    ['too many prefixes', fileOf({ ...APP, reader: Array<string>(101).fill('a') }), /at most 100 prefixes/],
+    ['prefixes for an operator', fileOf({ ...APP, operator: ['a/'] }), /operator must be true or false/],
+    ['a subject that names a token', fileOf({ subject: 'token:app' }), /subject must be a certificate subject/],
+    ['a subject with a token', fileOf({ ...APP, subject: 'CN=a' }), /either subject, or name and tokenHashes/],
+    ['a name without hashes', fileOf({ name: 'app' }), /either subject, or name and tokenHashes/],
+    ['only roles', fileOf({ operator: true }), /either subject, or name and tokenHashes/],
+    ['a principal twice', fileOf({ subject: 'CN=a' }, { subject: 'CN=a' }), /\[1\] repeats an earlier principal/],
+    ['a hash twice', fileOf(APP, { ...APP, name: 'b' }), /\[1\] repeats a token hash/],
+    ['a field twice', '{"principals":[{"subject":"CN=\\"{","operator":false,\n"operator":true}]}', /line 2 repeats/],
+    ['endless problems', fileOf(...Array<number>(30).fill(1)), /10 more problems/],
+  ])('with %s is rejected, and no message shows a token', (_, text, problem) => {
+    const parsed = parsePolicy(text);
+    const problems = 'problems' in parsed ? parsed.problems.join('; ') : '';
+    expect(problems).toMatch(problem);
+    expect(problems).not.toContain(token.slice(0, 9));
+  });
+
+  it('may have a byte order mark, and principals without roles or tokens', () => {
+    const parsed = parsePolicy(`\ufeff${fileOf({ subject: 'O=Shop,CN=a' }, { name: 'b', tokenHashes: [] })}`);
+    expect('roles' in parsed && [...parsed.roles.keys()]).toEqual(['O=Shop,CN=a', 'token:b']);
+  });
+
+  it('that is invalid or missing prevents the start', () => {
+    expect(() => open('{}')).toThrow(/accessFile \(.*access.json\) cannot be used/);
+    const accessFile = join(temporaryFolder(), 'missing.json');
+    expect(() => loadAccess({ ...CONFIG, accessFile }, capturedLog().log)).toThrow(/cannot be read: ENOENT/);
+  });
+
+  it('that breaks or disappears is logged once each, and the last valid one stays in use', async () => {
+    const { path, file, lines, reload, ask } = open(fileOf(APP));
+    writeFileSync(path, '{');
+    await reload();
+    await reload();
+    rmSync(path);
+    await reload();
+    expect([ask(), file.reloadFailing]).toEqual(['allowed', true]);
+    writeFileSync(path, fileOf());
+    await file.poll();
+    expect(ask()).toBe('allowed');
+    await file.poll();
+    expect([ask(), file.reloadFailing]).toEqual(['the bearer token is not in the access file', false]);
+    expect(lines).toMatchObject([
+      { level: 'audit', message: 'access file loaded', principals: 1 },
+      { level: 'error', faults: expect.stringContaining('not valid JSON') as string },
+      { level: 'error', faults: expect.stringContaining('ENOENT') as string },
+      { level: 'audit', message: 'access file loaded', principals: 0 },
+      { level: 'audit', message: 'access denied' },
+    ]);
+  });
+
+  it('with subjects causes a warning on a node that asks for no certificates', () => {
+    const text = fileOf({ subject: 'CN=a' });
+    expect(open(text).lines.map(({ level }) => level)).toEqual(['audit', 'warn']);
+    expect(open(text, { clientCaFile: 'ca.pem' }).lines.map(({ level }) => level)).toEqual(['audit']);
+  });
+
+  it('needs TLS on a peer port that other machines can reach', () => {
+    const load = (peerAddress: string) => () =>
+      loadConfig({
+        file: undefined,
+        environment: {},
+        flags: {
+          cluster: 'c',
+          nodeId: 'n1',
+          dataDir: 'd',
+          members: 'n1=a:1',
+          insecure: true,
+          accessFile: 'a',
+          peerAddress,
+        },
+      });
+    expect(load('0.0.0.0:7201')).toThrow(/accessFile needs peerCertFile/);
+    expect(load('127.0.0.1:7201')).not.toThrow();
+  });
+
+  it('is recommended to a node that other machines can reach', () => {
+    const { lines, log } = capturedLog();
+    loadAccess(CONFIG, log);
+    loadAccess({ ...CONFIG, clientAddress: '0.0.0.0:7101' }, log);
+    expect(lines).toMatchObject([{ level: 'warn', clientAddress: '0.0.0.0:7101' }]);
+  });
+});
+
+describe('a bearer token', () => {
+  it('is accepted in plaintext only over loopback', () => {
+    const { ask } = open(fileOf(APP));
+    for (const peer of ['::1:5', '::ffff:127.0.0.1:5']) expect(ask(undefined, peer)).toBe('allowed');
+    for (const peer of ['192.0.2.1:5', 'unknown']) expect(ask(undefined, peer)).toMatch(/only over TLS or loopback/);
+    expect(open(fileOf(APP), { clientCertFile: 'cert.pem' }).ask(undefined, '192.0.2.1:5')).toBe('allowed');
+  });
+
+  it('needs its scheme, and its hash is no substitute', () => {
+    const { ask } = open(fileOf(APP));
+    expect(ask(`bearer ${token}`)).toBe('allowed');
+    expect(ask(token)).toMatch(/must be "Bearer" and a token/);
+    expect(ask(`Bearer ${hash}`)).toMatch(/not in the access file/);
+  });
+});
+
+it('a flood of denials gets a bounded number of lines, and does not hide the denials of a principal', () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const { lines, log } = capturedLog();
+  const denials = new DenialLog(log);
+  const denial: Denial = { reason: 'PERMISSION_DENIED', principal: 'CN=a', from: '::1', call: 'get', why: '' };
+  for (let n = 0; n < 1_000; n++) denials.add({ ...denial, reason: 'UNAUTHENTICATED', from: `host-${n}` });
+  for (let n = 0; n < 1_000; n++) denials.add({ ...denial, why: `domain-${n}` });
+  vi.advanceTimersByTime(DENIAL_INTERVAL_MS);
+  denials.add(denial);
+  expect(lines.slice(MAX_DENIAL_LINES)).toMatchObject([
+    { principal: 'CN=a', why: 'domain-0' },
+    { denials: 2_000 - MAX_DENIAL_LINES - 1 },
+    { principal: 'CN=a', why: '' },
+  ]);
+  expect(denials.totals).toEqual({ UNAUTHENTICATED: 1_000, PERMISSION_DENIED: 1_001 });
+});
