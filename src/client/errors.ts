@@ -235,15 +235,18 @@ export class LeaseLostError extends FencepostError {
   /** How the lease ended, if the cluster reported it. Undefined if the safe deadline passed without a renewal. */
   readonly ended: EndInfo | undefined;
 
-  constructor(domain: string, token: bigint, ended: EndInfo | undefined) {
+  /** `denial` is the error with which a node denied a renewal, if none has succeeded since. It becomes the `cause`. */
+  constructor(domain: string, token: bigint, ended: EndInfo | undefined, denial?: FencepostError) {
+    const denied = denial === undefined ? '' : `, because renewals were denied with ${denial.code}`;
     const why =
       ended === undefined
-        ? 'no renewal was confirmed before its safe deadline'
+        ? `no renewal was confirmed before its safe deadline${denied}`
         : `the cluster ended it with reason ${ended.reason}${ended.note === '' ? '' : ` (${ended.note})`}`;
     super(
       'LEASE_LOST',
       CLIENT_ERRORS.LEASE_LOST,
       `The lease of ${domain} under token ${token} is lost: ${why}. Stop its work, and acquire a new lease to continue.`,
+      { cause: denial },
     );
     this.domain = domain;
     this.token = token;

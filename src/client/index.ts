@@ -5,6 +5,8 @@
  */
 import { type Client, createClient } from './client.js';
 import type { ConnectOptions } from './options.js';
+import { bearerSource } from './rpc/bearer-source.js';
+import { withBearer } from './rpc/bearer.js';
 import { openPipelineChannel } from './rpc/pipeline-channel.js';
 import { ReconnectingChannel } from './rpc/reconnecting-channel.js';
 import { securityOf } from './rpc/tls.js';
@@ -18,8 +20,8 @@ import { grpcWatches } from './watch/grpc.js';
  */
 export function connect(options: ConnectOptions): Client {
   // A JavaScript caller may omit the options. `createClient` reports that.
-  const { transport, tls } = (options as ConnectOptions | undefined) ?? {};
-  const security = securityOf(tls);
+  const { transport, tls, bearerToken, bearerTokenFile } = (options as ConnectOptions | undefined) ?? {};
+  const security = withBearer(securityOf(tls), bearerSource({ bearerToken, bearerTokenFile }));
   const open = transport === 'unary' ? openGrpcChannel : openPipelineChannel;
   return createClient(
     options,
@@ -56,5 +58,6 @@ export type { MemberInfo, NodeInfo, NodeStatus } from './node-status.js';
 export type { Observation } from './watch/observe.js';
 export type { AcquireOptions, ConnectOptions, ObserveOptions } from './options.js';
 export type { SlotOptions, Slots } from './lease/slots.js';
+export type { BearerOptions } from './rpc/bearer-source.js';
 export type { TlsOptions } from './rpc/tls-files.js';
 export type { DomainChange, DomainInfo, DomainSummary, EndInfo, LeaseInfo, TokenState, WaiterInfo } from './views.js';

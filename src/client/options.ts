@@ -22,10 +22,11 @@ import {
 import { type Revision, ZERO_REVISION } from '../base/revision.js';
 import { utf8Length } from '../base/utf8.js';
 import { InvalidOptionsError } from './errors.js';
+import { type BearerOptions, bearerProblems } from './rpc/bearer-source.js';
 import { tlsFileProblems, type TlsOptions } from './rpc/tls-files.js';
 
 /** The options of {@link connect}. */
-export interface ConnectOptions {
+export interface ConnectOptions extends BearerOptions {
   /** The client addresses of 1 to 100 nodes, each as `host:port` with IPv6 in brackets. List all nodes if you can. */
   readonly endpoints: readonly string[];
   /** The holder name that operators see on this client's leases, 1 to 255 bytes. Default: `<host name>/pid-<pid>`. */
@@ -132,6 +133,8 @@ export function clientSettings(options: ConnectOptions): ClientSettings {
     callTimeoutMs = DEFAULT_CALL_MS,
     transport = 'pipelined',
     tls,
+    bearerToken,
+    bearerTokenFile,
     ...others
   } = options;
   const problems = unknownOptionProblems(others);
@@ -157,6 +160,8 @@ export function clientSettings(options: ConnectOptions): ClientSettings {
   if (!TRANSPORTS.includes(transport))
     problems.push(`transport must be ${TRANSPORTS.join(' or ')}, not ${show(transport)}`);
   if (tls !== undefined) problems.push(...tlsOptionProblems(tls));
+  const plaintext = tls === undefined && Array.isArray(endpoints) ? endpoints : [];
+  problems.push(...bearerProblems({ bearerToken, bearerTokenFile }, plaintext));
   throwIfInvalid('connect', problems);
   return { endpoints: [...endpoints], holder, callTimeoutMs };
 }

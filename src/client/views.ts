@@ -25,7 +25,7 @@ export interface EndInfo {
   readonly reason: EndReason;
   /** For `force_released`, the principal that ended the lease. Otherwise empty. */
   readonly by: string;
-  /** For `force_released`, the operator's note. For another certificate subject's lease, an explanation. Else empty. */
+  /** For `force_released`, the operator's note. For another principal's lease, an explanation. Else empty. */
   readonly note: string;
   /** The token of the domain's current lease, or 0 if there is none. A higher token than yours has superseded it. */
   readonly currentToken: bigint;

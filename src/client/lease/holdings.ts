@@ -1,5 +1,6 @@
 import type { LeaseRef, NotGranted } from '../../base/api.js';
 import { LinkedList } from '../../base/collections/linked-list.js';
+import { isDenial } from '../../base/errors.js';
 import { follow } from '../abort.js';
 import type { Timeline } from '../clock.js';
 import { ClosedError, type FencepostError, NotGrantedError } from '../errors.js';
@@ -145,7 +146,8 @@ export class Holdings {
 
   async #renewOnce(leases: readonly LeaseRef[], timeoutMs: number): Promise<RenewReply> {
     const outcome = await this.#transport.once({ type: 'renew', leases }, timeoutMs).result;
-    if (outcome.type === 'failed') return { type: 'failed' };
+    if (outcome.type === 'failed')
+      return isDenial(outcome.error.code) ? { type: 'failed', denial: outcome.error } : { type: 'failed' };
     const { results } = outcome.answer;
     return results.length === leases.length ? { type: 'answer', sentAt: outcome.sentAt, results } : { type: 'failed' };
   }

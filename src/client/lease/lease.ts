@@ -2,7 +2,7 @@
 import type { EndedView } from '../../base/api.js';
 import { clusterIssuer } from '../../base/issuer.js';
 import { serializable } from '../../base/json.js';
-import { LeaseLostError } from '../errors.js';
+import { type FencepostError, LeaseLostError } from '../errors.js';
 import { LazyAbort } from '../lazy-abort.js';
 import { endInfo, type LeaseInfo } from '../views.js';
 import type { Granted } from './acquire.js';
@@ -68,7 +68,11 @@ export interface LeasePorts {
 const SOURCES = Symbol('sources');
 
 interface WithSources {
-  readonly [SOURCES]: { readonly signal: () => AbortSignal; readonly state: () => Lease['state'] };
+  readonly [SOURCES]: {
+    readonly signal: () => AbortSignal;
+    readonly state: () => Lease['state'];
+    readonly tracked: TrackedLease;
+  };
 }
 
 // The accessors are own properties, so that `{ ...lease }` copies their values. All handles share the two functions,
@@ -104,7 +108,7 @@ export function holdLease(ports: LeasePorts, granted: Granted, coolDownMs: numbe
     // wait for the expiry. A lease with a cool-down must expire instead, because only an expiry starts the cool-down
     // that lets unfinished work end.
     if (cause.type === 'deadline' && coolDownMs === 0) ports.background(ports.sendRelease(tracked));
-    abort.abort(new LeaseLostError(lease.domain, token, endOf(cause)));
+    abort.abort(new LeaseLostError(lease.domain, token, endOf(cause), tracked.denial));
   });
   const state = (): Lease['state'] => ports.renewer.check(tracked).type;
   const handle: Omit<Lease, 'signal' | 'state'> = {
@@ -126,11 +130,16 @@ export function holdLease(ports: LeasePorts, granted: Granted, coolDownMs: numbe
     [Symbol.asyncDispose]: dispose,
   };
   // A proxy may wrap the value of a property only if the property is configurable.
-  const sources: WithSources[typeof SOURCES] = { signal: () => abort.signal, state };
+  const sources: WithSources[typeof SOURCES] = { signal: () => abort.signal, state, tracked };
   Object.defineProperty(handle, SOURCES, { configurable: true, value: sources });
   Object.defineProperty(handle, 'signal', SIGNAL);
   Object.defineProperty(handle, 'state', STATE);
   return serializable(handle as Lease);
+}
+
+/** Returns the error with which a node denied a renewal of `lease`, if none has succeeded since. */
+export function renewalDenialOf(lease: Lease): FencepostError | undefined {
+  return (lease as Lease & WithSources)[SOURCES].tracked.denial;
 }
 
 function dispose(this: Lease): Promise<void> {

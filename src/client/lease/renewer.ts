@@ -7,6 +7,7 @@ import { assert } from '../../base/assert.js';
 import { type ListEntry, LinkedList } from '../../base/collections/linked-list.js';
 import { MAX_RENEW_LEASES } from '../../base/limits.js';
 import type { Moment, Timeline } from '../clock.js';
+import type { FencepostError } from '../errors.js';
 import type { Timers } from '../runtime.js';
 import { leftMs } from './deadline.js';
 import { type HandleInput, type HandleState, type LossCause, nextState } from './state.js';
@@ -15,8 +16,8 @@ import { type HandleInput, type HandleState, type LossCause, nextState } from '.
 export type RenewReply =
   /** One result for each lease, in order. `sentAt` was read just before the call was sent. */
   | { readonly type: 'answer'; readonly sentAt: Moment; readonly results: readonly LeaseState[] }
-  /** The leases may or may not have been renewed. */
-  | { readonly type: 'failed' };
+  /** The leases may or may not have been renewed. `denial` is set if the node denied the call. */
+  | { readonly type: 'failed'; readonly denial?: FencepostError };
 
 /** The dependencies of the {@link Renewer}. */
 export interface RenewerPorts {
@@ -41,6 +42,8 @@ export interface TrackedLease {
   call: number;
   /** The number of failed attempts since the last successful renewal. */
   failures: number;
+  /** The latest denial since the last successful renewal. The role may come back, so the attempts continue. */
+  denial: FencepostError | undefined;
   /** The lease's place in the list of tracked leases. */
   entry: ListEntry | undefined;
 }
@@ -84,6 +87,7 @@ export class Renewer {
       dueAtMs: this.#dueAfter(sentAt, ttlMs),
       call: 0,
       failures: 0,
+      denial: undefined,
       entry: undefined,
     };
     tracked.entry = this.#leases.add(tracked);
@@ -170,7 +174,18 @@ export class Renewer {
     const due = leases.filter((tracked) => tracked.call === 0 && tracked.dueAtMs <= now.monotonicMs + earlyMs(tracked));
     // Send the most urgent leases first. The order matters when they do not fit into one call.
     due.sort((a, b) => urgency(a, now) - urgency(b, now));
-    for (let at = 0; at < due.length; at += MAX_RENEW_LEASES) this.#sendOne(due.slice(at, at + MAX_RENEW_LEASES));
+    // A node denies a whole call for one lease, so the leases that it has denied never share a call with the others.
+    for (const group of [due.filter((tracked) => !lacksRole(tracked)), due.filter(lacksRole)])
+      for (let at = 0; at < group.length; at += MAX_RENEW_LEASES) this.#sendOne(group.slice(at, at + MAX_RENEW_LEASES));
+  }
+
+  /** Sends both halves of a denied call again at once. Repeated halving finds the leases that caused the denial. */
+  #sendHalves(batch: readonly TrackedLease[], call: number): void {
+    const open = batch.filter((tracked) => tracked.call === call && isAlive(tracked));
+    // Roles go by prefix, so sorting keeps the denied leases together.
+    open.sort((a, b) => (a.ref.domain < b.ref.domain ? -1 : 1));
+    const middle = Math.ceil(open.length / 2);
+    for (const half of [open.slice(0, middle), open.slice(middle)]) if (half.length > 0) this.#sendOne(half);
   }
 
   #sendOne(batch: readonly TrackedLease[]): void {
@@ -191,6 +206,10 @@ export class Renewer {
   }
 
   #onReply(batch: readonly TrackedLease[], call: number, reply: RenewReply): void {
+    if (reply.type === 'failed' && lacksRole(reply) && batch.length > 1 && !batch.every(lacksRole)) {
+      this.#sendHalves(batch, call);
+      return;
+    }
     const now = this.#ports.timeline.now();
     for (const [at, tracked] of batch.entries()) {
       const ours = tracked.call === call;
@@ -202,6 +221,7 @@ export class Renewer {
             result !== undefined,
             () => `the response to a renewal of ${batch.length} leases has ${reply.results.length} results`,
           );
+          tracked.denial = undefined;
           if (result.type === 'ended') {
             this.#input(tracked, { type: 'ended', ended: result.ended }, now);
             break;
@@ -214,6 +234,7 @@ export class Renewer {
           break;
         }
         case 'failed':
+          tracked.denial = reply.denial ?? tracked.denial;
           this.#input(tracked, { type: 'checked', now, lateMs: 0 }, now);
           if (!ours) break;
           tracked.failures++;
@@ -262,6 +283,15 @@ export class Renewer {
       this.#wake();
     });
   }
+}
+
+/** Unlike UNAUTHENTICATED, this denial may concern only some leases of a call. */
+function lacksRole({ denial }: { readonly denial?: FencepostError | undefined }): boolean {
+  return denial?.code === 'PERMISSION_DENIED';
+}
+
+function isAlive({ state }: TrackedLease): boolean {
+  return state.type === 'held' || state.type === 'jeopardy';
 }
 
 /** Returns the delay after `failures` failures in a row, before jitter shortens it by up to half. */

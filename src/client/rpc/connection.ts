@@ -3,7 +3,7 @@
  * that accepts and then sends nothing keeps a channel connecting for ever (grpc-node #2785, seen in 1.14). Remove the
  * watchdog once that is fixed; `test/client/rpc/unary-channel.test.ts` fails without it until then.
  */
-import type { ChannelOptions } from '@grpc/grpc-js';
+import type { ChannelOptions, ClientOptions } from '@grpc/grpc-js';
 import { timeoutReason } from './channel.js';
 import { furthest, type Phase } from './connect-phase.js';
 import { GrpcLink } from './link.js';
@@ -39,7 +39,7 @@ const CHANNEL_OPTIONS: ChannelOptions = {
 export class GrpcConnection {
   readonly #endpoint: string;
   readonly #security: Security;
-  readonly #options: ChannelOptions;
+  readonly #options: ClientOptions;
   #link: GrpcLink | undefined;
   /**
    * The attempts that no call waits for any more, with their timers. A slow attempt looks the same as a hung one, so
@@ -54,7 +54,7 @@ export class GrpcConnection {
     loadGrpc();
     this.#security = security;
     this.#endpoint = endpoint;
-    this.#options = { ...CHANNEL_OPTIONS, ...options };
+    this.#options = { ...CHANNEL_OPTIONS, ...options, interceptors: security.interceptors ?? [] };
   }
 
   /** Returns the link for the next call. Throws if the connection is closed. */

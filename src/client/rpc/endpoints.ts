@@ -113,7 +113,7 @@ export class Endpoints {
     endpoint.failures++;
   }
 
-  /** Records an error response. The endpoint is avoided if another node might do better. */
+  /** Records an error response. The endpoint is avoided if another node might do better, as with a newer access file. */
   markFailed(endpoint: Endpoint, reason: Reason, nowMs: number): void {
     switch (reason) {
       case 'TIMED_OUT':
@@ -125,6 +125,8 @@ export class Endpoints {
       case 'TOO_MANY_HELD_CALLS':
       case 'NOT_FORMED':
       case 'NODE_BEHIND':
+      case 'UNAUTHENTICATED':
+      case 'PERMISSION_DENIED':
         this.#leader = undefined;
         this.#avoid(endpoint, nowMs + AVOID_UNAVAILABLE_MS);
         return;

@@ -1,15 +1,20 @@
 /** TLS for client connections. The files are read for each new connection, so rotation needs no restart. */
 import { isIP, type Socket } from 'node:net';
 import { connect, type SecureContext } from 'node:tls';
-import type { ChannelCredentials, experimental } from '@grpc/grpc-js';
+import type { ChannelCredentials, experimental, Interceptor } from '@grpc/grpc-js';
 import { parseAddress } from '../../base/address.js';
 import { handshakeError } from '../../base/handshake.js';
 import { customCredentials } from './credentials.js';
 import loadGrpc from './load-grpc.cjs';
 import { loadContext, type TlsOptions } from './tls-files.js';
 
-/** Returns the credentials for a connection to an endpoint, given as `host:port`. */
-export type Security = (endpoint: string) => ChannelCredentials;
+/** How a client protects its connections and identifies itself. */
+export interface Security {
+  /** Returns the credentials for a connection to an endpoint, given as `host:port`. */
+  (endpoint: string): ChannelCredentials;
+  /** The interceptors for every call on such a connection. They add the bearer token. */
+  readonly interceptors?: Interceptor[];
+}
 
 /** No TLS. */
 export const PLAIN: Security = () => loadGrpc().ChannelCredentials.createInsecure();

@@ -1,8 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import type { LeaseRef, LeaseState } from '../../../src/base/api.js';
+import type { DenialReason } from '../../../src/base/errors.js';
 import type { Domain } from '../../../src/base/ids.js';
 import type { Revision } from '../../../src/base/revision.js';
 import { Timeline } from '../../../src/client/clock.js';
+import { ClusterError } from '../../../src/client/errors.js';
 import { type TrackedLease, Renewer, type RenewReply } from '../../../src/client/lease/renewer.js';
 import type { LossCause } from '../../../src/client/lease/state.js';
 import { FakeTime } from '../world.js';
@@ -219,5 +221,52 @@ describe('jeopardy', () => {
     time.pause({ uptimeMs: 20_000, wallMs: 20_000 });
     expect(renewer.check(kept).type).toBe('lost');
     expect(losses).toEqual([{ type: 'deadline' }]);
+  });
+});
+
+describe('a denied renewal', () => {
+  /** Tracks 64 leases, and responds to their calls for `ms`. A call with a lease for which `denies` holds is denied. */
+  function denying(code: DenialReason) {
+    const world = setUp();
+    const leases = Array.from({ length: 64 }, (_, n) => world.keep(n + 1));
+    let answered = 0;
+    const serve = async (ms: number, denies: (ref: LeaseRef) => boolean): Promise<void> => {
+      for (let passedMs = 0; passedMs < ms; passedMs += 100) {
+        await world.time.run(100);
+        for (; answered < world.sent.length; answered++) {
+          const call = nth(world.sent, answered);
+          if (call.leases.some(denies)) call.reply({ type: 'failed', denial: new ClusterError(code, 'denied') });
+          else call.live();
+        }
+      }
+    };
+    const held = (): number => leases.filter((lease) => world.renewer.check(lease).type === 'held').length;
+    return { ...world, serve, held };
+  }
+
+  test('loses only its own leases, and only at their safe deadline', async () => {
+    const { serve, held, losses, sent } = denying('PERMISSION_DENIED');
+    const denies = ({ token }: LeaseRef): boolean => token === 7 || token === 40;
+    await serve(TTL / 2, denies);
+    const searched = sent.length;
+    await serve(TTL * 0.4, denies);
+    expect(held()).toBe(64);
+    await serve(TTL, denies);
+    // The search for the two leases happens once. Later calls have either only them or only the others.
+    expect(sent.slice(searched).filter(({ leases }) => leases.some(denies) && !leases.every(denies))).toEqual([]);
+    expect([held(), losses]).toEqual([62, [{ type: 'deadline' }, { type: 'deadline' }]]);
+  });
+
+  test('loses nothing if the role comes back in time', async () => {
+    const { serve, held, sent } = denying('PERMISSION_DENIED');
+    await serve(TTL / 2, () => true);
+    await serve(TTL, () => false);
+    expect([held(), sent.at(-1)?.leases.length]).toEqual([64, 64]);
+  });
+
+  test('of an unknown client is not split', async () => {
+    const { serve, held, sent } = denying('UNAUTHENTICATED');
+    await serve(TTL, () => true);
+    expect([held(), new Set(sent.map(({ leases }) => leases.length))]).toEqual([0, new Set([64])]);
   });
 });

@@ -1,0 +1,81 @@
+/** Validates and reads a client's bearer token. No message quotes a token. */
+import { readFileSync } from 'node:fs';
+import { isLoopback, parseAddress } from '../../base/address.js';
+import { BEARER_TOKEN_PREFIX, isBearerToken, withoutBearerTokens } from '../../base/bearer-token.js';
+import { errorMessage } from '../../base/error-message.js';
+
+/** The bearer token with which a client identifies itself to nodes that have an access file. Give at most one. */
+export interface BearerOptions {
+  /**
+   * A token from `fencepost token create`. It needs `tls`, unless every endpoint is a loopback address. Leases belong
+   * to the token's principal, even if the client also has a certificate. Default: none.
+   */
+  readonly bearerToken?: string | undefined;
+  /**
+   * The path of a file that contains such a token. The client notices a new token within a second, so it can be rotated
+   * while the program runs. While the file is invalid, the client keeps using the last valid token. Default: none.
+   */
+  readonly bearerTokenFile?: string | undefined;
+}
+
+/** How long the contents of a token file are reused, in milliseconds. */
+const REREAD_MS = 1_000;
+const A_TOKEN = `a token from \`fencepost token create\`, which starts with ${BEARER_TOKEN_PREFIX}`;
+
+/**
+ * Returns all current problems with `options`. `plaintext` lists the endpoints that are dialled without TLS, and
+ * `nameOf` gives the name of each option in the messages.
+ */
+export function bearerProblems(
+  { bearerToken, bearerTokenFile }: BearerOptions,
+  plaintext: readonly unknown[],
+  nameOf: (option: keyof BearerOptions) => string = (option) => option,
+): string[] {
+  if (bearerToken === undefined && bearerTokenFile === undefined) return [];
+  const problems: string[] = [];
+  if (bearerToken !== undefined && bearerTokenFile !== undefined)
+    problems.push(`give either ${nameOf('bearerToken')} or ${nameOf('bearerTokenFile')}, not both`);
+  if (bearerToken !== undefined && !isBearerToken(bearerToken))
+    problems.push(`${nameOf('bearerToken')} must be ${A_TOKEN}`);
+  const read = bearerTokenFile === undefined ? '' : readToken(bearerTokenFile);
+  if (typeof read !== 'string') problems.push(`${nameOf('bearerTokenFile')} ${read.problem}`);
+  const remote = plaintext.filter(isRemote);
+  if (remote.length > 0)
+    problems.push(`a bearer token is sent only over TLS or loopback: enable TLS to reach ${remote.join(', ')}`);
+  return problems;
+}
+
+/** Returns a function that gives the current token, or undefined if `options` has none. See {@link bearerProblems}. */
+export function bearerSource({ bearerToken, bearerTokenFile }: BearerOptions): (() => string) | undefined {
+  if (bearerTokenFile === undefined) return bearerToken === undefined ? undefined : () => bearerToken;
+  let token = '';
+  let readAt = -Infinity;
+  const current = (): string => {
+    const now = performance.now();
+    if (now - readAt < REREAD_MS) return token;
+    readAt = now;
+    const read = readToken(bearerTokenFile);
+    if (typeof read === 'string') token = read;
+    return token;
+  };
+  // The file is valid now, and may no longer be at the first call.
+  current();
+  return current;
+}
+
+function readToken(path: unknown): string | { readonly problem: string } {
+  if (typeof path !== 'string' || withoutBearerTokens(path) !== path)
+    return { problem: 'must be the path of a file, not the token itself' };
+  try {
+    const token = readFileSync(path, 'utf8').trim();
+    return isBearerToken(token) ? token : { problem: `(${path}) must contain only ${A_TOKEN}` };
+  } catch (error) {
+    return { problem: `(${path}) cannot be read: ${errorMessage(error)}` };
+  }
+}
+
+/** A malformed endpoint is reported elsewhere. */
+function isRemote(endpoint: unknown): endpoint is string {
+  const address = typeof endpoint === 'string' ? parseAddress(endpoint) : undefined;
+  return address !== undefined && !isLoopback(address);
+}

@@ -1,0 +1,51 @@
+/** Sends a bearer token with every call of a connection. */
+import type { experimental, Interceptor, StatusObject } from '@grpc/grpc-js';
+import { isLoopback } from '../../base/address.js';
+import { customCredentials } from './credentials.js';
+import loadGrpc from './load-grpc.cjs';
+import { PLAIN, type Security } from './tls.js';
+
+/** Returns `security` with the token that `current` gives, or unchanged if `current` is undefined. */
+export function withBearer(security: Security, current: (() => string) | undefined): Security {
+  if (current === undefined) return security;
+  const credentialsOf: Security = (endpoint) =>
+    security === PLAIN ? customCredentials(false, loopbackConnector) : security(endpoint);
+  return Object.assign(credentialsOf, { interceptors: [interceptorOf(current)] });
+}
+
+/** Connects without TLS, but only to this machine. A name such as `localhost` can resolve to any address. */
+export function loopbackConnector(): experimental.SecureConnector {
+  return {
+    connect: (socket) => {
+      if (isLoopback({ host: socket.remoteAddress ?? '', port: 0 })) return Promise.resolve({ socket, secure: false });
+      socket.destroy();
+      return Promise.reject(new Error('a bearer token is sent only over TLS or loopback'));
+    },
+    waitForReady: () => Promise.resolve(),
+    getCallCredentials: () => loadGrpc().CallCredentials.createEmpty(),
+    destroy: () => undefined,
+  };
+}
+
+function interceptorOf(current: () => string): Interceptor {
+  return (options, nextCall) => {
+    const { InterceptingCall, Metadata, status } = loadGrpc();
+    const sent = current();
+    // A stream keeps the token with which it began, and a node ends it when that token is removed. If the client has a
+    // new token by then, the end counts as a broken connection, so that the call is retried.
+    const unlessRotated = (end: StatusObject): StatusObject =>
+      end.code === status.UNAUTHENTICATED && current() !== sent
+        ? { code: status.UNAVAILABLE, details: 'the bearer token was rotated', metadata: new Metadata() }
+        : end;
+    return new InterceptingCall(nextCall(options), {
+      start: (metadata, _, next) => {
+        metadata.set('authorization', `Bearer ${sent}`);
+        next(metadata, {
+          onReceiveStatus: (end, pass) => {
+            pass(unlessRotated(end));
+          },
+        });
+      },
+    });
+  };
+}
