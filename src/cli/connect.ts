@@ -1,6 +1,8 @@
 import type { Call } from '../base/api.js';
 import { observeSettings } from '../client/options.js';
 import { createPorts } from '../client/ports.js';
+import { type BearerOptions, bearerSource } from '../client/rpc/bearer-source.js';
+import { withBearer } from '../client/rpc/bearer.js';
 import { ReconnectingChannel } from '../client/rpc/reconnecting-channel.js';
 import type { OpenCall } from '../client/rpc/open-call.js';
 import type { TlsOptions } from '../client/rpc/tls-files.js';
@@ -12,8 +14,13 @@ import { observe } from '../client/watch/observe.js';
 import type { CallResponse, Cluster } from './cluster.js';
 
 /** Creates a gRPC connection to a cluster. It connects lazily, so this function succeeds even if no node is up. */
-export function connect(endpoints: readonly string[], timeoutMs: number, tls?: TlsOptions): Cluster {
-  const security = securityOf(tls);
+export function connect(
+  endpoints: readonly string[],
+  timeoutMs: number,
+  tls?: TlsOptions,
+  bearer: BearerOptions = {},
+): Cluster {
+  const security = withBearer(securityOf(tls), bearerSource(bearer));
   const closed = new AbortController();
   const { transport, observePorts } = createPorts(
     { endpoints, callTimeoutMs: timeoutMs },

@@ -16,6 +16,10 @@ export interface FailureDetails {
 const CONNECTION_HINT =
   'Check that the nodes are running (fencepost status) and that --endpoints or FENCEPOST_ENDPOINTS lists their client addresses.';
 
+/** The advice to print when a node does not know who is calling. */
+const CREDENTIALS_HINT =
+  'Give a bearer token with --bearer-token-file or FENCEPOST_BEARER_TOKEN, or a certificate with --cert-file and --key-file.';
+
 /** Prints why `command` failed, and returns the exit code. */
 export function printFailure(
   io: Io,
@@ -30,6 +34,7 @@ export function printFailure(
   else {
     io.err(`${toned(code, 'bad', io.colour)}: ${command}: ${printable(message)}`);
     if (code === 'UNREACHABLE' || code === 'UNEXPECTED_ANSWER') io.err(CONNECTION_HINT);
+    if (code === 'UNAUTHENTICATED') io.err(CREDENTIALS_HINT);
     if (details !== undefined && outcome === 'unknown') io.err(details.ifUnknown);
   }
   return code === 'INVALID_REQUEST' || code === 'INVALID_OPTIONS' ? EXIT.usage : EXIT.failed;

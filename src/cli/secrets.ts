@@ -2,6 +2,7 @@
  * Redacts secrets from messages. A database address or a key can end up anywhere on a command line, for example after
  * a misspelt flag, and error messages quote the arguments that they reject.
  */
+import { withoutBearerTokens } from '../base/bearer-token.js';
 import { printable } from './printable.js';
 
 const HIDDEN = '***';
@@ -27,7 +28,7 @@ const BASE64 = /^(?!\/)(?=.*[a-z])(?=.*[A-Z])(?=.*\d)[A-Za-z0-9+/=\r\n]{64,}$/s;
 /** Base64 counts as a key only after such a flag or variable, because a long domain may look the same. */
 const KEY_SETTING = /^(?:--|FENCEPOST_)[\w-]*(?:key|file)/i;
 
-/** Returns a function that redacts from a message the secrets in `words` and in the `FENCEPOST_*` variables. */
+/** Returns a function that redacts bearer tokens, and the secrets in `words` and in the `FENCEPOST_*` variables. */
 export function secretHider(
   words: readonly string[],
   environment: Readonly<Record<string, string | undefined>>,
@@ -37,7 +38,8 @@ export function secretHider(
     .flatMap(replacementsFor)
     // Replace the longest first: redacting a part would keep the whole from matching.
     .sort(([a], [b]) => b.length - a.length);
-  return (message) => replacements.reduce((shown, [text, hidden]) => shown.replaceAll(text, () => hidden), message);
+  return (message) =>
+    replacements.reduce((shown, [text, hidden]) => shown.replaceAll(text, () => hidden), withoutBearerTokens(message));
 }
 
 function secretsIn(words: readonly string[]): SecretMatch[] {
