@@ -1,0 +1,181 @@
+/** Every RPC, for every role, on every path, with bearer tokens and with certificates. */
+import { randomUUID } from 'node:crypto';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import type { Call } from '../../../src/base/api.js';
+import type { Domain, NodeId, RequestId } from '../../../src/base/ids.js';
+import { type Revision, ZERO_REVISION } from '../../../src/base/revision.js';
+import { withBearer } from '../../../src/client/rpc/bearer.js';
+import type { Channel, Reply } from '../../../src/client/rpc/channel.js';
+import { openPipelineChannel } from '../../../src/client/rpc/pipeline-channel.js';
+import { PLAIN, type Security, securityOf } from '../../../src/client/rpc/tls.js';
+import { openGrpcChannel } from '../../../src/client/rpc/unary-channel.js';
+import { grpcWatches } from '../../../src/client/watch/grpc.js';
+import { newBearerToken } from '../../../src/node/access/new-token.js';
+import { FORWARDED_METHODS } from '../../../src/wire/peer/forward.js';
+import { PIPELINE_CALLS } from '../../../src/wire/public/pipeline-messages.js';
+import { CALLS } from '../../server/kit.js';
+import { type AccessCluster, startCluster } from './kit.js';
+
+const ROLES = {
+  operator: { operator: true },
+  holder: { holder: ['other/', 'orders/'] },
+  reader: { reader: ['orders/'] },
+  elsewhere: { holder: ['orders/us/', 'billing/'], reader: ['orders-'] },
+  roleless: {},
+};
+type Name = keyof typeof ROLES | 'unlisted';
+const NAMES = [...Object.keys(ROLES), 'unlisted'] as Name[];
+
+const OPERATORS: readonly Name[] = ['operator'];
+const HOLDERS: readonly Name[] = [...OPERATORS, 'holder'];
+const READERS: readonly Name[] = [...HOLDERS, 'reader'];
+
+const domain = 'orders/eu' as Domain;
+const lease = { domain: 'orders/eu#1' as Domain, token: 1 as Revision };
+const freshness = 'linearizable';
+
+/** Each call, who may make it, and the result that they get. The type demands a row for every call. */
+const MATRIX: { readonly [T in Call['type']]: readonly [Extract<Call, { type: T }>, readonly Name[], string?] } = {
+  acquire: [{ ...CALLS.acquire, waitMs: 0, seenRevision: ZERO_REVISION }, HOLDERS],
+  renew: [{ type: 'renew', leases: [lease] }, HOLDERS],
+  release: [{ type: 'release', lease }, HOLDERS],
+  withdraw: [CALLS.withdraw, HOLDERS],
+  verify: [{ type: 'verify', lease, freshness }, READERS],
+  get: [{ type: 'get', domain, freshness }, READERS],
+  list: [{ type: 'list', prefix: 'orders/', pageSize: 1, after: '', freshness }, READERS],
+  getStatus: [CALLS.getStatus, [...READERS, 'elsewhere']],
+  getStateHash: [CALLS.getStateHash, OPERATORS],
+  forceRelease: [{ type: 'forceRelease', ...lease, note: 'stuck' }, OPERATORS],
+  transferLeadership: [{ type: 'transferLeadership', to: 'n1' as NodeId }, OPERATORS],
+  changeLimits: [{ type: 'changeLimits', change: { queueLimit: 7 } }, OPERATORS],
+  changeMembers: [
+    { type: 'changeMembers', change: { type: 'promote', node: 'n9' as NodeId }, force: false },
+    OPERATORS,
+    'UNKNOWN_MEMBER',
+  ],
+};
+const ROWS = Object.values(MATRIX);
+
+const TOKENS = new Map(NAMES.map((name) => [name, newBearerToken()]));
+const BAD_TOKEN = newBearerToken().token;
+
+function resultOf(reply: Reply | { readonly type: 'ended' }): string {
+  if (reply.type === 'failure') return reply.failure.reason;
+  return reply.type === 'answer' ? 'allowed' : JSON.stringify(reply);
+}
+
+function send(channel: Channel, call: Call): Promise<string> {
+  const fresh = 'requestId' in call ? { ...call, requestId: randomUUID() as RequestId } : call;
+  return new Promise<Reply>((resolve) => channel.send(fresh, 20_000, resolve)).then(resultOf);
+}
+
+function watch(address: string, security: Security, prefix: string): Promise<string> {
+  return new Promise((resolve) => {
+    const opened = grpcWatches(security)(
+      address,
+      { prefix, startRevision: ZERO_REVISION },
+      {
+        message: () => {
+          opened.close();
+          resolve('allowed');
+        },
+        end: (end) => {
+          resolve(resultOf(end));
+        },
+      },
+    );
+  });
+}
+
+describe.each(['tokens', 'certificates'])('with %s', (kind) => {
+  const tls = kind === 'certificates';
+  const entryOf = (name: Name): object =>
+    tls ? { subject: `CN=${name}` } : { name, tokenHashes: [TOKENS.get(name)?.hash] };
+  let cluster: AccessCluster;
+
+  beforeAll(async () => {
+    const principals = Object.entries(ROLES).map(([name, roles]) => ({ ...entryOf(name as Name), ...roles }));
+    // The third node has an outdated file that allows everything, so only the leader can deny its calls.
+    const outdated = NAMES.map((name) => ({ ...entryOf(name), operator: true }));
+    cluster = await startCluster(principals, outdated, tls);
+    return () => cluster.stop();
+  });
+
+  const channels: Channel[] = [];
+  afterAll(() => {
+    for (const channel of channels) channel.close();
+  });
+
+  const securityFor = async (name: Name): Promise<Security> =>
+    tls ? securityOf(await cluster.certificate(name)) : withBearer(PLAIN, () => TOKENS.get(name)?.token ?? '');
+
+  /** Makes every call that the node must check on each transport. Returns the results and the expected ones. */
+  async function callAll(node: 'leader' | 'follower' | 'other', security: Security, name: Name, denial: string) {
+    const { address } = cluster[node];
+    const unary = openGrpcChannel(address, security);
+    const pipeline = openPipelineChannel(address, security);
+    channels.push(unary, pipeline);
+    const got: Record<string, string> = {};
+    const expected: Record<string, string> = {};
+    const note = async (path: string, result: Promise<string>, who: readonly Name[], ok = 'allowed'): Promise<void> => {
+      got[path] = await result;
+      expected[path] = who.includes(name) ? ok : denial;
+    };
+    for (const [call, who, ok] of ROWS) {
+      if (node === 'other' && !FORWARDED_METHODS.some((type) => type === call.type)) continue;
+      await note(`unary ${call.type}`, send(unary, call), who, ok);
+      if (PIPELINE_CALLS.some((type) => type === call.type))
+        await note(`pipelined ${call.type}`, send(pipeline, call), who, ok);
+      if (node !== 'other' && 'freshness' in call)
+        await note(`local ${call.type}`, send(unary, { ...call, freshness: 'local' }), who, ok);
+    }
+    const [list] = MATRIX.list;
+    const mixed: Call = { type: 'renew', leases: [lease, { ...lease, domain: 'billing/a' as Domain }] };
+    await note('unary mixed renewal', send(unary, mixed), OPERATORS);
+    await note('pipelined mixed renewal', send(pipeline, mixed), OPERATORS);
+    for (const [prefix, who] of [
+      ['', OPERATORS],
+      ['orders', OPERATORS],
+      ['orders/', READERS],
+      ['orders/eu#', READERS],
+    ] as const) {
+      await note(`list of "${prefix}"`, send(unary, { ...list, prefix }), who);
+      if (node !== 'other') await note(`watch of "${prefix}"`, watch(address, security, prefix), who);
+    }
+    return { got, expected };
+  }
+
+  describe.each(['leader', 'follower', 'other'] as const)('through the %s node', (node) => {
+    it.each(NAMES)('%s may do exactly what its roles allow', async (name) => {
+      // The outdated file knows the token, so the leader gets the name of its principal.
+      const unknownToken = name === 'unlisted' && !tls && node !== 'other';
+      const denial = unknownToken ? 'UNAUTHENTICATED' : 'PERMISSION_DENIED';
+      const { got, expected } = await callAll(node, await securityFor(name), name, denial);
+      expect(got).toEqual(expected);
+    });
+
+    it(
+      tls ? 'a bad token does not fall back to the certificate' : 'a client without a token may do nothing',
+      async () => {
+        const security = tls ? withBearer(await securityFor('operator'), () => BAD_TOKEN) : PLAIN;
+        const { got, expected } = await callAll(node, security, 'unlisted', 'UNAUTHENTICATED');
+        expect(got).toEqual(expected);
+      },
+    );
+  });
+
+  it('the denials are audited and counted, and no line has a token', async () => {
+    const { leader, follower, other } = cluster;
+    const principal = tls ? 'CN=reader' : 'token:reader';
+    const denied = { level: 'audit', message: 'access denied', reason: 'PERMISSION_DENIED', principal };
+    const why = `${principal} lacks the holder role for "orders/eu"`;
+    expect(follower.lines).toContainEqual(
+      expect.objectContaining({ ...denied, call: 'acquire', from: '127.0.0.1', why }),
+    );
+    expect(leader.lines).toContainEqual(expect.objectContaining({ ...denied, call: 'acquire', from: 'node:n3', why }));
+    expect(JSON.stringify([leader.lines, follower.lines, other.lines])).not.toContain('fpbt_');
+    const metrics = await (await fetch(`http://${leader.config.httpAddress}/metrics`)).text();
+    expect(metrics).toMatch(/^fencepost_access_denials_total\{reason="PERMISSION_DENIED"\} [1-9]/m);
+    expect(metrics).toMatch(/^fencepost_access_reload_failing 0/m);
+  });
+});
