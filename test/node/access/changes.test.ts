@@ -108,10 +108,10 @@ describe('a change of the access file', () => {
       client.acquire('a/held', { ttlMs: TTL_MS }),
       client.acquire('b/held', { ttlMs: TTL_MS }),
     ]);
-    const [watchOfA, watchOfB] = [await observing(client, 'a/'), await observing(client, 'b/')];
     const loss = once(lost.signal, 'abort');
     const command = cli(`run a/run --ttl-ms ${TTL_MS} -- sleep 600`, { FENCEPOST_BEARER_TOKEN: token });
     await until('the command has its lease', async () => (await client.get('a/run')).lease !== undefined);
+    const [watchOfA, watchOfB] = [await observing(client, 'a/'), await observing(client, 'b/')];
     await cluster.leader.load(app(['b/']));
     const denial = { code: 'PERMISSION_DENIED' };
     expect(await Promise.all([...denied.results, watchOfA.next])).toMatchObject([denial, denial, denial]);
@@ -140,6 +140,7 @@ describe('a change of the access file', () => {
     await cluster.leader.load(app(['b/'], [fresh.hash]));
     expect(await client.renew(held.domain, held.token)).toMatchObject({ current: true });
     await piped.blocker.release();
+    await Promise.all(piped.results);
     await unary.blocker.release();
     expect(await Promise.all([...piped.results, ...unary.results, next])).toMatchObject([
       { domain: 'b/rotated' },
