@@ -7,6 +7,7 @@ const pure = ['test/{base,raft,lease,bootstrap,replica,wire,scenario,sim}/**/*.t
 const long = [
   'test/sim/mutants/*.test.ts',
   'test/guard/service-races.test.ts',
+  'test/node/access/{changes,matrix}.test.ts',
   'test/support/tally.test.ts',
   'test/compat/api/slow.test.ts',
 ];

@@ -1,6 +1,8 @@
 import { parseAddress } from '../base/address.js';
 import type { Freshness } from '../base/api.js';
+import type { BearerOptions } from '../client/rpc/bearer-source.js';
 import type { TlsOptions } from '../client/rpc/tls-files.js';
+import { BEARER_OPTION, readBearer } from './bearer-options.js';
 import type { Cluster } from './cluster.js';
 import type { OptionSpec } from './command.js';
 import type { Input } from './input.js';
@@ -28,6 +30,7 @@ export const CLUSTER_OPTIONS: readonly OptionSpec[] = [
   },
   { flag: 'timeout-ms', value: 'MS', about: `give up after this long (default ${DEFAULT_TIMEOUT_MS})` },
   ...TLS_OPTIONS,
+  BEARER_OPTION,
   JSON_OPTION,
 ];
 
@@ -36,6 +39,7 @@ export interface ConnectionSettings {
   readonly endpoints: readonly string[];
   readonly timeoutMs: number;
   readonly tls: TlsOptions | undefined;
+  readonly bearer: BearerOptions;
 }
 
 /** Reads {@link CLUSTER_OPTIONS}. Call `input.finish` before passing the result to {@link withCluster}. */
@@ -50,11 +54,9 @@ export function readEndpoints(input: Input, io: Io): ConnectionSettings {
       input.addProblem(
         `${origin} must be HOST:PORT,… with ports from 1 to 65535; ${JSON.stringify(endpoint)} is not one`,
       );
-  return {
-    endpoints,
-    timeoutMs: input.integer('timeout-ms', 1, MAX_TIMEOUT_MS) ?? DEFAULT_TIMEOUT_MS,
-    tls: readTls(input, io),
-  };
+  const timeoutMs = input.integer('timeout-ms', 1, MAX_TIMEOUT_MS) ?? DEFAULT_TIMEOUT_MS;
+  const tls = readTls(input, io);
+  return { endpoints, timeoutMs, tls, bearer: readBearer(input, io, tls === undefined ? endpoints : []) };
 }
 
 /** Calls `use` with a connection to the cluster, and always closes the connection. */
@@ -63,7 +65,7 @@ export async function withCluster<T>(
   connection: ConnectionSettings,
   use: (cluster: Cluster) => Promise<T>,
 ): Promise<T> {
-  const cluster = await io.connect(connection.endpoints, connection.timeoutMs, connection.tls);
+  const cluster = await io.connect(connection.endpoints, connection.timeoutMs, connection.tls, connection.bearer);
   try {
     return await use(cluster);
   } finally {

@@ -1,3 +1,4 @@
+import type { BearerOptions } from '../client/rpc/bearer-source.js';
 import type { TlsOptions } from '../client/rpc/tls-files.js';
 import type { Cluster } from './cluster.js';
 
@@ -29,5 +30,10 @@ export interface Io {
   readonly folder: string;
   readonly environment: Readonly<Record<string, string | undefined>>;
   /** Opens a connection to the cluster. The caller must close it. */
-  connect(endpoints: readonly string[], timeoutMs: number, tls?: TlsOptions): Cluster | Promise<Cluster>;
+  connect(
+    endpoints: readonly string[],
+    timeoutMs: number,
+    tls?: TlsOptions,
+    bearer?: BearerOptions,
+  ): Cluster | Promise<Cluster>;
 }

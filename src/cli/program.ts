@@ -55,6 +55,7 @@ export const COMMANDS: readonly Entry[] = [
     about: 'manage the fences of a resource: migrate, show, reset, doctor',
     load: () => import('./commands/fence.js'),
   },
+  { name: 'token', about: 'create a bearer token for the access file', load: () => import('./commands/token.js') },
   { name: 'cert', about: 'create TLS certificates for development', load: () => import('./commands/cert.js') },
 ];
 

@@ -151,6 +151,7 @@ function configOf(cluster: string): NodeConfig {
     peerCertFile: '',
     peerKeyFile: '',
     peerCaFile: '',
+    accessFile: '',
     insecure: false,
     diskFloorBytes: 0,
     memoryQuotaBytes: 0,

@@ -20,6 +20,8 @@ import { DirectoryRefused } from '../storage/refused.js';
 import { isClientCall } from '../transport/snapshot-pace.js';
 import type { Transport } from '../transport/transport.js';
 import { entryCodec } from '../wire/record/command.js';
+import { checkForwarded } from './access/forwarded.js';
+import { loadAccess } from './access/node-access.js';
 import { BootstrapDriver } from './bootstrap.js';
 import { addressesOf, limitsOf, replicaOptions } from './config/replica-options.js';
 import type { NodeConfig } from './config/types.js';
@@ -83,7 +85,7 @@ export class Node {
   /** The time at which the executor's latest turn was scheduled. All calls of that turn share this reading. */
   #turnAt = -Infinity;
 
-  /** `end` is called once. Status reports `version`. Throws {@link UsageError} if the certificate files are invalid. */
+  /** `end` is called once. Status reports `version`. Throws {@link UsageError} if a TLS or access file is invalid. */
   constructor(
     config: NodeConfig,
     version: string,
@@ -103,7 +105,7 @@ export class Node {
     const limits = { minTtlMs: 3 * config.electionMaxMs, maxTtlMs: MAX_TTL_MS, defaultTtlMs: config.defaultTtlMs };
     const { nodeId: node, cluster } = config;
     const tls = loadTls(config, log);
-    this.#timers.push(tls.watch());
+    const access = loadAccess(config, log);
     const connections = new Connections(log);
     this.#server = createClientServer(
       config.clientAddress,
@@ -113,6 +115,7 @@ export class Node {
         cluster,
         version,
         limits,
+        access: access.gate,
         calls: this.#calls,
         watches: this.#watches,
         isWaiting: (request) => {
@@ -133,6 +136,12 @@ export class Node {
     }));
     addCertificateGauges(this.#monitor.registry, tls.certificates);
     addConnectionMetrics(this.#monitor.registry, connections, this.#server.backlog);
+    this.#timers.push(tls.watch(), access.start(this.#monitor.registry));
+    const dispatchIfAllowed = checkForwarded(access.gate, {
+      leadership: () => this.#replica?.context.leadership,
+      peers: () => this.#transport,
+      dispatch: this.#dispatch.bind(this),
+    });
     this.#transport = ports.createTransport({
       node,
       bind: config.peerAddress,
@@ -140,7 +149,7 @@ export class Node {
       tls: tls.peer,
       listener: (event) => {
         this.#monitor.observe(event);
-        this.#dispatch(event);
+        dispatchIfAllowed(event);
       },
       lastCallAt: () => this.#lastCallAt,
       onForm: (request) => this.#bootstrap?.respond(request) ?? Promise.reject(new Error('this node is starting')),

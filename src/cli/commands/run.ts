@@ -3,7 +3,7 @@ import { DEFAULT_TTL_MS, MAX_TTL_MS } from '../../base/limits.js';
 import type { Client } from '../../client/client.js';
 import { FencepostError, NotGrantedError } from '../../client/errors.js';
 import { connect } from '../../client/index.js';
-import type { Lease } from '../../client/lease/lease.js';
+import { type Lease, renewalDenialOf } from '../../client/lease/lease.js';
 import { ACQUIRE_OPTIONS, type AcquireArgs, readAcquireArgs } from '../acquire-options.js';
 import type { CommandSpec } from '../command.js';
 import { CLUSTER_OPTIONS, JSON_OPTION, readEndpoints } from '../endpoints.js';
@@ -70,10 +70,10 @@ ${RUN_EXIT.lost} the lease was lost before the command ended; ${RUN_EXIT.failed}
 ${RUN_EXIT.notExecutable} the command cannot be executed; ${RUN_EXIT.notFound} the command was not found; ${EXIT.usage} usage error, nothing was run.`,
   async run(input, io) {
     const options = read(input);
-    const { endpoints, timeoutMs: callTimeoutMs, tls } = readEndpoints(input, io);
+    const { endpoints, timeoutMs: callTimeoutMs, tls, bearer } = readEndpoints(input, io);
     input.finish('run');
     const signals = new Signals();
-    const client = connect({ endpoints, callTimeoutMs, tls, holder: options.holder });
+    const client = connect({ endpoints, callTimeoutMs, tls, ...bearer, holder: options.holder });
     try {
       const lease = await acquire(client, options, signals);
       if (lease === undefined) return signals.exitCode();
@@ -87,6 +87,8 @@ ${RUN_EXIT.notExecutable} the command cannot be executed; ${RUN_EXIT.notFound} t
           signals.receive = send;
         },
       });
+      const denial = outcome.type === 'lost' ? renewalDenialOf(lease) : undefined;
+      if (denial !== undefined) printFailure(io, false, 'run', denial);
       // A signal lets the user skip the wait for the release.
       await Promise.race([lease.release(), signals.next()]);
       return exitCodeOf(outcome, options.command, io);

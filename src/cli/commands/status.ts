@@ -1,7 +1,9 @@
 import type { GetStatusAnswer, GetStatusCall, MemberView } from '../../base/api.js';
 import { errorMessage } from '../../base/error-message.js';
+import { isDenial } from '../../base/errors.js';
 import { HANDSHAKE_FAILED } from '../../base/handshake.js';
 import type { NodeId } from '../../base/ids.js';
+import { FencepostError } from '../../client/errors.js';
 import type { CallResponse, Cluster } from '../cluster.js';
 import type { CommandSpec } from '../command.js';
 import { CLUSTER_OPTIONS, readEndpoints, withCluster } from '../endpoints.js';
@@ -48,6 +50,8 @@ export async function queryStatus(cluster: Cluster, endpoint: string): Promise<N
   try {
     return { endpoint, answered: await cluster.ask(endpoint, { type: 'getStatus' }) };
   } catch (error) {
+    // A denial concerns the caller, and must not be reported as a node that is down.
+    if (error instanceof FencepostError && isDenial(error.code)) throw error;
     const text = errorMessage(error);
     // Strip the endpoint from the message, since it is printed separately.
     return { endpoint, error: text.startsWith(`${endpoint}: `) ? text.slice(endpoint.length + 2) : text };

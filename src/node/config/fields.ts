@@ -155,6 +155,7 @@ export const FIELDS: { readonly [K in keyof NodeConfig]: Field<NodeConfig[K]> } 
   peerCertFile: optionalFile('PEM file with the certificate that names this node; enables mutual TLS between members'),
   peerKeyFile: optionalFile('PEM file with the private key of peerCertFile'),
   peerCaFile: optionalFile('PEM file with the CAs of the members'),
+  accessFile: optionalFile('JSON file with the roles of clients; everything that it does not allow is denied'),
   insecure: {
     kind: 'boolean',
     schema: boolean,

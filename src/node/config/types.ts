@@ -53,6 +53,8 @@ export interface NodeConfig {
   readonly peerKeyFile: string;
   /** PEM file with the CAs of the members. Default '', none. */
   readonly peerCaFile: string;
+  /** JSON file with the roles of clients, reloaded when it changes. Default '', none: every client may do anything. */
+  readonly accessFile: string;
   /** Allows listening without TLS on addresses that other machines can reach. Default false. */
   readonly insecure: boolean;
   /** Bytes that must be free for new leases to be granted. Default 536 870 912 (512 MiB). */

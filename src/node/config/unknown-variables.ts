@@ -16,6 +16,8 @@ const CLIENT_VARIABLES: Readonly<Record<string, keyof NodeConfig>> = {
   FENCEPOST_CA_FILE: 'clientCaFile',
   FENCEPOST_CERT_FILE: 'clientCertFile',
   FENCEPOST_KEY_FILE: 'clientKeyFile',
+  FENCEPOST_BEARER_TOKEN: 'accessFile',
+  FENCEPOST_BEARER_TOKEN_FILE: 'accessFile',
 };
 
 /** Returns a warning for each ignored variable. It suggests the nearest setting and omits the possibly secret value. */
