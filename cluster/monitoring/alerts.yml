@@ -153,6 +153,14 @@ groups:
         annotations:
           summary: 'The certificate files of the {{ $labels.port }} port of {{ $labels.instance }} are invalid.'
           description: 'Fix the problems that the log lists; a restart would fail.'
+      - alert: FencepostAccessReloadFailing
+        expr: fencepost_access_reload_failing == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The access file of {{ $labels.instance }} is invalid, so the older roles remain in use.'
+          description: 'Fix the problems that the log lists; a restart would fail.'
       - alert: FencepostStateNotCompared
         expr: |
           sum by (namespace, job) (increase(fencepost_state_comparisons_total{result!="skipped"}[1h])) == 0

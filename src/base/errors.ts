@@ -91,7 +91,7 @@ export const ERRORS = {
     outcome: 'not-done',
     retryDelayMs: 500,
     remedy:
-      'The node has not applied the start revision of the watch. Watch from another node. If every node returns this error, the revision belongs to another cluster or incarnation: call List, then watch from its revision.',
+      'The node has not applied the start revision of the watch. Watch from another node. If every node returns this error, the revision belongs to another cluster or incarnation: call List, then watch from its revision. An Acquire gets this error if its seen_revision is above the revision of the leader: retry it, and if the error persists, check the alarms and send only a revision from a response of this cluster.',
   },
   OVERLOADED: {
     code: RESOURCE_EXHAUSTED,

@@ -27,6 +27,7 @@ import { addressesOf, limitsOf, replicaOptions } from './config/replica-options.
 import type { NodeConfig } from './config/types.js';
 import { Connections } from './connections.js';
 import { traced } from './debug-trace.js';
+import { watchDisk } from './disk-watch.js';
 import { createExecutor, type Executor } from './executor.js';
 import type { Log } from './log.js';
 import { addCertificateGauges } from './metrics/certificates.js';
@@ -49,7 +50,6 @@ export type Ending =
 
 /** The time that open calls get to finish when the server closes. */
 const CLOSE_GRACE_MS = 500;
-const DISK_POLL_MS = 1_000;
 
 /**
  * The node that `fencepost start` runs. It binds the ports, bootstraps or opens the data directory, runs the replica
@@ -336,7 +336,7 @@ export class Node {
     this.#calls.attach(this.#monitor.withPeerStatus(dispatch, this.#calls));
     this.#ports.onReplicaStarted(replica, dispatch);
     this.#watches.attach(dispatch);
-    this.#timers.push(ticker.stop, this.#watchDisk(dispatch));
+    this.#timers.push(ticker.stop, watchDisk(this.#config.dataDir, this.#ports, this.#log, dispatch, this.#end));
     const { base } = genesis.history;
     this.#log.audit('started as a cluster member', { cluster, incarnation: genesis.incarnation, base, directory });
   }
@@ -357,30 +357,6 @@ export class Node {
         configured,
         members,
       });
-  }
-
-  #watchDisk(dispatch: (event: Event) => void): () => void {
-    const poll = (): void => {
-      this.#ports.diskFree(this.#config.dataDir).then(
-        (bytes) => {
-          dispatch({ type: 'diskFree', bytes });
-        },
-        (error: unknown) => {
-          // Writes and syncs to a deleted file still succeed, but the data would be gone after a restart.
-          if (error instanceof Error && 'code' in error && error.code === 'ENOENT') {
-            const next = 'to start over, stop all nodes before you delete their directories';
-            this.#end({ type: 'disk', error: new Error(`${this.#config.dataDir} no longer exists; ${next}`) });
-            return;
-          }
-          this.#log.warn('the free space of the data directory cannot be read', { error: errorMessage(error) });
-        },
-      );
-    };
-    poll();
-    const timer = setInterval(poll, DISK_POLL_MS);
-    return () => {
-      clearInterval(timer);
-    };
   }
 
   #close(): void {

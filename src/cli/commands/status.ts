@@ -159,7 +159,10 @@ function show(status: ClusterStatus, leader: NodeId | undefined, io: Io): void {
 function clusterVersionLine(answers: readonly GetStatusAnswer[]): [string, string][] {
   const current = Math.max(0, ...answers.map(({ clusterVersion }) => clusterVersion?.current ?? 0));
   if (current === 0) return [];
-  const allowed = answers.map(({ node, clusterVersion }) => ({ node, max: clusterVersion?.max ?? FIRST_CLUSTER_VERSION }));
+  const allowed = answers.map(({ node, clusterVersion }) => ({
+    node,
+    max: clusterVersion?.max ?? FIRST_CLUSTER_VERSION,
+  }));
   const holding = allowed.filter(({ max }) => max <= current).map(({ node }) => node);
   const heldBack = current < LATEST_CLUSTER_VERSION && holding.length > 0;
   return [['cluster version', heldBack ? `${current}, held back by ${holding.join(', ')}` : String(current)]];

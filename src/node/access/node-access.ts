@@ -18,7 +18,13 @@ export interface NodeAccess {
 export function loadAccess(config: NodeConfig, log: Log): NodeAccess {
   if (config.accessFile === '') {
     warnIfReachable(config, log);
-    return { gate: new Gate(), start: () => () => undefined };
+    return {
+      gate: new Gate(),
+      start(registry) {
+        addMetrics(registry, undefined);
+        return () => undefined;
+      },
+    };
   }
   const file = new AccessFile(config, log);
   return {
@@ -44,7 +50,7 @@ function warnIfReachable({ clientAddress }: NodeConfig, log: Log): void {
   });
 }
 
-function addMetrics(registry: Registry, file: AccessFile): void {
+function addMetrics(registry: Registry, file: AccessFile | undefined): void {
   new Counter({
     name: 'fencepost_access_denials_total',
     help: 'Calls, pipelined operations and streams that this node denied or ended because of its access file.',
@@ -52,7 +58,7 @@ function addMetrics(registry: Registry, file: AccessFile): void {
     registers: [registry],
     collect() {
       this.reset();
-      for (const [reason, count] of Object.entries(file.denials.totals)) this.inc({ reason }, count);
+      for (const [reason, count] of Object.entries(file?.denials.totals ?? {})) this.inc({ reason }, count);
     },
   });
   new Gauge({
@@ -60,7 +66,7 @@ function addMetrics(registry: Registry, file: AccessFile): void {
     help: '1 while the access file is invalid and its older contents remain in use.',
     registers: [registry],
     collect() {
-      this.set(Number(file.reloadFailing));
+      this.set(Number(file?.reloadFailing ?? false));
     },
   });
 }

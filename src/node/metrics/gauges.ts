@@ -62,8 +62,16 @@ export function addGauges(registry: Registry, context: Readonly<Context>, leader
     'Voters in the current configuration, as this node knows it.',
     () => currentConfiguration(context).voters.length,
   );
-  gauge('fencepost_cluster_version', 'The cluster version that this node has applied.', () => context.lease.clusterVersion);
-  gauge('fencepost_max_cluster_version', 'The highest cluster version that this node allows.', () => context.options.maxClusterVersion);
+  gauge(
+    'fencepost_cluster_version',
+    'The cluster version that this node has applied.',
+    () => context.lease.clusterVersion,
+  );
+  gauge(
+    'fencepost_max_cluster_version',
+    'The highest cluster version that this node allows.',
+    () => context.options.maxClusterVersion,
+  );
   gauge(
     'fencepost_alarms',
     'Current alarms of this node; fencepost status shows their texts.',

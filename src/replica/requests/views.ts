@@ -48,6 +48,6 @@ export function belongsToOther(state: State, ref: LeaseRef, owner: string): bool
  */
 export function renewedState(state: State, ref: LeaseRef, owner: string): LeaseState {
   if (!belongsToOther(state, ref, owner)) return leaseState(state, ref);
-  const note = 'the lease belongs to another certificate subject';
+  const note = 'the lease belongs to another certificate subject or token';
   return { type: 'ended', ended: { lease: ref, reason: 'never_granted', by: '', note, currentToken: ref.token } };
 }

@@ -237,7 +237,9 @@ export function readStatus(message: WireGetStatusResponse): PublicResponse & { r
       members: message.members.map(readMember),
       alarms: message.alarms,
       limits: message.limits === null ? undefined : readLimits('limits', message.limits),
-      ...(message.clusterVersion > 0 && { clusterVersion: { current: message.clusterVersion, max: message.maxClusterVersion } }),
+      ...(message.clusterVersion > 0 && {
+        clusterVersion: { current: message.clusterVersion, max: message.maxClusterVersion },
+      }),
       ...(message.peers.length > 0 && { peers: message.peers.map(readPeer) }),
     },
     version: message.version,
