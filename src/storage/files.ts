@@ -1,7 +1,7 @@
 /** File operations outside the database. They form a port, so that tests can simulate a crash between any two. */
 import { writeSync } from 'node:fs';
 import { mkdir, open, readdir, readFile, rename, rm } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 
 /** An open file that is written in place. */
 export interface OpenFile {
@@ -14,7 +14,7 @@ export interface OpenFile {
 
 /** The file system operations that the store uses. */
 export interface Files {
-  /** Creates the directory and its parents. */
+  /** Durably creates the directory and its parents. */
   makeDirectory(path: string): Promise<void>;
   /** Returns the names in a directory, or undefined if it does not exist. */
   list(path: string): Promise<readonly string[] | undefined>;
@@ -34,8 +34,12 @@ export interface Files {
 /** {@link Files} on the real file system. */
 export const nodeFiles: Files = {
   async makeDirectory(path) {
-    const first = await mkdir(path, { recursive: true });
-    if (first !== undefined) await nodeFiles.syncDirectory(dirname(first));
+    const absolute = resolve(path);
+    const first = await mkdir(absolute, { recursive: true });
+    if (first === undefined) return;
+    // A new directory is an entry of its parent. If a power loss removed any of them, all data below would be gone.
+    for (let created = absolute; created.length >= first.length; created = dirname(created))
+      await nodeFiles.syncDirectory(dirname(created));
   },
   list: (path) => readdir(path).catch(undefinedIfMissing),
   read: (path) => readFile(path).catch(undefinedIfMissing),
@@ -93,7 +97,8 @@ export async function replaceFile(files: Files, directory: string, name: string,
   await files.syncDirectory(directory);
 }
 
-function undefinedIfMissing(error: unknown): undefined {
+/** A rejection handler that turns ENOENT into undefined and rethrows any other error. */
+export function undefinedIfMissing(error: unknown): undefined {
   if (error instanceof Error && 'code' in error && error.code === 'ENOENT') return undefined;
   throw error;
 }

@@ -25,3 +25,15 @@ it('a write in place leaves the event loop only while the file is being synced',
   expect(pooled).toHaveBeenCalledTimes(1);
   expect(await readFile(path, 'utf8')).toBe('abc');
 });
+
+it('makeDirectory syncs the parent of every directory that it creates', async () => {
+  const root = await mkdtemp(join(tmpdir(), 'fencepost-files-'));
+  const sync = vi.spyOn(nodeFiles, 'syncDirectory');
+  onTestFinished(async () => {
+    sync.mockRestore();
+    await rm(root, { recursive: true });
+  });
+
+  await nodeFiles.makeDirectory(join(root, 'a/b/c/'));
+  expect(sync.mock.calls.flat().sort()).toEqual([root, join(root, 'a'), join(root, 'a/b')]);
+});
