@@ -47,7 +47,10 @@ export class WriteQueue {
     this.#push({ type: 'stage', chunk });
   }
 
-  /** Reports a disk failure and discards the queued jobs. A failed sync of MARK also arrives here. */
+  /**
+   * Reports a failure and discards the queued jobs. An `AssertionFailed` is a bug, and any other error is a disk
+   * failure. A failed sync of MARK also arrives here.
+   */
   fail(error: unknown): void {
     if (this.#failed) return;
     this.#failed = true;

@@ -1,5 +1,5 @@
 /** Log writes. Queued writes merge into one block, and MARK is lowered before a write removes entries. */
-import { assert, violation } from '../base/assert.js';
+import { assert, AssertionFailed, violation } from '../base/assert.js';
 import { digestHex } from '../base/digest.js';
 import type { Entry, HardState, LogWrite, Position, SnapshotMeta } from '../raft/types.js';
 import type { Operation } from './database.js';
@@ -109,11 +109,11 @@ async function switchTable(disk: DiskState, meta: SnapshotMeta): Promise<readonl
 
 function checkStaged(staging: Staging | undefined, meta: SnapshotMeta): Staging {
   if (staging?.meta.index !== meta.index || staging.meta.term !== meta.term) {
-    throw new Error(`cannot install the snapshot at ${meta.index}; staged index: ${staging?.meta.index ?? 'nothing'}`);
+    throw violation`cannot install the snapshot at ${meta.index}; staged index: ${staging?.meta.index ?? 'nothing'}`;
   }
   const { total, sum } = staging;
   if (total?.count !== sum.count || total.digest !== digestHex(sum.sum)) {
-    throw new Error(
+    throw new AssertionFailed(
       `the staged snapshot at ${meta.index} has ${sum.count} records with sum ${digestHex(sum.sum)}; ` +
         `its sender reported ${total?.count ?? 'an unknown number'} with sum ${total?.digest ?? 'unknown'}`,
     );

@@ -1,5 +1,5 @@
 /** Writes to the state table: local snapshots, staged chunks, and the deletion of unused prefixes. */
-import { assert } from '../base/assert.js';
+import { assert, violation } from '../base/assert.js';
 import type { StateSummary } from '../lease/types.js';
 import type { SnapshotMeta } from '../raft/types.js';
 import type { EncodedRecord, SnapshotWrite, SnapshotChunk } from '../replica/types.js';
@@ -95,7 +95,7 @@ export async function performStage(disk: DiskState, chunk: SnapshotChunk): Promi
   }
   const { staging } = disk;
   if (staging?.term !== chunk.term || staging.request !== chunk.request || staging.nextSequence !== chunk.sequence) {
-    throw new Error(`chunk ${chunk.sequence} of transfer ${chunk.request} does not follow the last staged chunk`);
+    throw violation`chunk ${chunk.sequence} of transfer ${chunk.request} does not follow the last staged chunk`;
   }
   const keyOf = tableKeys(staging.prefix);
   const operations = (chunk.encoded ?? chunk.records.map(encodeStateRecord)).map(({ key, value }): Operation => {
