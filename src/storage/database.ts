@@ -3,7 +3,7 @@ import { errorMessage } from '../base/error-message.js';
 import { CorruptBytes } from '../wire/codec/corrupt.js';
 import type { Files } from './files.js';
 import type { KeyRange } from './format/keys.js';
-import { DirectoryRefused, CHECK_DISK, REPLACE_MEMBER } from './refused.js';
+import { adviceFor, DirectoryRefused, CHECK_DISK, REPLACE_MEMBER } from './refused.js';
 
 /** One operation of a batch. */
 export type Operation =
@@ -74,7 +74,7 @@ export async function withDirectoryErrors<T>(file: string, read: () => Promise<T
   } catch (error) {
     if (isLevelError(error)) throw wrapLevelError(file, error);
     if (!(error instanceof CorruptBytes)) throw error;
-    throw new DirectoryRefused(file, error.message, REPLACE_MEMBER, { cause: error });
+    throw new DirectoryRefused(file, error.message, adviceFor(error), { cause: error });
   }
 }
 

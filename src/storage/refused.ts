@@ -1,3 +1,6 @@
+import type { CorruptBytes } from '../wire/codec/corrupt.js';
+import { NewerFormat } from '../wire/codec/newer-format.js';
+
 /**
  * Thrown for a data directory that must not be used. The node repairs and deletes nothing; it exits and leaves the
  * decision to an operator. The message names the file, the problem and the next step.
@@ -6,16 +9,30 @@ export class DirectoryRefused extends Error {
   override readonly name = 'DirectoryRefused';
   /** The path of the offending file or directory. */
   readonly file: string;
+  readonly problem: string;
+  /** The next step for the operator. */
+  readonly next: string;
 
   constructor(file: string, problem: string, next: string, options?: ErrorOptions) {
     super(`${file}: ${problem}. ${next}`, options);
     this.file = file;
+    this.problem = problem;
+    this.next = next;
   }
 }
 
 /** Advice for a damaged directory, whose votes and log can no longer be trusted. */
 export const REPLACE_MEMBER =
   'Do not start this member from this directory again; keep the directory for diagnosis. The cluster stays available while the other members are a majority. Start this node with an empty directory, then run "fencepost member replace" with its node id against any running member (see docs/operations/membership.md)';
+
+/** Advice for data that a newer version wrote. */
+export const START_NEWER_VERSION =
+  'A newer version of Fencepost wrote this data; it is not damaged. Keep the directory, and start the node with that version or a later one';
+
+/** Returns the advice for unreadable bytes: `ifDamaged`, unless they only have a newer format. */
+export function adviceFor(error: CorruptBytes, ifDamaged = REPLACE_MEMBER): string {
+  return error instanceof NewerFormat ? START_NEWER_VERSION : ifDamaged;
+}
 
 /** Advice for a directory that belongs to another node or cluster. */
 export const WRONG_DIRECTORY = 'Correct the data directory, the node id or the cluster name in the configuration';

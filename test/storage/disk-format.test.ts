@@ -96,7 +96,7 @@ describe('the on-disk format', () => {
 
   it('rejects a newer format version and names it', () => {
     expect(() => decodeHardState(nextFormat(encodeHardState(hard)))).toThrow(
-      'has format 2; this version of Fencepost reads format 1',
+      'has format 2, but this version reads up to 1; start a newer version',
     );
     const block = Buffer.from(encodeBlock(1, 0, []).value);
     block.writeUInt8(2, 0);

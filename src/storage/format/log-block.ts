@@ -12,6 +12,7 @@
 import { crc32c } from '../../base/digest.js';
 import type { Entry, EntryKind } from '../../raft/types.js';
 import { CorruptBytes } from '../../wire/codec/corrupt.js';
+import { checkFormatVersion } from '../../wire/codec/newer-format.js';
 import { decodeConfiguration } from '../../wire/record/configuration.js';
 import { getUint64, pooledBytes, setUint64, viewOf } from './sealed.js';
 
@@ -85,10 +86,7 @@ export function decodeBlock(bytes: Uint8Array, what: string): DecodedBlock {
   if (at !== end || view.getUint32(end) !== crc32c(bytes.subarray(0, HEADER_BYTES), chain)) {
     throw new CorruptBytes(what, 'the checksum is wrong');
   }
-  const format = view.getUint8(0);
-  if (format !== FORMAT) {
-    throw new CorruptBytes(what, `has format ${format}; this version of Fencepost reads format ${FORMAT}`);
-  }
+  checkFormatVersion(what, view.getUint8(0), FORMAT);
   const first = getUint64(view, 1, what);
   return {
     first,

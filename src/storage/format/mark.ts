@@ -5,6 +5,7 @@
  */
 import type { Member } from '../../raft/types.js';
 import { CorruptBytes } from '../../wire/codec/corrupt.js';
+import { NewerFormat } from '../../wire/codec/newer-format.js';
 import { readVote, writeVote } from './records.js';
 import { pooledBytes, RecordReader, RecordWriter, viewOf } from './sealed.js';
 
@@ -66,7 +67,8 @@ function decodeSlot(slot: Uint8Array): NumberedMark | undefined {
     reader.end();
     return { counter, write, term, vote, index, indexTerm, chain };
   } catch (error) {
-    if (error instanceof CorruptBytes) return undefined;
+    // A slot in a newer format is not torn. The other slot may be older, so it cannot stand in.
+    if (error instanceof CorruptBytes && !(error instanceof NewerFormat)) return undefined;
     throw error;
   }
 }

@@ -5,6 +5,7 @@
 import { crc32c } from '../../base/digest.js';
 import { encodeUtf8 } from '../../base/utf8.js';
 import { CorruptBytes } from '../../wire/codec/corrupt.js';
+import { checkFormatVersion } from '../../wire/codec/newer-format.js';
 
 const TWO_32 = 2 ** 32;
 const CHECKSUM_BYTES = 4;
@@ -129,9 +130,7 @@ export class RecordReader {
     }
     const [foundKind, foundFormat] = [this.uint8(), this.uint8()];
     if (foundKind !== kind) throw new CorruptBytes(what, `is a record of kind ${foundKind}, not ${kind}`);
-    if (foundFormat !== format) {
-      throw new CorruptBytes(what, `has format ${foundFormat}; this version of Fencepost reads format ${format}`);
-    }
+    checkFormatVersion(what, foundFormat, format);
   }
 
   /** One byte. */
