@@ -1,24 +1,23 @@
 /**
  * Bootstrap starts a new incarnation before any election, and gives the Genesis record to members that are added later.
  *
- * All initial members, each with an empty directory, exchange their identities. The member with the smallest node id
- * creates the Genesis record, stores it and offers it to the others. A directory accepts only one record, ever. The
- * record is not a log entry, so successive leaders cannot race to propose different token bases.
+ * All initial members, each with an empty directory or the same restored backup, exchange their identities. The member
+ * with the smallest node id creates the Genesis record, stores it and offers it to the others. A directory accepts only
+ * one record, ever. The record is not a log entry, so successive leaders cannot race to propose different token bases.
  *
  * This state machine runs beside the replica and also turns events into effects. It runs for the life of the process,
  * because every member keeps offering the record to listed directories that lack it. See `docs/internals/leases.md`.
  */
 import { assert } from '../base/assert.js';
-import { digestBytes, digestHex } from '../base/digest.js';
-import type { BootId, DirectoryId, Incarnation, NodeId } from '../base/ids.js';
-import { MAX_BOOTSTRAP_CLOCK_SPREAD_MS } from '../base/limits.js';
-import type { Revision } from '../base/revision.js';
-import { encodeUtf8 } from '../base/utf8.js';
-import type { StateLimits } from '../lease/types.js';
+import type { DirectoryId, Incarnation, NodeId } from '../base/ids.js';
 import { sameMember } from '../raft/member.js';
 import type { Member, MemberAddress } from '../raft/types.js';
 import type { FormRequest, FormResponse, Genesis, ListedMember, Time } from '../replica/types.js';
-import { clockProblem, clocksApart, waitingForPeers, notAddedYet, notAdmitted } from './messages.js';
+import { decideGenesis, disagreement, termsOf } from './agreement.js';
+import { notAddedYet, notAdmitted, oldClusterAlive, restoredWithoutForm, waitingForPeers } from './messages.js';
+import type { BootstrapOptions } from './options.js';
+
+export type { BootstrapOptions };
 
 /** The newest format of frames and records that this release supports. */
 export const FORMAT = 1;
@@ -28,27 +27,6 @@ const REQUEST_INTERVAL_MS = 200;
 const EXIT_DELAY_MS = 1_000;
 /** A waiting node repeats its log line this often. */
 const LOG_INTERVAL_MS = 10_000;
-
-/** The settings of one process start. */
-export interface BootstrapOptions {
-  readonly self: Member;
-  readonly boot: BootId;
-  readonly cluster: string;
-  readonly members: readonly MemberAddress[];
-  /**
-   * Whether `--form` allows this start to create an incarnation. Without it an empty directory waits to be added.
-   * Otherwise members that lost their disks could silently start a second cluster beside the surviving members.
-   */
-  readonly form: boolean;
-  /** An operator's lower bound for tokens: the first revision must exceed it. */
-  readonly floor: Revision | undefined;
-  readonly holdMs: number;
-  readonly limits: StateLimits;
-  /** A random id, used only if this member creates the Genesis record. */
-  readonly incarnation: Incarnation;
-  /** The record that the directory already holds, if any. */
-  readonly genesis: Genesis | undefined;
-}
 
 /** The inputs of the state machine. */
 export type BootstrapEvent =
@@ -96,6 +74,8 @@ interface Peer {
 interface Machine {
   readonly options: BootstrapOptions;
   peers: readonly Peer[];
+  /** The other addresses of the restored backup's cluster. They are asked only whether that cluster still runs. */
+  readonly former: readonly Peer[];
   /** The members to which this node offers its record. */
   listed: readonly Member[];
   /** A request from a member of an existing cluster with the same name, which this node's settings do not list. */
@@ -118,6 +98,7 @@ export function createBootstrap(options: BootstrapOptions): Bootstrap {
   const machine: Machine = {
     options,
     peers: peersAt(options, options.members),
+    former: formerPeers(options),
     listed: genesis?.members ?? [],
     unlistedMember: undefined,
     state: genesis === undefined ? { type: 'seeking' } : { type: 'member', genesis },
@@ -144,7 +125,22 @@ function peersAt({ self }: BootstrapOptions, members: readonly MemberAddress[]):
   const addresses = new Map(members.map(({ node, peerAddress }) => [node, { node, peerAddress }]));
   return [...addresses.values()]
     .filter(({ node, peerAddress }) => node !== self.node && peerAddress !== '')
-    .map((address) => ({ address, response: undefined, tried: false, asking: false, askedAt: -Infinity }));
+    .map(newPeer);
+}
+
+function formerPeers({ restored, members }: BootstrapOptions): Peer[] {
+  return (restored?.formerMembers ?? [])
+    .filter(({ peerAddress }) => !members.some((member) => member.peerAddress === peerAddress))
+    .map(newPeer);
+}
+
+function newPeer(address: MemberAddress): Peer {
+  return { address, response: undefined, tried: false, asking: false, askedAt: -Infinity };
+}
+
+/** Returns the nodes that this node asks now. */
+function askedPeers({ state, peers, former }: Machine): readonly Peer[] {
+  return state.type === 'seeking' ? [...peers, ...former] : peers;
 }
 
 function handleEvent(machine: Machine, event: BootstrapEvent): void {
@@ -181,7 +177,7 @@ function handleEvent(machine: Machine, event: BootstrapEvent): void {
 
 function onResponse(machine: Machine, { node, peerAddress }: MemberAddress, response: FormResponse | undefined): void {
   // A response from a node's previous address is ignored.
-  const peer = machine.peers.find(({ address }) => address.node === node && address.peerAddress === peerAddress);
+  const peer = askedPeers(machine).find(({ address }) => address.node === node && address.peerAddress === peerAddress);
   if (peer === undefined) return;
   peer.asking = false;
   peer.tried = true;
@@ -197,7 +193,7 @@ function tick(machine: Machine): void {
     }
     return;
   }
-  for (const peer of machine.peers) {
+  for (const peer of askedPeers(machine)) {
     if (peer.asking || time.nowMs - peer.askedAt < REQUEST_INTERVAL_MS) continue;
     // A member stops asking a peer once that peer is known to hold a record.
     if (state.type === 'member' && peer.response?.genesis !== undefined) continue;
@@ -224,8 +220,11 @@ function onRequest(machine: Machine, id: number, request: FormRequest): void {
   else respond(machine, id, request);
 }
 
-function respond(machine: Machine, id: number, { hello }: FormRequest): void {
-  const bootstrapping = machine.state.type === 'seeking' && machine.options.form && holderOf(machine) === undefined;
+function respond(machine: Machine, id: number, { hello, stateDigest }: FormRequest): void {
+  const { state, options, former } = machine;
+  // A version without restores ignores this node's digest. Only this flag keeps it from creating an empty cluster.
+  const agrees = stateDigest === ownDigest(machine) && former.every(({ tried }) => tried);
+  const bootstrapping = state.type === 'seeking' && options.form && agrees && holderOf(machine) === undefined;
   machine.out.push({
     type: 'respond',
     id,
@@ -247,38 +246,33 @@ function ownRequest(machine: Machine, node: NodeId, directory: DirectoryId | und
       boot: options.boot,
       format: FORMAT,
     },
-    initialMembersDigest: membersDigest(options.members),
-    unixUs: Math.floor(time.unixMs * 1_000),
-    stateDigest: '',
+    ...termsOf(options, time),
     genesis,
     listedDirectory: listed.find((each) => each === directory) ?? listed[0] ?? '',
   };
 }
 
-/** Digests the initial members' node ids, which must be the same on all of them. Addresses may differ. */
-function membersDigest(members: readonly MemberAddress[]): string {
-  const names = members.map(({ node }) => node).sort((left, right) => (left < right ? -1 : 1));
-  return digestHex(digestBytes(encodeUtf8(names.join('\n'))));
+function ownDigest({ options }: Machine): string {
+  return options.restored?.digest ?? '';
 }
 
 /**
- * Whether this directory may accept an offered record. An initial member may, unless it knows of another incarnation
- * with the same cluster name. Any other directory must be listed in the sender's configuration, which happens when an
- * operator adds or replaces a member. Such a directory joins as a new member that has never voted. It can never act as
- * the lost directory, whose votes and log it does not have.
+ * Whether this directory may accept an offered record. An initial member may if it holds the state that the record
+ * names, unless it knows of another incarnation with the same cluster name. Any other directory must be listed in the
+ * sender's configuration, which happens when an operator adds or replaces a member. Such a directory joins as a new
+ * member that has never voted. It can never act as the lost directory, whose votes and log it does not have.
  */
 function mayAccept(machine: Machine, genesis: Genesis, { listedDirectory }: FormRequest): boolean {
   const { self, cluster } = machine.options;
   if (genesis.cluster !== cluster) return false;
   if (!genesis.members.some((each) => sameMember(each, self))) return listedDirectory === self.directory;
-  return holderOf(machine, genesis.incarnation) === undefined;
+  return genesis.stateDigest === ownDigest(machine) && holderOf(machine, genesis.incarnation) === undefined;
 }
 
 /** Finds a member of an incarnation of this cluster other than `except`. Such a member blocks a new bootstrap. */
 function holderOf(machine: Machine, except?: Incarnation): FormRequest | undefined {
-  const known =
-    machine.unlistedMember === undefined ? responsesOf(machine) : [...responsesOf(machine), machine.unlistedMember];
-  return known.find((each) => isHolder(machine, each) && each.hello.incarnation !== except);
+  const known = [...askedPeers(machine).map(({ response }) => response), machine.unlistedMember];
+  return known.find((each) => each !== undefined && isHolder(machine, each) && each.hello.incarnation !== except);
 }
 
 function isHolder({ options }: Machine, { hello }: FormRequest): boolean {
@@ -303,7 +297,7 @@ function failBootstrap(machine: Machine, message: string): void {
 function evaluateResponses(machine: Machine): void {
   const { options, peers } = machine;
   // The meaning of one response may depend on the others (how many hold a record), so every peer is tried first.
-  if (!peers.every(({ tried }) => tried)) return;
+  if (!askedPeers(machine).every(({ tried }) => tried)) return;
   const responses = responsesOf(machine);
   const offer = responses.find((each) => each.genesis !== undefined && mayAccept(machine, each.genesis, each));
   if (offer?.genesis !== undefined) {
@@ -323,49 +317,24 @@ function evaluateResponses(machine: Machine): void {
 
 /** Returns the reason why a peer's response makes bootstrap impossible, or undefined if there is none. */
 function responseProblem(machine: Machine, response: FormResponse): string | undefined {
-  const { options } = machine;
+  const { options, time } = machine;
   const { hello } = response;
   if (hello.cluster !== options.cluster) {
     return `${hello.node} belongs to cluster "${hello.cluster}", but this node belongs to "${options.cluster}": correct "cluster" or "members" in the configuration`;
   }
   // The remaining checks apply only to members that create an incarnation together.
-  if (!options.form || holderOf(machine) !== undefined) return undefined;
-  if (response.initialMembersDigest !== membersDigest(options.members)) {
-    return `${hello.node} was started with a different list of members than this node: give all nodes the same "members"`;
-  }
-  const apartMs = Math.abs(response.unixUs / 1_000 - machine.time.unixMs);
-  return apartMs > MAX_BOOTSTRAP_CLOCK_SPREAD_MS ? clocksApart(`${hello.node} and this node`, apartMs) : undefined;
+  return options.form && holderOf(machine) === undefined ? disagreement(options, time, response) : undefined;
 }
 
-/** Creates the Genesis record, once all initial members have responded, are empty and agree. */
+/** Creates the Genesis record, once all initial members have responded, hold no record and agree. */
 function createGenesis(machine: Machine, responses: readonly FormResponse[]): void {
-  const { options, time } = machine;
-  const clocks = [Math.floor(time.unixMs * 1_000), ...responses.map(({ unixUs }) => unixUs)];
-  const clock = Math.max(...clocks);
-  // Each peer's clock was compared only with this node's clock. Two peers may be further apart.
-  const apartMs = (clock - Math.min(...clocks)) / 1_000;
-  const problem =
-    apartMs > MAX_BOOTSTRAP_CLOCK_SPREAD_MS ? clocksApart('two members', apartMs) : clockProblem(clock, options.floor);
-  if (problem !== undefined) {
-    failBootstrap(machine, problem);
+  const { genesis, message } = decideGenesis(machine.options, machine.time, responses);
+  if (genesis === undefined) {
+    failBootstrap(machine, message);
     return;
   }
-  const members = [options.self, ...responses.map(({ hello: { node, directory } }) => ({ node, directory }))];
-  const base = Math.max(clock, options.floor ?? 0) as Revision;
-  machine.out.push({
-    type: 'log',
-    message: `a new incarnation of cluster "${options.cluster}" begins at revision ${base}, decided by ${base === clock ? 'the clock' : 'the floor'}`,
-  });
-  store(machine, {
-    incarnation: options.incarnation,
-    cluster: options.cluster,
-    history: { base, start: 0 },
-    startTerm: 0,
-    holdMs: options.holdMs,
-    limits: options.limits,
-    members: members.sort((left, right) => (left.node < right.node ? -1 : 1)),
-    stateDigest: '',
-  });
+  machine.out.push({ type: 'log', message });
+  store(machine, genesis);
 }
 
 /** Logs the reason for waiting whenever it changes, and repeats it periodically. */
@@ -379,10 +348,14 @@ function logWaitReason(machine: Machine): void {
 
 function waitReason(machine: Machine): string {
   const { options, peers } = machine;
-  if (!peers.every(({ tried }) => tried)) return '';
+  if (!askedPeers(machine).every(({ tried }) => tried)) return '';
   const holder = holderOf(machine);
-  if (holder !== undefined) return notAdmitted(options, holder, responsesOf(machine));
-  if (!options.form) return notAddedYet(options);
+  if (holder !== undefined) {
+    // If the running cluster was restored from the same backup, this directory is only late, like a wiped one.
+    const isOld = options.restored !== undefined && holder.genesis?.stateDigest !== options.restored.digest;
+    return isOld ? oldClusterAlive(holder) : notAdmitted(options, holder, responsesOf(machine));
+  }
+  if (!options.form) return options.restored === undefined ? notAddedYet(options) : restoredWithoutForm();
   return waitingForPeers(
     peers.filter(({ response }) => response === undefined).map(({ address }) => address.node),
     peers.filter(({ response }) => response?.bootstrapping === false).map(({ address }) => address.node),

@@ -8,7 +8,8 @@ import {
 } from '../base/limits.js';
 import type { Revision } from '../base/revision.js';
 import type { Member, MemberAddress } from '../raft/types.js';
-import type { FormRequest } from '../replica/types.js';
+import type { FormRequest, Genesis } from '../replica/types.js';
+import type { RestoredStart } from './options.js';
 
 /** The settings of the waiting node. */
 export interface WaitingNode {
@@ -42,6 +43,50 @@ export function clockProblem(clockUs: number, floor: Revision | undefined): stri
 }
 
 /**
+ * Rejects a clock and floor that cannot be above all tokens of a backup's cluster. The backup's revision is only a
+ * check and never becomes the base, because the backup knows nothing about the tokens that were issued after it.
+ */
+export function restoreProblem(
+  clockUs: number,
+  floor: Revision | undefined,
+  { revision, latestUnixMs }: Pick<RestoredStart, 'revision' | 'latestUnixMs'>,
+): string | undefined {
+  const next =
+    'Correct the clock, or give --floor with the highest token that the old cluster may have issued. ' +
+    `The floor must exceed ${revision} and the floor that "fencepost fence doctor" prints for each resource`;
+  if (Math.max(clockUs, floor ?? 0) <= revision) {
+    const given = floor === undefined ? 'no floor was given' : `neither is the floor ${floor}`;
+    return `the clock ${clockUs} is not above revision ${revision} of the backup, and ${given}, so tokens would be issued again. ${next}`;
+  }
+  const behindMs = latestUnixMs - clockUs / 1_000;
+  if (behindMs <= MAX_BOOTSTRAP_CLOCK_SPREAD_MS || (floor ?? 0) > revision) return undefined;
+  return `the clock is ${Math.round(behindMs / 1_000)} s behind the time of the backup, so tokens may be issued again. ${next}`;
+}
+
+/** Reports a peer whose initial state differs from this node's. A digest is '' for an empty state. */
+export function statesDiffer(peer: NodeId, peerDigest: string, ownDigest: string): string {
+  const state = (digest: string): string =>
+    digest === '' ? 'an empty data directory' : `the restored state ${digest.slice(0, 16)}`;
+  return (
+    `${peer} starts from ${state(peerDigest)}, but this node starts from ${state(ownDigest)}: ` +
+    'stop all members, empty their data directories, restore the same backup file into each, and start all with this version'
+  );
+}
+
+/** Explains the wait of a restored node that has found a member of a running cluster with its name. */
+export function oldClusterAlive({ hello: { node, cluster, incarnation } }: FormRequest): string {
+  return (
+    `this node holds a restored backup, but ${node} still runs cluster "${cluster}" (incarnation ${incarnation}), and two clusters would grant the same domains. ` +
+    'Stop every member of that cluster for good. Restart this node if it then keeps waiting'
+  );
+}
+
+/** Explains the wait of a restored node that was started without `--form`. */
+export function restoredWithoutForm(): string {
+  return 'the data directory holds a restored backup, but this node was started without --form: start all members with --form';
+}
+
+/**
  * Explains why an empty directory cannot join the existing cluster of which `holder` is a member. `responses` has the
  * latest response of each peer.
  */
@@ -55,7 +100,7 @@ export function notAdmitted(waiting: WaitingNode, holder: FormRequest, responses
     return `cluster "${cluster}" already exists (incarnation ${incarnation}) and has no member ${self.node}. This node waits to be added: run "${addCommand(waiting)}" against any running member. To bootstrap a separate cluster, use another cluster name`;
   }
   const what = `cluster "${cluster}" lists ${self.node} with data directory ${directory}, but this directory is ${self.directory}: the disk was wiped or replaced, or this is another node's directory`;
-  const few = genesis === undefined ? undefined : fewHolders(genesis.members, incarnation, responses);
+  const few = genesis === undefined ? undefined : fewHolders(genesis, incarnation, responses);
   if (few !== undefined) return `${what}. ${few}`;
   return (
     `${what}. A wiped member has lost its votes and cannot rejoin as the same member. The other members continue without it. ` +
@@ -81,16 +126,17 @@ function addCommand({ self, members }: WaitingNode): string {
  * so only then may the advice include emptying all directories.
  */
 function fewHolders(
-  members: readonly Member[],
+  { members, stateDigest }: Genesis,
   incarnation: Incarnation | '',
   responses: readonly FormRequest[],
 ): string | undefined {
   const holders = responses.filter(({ hello }) => hello.incarnation === incarnation).length;
   const majority = Math.floor(members.length / 2) + 1;
   if (responses.length < members.length - 1 || holders >= majority) return undefined;
+  const restore = stateDigest === '' ? '' : ', restore the backup into each,';
   return (
     `Only ${holders} of ${members.length} members hold its bootstrap record. If the others never did, bootstrap was interrupted and nothing was granted: ` +
-    'empty the data directories of all members and bootstrap again. If they lost it, leases may still be live: put the old disks back, or bootstrap again with --hold-ms'
+    `empty the data directories of all members${restore} and bootstrap again. If they lost it, leases may still be live: put the old disks back, or bootstrap again with --hold-ms`
   );
 }
 

@@ -11,6 +11,7 @@ import {
   nodeId,
   part,
   positive,
+  revision,
   text,
   wellFormed,
 } from '../codec/fields.js';
@@ -90,10 +91,13 @@ function requestFields(request: FormRequest): Fields {
     stateDigest: wellFormed(request.stateDigest, 'stateDigest'),
     genesis: request.genesis === undefined ? undefined : genesisFields(request.genesis),
     listedDirectoryId: request.listedDirectory,
+    ...(request.floor !== undefined && { floor: uint64(request.floor, 'floor') }),
+    ...(request.holdMs !== undefined && { holdMs: uint64(request.holdMs, 'holdMs') }),
   };
 }
 
 function readRequest(fields: Fields, what: string): FormRequest {
+  const [floor, holdMs] = [revision(fields, 'floor', what), integer(fields, 'holdMs', what)];
   return {
     hello: readHello(part(fields, 'hello', what)),
     initialMembersDigest: text(fields, 'initialMembersDigest', what),
@@ -102,5 +106,7 @@ function readRequest(fields: Fields, what: string): FormRequest {
     genesis: has(fields, 'genesis') ? readGenesis(part(fields, 'genesis', what)) : undefined,
     listedDirectory:
       text(fields, 'listedDirectoryId', what) === '' ? '' : directoryId(fields, 'listedDirectoryId', what),
+    ...(floor > 0 && { floor }),
+    ...(holdMs > 0 && { holdMs }),
   };
 }

@@ -33,7 +33,7 @@ export const BOOTSTRAP_MUTANTS: readonly Mutant[] = [
   {
     name: 'base-from-one-clock',
     area: 'forming',
-    file: 'src/bootstrap/machine.ts',
+    file: 'src/bootstrap/agreement.ts',
     text: 'const clock = Math.max(...clocks);',
     replacement: 'const clock = clocks[0] ?? 0;',
     rule: 'The token base is the highest wall clock among the initial members.',
@@ -42,18 +42,18 @@ export const BOOTSTRAP_MUTANTS: readonly Mutant[] = [
   {
     name: 'base-not-from-the-clock',
     area: 'forming',
-    file: 'src/bootstrap/machine.ts',
-    text: 'const base = Math.max(clock, options.floor ?? 0) as Revision;',
-    replacement: 'const base = Math.max(1_000, options.floor ?? 0) as Revision;',
+    file: 'src/bootstrap/agreement.ts',
+    text: 'const base = Math.max(clock, floor ?? 0) as Revision;',
+    replacement: 'const base = Math.max(1_000, floor ?? 0) as Revision;',
     rule: 'A new incarnation issues higher tokens than the previous one did.',
     source: 'scenario L10; docs/guarantees.md',
   },
   {
     name: 'clocks-apart-accepted',
     area: 'forming',
-    file: 'src/bootstrap/machine.ts',
-    text: "apartMs > MAX_BOOTSTRAP_CLOCK_SPREAD_MS ? clocksApart('two members', apartMs) : clockProblem(clock, options.floor);",
-    replacement: "apartMs < 0 ? clocksApart('two members', apartMs) : clockProblem(clock, options.floor);",
+    file: 'src/bootstrap/agreement.ts',
+    text: "apartMs > MAX_BOOTSTRAP_CLOCK_SPREAD_MS ? clocksApart('two members', apartMs)",
+    replacement: "apartMs < 0 ? clocksApart('two members', apartMs)",
     rule: 'A bootstrap fails if the wall clocks of two members are too far apart.',
     source: 'docs/internals/leases.md',
     code: 'FORM',
@@ -80,7 +80,7 @@ export const BOOTSTRAP_MUTANTS: readonly Mutant[] = [
     name: 'identity-before-the-mark',
     area: 'forming',
     file: 'src/storage/initialize.ts',
-    text: `  const compactionPoint = initialCompactionPoint(genesis);
+    text: `  const compactionPoint = initialCompactionPoint(genesis, first);
   await createMark(`,
     replacement: `  await replaceFile(
     files,
@@ -88,7 +88,7 @@ export const BOOTSTRAP_MUTANTS: readonly Mutant[] = [
     IDENTITY_FILE,
     encodeIdentity({ type: 'member', cluster, node, directory, incarnation }),
   );
-  const compactionPoint = initialCompactionPoint(genesis);
+  const compactionPoint = initialCompactionPoint(genesis, first);
   await createMark(`,
     rule: 'The IDENTITY file is updated last, so a partly initialised directory still counts as new.',
     source: 'docs/internals/storage.md',
