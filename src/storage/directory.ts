@@ -5,7 +5,15 @@ import { CorruptBytes } from '../wire/codec/corrupt.js';
 import { nodeFiles, replaceFile, type Files } from './files.js';
 import { decodeIdentity, encodeIdentity, type Identity } from './format/identity.js';
 import { nodeStorage, type StoragePorts } from './ports.js';
-import { DirectoryRefused, REPLACE_MEMBER, WRONG_DIRECTORY } from './refused.js';
+import { adviceFor, DirectoryRefused, REPLACE_MEMBER, WRONG_DIRECTORY } from './refused.js';
+import {
+  readRestore,
+  RESTORE_AGAIN,
+  RESTORE_FILE,
+  restoreInfo,
+  UNFINISHED_RESTORE_FILE,
+  type RestoreInfo,
+} from './restore.js';
 
 /** Name of the identity file in a data directory. */
 export const IDENTITY_FILE = 'IDENTITY';
@@ -23,21 +31,21 @@ export interface ExpectedOwner {
 /** The identity of a directory that holds a member's votes and log. */
 export type MemberIdentity = Extract<Identity, { readonly type: 'member' }>;
 
-/** The lifecycle state of a data directory. */
+/** The lifecycle state of a data directory. `restored` is set if a backup was restored into it. */
 export type DirectoryState =
-  /** The directory is empty or does not exist. */
-  | { readonly type: 'empty' }
+  /** No node has started on the directory, which may not even exist. */
+  | { readonly type: 'empty'; readonly restored?: RestoreInfo }
   /** The directory has an id, but no votes or entries. It may bootstrap or join a cluster, and is safe to delete. */
-  | { readonly type: 'new'; readonly directory: DirectoryId }
+  | { readonly type: 'new'; readonly directory: DirectoryId; readonly restored?: RestoreInfo }
   /** The directory holds a member's data. */
-  | { readonly type: 'member'; readonly identity: MemberIdentity };
+  | { readonly type: 'member'; readonly identity: MemberIdentity; readonly restored?: undefined };
 
 /** Names that an empty directory may contain: the file system's own, and an IDENTITY that a crash left half written. */
 const IGNORED_NAMES = new Set(['lost+found', `${IDENTITY_FILE}.tmp`]);
 
 /**
  * Returns the directory's state. Throws {@link DirectoryRefused} if it belongs to another node or cluster, if it is not
- * a data directory, or if a member's database or MARK is missing.
+ * a data directory, if a member's database or MARK is missing, or if a restore into it did not finish.
  */
 export async function inspectDirectory(
   path: string,
@@ -46,16 +54,27 @@ export async function inspectDirectory(
 ): Promise<DirectoryState> {
   const names = ((await files.list(path)) ?? []).filter((name) => !IGNORED_NAMES.has(name));
   if (names.length === 0) return { type: 'empty' };
+  if (names.includes(UNFINISHED_RESTORE_FILE))
+    throw new DirectoryRefused(path, 'holds a restore that did not finish', RESTORE_AGAIN);
+  if (names.length === 1 && names[0] === RESTORE_FILE)
+    return { type: 'empty', restored: await inspectRestore(path, expected, files) };
   const identity = await readIdentity(path, names, files);
   checkOwner(path, identity, expected);
-  if (identity.type === 'new') return { type: 'new', directory: identity.directory };
+  if (identity.type !== 'member') {
+    const { type, directory } = identity;
+    if (type === 'restored') return { type: 'new', directory, restored: await inspectRestore(path, expected, files) };
+    // The peers may know this directory id as that of an empty directory.
+    if (names.includes(RESTORE_FILE))
+      throw new DirectoryRefused(path, 'was restored while a node was starting on it', RESTORE_AGAIN);
+    return { type, directory };
+  }
   await checkMemberFiles(path, names, files);
   return { type: 'member', identity };
 }
 
 /**
- * Writes the IDENTITY of an empty directory as `new` and returns its id. A directory that is already `new` keeps its
- * id. Throws {@link DirectoryRefused} for any other directory.
+ * Writes the IDENTITY of an empty directory as `new` or `restored`, and returns its id. A directory that is already
+ * `new` keeps its id. Throws {@link DirectoryRefused} for any other directory.
  */
 export async function prepareDirectory(
   path: string,
@@ -77,10 +96,30 @@ export async function prepareDirectory(
     case 'empty': {
       const directory = newDirectoryId();
       await files.makeDirectory(path);
-      await replaceFile(files, path, IDENTITY_FILE, encodeIdentity({ type: 'new', ...expected, directory }));
+      const type = found.restored === undefined ? 'new' : 'restored';
+      await replaceFile(files, path, IDENTITY_FILE, encodeIdentity({ type, ...expected, directory }));
       return directory;
     }
   }
+}
+
+/** Returns the cluster and node that own a directory. Throws {@link DirectoryRefused} if it has no valid IDENTITY. */
+export async function ownerOf(path: string, files: Files): Promise<ExpectedOwner> {
+  const names = (await files.list(path)) ?? [];
+  if (![IDENTITY_FILE, DATABASE, MARK_FILE].some((name) => names.includes(name)))
+    throw new DirectoryRefused(path, 'holds no member', 'Give the data directory of a member');
+  const { cluster, node } = await readIdentity(path, names, files);
+  return { cluster, node };
+}
+
+async function inspectRestore(path: string, { cluster }: ExpectedOwner, files: Files): Promise<RestoreInfo> {
+  const restored = restoreInfo(await readRestore(path, files));
+  if (restored.cluster === cluster) return restored;
+  throw new DirectoryRefused(
+    join(path, RESTORE_FILE),
+    `holds a backup of cluster "${restored.cluster}", and this node is configured for cluster "${cluster}"`,
+    'Guards accept only tokens of the cluster name that they know. Correct the name, or restore another backup',
+  );
 }
 
 async function readIdentity(path: string, names: readonly string[], files: Files): Promise<Identity> {
@@ -100,7 +139,7 @@ async function readIdentity(path: string, names: readonly string[], files: Files
     return decodeIdentity(bytes);
   } catch (error) {
     if (!(error instanceof CorruptBytes)) throw error;
-    throw new DirectoryRefused(file, error.message, REPLACE_MEMBER, { cause: error });
+    throw new DirectoryRefused(file, error.message, adviceFor(error), { cause: error });
   }
 }
 

@@ -1,23 +1,25 @@
 /**
- * Turns a `new` directory into a member's directory. It writes the database (Genesis and an empty table), then MARK,
+ * Turns a `new` directory into a member's directory. It writes the database (Genesis and the first table), then MARK,
  * then IDENTITY. The directory stays `new` until IDENTITY is renamed into place. After a crash before that point, the
  * next attempt discards the partial files, which hold no votes or entries.
  */
 import { join } from 'node:path';
-import { ZERO_DIGEST } from '../base/digest.js';
-import { ZERO_REVISION } from '../base/revision.js';
 import type { Member } from '../raft/types.js';
 import type { Genesis } from '../replica/types.js';
 import type { Databases, Operation } from './database.js';
 import { DATABASE, IDENTITY_FILE, inspectDirectory, MARK_FILE } from './directory.js';
 import { chainStart } from './disk-state.js';
 import { replaceFile, type Files } from './files.js';
+import { emptyState, restoredState, type FirstState } from './first-state.js';
 import { encodeIdentity } from './format/identity.js';
-import { GENESIS_KEY, HARD_KEY, metaKey, POINTER_KEY } from './format/keys.js';
+import { GENESIS_KEY, HARD_KEY, metaKey, POINTER_KEY, tableKeys } from './format/keys.js';
 import { encodeTableMeta, encodeHardState, encodePointer, sealGenesis } from './format/records.js';
+import { stateDigest } from './format/restore.js';
 import { createMark } from './mark.js';
 import { nodeStorage, type StoragePorts } from './ports.js';
 import { DirectoryRefused } from './refused.js';
+import { readRestore, RESTORE_AGAIN, RESTORE_FILE } from './restore.js';
+import { TableSum } from './table-sum.js';
 
 const FIRST_WRITE = 1;
 const FIRST_PREFIX = 1;
@@ -25,7 +27,8 @@ const FIRST_PREFIX = 1;
 /**
  * Stores `genesis` in the prepared directory of `self`. When the promise resolves, the directory is durable and can be
  * opened. Genesis does not list members that were added later, so bootstrap checks membership and this function does
- * not. Throws {@link DirectoryRefused} unless the directory is `new` and has the id in `self`.
+ * not. Throws {@link DirectoryRefused} unless the directory is `new` and has the id in `self`, or if it belongs
+ * to an initial member and does not hold the state that `genesis` names.
  */
 export async function storeGenesis(
   path: string,
@@ -35,18 +38,19 @@ export async function storeGenesis(
 ): Promise<void> {
   const { cluster, incarnation } = genesis;
   const { node, directory } = self;
-  await checkNew(path, cluster, self, files);
+  const isRestored = await checkNew(path, cluster, self, files);
+  const first = await firstState(path, genesis, self, isRestored, files);
   const database = join(path, DATABASE);
   await files.remove(database);
   await files.remove(join(path, MARK_FILE));
   await files.syncDirectory(path);
-  await writeFirstState(databases, database, genesis);
+  await writeFirstState(databases, database, genesis, first);
   await files.syncDirectory(database);
   await files.syncDirectory(path);
-  const compactionPoint = initialCompactionPoint(genesis);
+  const compactionPoint = initialCompactionPoint(genesis, first);
   await createMark(files, path, {
     write: FIRST_WRITE,
-    term: genesis.startTerm,
+    term: first.position.term,
     vote: undefined,
     index: compactionPoint.index,
     indexTerm: compactionPoint.term,
@@ -58,11 +62,14 @@ export async function storeGenesis(
     IDENTITY_FILE,
     encodeIdentity({ type: 'member', cluster, node, directory, incarnation }),
   );
+  // A member's directory ignores this file, so it does no harm if a crash leaves it behind.
+  if (isRestored) await files.remove(join(path, RESTORE_FILE));
 }
 
-async function checkNew(path: string, cluster: string, { node, directory }: Member, files: Files): Promise<void> {
+/** Returns whether the directory holds a restored state. */
+async function checkNew(path: string, cluster: string, { node, directory }: Member, files: Files): Promise<boolean> {
   const found = await inspectDirectory(path, { cluster, node }, files);
-  if (found.type === 'new' && found.directory === directory) return;
+  if (found.type === 'new' && found.directory === directory) return found.restored !== undefined;
   throw new DirectoryRefused(
     path,
     found.type === 'member' ? 'already holds a Genesis record' : `is not the prepared directory ${directory}`,
@@ -70,24 +77,50 @@ async function checkNew(path: string, cluster: string, { node, directory }: Memb
   );
 }
 
-async function writeFirstState(databases: Databases, location: string, genesis: Genesis): Promise<void> {
-  const { incarnation, history, startTerm } = genesis;
+/** A member that is added later starts empty, whatever its directory holds. It gets its state from the leader. */
+async function firstState(
+  path: string,
+  genesis: Genesis,
+  self: Member,
+  isRestored: boolean,
+  files: Files,
+): Promise<FirstState> {
+  if (!genesis.members.some(({ directory }) => directory === self.directory)) return emptyState(genesis);
+  const restored = isRestored ? await readRestore(path, files) : undefined;
+  if ((restored === undefined ? '' : stateDigest(restored)) !== genesis.stateDigest)
+    throw new DirectoryRefused(path, 'does not hold the state that the other members start from', RESTORE_AGAIN);
+  return restored === undefined ? emptyState(genesis) : restoredState(genesis, restored);
+}
+
+async function writeFirstState(
+  databases: Databases,
+  location: string,
+  genesis: Genesis,
+  first: FirstState,
+): Promise<void> {
+  const { incarnation, history } = genesis;
+  const { position, summary, records } = first;
+  const table = new TableSum();
+  for (const { key, value } of records) table.put(key, value);
   const configuration = { voters: genesis.members, outgoing: [], learners: [], addresses: [] };
   const meta = {
     prefix: FIRST_PREFIX,
-    snapshot: { index: history.start, term: startTerm, configuration, configurationIndex: history.start },
+    snapshot: { ...position, configuration, configurationIndex: history.start },
     incarnation,
     history,
-    compactionPoint: initialCompactionPoint(genesis),
-    count: 0,
-    sum: ZERO_DIGEST,
-    summary: { forgotten: ZERO_REVISION, holding: genesis.holdMs > 0, limits: genesis.limits },
+    compactionPoint: initialCompactionPoint(genesis, first),
+    count: table.count,
+    sum: table.sum,
+    summary,
   };
+  const hard = { write: FIRST_WRITE, term: position.term, vote: undefined };
+  const keyOf = tableKeys(FIRST_PREFIX);
   const operations: Operation[] = [
     { type: 'put', key: GENESIS_KEY, value: sealGenesis(genesis) },
-    { type: 'put', key: HARD_KEY, value: encodeHardState({ write: FIRST_WRITE, term: startTerm, vote: undefined }) },
+    { type: 'put', key: HARD_KEY, value: encodeHardState(hard) },
     { type: 'put', key: POINTER_KEY, value: encodePointer(FIRST_PREFIX) },
     { type: 'put', key: metaKey(FIRST_PREFIX), value: encodeTableMeta(meta) },
+    ...records.map(({ key, value }): Operation => ({ type: 'put', key: keyOf(key), value })),
   ];
   const database = await databases.create(location);
   try {
@@ -97,6 +130,6 @@ async function writeFirstState(databases: Databases, location: string, genesis: 
   }
 }
 
-function initialCompactionPoint(genesis: Genesis): ReturnType<typeof chainStart> {
-  return chainStart(genesis, genesis.history.start, genesis.startTerm);
+function initialCompactionPoint(genesis: Genesis, { position }: FirstState): ReturnType<typeof chainStart> {
+  return chainStart(genesis, position.index, position.term);
 }

@@ -5,11 +5,12 @@
  */
 import { join } from 'node:path';
 import type { Store } from '../replica/ports.js';
-import type { Genesis } from '../replica/types.js';
+import type { Genesis, Loaded } from '../replica/types.js';
 import { CorruptBytes } from '../wire/codec/corrupt.js';
 import { plainBytes, withDirectoryErrors, type Database } from './database.js';
 import { DATABASE, inspectDirectory, MARK_FILE, type ExpectedOwner, type MemberIdentity } from './directory.js';
 import type { DiskState } from './disk-state.js';
+import type { Files } from './files.js';
 import { allTables, blockRange, GENESIS_KEY, HARD_KEY, otherPrefixes, prefixOf } from './format/keys.js';
 import type { NumberedMark } from './format/mark.js';
 import {
@@ -52,8 +53,7 @@ export async function openStore(
   // back into a `new` one, and the member would lose its votes and log.
   await files.syncDirectory(path);
   const location = join(path, DATABASE);
-  const mark = await withDirectoryErrors(join(path, MARK_FILE), () => readMark(files, path));
-  if (mark === undefined) throw new DirectoryRefused(join(path, MARK_FILE), 'is missing', REPLACE_MEMBER);
+  const mark = await requiredMark(path, files);
   const database = await databases.open(location, files);
   try {
     const found = await withDirectoryErrors(location, () => load(database, mark, state.identity));
@@ -64,6 +64,36 @@ export async function openStore(
     await database.close();
     throw error;
   }
+}
+
+/**
+ * Returns the contents of a stopped member's directory, after the checks of {@link openStore}. It writes and deletes no
+ * record. LevelDB itself may move records between its files when it opens. Throws {@link DirectoryRefused}.
+ */
+export async function readMember(
+  path: string,
+  expected: ExpectedOwner,
+  { files, databases }: Pick<StoragePorts, 'files' | 'databases'> = nodeStorage,
+): Promise<Loaded> {
+  const state = await inspectDirectory(path, expected, files);
+  if (state.type !== 'member') {
+    throw new DirectoryRefused(path, 'holds no member', 'Give the data directory of a node that has joined a cluster');
+  }
+  const location = join(path, DATABASE);
+  // The lock comes first, so that a running node is reported as such and cannot change MARK.
+  const database = await databases.open(location, files);
+  try {
+    const mark = await requiredMark(path, files);
+    return loadedFrom(await withDirectoryErrors(location, () => load(database, mark, state.identity)));
+  } finally {
+    await database.close();
+  }
+}
+
+async function requiredMark(path: string, files: Files): Promise<NumberedMark> {
+  const mark = await withDirectoryErrors(join(path, MARK_FILE), () => readMark(files, path));
+  if (mark === undefined) throw new DirectoryRefused(join(path, MARK_FILE), 'is missing', REPLACE_MEMBER);
+  return mark;
 }
 
 async function load(database: Database, mark: NumberedMark, identity: MemberIdentity): Promise<DirectoryContents> {
@@ -164,7 +194,7 @@ async function assemble(
   found: DirectoryContents & { readonly mark: NumberedMark; readonly nextPrefix: number },
 ): Promise<Store> {
   const { mark, nextPrefix, genesis, hard, table, log } = found;
-  const { prefix, snapshot, summary } = table.meta;
+  const { prefix, snapshot } = table.meta;
   const disk: DiskState = {
     database,
     mark: await MarkFile.open(ports, path, mark, (error) => {
@@ -179,14 +209,18 @@ async function assemble(
     nextPrefix,
   };
   const queue = new WriteQueue(disk);
+  return new LevelStore(disk, queue, loadedFrom(found));
+}
+
+function loadedFrom({ genesis, hard, table, log }: DirectoryContents): Loaded {
   const { index, term } = log.index.compactionPoint;
-  return new LevelStore(disk, queue, {
+  return {
     genesis,
-    hard: disk.hard,
+    hard: { term: hard.term, vote: hard.vote },
     compactionPoint: { index, term },
     entries: log.entries,
-    snapshot,
-    summary,
+    snapshot: table.meta.snapshot,
+    summary: table.meta.summary,
     records: table.records,
-  });
+  };
 }
