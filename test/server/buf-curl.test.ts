@@ -23,6 +23,7 @@ describe('buf curl', () => {
   it('lists the services and their methods', async () => {
     const { address } = await serve(ANSWERING);
     expect((await curl(address, '', '--list-services')).stdout.trim().split('\n').toSorted()).toEqual([
+      'fencepost.v1.BackupService',
       'fencepost.v1.ClusterService',
       'fencepost.v1.LeaseService',
     ]);

@@ -45,6 +45,7 @@ describe.each(['v1', 'v1alpha'] as const)('reflection %s', (version) => {
     const reflection = await open(version);
     const { listServicesResponse, originalRequest } = await reflection.ask({ host: 'h', listServices: '*' });
     expect(listServicesResponse?.service.map(({ name }) => name).toSorted()).toEqual([
+      'fencepost.v1.BackupService',
       'fencepost.v1.ClusterService',
       'fencepost.v1.LeaseService',
     ]);
