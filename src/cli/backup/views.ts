@@ -1,0 +1,91 @@
+/** The output of the commands that save, inspect and restore backups. */
+import { fileFailure, type VerifiedBackup } from '../../node/backup/files.js';
+import type { InspectedBackup } from '../../node/backup/restore.js';
+import { EXIT, type Io } from '../io.js';
+import { print } from '../print.js';
+import { printable, printableJson } from '../printable.js';
+import { toned } from '../table.js';
+
+interface View {
+  readonly json: Readonly<Record<string, unknown>>;
+  readonly rows: readonly (readonly [string, string])[];
+}
+
+const ORIGINS = {
+  linearizable: 'it has every change that was acknowledged before it was saved',
+  local: "saved with --local: it may lack any number of the cluster's latest changes",
+  survivor: "recovered from a stopped member: it may lack any number of the cluster's latest changes",
+} as const;
+
+/** Formats a number of bytes for people. */
+export function sizeOf(bytes: number): string {
+  return bytes < 1024 * 1024 ? `${bytes} bytes` : `${(bytes / 1024 / 1024).toFixed(1)} MiB`;
+}
+
+/** Describes a backup whose checksums were verified. */
+export function savedView(file: string, { header, records, bytes, sha256 }: VerifiedBackup): View {
+  const { cluster, incarnation, node, origin } = header;
+  const [revision, savedAt] = [String(header.revision), new Date(header.savedAtUnixMs).toISOString()];
+  return {
+    json: { file, bytes, sha256, cluster, incarnation, revision, savedAt, node, origin, records },
+    rows: [
+      ['file', file],
+      ['size', `${sizeOf(bytes)}, ${records} records`],
+      ['sha256', sha256],
+      ['cluster', cluster],
+      ['incarnation', incarnation],
+      ['revision', revision],
+      ['saved', `${savedAt} from ${node}`],
+      ['origin', ORIGINS[origin]],
+    ],
+  };
+}
+
+/** Describes a backup with its contents. */
+export function inspectedView(file: string, backup: InspectedBackup): View {
+  const { json, rows } = savedView(file, backup);
+  const { counts, digest, state } = backup;
+  return {
+    json: { ...json, ...counts, stateDigest: digest, holdMs: state.holdMs },
+    rows: [
+      ...rows,
+      ['leases', String(counts.leases)],
+      ['waiters', String(counts.waiters)],
+      ['cool-downs', String(counts.coolDowns)],
+      ['semaphores', String(counts.semaphores)],
+      ['finished requests', String(counts.finishedRequests)],
+      ['state digest', digest],
+      ['grant freeze', `${state.holdMs} ms after a restore`],
+    ],
+  };
+}
+
+/** Describes a completed restore, and the next step. */
+export function restoredView(file: string, dataDir: string, backup: InspectedBackup): View {
+  const { json, rows } = inspectedView(file, backup);
+  const floor = backup.state.floor === 0 ? null : String(backup.state.floor);
+  return {
+    json: { ...json, dataDir, floor },
+    rows: [
+      ...rows,
+      ['floor', floor ?? 'none: only the clock keeps new tokens above the old ones'],
+      ['restored into', `${dataDir}, without the leases and waiters`],
+      ['next', 'restore this file on every other member, then start all members with --form'],
+    ],
+  };
+}
+
+/** Prints the view that `work` returns, or the reason why a file or directory was rejected. Returns the exit code. */
+export async function printOutcome(io: Io, json: boolean, command: string, work: () => Promise<View>): Promise<number> {
+  try {
+    const view = await work();
+    print(io, json, view.json, view.rows);
+    return EXIT.ok;
+  } catch (error) {
+    const failure = fileFailure(error);
+    if (failure === undefined) throw error;
+    if (json) io.out(printableJson({ error: { ...failure, outcome: 'not-done' } }));
+    else io.err(`${toned(failure.code, 'bad', io.colour)}: ${command}: ${printable(failure.message)}`);
+    return EXIT.no;
+  }
+}
