@@ -1,4 +1,4 @@
-/** The only conversions from a log index to a revision in backup and recovery. */
+/** The revisions of stored snapshots and logs, for backup and recovery. */
 import { type Revision, revisionAt } from '../../base/revision.js';
 import { apply } from '../../lease/apply.js';
 import { createState } from '../../lease/load.js';
@@ -24,7 +24,7 @@ export function replay(loaded: Pick<Loaded, 'genesis' | 'snapshot' | 'summary' |
   for (const { index, term, kind, payload } of entries) {
     if (index <= snapshot.index) continue;
     const command = kind === 'command' ? entryCodec.decode(payload) : undefined;
-    apply(state, { revision: revisionAt(genesis.history, index), term }, command);
+    apply(state, { revision: (state.revision + 1) as Revision, term }, command);
   }
   return state;
 }
