@@ -107,7 +107,7 @@ describe.each(['v1', 'v1alpha'] as const)('reflection %s', (version) => {
       undefined,
     ]);
     expect(replies[0].errorResponse?.errorMessage).toBe('symbol fencepost.v1.Nothing is not served here');
-    expect(replies[8].listServicesResponse?.service).toHaveLength(2);
+    expect(replies[8].listServicesResponse?.service).toHaveLength(3);
     expect(await reflection.end()).toBe(0);
   });
 });
