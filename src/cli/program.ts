@@ -50,6 +50,12 @@ export const COMMANDS: readonly Entry[] = [
     about: 'show or set the cluster-wide limits',
     load: () => import('./commands/limits.js'),
   },
+  { name: 'snapshot', about: 'save, inspect or restore a backup', load: () => import('./commands/snapshot.js') },
+  {
+    name: 'recover',
+    about: 'rebuild a cluster from one surviving member',
+    load: () => import('./commands/recover.js'),
+  },
   {
     name: 'fence',
     about: 'manage the fences of a resource: migrate, show, reset, doctor',

@@ -3,6 +3,7 @@
  * replica as one batch, and performs the returned effects in order. It has no clock or timer of its own: `schedule` and
  * `time` are injected, so the simulator runs the same code.
  */
+import { AssertionFailed } from '../base/assert.js';
 import type { ClientPort, PeerPort, Store, WatchPort } from '../replica/ports.js';
 import type { Replica } from '../replica/replica.js';
 import type { Effect, Event, ListedMember, Time } from '../replica/types.js';
@@ -136,7 +137,7 @@ export function createExecutor(replica: Replica, ports: ExecutorPorts): Executor
       dispatch({ type: 'staged', request, sequence });
     },
     failed: (error) => {
-      fail('disk', error);
+      fail(error instanceof AssertionFailed ? 'assertion' : 'disk', error);
     },
   });
 

@@ -4,7 +4,8 @@ import { readFileSync } from 'node:fs';
 import { logVerbosity, setLogVerbosity } from '@grpc/grpc-js';
 import { seedHashes } from '../base/collections/hash.js';
 import { isDiskFull } from '../storage/database.js';
-import { DirectoryRefused, CHECK_DISK } from '../storage/refused.js';
+import { DirectoryRefused, CHECK_DISK, START_NEWER_VERSION } from '../storage/refused.js';
+import { NewerFormat } from '../wire/codec/newer-format.js';
 import type { NodeConfig } from './config/types.js';
 import { createLog, type Log } from './log.js';
 import { type Ending, Node } from './node.js';
@@ -42,6 +43,12 @@ export async function runNode(config: NodeConfig, warnings: readonly string[]): 
     finish = resolve;
   });
   const end = (ending: Ending): void => {
+    // A log entry is decoded only when it is applied, so its format is not checked when the directory is opened.
+    if (ending.type === 'defect' && ending.error instanceof NewerFormat) {
+      log.error(`${ending.error.message}. ${START_NEWER_VERSION}`);
+      log.flushNow();
+      process.exit(EXIT.refused);
+    }
     if (ending.type === 'disk' || ending.type === 'defect') {
       logFailure(log, ending.type, ending.error);
       log.flushNow();

@@ -5,7 +5,7 @@ import { errorMessage } from '../base/error-message.js';
 import { failure } from '../base/errors.js';
 import type { BootId, DirectoryId, Incarnation } from '../base/ids.js';
 import { MAX_TTL_MS } from '../base/limits.js';
-import { createBootstrap, FORMAT } from '../bootstrap/machine.js';
+import { type BootstrapOptions, createBootstrap, FORMAT } from '../bootstrap/machine.js';
 import { findRequest } from '../lease/lookup.js';
 import { limitsAlarm } from '../replica/limits.js';
 import type { Store } from '../replica/ports.js';
@@ -20,6 +20,7 @@ import { DirectoryRefused } from '../storage/refused.js';
 import { isClientCall } from '../transport/snapshot-pace.js';
 import type { Transport } from '../transport/transport.js';
 import { entryCodec } from '../wire/record/command.js';
+import { backupSource } from './backup/source.js';
 import { BootstrapDriver } from './bootstrap.js';
 import { addressesOf, limitsOf, replicaOptions } from './config/replica-options.js';
 import type { NodeConfig } from './config/types.js';
@@ -127,6 +128,7 @@ export class Node {
       },
       tls.client,
     );
+    this.#server.serveBackups(backupSource(log, () => ({ store: this.#store, context: this.#replica?.context })));
     this.#monitor = new Monitor(config.httpAddress, connections.pools.http, log, () => ({
       waitingFor: this.#waitingFor,
       stopping: this.#stopping,
@@ -164,11 +166,7 @@ export class Node {
       await this.#opening;
     } catch (error) {
       if (error instanceof UsageError || error instanceof DirectoryRefused) throw error;
-      this.#end(
-        error instanceof AssertionFailed
-          ? { type: 'defect', error }
-          : { type: 'disk', error: error instanceof Error ? error : new Error(errorMessage(error)) },
-      );
+      this.#end(storageFailure(error));
     }
   }
 
@@ -180,7 +178,7 @@ export class Node {
     if (found.type === 'member') this.#store = await this.#ports.openStore(path, expected);
     this.#directory =
       found.type === 'member' ? found.identity.directory : await this.#ports.prepareDirectory(path, expected);
-    this.#bootstrap = this.#createBootstrapDriver(this.#directory, this.#store?.loaded.genesis);
+    this.#bootstrap = this.#createBootstrapDriver(this.#directory, found.restored);
     this.#bootstrap.start();
   }
 
@@ -214,7 +212,7 @@ export class Node {
     throw new UsageError('The node cannot listen', problems);
   }
 
-  #createBootstrapDriver(directory: DirectoryId, genesis: Genesis | undefined): BootstrapDriver {
+  #createBootstrapDriver(directory: DirectoryId, restored: BootstrapOptions['restored']): BootstrapDriver {
     const { cluster, nodeId: node, dataDir, form, floor, holdMs } = this.#config;
     const machine = createBootstrap({
       self: { node, directory },
@@ -226,7 +224,8 @@ export class Node {
       holdMs,
       limits: limitsOf(this.#config),
       incarnation: hexId() as Incarnation,
-      genesis,
+      genesis: this.#store?.loaded.genesis,
+      restored,
     });
     return new BootstrapDriver(machine, {
       time: this.#ports.time,
@@ -246,7 +245,7 @@ export class Node {
         this.#end({ type: 'refused', message });
       },
       failed: (error) => {
-        this.#end({ type: 'disk', error: error instanceof Error ? error : new Error(errorMessage(error)) });
+        this.#end(storageFailure(error));
       },
       log: (message) => {
         this.#waitingFor = [message];
@@ -384,9 +383,14 @@ export class Node {
       this.#end({ type: 'stopped' });
     };
     closing().catch((error: unknown) => {
-      this.#end({ type: 'disk', error: error instanceof Error ? error : new Error(errorMessage(error)) });
+      this.#end(storageFailure(error));
     });
   }
+}
+
+function storageFailure(error: unknown): Ending {
+  if (error instanceof AssertionFailed) return { type: 'defect', error };
+  return { type: 'disk', error: error instanceof Error ? error : new Error(errorMessage(error)) };
 }
 
 function namesOf(nodes: readonly string[]): string {

@@ -5,7 +5,7 @@
 import type { Answer, Call, ForwardableCall, Header } from '../base/api.js';
 import type { Failure } from '../base/errors.js';
 import type { BootId, DirectoryId, Incarnation, NodeId } from '../base/ids.js';
-import type { History } from '../base/revision.js';
+import type { History, Revision } from '../base/revision.js';
 import type { WatchCall, WatchUpdate } from '../base/watch.js';
 import type { StateChanges, StateLimits, StateRecord, StateSummary } from '../lease/types.js';
 import type {
@@ -77,6 +77,9 @@ export interface FormRequest {
    * field names its directory.
    */
   readonly listedDirectory: DirectoryId | '';
+  /** The sender's floor and grant freeze, if it has any. Genesis gets the highest of all initial members. */
+  readonly floor?: Revision | undefined;
+  readonly holdMs?: number | undefined;
 }
 
 /** The recipient's state, in response to a bootstrap message. */

@@ -6,6 +6,7 @@ import type { ConnectionPool } from '../base/connection-pool.js';
 import { CLUSTER_SERVICE, LEASE_SERVICE } from '../wire/public/methods.js';
 import { PIPELINE_METHOD } from '../wire/public/pipeline.js';
 import { Backlog, BACKLOG_LIMITS, type BacklogBytes, type BacklogLimits } from './backlog.js';
+import { addBackupService, type BackupSource, createBackupHandler } from './backup-handler.js';
 import { MAX_REQUEST_BYTES } from './call-account.js';
 import { CallAccounts } from './call-accounts.js';
 import { createHandler, type HandlerContext } from './handler.js';
@@ -30,6 +31,8 @@ const ALWAYS = 'fencepost.v1.ClusterService';
 export interface ClientServer {
   /** The bytes that the node currently holds for all client connections. */
   readonly backlog: BacklogBytes;
+  /** Adds the backup service. Call it once, before `listen`. */
+  serveBackups(source: BackupSource): void;
   /** Binds and resolves with the port. Rejects with an error that names the address. */
   listen(): Promise<number>;
   /** Sets the status that `grpc.health.v1` reports for the node and the lease service. */
@@ -112,6 +115,9 @@ export function createClientServer(
   return {
     backlog,
     setServing,
+    serveBackups: (source) => {
+      addBackupService(server, identified(createBackupHandler(context, source, report)));
+    },
     listen: () => listener.listen(address),
     close: (graceMs) =>
       listener.close(graceMs, () => {

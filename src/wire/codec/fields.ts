@@ -17,6 +17,7 @@ import {
 } from '../../base/ids.js';
 import type { Revision } from '../../base/revision.js';
 import { CorruptBytes } from './corrupt.js';
+import { checkFormatVersion } from './newer-format.js';
 import { fromWire } from './numbers.js';
 import { type Fields, FORMAT } from './schema.js';
 import type { FieldWriter } from './writer.js';
@@ -25,11 +26,7 @@ const REPLACEMENT = '\ufffd';
 
 /** Rejects a record whose format version is missing or newer than this build's. */
 export function checkFormat(fields: Fields, what: string): void {
-  const format = integer(fields, 'format', what);
-  if (format === 0) throw new CorruptBytes(what, 'has no format version');
-  if (format > FORMAT) {
-    throw new CorruptBytes(what, `has format ${format}, but this version reads up to ${FORMAT}; start a newer version`);
-  }
+  checkFormatVersion(what, integer(fields, 'format', what), FORMAT);
 }
 
 /** True when an optional field or a message field was on the wire. */

@@ -66,6 +66,9 @@ const TYPES = {
   ChangeMembersResponse: {"fields":{"done":{"type":"bool","id":1},"progress":{"type":"string","id":2},"members":{"rule":"repeated","type":"Member","id":3}}},
   GetStateHashRequest: {"fields":{}},
   GetStateHashResponse: {"fields":{"nodeId":{"type":"string","id":1},"revision":{"type":"int64","id":2,"options":{"jstype":"JS_STRING"}},"hash":{"type":"bytes","id":3}}},
+  BackupService: {"methods":{"SaveSnapshot":{"requestType":"SaveSnapshotRequest","responseType":"SaveSnapshotResponse","responseStream":true}}},
+  SaveSnapshotRequest: {"fields":{"local":{"type":"bool","id":1}}},
+  SaveSnapshotResponse: {"fields":{"data":{"type":"bytes","id":1},"records":{"type":"uint32","id":2},"estimatedRecords":{"type":"uint32","id":3}}},
 };
 
 /** The public API for `protobufjs`. It loads faster than the `.proto` files, and a bundled client needs no files. */

@@ -4,7 +4,9 @@ import { expect, it } from 'vitest';
 import { PROTO_DIRECTORY } from '../../../src/wire/public/proto-path.js';
 
 it('descriptor.ts matches the proto files; `npx vitest run -u descriptor` rewrites it', async () => {
-  const files = ['lease.proto', 'cluster.proto'].map((name) => join(PROTO_DIRECTORY, 'fencepost/v1', name));
+  const files = ['lease.proto', 'cluster.proto', 'backup.proto'].map((name) =>
+    join(PROTO_DIRECTORY, 'fencepost/v1', name),
+  );
   const { nested = {} } = (protobuf.loadSync(files).lookup('fencepost.v1') as protobuf.Namespace).toJSON();
   const lines = Object.entries(nested).map(([name, type]) => `  ${name}: ${JSON.stringify(type)},`);
   await expect(`// Generated from proto/fencepost/v1 by test/wire/public/descriptor.test.ts. Do not edit.
