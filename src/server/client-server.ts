@@ -3,9 +3,11 @@ import type { Socket } from 'node:net';
 import { Server } from '@grpc/grpc-js';
 import { HealthImplementation } from 'grpc-health-check';
 import type { ConnectionPool } from '../base/connection-pool.js';
+import { SAVE_SNAPSHOT_METHOD } from '../wire/public/backup.js';
 import { CLUSTER_SERVICE, LEASE_SERVICE } from '../wire/public/methods.js';
 import { PIPELINE_METHOD } from '../wire/public/pipeline.js';
 import { Backlog, BACKLOG_LIMITS, type BacklogBytes, type BacklogLimits } from './backlog.js';
+import { type BackupSource, createBackupHandler } from './backup-handler.js';
 import { MAX_REQUEST_BYTES } from './call-account.js';
 import { CallAccounts } from './call-accounts.js';
 import { addMeteredService } from './call-meter.js';
@@ -31,6 +33,8 @@ const ALWAYS = 'fencepost.v1.ClusterService';
 export interface ClientServer {
   /** The bytes that the node currently holds for all client connections. */
   readonly backlog: BacklogBytes;
+  /** Adds the backup service. Call it once, before `listen`. */
+  serveBackups(source: BackupSource): void;
   /** Binds and resolves with the port. Rejects with an error that names the address. */
   listen(): Promise<number>;
   /** Sets the status that `grpc.health.v1` reports for the node and the lease service. */
@@ -113,6 +117,10 @@ export function createClientServer(
   return {
     backlog,
     setServing,
+    serveBackups: (source) => {
+      const SaveSnapshot = identified(createBackupHandler(context, source, report));
+      addMeteredService(server, context.meter, { SaveSnapshot: SAVE_SNAPSHOT_METHOD }, { SaveSnapshot });
+    },
     listen: () => listener.listen(address),
     close: (graceMs) =>
       listener.close(graceMs, () => {

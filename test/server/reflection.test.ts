@@ -45,6 +45,7 @@ describe.each(['v1', 'v1alpha'] as const)('reflection %s', (version) => {
     const reflection = await open(version);
     const { listServicesResponse, originalRequest } = await reflection.ask({ host: 'h', listServices: '*' });
     expect(listServicesResponse?.service.map(({ name }) => name).toSorted()).toEqual([
+      'fencepost.v1.BackupService',
       'fencepost.v1.ClusterService',
       'fencepost.v1.LeaseService',
     ]);
@@ -106,7 +107,7 @@ describe.each(['v1', 'v1alpha'] as const)('reflection %s', (version) => {
       undefined,
     ]);
     expect(replies[0].errorResponse?.errorMessage).toBe('symbol fencepost.v1.Nothing is not served here');
-    expect(replies[8].listServicesResponse?.service).toHaveLength(2);
+    expect(replies[8].listServicesResponse?.service).toHaveLength(3);
     expect(await reflection.end()).toBe(0);
   });
 });

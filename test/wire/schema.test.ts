@@ -112,6 +112,8 @@ const status: Kind<wire.WireGetStatusResponse> = {
   version: 'string',
   limits: 'Limits',
   peers: 'PeerStatus[]',
+  clusterVersion: 'uint32',
+  maxClusterVersion: 'uint32',
 };
 const limits: Kind<wire.WireLimits> = {
   queueLimit: 'uint32',

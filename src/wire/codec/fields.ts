@@ -17,6 +17,7 @@ import {
 } from '../../base/ids.js';
 import type { Revision } from '../../base/revision.js';
 import { CorruptBytes } from './corrupt.js';
+import { checkFormatVersion } from './newer-format.js';
 import { fromWire } from './numbers.js';
 import { type Fields, FORMAT } from './schema.js';
 import type { FieldWriter } from './writer.js';
@@ -26,10 +27,7 @@ const REPLACEMENT = '\ufffd';
 /** Returns a record's format version. Rejects one that is missing or above `newest`. */
 export function checkFormat(fields: Fields, what: string, newest = FORMAT): number {
   const format = integer(fields, 'format', what);
-  if (format === 0) throw new CorruptBytes(what, 'has no format version');
-  if (format > newest) {
-    throw new CorruptBytes(what, `has format ${format}, but this version reads up to ${newest}; start a newer version`);
-  }
+  checkFormatVersion(what, format, newest);
   return format;
 }
 

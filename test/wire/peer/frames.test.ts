@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { CorruptBytes } from '../../../src/wire/codec/corrupt.js';
-import { decodeFields, encodeFields, type Fields, FORMAT, messageType } from '../../../src/wire/codec/schema.js';
+import { decodeFields, encodeFields, type Fields, messageType } from '../../../src/wire/codec/schema.js';
 import {
   decodeDone,
   decodeFrame,
