@@ -33,7 +33,7 @@ const loaded = [
   'test/chaos/chaos.test.ts',
   // The shell workers start buf for every call, which misses their timeouts when another test takes the CPU.
   'test/process/languages/languages.test.ts',
-  'test/compat/upgrade.test.ts',
+  'test/compat/{runbook,upgrade}.test.ts',
 ];
 const containers = ['test/container/**/*.test.ts'];
 

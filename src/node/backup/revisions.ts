@@ -8,7 +8,10 @@ import type { Genesis, Loaded } from '../../replica/types.js';
 import { entryCodec } from '../../wire/record/command.js';
 
 /** Returns the revision of a stored snapshot. */
-export function revisionOfSnapshot(genesis: Genesis, { meta, summary }: Pick<StoredChunk, 'meta' | 'summary'>): Revision {
+export function revisionOfSnapshot(
+  genesis: Genesis,
+  { meta, summary }: Pick<StoredChunk, 'meta' | 'summary'>,
+): Revision {
   return revisionAt(genesis.history, meta.index, summary.skipped);
 }
 

@@ -4,6 +4,8 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Call } from '../../../src/base/api.js';
 import type { Domain, NodeId, RequestId } from '../../../src/base/ids.js';
 import { type Revision, ZERO_REVISION } from '../../../src/base/revision.js';
+import { downloadBackup } from '../../../src/client/backup.js';
+import type { FencepostError } from '../../../src/client/errors.js';
 import { withBearer } from '../../../src/client/rpc/bearer.js';
 import type { Channel, Reply } from '../../../src/client/rpc/channel.js';
 import { openPipelineChannel } from '../../../src/client/rpc/pipeline-channel.js';
@@ -87,6 +89,17 @@ function watch(address: string, security: Security, prefix: string): Promise<str
   });
 }
 
+async function save(address: string, security: Security): Promise<string> {
+  const download = { security, timeoutMs: 20_000, local: false, signal: new AbortController().signal };
+  let bytes = 0;
+  try {
+    for await (const { data } of downloadBackup(address, download)) bytes += data.length;
+  } catch (error) {
+    return bytes === 0 ? (error as FencepostError).code : 'sent data before its error';
+  }
+  return 'allowed';
+}
+
 describe.each(['tokens', 'certificates'])('with %s', (kind) => {
   const tls = kind === 'certificates';
   const entryOf = (name: Name): object =>
@@ -129,6 +142,7 @@ describe.each(['tokens', 'certificates'])('with %s', (kind) => {
       if (node !== 'other' && 'freshness' in call)
         await note(`local ${call.type}`, send(unary, { ...call, freshness: 'local' }), who, ok);
     }
+    if (node !== 'other') await note('backup', save(address, security), OPERATORS);
     const [list] = MATRIX.list;
     const mixed: Call = { type: 'renew', leases: [lease, { ...lease, domain: 'billing/a' as Domain }] };
     await note('unary mixed renewal', send(unary, mixed), OPERATORS);
