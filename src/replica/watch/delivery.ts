@@ -51,7 +51,8 @@ export function revisionsSkipped(context: Context, first: Revision): void {
   watching.gaps.push({ first, last: (appliedRevision(context) - 1) as Revision });
   if (watching.gaps.length > MAX_GAPS) watching.gaps.shift();
   for (const watcher of watching.watchers.values()) {
-    if (!watcher.behind && oldestFor(watching, watcher) > watcher.from) setBehind(watching, watcher);
+    if (!watcher.behind && watcher.from > first && watcher.from < appliedRevision(context))
+      setBehind(watching, watcher);
   }
 }
 

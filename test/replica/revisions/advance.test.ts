@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { WATCH_LIMITS } from '../../../src/base/limits.js';
 import type { Revision } from '../../../src/base/revision.js';
 import { lastIndex } from '../../../src/raft/view.js';
 import { type MemoryCluster, START_UNIX_MS } from '../../support/memory-cluster.js';
@@ -108,6 +109,16 @@ describe('a new leader', () => {
     expect(await cluster.answered(call)).toMatchObject({ answer: { outcome: { lease: { token: lease.token + 3 } } } });
     await cluster.run(1_100);
     expect(await alarmsOf(cluster, await cluster.untilLeader())).toContain(`clock of ${followers[0]} is ignored`);
+  });
+
+  it('does not end a quiet watch whose start has left the history', async () => {
+    const { cluster, leader, followers } = await scene({ options: { watch: { ...WATCH_LIMITS, ringBytes: 200 } } });
+    const watch = cluster.watches.open(followers[0], 'quiet', 0);
+    await someGrants(cluster);
+    await cluster.answered(cluster.call(leader, { type: 'transferLeadership', to: undefined }));
+    await granted(cluster, leader, acquireOf('quiet'));
+    await cluster.run(100);
+    expect(watch.messages.at(-1)?.update.type).toBe('events');
   });
 
   it('raises no alarm if its own clock is a little behind the majority', async () => {

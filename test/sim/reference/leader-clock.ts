@@ -51,6 +51,8 @@ export class LeaderClock {
   transferWanted = false;
   /** The ticks left until the leader must have started a timer for every inherited lease. */
   #ticksToScan: number;
+  /** Returns the ticks that a scan of the current leases takes. Undefined after the first tick. */
+  #scanOf: ((state: LeaseModel) => number) | undefined;
 
   /** Starts every lease's timer at `nowMs`, with its full time or with what is left of its checkpoint. */
   constructor(
@@ -62,7 +64,8 @@ export class LeaderClock {
   ) {
     this.term = term;
     this.readyAt = nowMs;
-    this.#ticksToScan = Math.ceil(state.live.size / timersPerTick);
+    this.#scanOf = ({ live }) => Math.ceil(live.size / timersPerTick);
+    this.#ticksToScan = this.#scanOf(state);
     for (const lease of state.live.values()) {
       const deadline = deadlineOf(lease) ?? nowMs + (lease.leftMs ?? expiryDelayMs(lease.ttlMs));
       this.#start(lease, nowMs, deadline, Math.max(nowMs, deadline));
@@ -118,7 +121,12 @@ export class LeaderClock {
    * Runs at the end of a step. A lease past its latest possible deadline must get its Expire at the next tick, or the
    * takeover bound would not hold. `ticked` tells whether this step had a tick.
    */
-  checkOverdue(step: number, nowMs: number, ticked: boolean, fail: (text: string) => void): void {
+  checkOverdue(state: LeaseModel, step: number, nowMs: number, ticked: boolean, fail: (text: string) => void): void {
+    if (ticked && this.#scanOf !== undefined) {
+      // The scan lists the leases at its first tick, so it also visits those that were granted before that.
+      this.#ticksToScan = Math.max(this.#ticksToScan, this.#scanOf(state));
+      this.#scanOf = undefined;
+    }
     if (this.#ticksToScan > 0) {
       if (ticked) this.#ticksToScan--;
       return;

@@ -83,7 +83,7 @@ export class LeaderTerm {
   settle(leases: LeaseModel, moment: StepConditions): void {
     const { step, nowMs, ticked, transferring } = moment;
     if (transferring) this.clock.transferAt = nowMs;
-    this.clock.checkOverdue(step, nowMs, ticked, this.#fail);
+    this.clock.checkOverdue(leases, step, nowMs, ticked, this.#fail);
     this.waits.settle(leases, moment, this.#fail);
     this.coolDowns.checkOverdue(step, nowMs, this.clock.transferAt, ticked, this.#fail);
   }
