@@ -13,6 +13,10 @@ interface Pod {
   spec: { containers: [{ image: string }] };
 }
 
+interface Deployment {
+  spec: { template: { spec: { serviceAccountName: string; containers: [{ args: string[] }] } } };
+}
+
 test('an update never takes a second member down', { timeout: 600_000 }, async (context) => {
   context.skip(NO_KUBERNETES !== undefined, NO_KUBERNETES);
   await using plane = await ControlPlane.start();
@@ -36,7 +40,6 @@ test('an update never takes a second member down', { timeout: 600_000 }, async (
   for (const at of [0, 1, 2]) await setReady(at, true);
 
   const path = '/apis/apps/v1/namespaces/default/deployments/locks-updater';
-  type Deployment = { spec: { template: { spec: { serviceAccountName: string; containers: [{ args: string[] }] } } } };
   const { serviceAccountName, containers } = (await plane.call<Deployment>('GET', path)).spec.template.spec;
   const args = [...containers[0].args, '--service-account', await plane.mount(serviceAccountName)];
   const env = { KUBERNETES_SERVICE_HOST: '127.0.0.1', KUBERNETES_SERVICE_PORT: String(plane.port) };
