@@ -156,7 +156,7 @@ export class Waits {
     this.#appendedIn.set(index, conditions.step);
     switch (command.type) {
       case 'acquire':
-        this.#offers(command.requestId, index, conditions, fail);
+        this.#offers(command.requestId, index, leases, conditions, fail);
         return;
       case 'release':
       case 'withdraw':
@@ -186,14 +186,21 @@ export class Waits {
   }
 
   /** Checks that a free domain is offered to connected waiters in queue order. */
-  #offers(requestId: string, index: number, { step }: StepConditions, fail: (text: string) => void): void {
+  #offers(
+    requestId: string,
+    index: number,
+    leases: LeaseModel,
+    { step }: StepConditions,
+    fail: (text: string) => void,
+  ): void {
     const tracked = this.#waiters.get(requestId);
     if (tracked === undefined) return;
     this.#offered.set(requestId, index);
     // A call from this step may have arrived before the request was known to be queued.
     if (!this.#isHeld(tracked, step)) return;
     for (const before of this.#inFrontOf(tracked.waiter)) {
-      if (this.#isHeld(before, step)) {
+      // A waiter that was withdrawn in this step still has its call open if that call was offered the domain.
+      if (this.#isHeld(before, step) && leases.ids.get(before.waiter.requestId) === before.waiter) {
         fail(`proposes the acquire of ${requestId} before that of ${before.waiter.requestId}, which was queued first`);
       }
     }
