@@ -136,7 +136,7 @@ function fewHolders(
   const restore = stateDigest === '' ? '' : ', restore the backup into each,';
   return (
     `Only ${holders} of ${members.length} members hold its bootstrap record. If the others never did, bootstrap was interrupted and nothing was granted: ` +
-    `empty the data directories of all members${restore} and bootstrap again. If they lost it, leases may still be live: put the old disks back, or bootstrap again with --hold-ms`
+    `empty the data directories of all members${restore} and bootstrap again. If they lost it, leases may still be live: keep the surviving directory, and put the old disks back or run fencepost recover on it`
   );
 }
 

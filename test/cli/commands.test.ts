@@ -253,9 +253,10 @@ describe('status', () => {
     expect(result.code).toBe(0);
     expect(result.calls).toHaveLength(3);
     expect(result.out).toBe(
-      `cluster      local
-incarnation  ${'f'.repeat(32)}
-leader       n2
+      `cluster          local
+incarnation      ${'f'.repeat(32)}
+leader           n2
+cluster version  1, held back by n2 (older release)
 
 ENDPOINT  NODE  ROLE         TERM  COMMITTED  APPLIED  VERSION
 a:1       n1    follower        6          5        4  1.2.3

@@ -49,6 +49,22 @@ function through(peers: readonly PeerStatus[], own = status('n1')): Replies {
   };
 }
 
+describe('the cluster version in status', () => {
+  const at = (current: number, max: number) => ({ clusterVersion: { current, max } });
+
+  it.each([
+    [through([up('n2', at(2, 2)), up('n3', at(2, 1))], status('n1', at(2, 2))), '2'],
+    [
+      through([up('n2', at(1, 1)), OLDER], status('n1', at(1, 2))),
+      '1, held back by n2 (maxClusterVersion), n3 (older release)',
+    ],
+    [through([]), '1, held back by n1 (older release)'],
+  ])('names the members that hold it back, and why: %#', async (replies, line) => {
+    const { out } = await run('status --endpoints a:1', replies);
+    expect(/^cluster version +(.*)$/m.exec(out)?.[1]).toBe(line);
+  });
+});
+
 describe('health', () => {
   it.each<[string, Replies, number, string]>([
     ['all members are up', through([up('n2'), up('n3')]), 0, 'healthy: every member is up'],

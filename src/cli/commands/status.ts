@@ -128,7 +128,7 @@ function show(status: ClusterStatus, leader: NodeId | undefined, io: Io): void {
         ['cluster', header?.cluster ?? { text: 'no node responded', tone: 'bad' }],
         ['incarnation', header === undefined || header.incarnation === '' ? 'none' : header.incarnation],
         ['leader', leader === undefined ? { text: 'none', tone: 'bad' } : { text: leader, tone: 'good' }],
-        ...clusterVersionLine(answersOf(status)),
+        ...clusterVersionLine(status),
       ],
       io.colour,
     ),
@@ -155,17 +155,20 @@ function show(status: ClusterStatus, leader: NodeId | undefined, io: Io): void {
     if (peer.type === 'unsupported') io.out(toned(olderVersion(peer.node), 'plain', io.colour));
 }
 
-/** Shows the cluster version, and the members that hold it back. There is no line if no node reports a version. */
-function clusterVersionLine(answers: readonly GetStatusAnswer[]): [string, string][] {
-  const current = Math.max(0, ...answers.map(({ clusterVersion }) => clusterVersion?.current ?? 0));
-  if (current === 0) return [];
-  const allowed = answers.map(({ node, clusterVersion }) => ({
-    node,
-    max: clusterVersion?.max ?? FIRST_CLUSTER_VERSION,
-  }));
-  const holding = allowed.filter(({ max }) => max <= current).map(({ node }) => node);
+/** Shows the cluster version, and the members that hold it back. There is no line before a node has joined a cluster. */
+function clusterVersionLine(status: ClusterStatus): [string, string][] {
+  const joined = answersOf(status).filter(({ members }) => members.length > 0);
+  if (joined.length === 0) return [];
+  const current = Math.max(...joined.map(({ clusterVersion }) => clusterVersion?.current ?? FIRST_CLUSTER_VERSION));
+  const holding = [
+    ...joined.flatMap(({ node, clusterVersion }) => {
+      if (clusterVersion === undefined) return [`${node} (older release)`];
+      return clusterVersion.max <= current ? [`${node} (maxClusterVersion)`] : [];
+    }),
+    ...status.relayed.flatMap(({ type, node }) => (type === 'unsupported' ? [`${node} (older release)`] : [])),
+  ];
   const heldBack = current < LATEST_CLUSTER_VERSION && holding.length > 0;
-  return [['cluster version', heldBack ? `${current}, held back by ${holding.join(', ')}` : String(current)]];
+  return [['cluster version', heldBack ? `${current}, held back by ${holding.sort().join(', ')}` : String(current)]];
 }
 
 function nodeTable({ nodes, relayed }: ClusterStatus, colour: boolean): string {

@@ -124,7 +124,7 @@ function grantFreezeAlarm({ lease, leadership, genesis, time }: Context): readon
   if (!lease.holding || leadership?.ready === undefined) return [];
   const left = Math.max(0, Math.ceil(genesis.holdMs - (time.nowMs - leadership.ready.since)));
   return [
-    `grants are frozen for ${left} ms more: the cluster was bootstrapped with --hold-ms, because holders from an earlier incarnation may still be active`,
+    `grants are frozen for ${left} ms more: the cluster was restored, or bootstrapped with --hold-ms, because holders from an earlier incarnation may still be active`,
   ];
 }
 

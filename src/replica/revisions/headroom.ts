@@ -15,6 +15,8 @@ export function revisionHeadroomUs(context: Readonly<Context>): number {
  * have used more than half of the time since then. A revision that is ahead of the clock meets both conditions.
  */
 export function checkHeadroom(context: Context, { revisions }: Leadership): void {
+  // Until its first Advance, a leader does not know when the revision was last set.
+  if (revisions.grantsBlocked) return;
   const nowUs = context.time.unixMs * 1_000;
   const headroomUs = revisionHeadroomUs(context);
   const sinceUs = nowUs - Math.max(context.genesis.history.base, revisions.advancedTo);

@@ -58,7 +58,8 @@ export async function readBackup(path: string, visit?: RecordVisitor): Promise<V
 
 /**
  * Writes `pieces` to a temporary file, syncs and verifies it, and renames it to `path`. A failure or a crash leaves an
- * earlier file at `path` unchanged. Throws {@link BackupRefused} if the pieces are not an intact backup.
+ * earlier file at `path` unchanged. Throws {@link BackupRefused} if the pieces are not an intact backup, or if
+ * `path` is another kind of file.
  */
 export async function writeBackup(
   path: string,
@@ -105,7 +106,24 @@ async function replaceableFile(path: string): Promise<string> {
   const found = await stat(path).catch(undefinedIfMissing);
   if (found === undefined) return path;
   if (!found.isFile()) throw new BackupRefused(path, 'is not a regular file', 'Give the name of the file to write');
+  if (!(await beginsLikeBackup(path)))
+    throw new BackupRefused(path, 'exists and is not a Fencepost backup', 'Give another name, or delete that file');
   return await realpath(path);
+}
+
+async function beginsLikeBackup(path: string): Promise<boolean> {
+  const file = await open(path, 'r');
+  try {
+    return await readMagic(new HashingReader(file));
+  } finally {
+    await file.close();
+  }
+}
+
+/** A file that ends within the magic counts as a truncated backup. */
+async function readMagic(reader: HashingReader): Promise<boolean> {
+  const magic = await reader.upTo(BACKUP_MAGIC.length);
+  return Buffer.compare(magic, BACKUP_MAGIC.subarray(0, magic.length)) === 0;
 }
 
 async function readFile(path: string, visit: RecordVisitor | undefined): Promise<VerifiedBackup> {
@@ -118,9 +136,7 @@ async function readFile(path: string, visit: RecordVisitor | undefined): Promise
 }
 
 async function readFrames(reader: HashingReader, visit: RecordVisitor | undefined): Promise<VerifiedBackup> {
-  const magic = await reader.upTo(BACKUP_MAGIC.length);
-  if (Buffer.compare(magic, BACKUP_MAGIC.subarray(0, magic.length)) !== 0)
-    throw new CorruptBytes('the file', 'is not a Fencepost backup');
+  if (!(await readMagic(reader))) throw new CorruptBytes('the file', 'is not a Fencepost backup');
   const header = decodeBackupHeader(await reader.frame());
   for (let records = 0; ;) {
     const [what, before] = [`the frame at byte ${reader.bytes}`, reader.sha256()];

@@ -111,6 +111,17 @@ describe('a new leader', () => {
     expect(await alarmsOf(cluster, await cluster.untilLeader())).toContain(`clock of ${followers[0]} is ignored`);
   });
 
+  it('raises no alarm about the headroom while it waits for the clocks', async () => {
+    const { cluster, leader, followers } = await scene();
+    cluster.latency = [15, 20];
+    await cluster.run(60_000);
+    for (const from of [leader, followers[0], leader, followers[0]]) {
+      await cluster.answered(cluster.call(from, { type: 'transferLeadership', to: undefined }));
+      await cluster.run(3_000);
+    }
+    expect([...cluster.nodes.values()].flatMap(({ logs }) => logs.filter(({ level }) => level === 'warn'))).toEqual([]);
+  });
+
   it('does not end a quiet watch whose start has left the history', async () => {
     const { cluster, leader, followers } = await scene({ options: { watch: { ...WATCH_LIMITS, ringBytes: 200 } } });
     const watch = cluster.watches.open(followers[0], 'quiet', 0);

@@ -121,4 +121,14 @@ describe('writing a backup', () => {
     expect(await readFile(file)).toEqual(WHOLE);
     await expect(writeBackup(dirname(file), PIECES)).rejects.toThrow('is not a regular file');
   });
+
+  it('replaces an empty file, but no file of another kind', async () => {
+    const file = await freshFile();
+    await writeFile(file, 'fpbt_secret');
+    await expect(writeBackup(file, PIECES)).rejects.toThrow('exists and is not a Fencepost backup');
+    expect(await readFile(file, 'utf8')).toBe('fpbt_secret');
+    await writeFile(file, '');
+    await writeBackup(file, PIECES);
+    expect(await readFile(file)).toEqual(WHOLE);
+  });
 });
