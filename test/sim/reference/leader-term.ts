@@ -94,7 +94,8 @@ export class LeaderTerm {
     return ids;
   }
 
-  #isHere({ from, forwardedTo, forwardedTerm: meantFor }: OpenCall): boolean {
-    return from === '' ? forwardedTo === undefined : meantFor === this.term;
+  /** A node takes its forwarded calls back when it is elected. One that was already back needed no cancellation. */
+  #isHere({ from, forwardedTo, mayBeBack, forwardedTerm: meantFor }: OpenCall): boolean {
+    return from === '' ? forwardedTo === undefined || mayBeBack : meantFor === this.term;
   }
 }
