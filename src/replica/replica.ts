@@ -212,7 +212,8 @@ function resumeDeferred({ leadership, reads }: Context): void {
 function tick(context: Context): void {
   const { time, options } = context;
   const since = context.lastTickAt === undefined ? options.tickMs : time.nowMs - context.lastTickAt;
-  const ticks = Math.min(MAX_TICKS_AT_ONCE, Math.floor(since / options.tickMs));
+  // Rounding can put the last tick just after a clock that has not advanced.
+  const ticks = Math.min(MAX_TICKS_AT_ONCE, Math.floor(Math.max(0, since) / options.tickMs));
   // A fraction of a tick carries over to the next one. The excess after a long stall is dropped.
   context.lastTickAt =
     ticks === MAX_TICKS_AT_ONCE

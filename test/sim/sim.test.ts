@@ -26,8 +26,9 @@ describe('the simulated cluster', () => {
     TIMEOUT_MS,
   );
 
-  // Seed 11 runs a scripted scenario. The last seven fail if a checker demands more than the product guarantees.
-  it.each([1, 2, 3, 11, 6460, 8746, 23179, 700081, 701839, 806556, 809217])(
+  // Seed 11 runs a scripted scenario, and in seed 807967 a node ticks while its clock stands still.
+  // The last seven fail if a checker demands more than the product guarantees.
+  it.each([1, 2, 3, 11, 807967, 6460, 8746, 23179, 700081, 701839, 806556, 809217])(
     'is deterministic for seed %i',
     async (seed) => {
       const text = await simulate('--seed', String(seed));
