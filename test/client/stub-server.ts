@@ -1,5 +1,5 @@
 /** A stub lease service on real sockets, for unary calls and streams, and some misbehaving peers. */
-import { type AddressInfo, createServer, type Server as TcpServer, type Socket } from 'node:net';
+import { createServer, type Server as TcpServer, type Socket } from 'node:net';
 import {
   Metadata,
   type sendUnaryData,
@@ -21,6 +21,7 @@ import { type OperationOutcome, ResponseBatch } from '../../src/wire/public/resp
 import type { PublicResponse } from '../../src/wire/public/response-encode.js';
 import { failureToStatus } from '../../src/wire/public/status.js';
 import type { WireRequest } from '../../src/wire/public/types.js';
+import { freePort } from '../support/ports.js';
 import { BASE, grantEverything, header, requestId } from './world.js';
 
 /** The clean-up steps of the current test. Call {@link endAll} in `afterEach` to run them. */
@@ -124,21 +125,19 @@ export async function silentPeer(): Promise<{ address: string; accepted: () => n
     sockets.add(socket);
     socket.on('error', () => socket.destroy());
   });
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  // A port from the kernel may have been another test's, whose client still dials it and would be counted.
+  const port = await freePort();
+  await new Promise<void>((resolve) => server.listen(port, '127.0.0.1', resolve));
   cleanUp.push(() => {
     for (const socket of sockets) socket.destroy();
     server.close();
   });
-  return { address: `127.0.0.1:${(server.address() as AddressInfo).port}`, accepted: () => accepted };
+  return { address: `127.0.0.1:${port}`, accepted: () => accepted };
 }
 
 /** Returns a loopback address with no listener. */
 export async function unusedAddress(): Promise<string> {
-  const server = createServer();
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  const { port } = server.address() as AddressInfo;
-  await new Promise((resolve) => server.close(resolve));
-  return `127.0.0.1:${port}`;
+  return `127.0.0.1:${await freePort()}`;
 }
 
 /** Blocks the event loop for `ms`, like a long computation or a garbage collection. */
