@@ -125,7 +125,7 @@ export async function silentPeer(): Promise<{ address: string; accepted: () => n
     sockets.add(socket);
     socket.on('error', () => socket.destroy());
   });
-  // A port from the kernel may have been another test's, whose client still dials it and would be counted.
+  // The kernel may reuse a port that another test's client still dials. Those connections would be counted.
   const port = await freePort();
   await new Promise<void>((resolve) => server.listen(port, '127.0.0.1', resolve));
   cleanUp.push(() => {

@@ -26,7 +26,7 @@ describe('the simulated cluster', () => {
     TIMEOUT_MS,
   );
 
-  // Seed 11 runs a scripted scenario, and in seed 807967 a node ticks while its clock stands still.
+  // Seed 11 runs a scripted scenario, and in seed 807967 a node ticks while its monotonic clock is stopped.
   // The last seven fail if a checker demands more than the product guarantees.
   it.each([1, 2, 3, 11, 807967, 6460, 8746, 23179, 700081, 701839, 806556, 809217])(
     'is deterministic for seed %i',

@@ -99,8 +99,8 @@ export class Watcher implements SimClient {
   }
 
   /**
-   * Reports an incarnation that began below earlier revisions. No node can resume from those, so the watcher starts
-   * over after its next error, as its operator would make it do.
+   * Reports an incarnation that began below earlier revisions. No node can resume from those revisions, so the
+   * watcher starts over after its next error. In production, an operator would restart the watch.
    */
   incarnationBeganBehind(incarnation: string): void {
     this.#begunBehind = incarnation;

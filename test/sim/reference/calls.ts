@@ -176,7 +176,7 @@ export class Calls {
   settle(): void {
     if (this.#lost.size > 0) this.#lost.clear();
     for (const call of this.#open) {
-      // A node passes on a result in the step in which it arrives. If it did not, it had already taken the call back.
+      // A node returns a result in the step of its arrival. A result left over means that the call was taken back.
       if (!call.mayBeBack || call.forwardResult === undefined) continue;
       call.forwardResult = undefined;
       call.attempted = true;

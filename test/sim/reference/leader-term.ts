@@ -94,7 +94,7 @@ export class LeaderTerm {
     return ids;
   }
 
-  /** A node takes its forwarded calls back when it is elected. One that was already back needed no cancellation. */
+  /** A new leader takes its forwarded calls back. A call that was already back needed no cancellation. */
   #isHere({ from, forwardedTo, mayBeBack, forwardedTerm: meantFor }: OpenCall): boolean {
     return from === '' ? forwardedTo === undefined || mayBeBack : meantFor === this.term;
   }
