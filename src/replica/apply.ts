@@ -61,6 +61,7 @@ function applyEntry(context: Context, entry: Entry): void {
   context.meter?.applied(entry.index);
   entryApplied(context, entry);
   trackCheckpoints(context, command, applied);
+  for (const coolDown of applied.closed) context.coolDownStarts.set(coolDown, context.time.nowMs);
   noteChanges(context, revision, applied);
   if (context.lease.revision > revision) revisionsSkipped(context, revision);
   if (applied.result.type === 'limitsChanged') warnIfLimitsDiffer(context, applied.result.before);

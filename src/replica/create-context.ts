@@ -46,6 +46,7 @@ export function createContext(
     raft,
     lease: createState(loaded.summary, genesis.history, revision, loaded.records),
     checkpointDeadlines: new StringMap(),
+    coolDownStarts: new WeakMap(),
     applied: snapshot.index,
     appliedTerm: snapshot.term,
     time: { nowMs: 0, unixMs: 0 },

@@ -180,7 +180,7 @@ export interface InheritedWaiters {
 export interface InheritedCoolDowns {
   /** A live iterator, so it may also return cool-downs started since. Those already have timers. */
   readonly coolDowns: Iterator<CoolDown>;
-  /** The time at which the leader became ready. Each inherited cool-down counts in full from it. */
+  /** The time at which the leader became ready. A cool-down whose start this process did not see counts from it. */
   readonly from: number;
 }
 
@@ -280,6 +280,8 @@ export interface Context {
   lease: State;
   /** The deadline of each lease whose Checkpoint this process applied; see `expiry/checkpoint-deadlines.ts`. */
   checkpointDeadlines: StringMap<Domain, number>;
+  /** When this process applied the expiry that began each cool-down; see `expiry/cool-down.ts`. */
+  readonly coolDownStarts: WeakMap<CoolDown, number>;
   /** The Raft index up to which `lease` is applied. It equals the commit index after every step. */
   applied: number;
   appliedTerm: number;

@@ -1,6 +1,7 @@
 /**
  * The leader's cool-down timers. The leader ends a cool-down by proposing an EndCoolDown in its own term. A new leader
- * does not know how much time has passed, so it restarts each cool-down in full.
+ * counts from the moment at which it applied the expiry, which is never before the expiry was committed. If it has the
+ * cool-down from a snapshot, it does not know how much time has passed, and restarts the cool-down in full.
  */
 import { assert } from '../../base/assert.js';
 import type { Domain } from '../../base/ids.js';
@@ -15,19 +16,20 @@ import { freeingBatches } from '../waiters/skip.js';
 /** The delay before a proposal that a leadership transfer blocked is retried, in milliseconds. */
 const RETRY_MS = 50;
 
-/** Inherits all cool-downs, each with its full duration. Their timers are created over several ticks, as for leases. */
+/** Inherits all cool-downs. Their timers are created over several ticks, as for leases. */
 export function inheritCoolDowns({ lease, time }: Context, leadership: Leadership): void {
   leadership.inheritedCoolDowns = { coolDowns: coolDowns(lease)[Symbol.iterator](), from: time.nowMs };
 }
 
 /** Creates the timers of at most `limit` inherited cool-downs. */
-function startInheritedTimers(leadership: Leadership, limit: number): void {
+function startInheritedTimers({ coolDownStarts }: Context, leadership: Leadership, limit: number): void {
   for (let visits = 0; leadership.inheritedCoolDowns !== undefined && visits < limit; visits++) {
     const { coolDowns: found, from } = leadership.inheritedCoolDowns;
     const next = found.next();
     if (next.done === true) leadership.inheritedCoolDowns = undefined;
     // A cool-down that started under this leader already has a timer.
-    else if (!leadership.coolDownTimers.has(next.value.domain)) startCoolDownTimer(leadership, next.value, from);
+    else if (!leadership.coolDownTimers.has(next.value.domain))
+      startCoolDownTimer(leadership, next.value, coolDownStarts.get(next.value) ?? from);
   }
 }
 
@@ -63,17 +65,22 @@ export function coolDownLeftMs(context: Context, domain: Domain): number {
 }
 
 /** Returns the time at which the cool-down of a domain or slot ends, or Infinity if it has none. */
-function endOf({ lease }: Context, { coolDownTimers, inheritedCoolDowns }: Leadership, domain: Domain): number {
+function endOf(
+  { lease, coolDownStarts }: Context,
+  { coolDownTimers, inheritedCoolDowns }: Leadership,
+  domain: Domain,
+): number {
   const timer = coolDownTimers.get(domain);
   if (timer !== undefined) return timer.until;
   const found = inheritedCoolDowns === undefined ? undefined : coolDownOf(lease, domain);
-  return inheritedCoolDowns === undefined || found === undefined ? Infinity : inheritedCoolDowns.from + found.ms;
+  if (inheritedCoolDowns === undefined || found === undefined) return Infinity;
+  return (coolDownStarts.get(found) ?? inheritedCoolDowns.from) + found.ms;
 }
 
 /** Proposes an EndCoolDown for the cool-downs that are due. Called at each tick. */
 export function scanCoolDowns(context: Context, leadership: Leadership): void {
   const { nowMs, unixMs } = context.time;
-  startInheritedTimers(leadership, context.options.timersPerTick);
+  startInheritedTimers(context, leadership, context.options.timersPerTick);
   const parts = freeingBatches(
     context,
     leadership,

@@ -1,4 +1,4 @@
-/** The leader times cool-downs, and a new leader restarts them in full. The end of a cool-down causes a handoff. */
+/** The leader times cool-downs, and a new leader continues them. The end of a cool-down causes a handoff. */
 import { describe, expect, it } from 'vitest';
 import { acquire, acquireOf, expectEqualStates, get, granted, release } from '../helpers.js';
 import { callAgain, grantOf, holderOf, scene, type Scene, wait, waiters } from '../waiters/kit.js';
@@ -57,16 +57,36 @@ describe('a domain whose lease expired with a cool-down', () => {
     await grantOf(cluster, callAgain(cluster, leader, waiting));
   });
 
-  it('restarts its full cool-down under a new leader', async () => {
-    const { cluster, leader, followers } = await closed();
+  it('continues its cool-down under a new leader', async () => {
+    const { cluster, leader, followers, at } = await closed();
     const waiting = await wait(cluster, followers[0], 'w');
-    await cluster.run(3_000);
+    await cluster.run(2_000);
     cluster.kill(leader);
-    await cluster.untilLeader();
-    const readyAt = cluster.now;
     await grantOf(cluster, waiting.call);
-    expect(cluster.now - readyAt).toBeGreaterThanOrEqual(COOL_MS - 10);
-    expect(cluster.now - readyAt).toBeLessThan(COOL_MS + 50);
+    expect(cluster.now - at).toBeGreaterThanOrEqual(COOL_MS - 10);
+    expect(cluster.now - at).toBeLessThan(COOL_MS + 200);
+  });
+
+  it('opens on time with a leadership transfer every second', async () => {
+    const { cluster, at } = await closed();
+    const isClosed = () => cluster.replica(cluster.leader() ?? '').context.lease.coolDowns.size > 0;
+    for (let transfers = 0; transfers < 3; transfers++) {
+      await cluster.run(1_000);
+      await cluster.answered(cluster.call(cluster.leader() ?? '', { type: 'transferLeadership', to: undefined }));
+      await cluster.untilLeader();
+    }
+    await cluster.until('the end of the cool-down', () => !isClosed());
+    expect(cluster.now - at).toBeGreaterThanOrEqual(COOL_MS - 10);
+    expect(cluster.now - at).toBeLessThan(COOL_MS + 200);
+  });
+
+  it('restarts its full cool-down if the leader has it from a snapshot', async () => {
+    const { cluster } = await closed();
+    await cluster.run(3_000);
+    for (const node of cluster.nodes.keys()) cluster.kill(node);
+    for (const node of cluster.nodes.keys()) cluster.start(node);
+    const leader = await cluster.untilLeader();
+    expect((await get(cluster, leader, 'd')).coolDownLeftMs).toBeGreaterThan(COOL_MS - 100);
   });
 
   it('is not opened twice while its EndCoolDown is in flight', async () => {

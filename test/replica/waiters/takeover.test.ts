@@ -101,20 +101,24 @@ describe('a leader that inherits many cool-downs', () => {
     await expectSteps(made.cluster, () => leadership.coolDownTimers.size);
   });
 
-  it('counts each in full from the start of its leadership, and reports it before its timer starts', async () => {
+  it('counts each from its expiry, and reports it before its timer starts', async () => {
     const made = await closed();
     const { cluster } = made;
-    const { next, leadership, since } = await successor(made);
+    const until = cluster.now + COOL_MS;
+    const { next, leadership } = await successor(made);
     const { lease } = cluster.replica(next).context;
     const last = [...lease.coolDowns.keys()].at(-1);
     if (last === undefined) throw new RangeError('nothing is closed');
     const refused = acquire(cluster, next, acquireOf(last));
     const told = await refused;
     expect(leadership.coolDownTimers.has(last)).toBe(false);
-    expect(told).toMatchObject({ reason: 'cool_down', coolDownLeftMs: expect.closeTo(COOL_MS, -2) as number });
-    await cluster.run(since + COOL_MS - cluster.now - 20);
-    expect(lease.coolDowns.size).toBe(COUNT);
-    await cluster.until('all to be open', () => lease.coolDowns.size === 0, 80);
+    expect(told).toMatchObject({
+      reason: 'cool_down',
+      coolDownLeftMs: expect.closeTo(until - cluster.now, -2) as number,
+    });
+    await cluster.run(until - cluster.now - 20);
+    expect(lease.coolDowns.has(last)).toBe(true);
+    await cluster.until('all to be open', () => lease.coolDowns.size === 0, 150);
     await granted(cluster, next, acquireOf(last));
   });
 });

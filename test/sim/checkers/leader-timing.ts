@@ -57,6 +57,8 @@ export class LeaderTimingChecker implements Observer {
   readonly #seen = new Map<number, TermState>();
   /** Requests that called before the leader began to serve. Such a call may end in the very step in which it begins. */
   readonly #early = new WeakMap<Leadership, readonly RequestId[]>();
+  /** When each process first had each cool-down in its state. A leader may count an inherited one from then. */
+  readonly #firstSeen = new WeakMap<CoolDown, number>();
 
   constructor(report: Report) {
     this.#report = report;
@@ -73,6 +75,8 @@ export class LeaderTimingChecker implements Observer {
   stepped(step: Step): void {
     const { process, at, time, events, context } = step;
     const { leadership, lease } = context;
+    for (const coolDown of lease.coolDowns.values())
+      if (!this.#firstSeen.has(coolDown)) this.#firstSeen.set(coolDown, time.nowMs);
     if (leadership === undefined) return;
     if (leadership.ready === undefined) {
       const held = [...leadership.requests.values()];
@@ -96,7 +100,7 @@ export class LeaderTimingChecker implements Observer {
     const due = ticked && isIdle(context) && time.nowMs > seen.transferAt + LATE_MS;
     trackWaits(step, seen, seen !== known, fail);
     if (due && seen.ticks > seen.ticksToScan.waits) checkOverdue(step, seen, fail);
-    trackCoolDowns(step, seen, due && seen.ticks > seen.ticksToScan.coolDowns, fail);
+    trackCoolDowns(step, seen, this.#firstSeen, due && seen.ticks > seen.ticksToScan.coolDowns, fail);
   }
 }
 
@@ -185,7 +189,13 @@ function checkOverdue({ time, context }: Step, { leadership, waits }: TermState,
   }
 }
 
-function trackCoolDowns({ time, context }: Step, { closed }: TermState, due: boolean, fail: Fail): void {
+function trackCoolDowns(
+  { time, context }: Step,
+  { closed }: TermState,
+  firstSeen: WeakMap<CoolDown, number>,
+  due: boolean,
+  fail: Fail,
+): void {
   const { coolDowns } = context.lease;
   for (const coolDown of coolDowns.values()) if (!closed.has(coolDown)) closed.set(coolDown, time.nowMs);
   for (const [coolDown, from] of closed) {
@@ -193,7 +203,8 @@ function trackCoolDowns({ time, context }: Step, { closed }: TermState, due: boo
     const leftMs = from + ms - time.nowMs;
     if (coolDowns.get(domain) !== coolDown) {
       closed.delete(coolDown);
-      if (leftMs > ROUNDING_MS) fail('COOL', `the cool-down of ${domain} ends ${leftMs.toFixed(2)} ms early`);
+      const earlyMs = (firstSeen.get(coolDown) ?? from) + ms - time.nowMs;
+      if (earlyMs > ROUNDING_MS) fail('COOL', `the cool-down of ${domain} ends ${earlyMs.toFixed(2)} ms early`);
     } else if (due && leftMs < -LATE_MS) fail('COOL', `${domain} stays in cool-down beyond its ${ms} ms`);
   }
 }

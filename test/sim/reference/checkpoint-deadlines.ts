@@ -1,4 +1,4 @@
-/** The reference model of the deadlines that one process derives from the Checkpoints that it applies. */
+/** The reference model of the deadlines that one process derives from the Checkpoints and Expires that it applies. */
 import type { Command } from '../../../src/lease/commands.js';
 import { leaseKey } from './leader-clock.js';
 import type { LeaseModel } from './lease-model.js';
@@ -6,10 +6,13 @@ import type { Live } from './lease-state.js';
 
 /** Remembers every Checkpoint with the time at which the process applied it. */
 export class CheckpointDeadlines {
+  /** The time at which the process applied each Expire, by its revision. */
+  readonly expiries = new Map<number, number>();
   readonly #byLease = new Map<string, readonly { readonly index: number; readonly deadline: number }[]>();
 
   /** Records the entry that `state` has just applied. */
   applied(state: LeaseModel, command: Command | undefined, nowMs: number): void {
+    if (command?.type === 'expire') this.expiries.set(state.revision, nowMs);
     if (command?.type !== 'checkpoint') return;
     for (const lease of command.leases) {
       const known = this.#byLease.get(leaseKey(lease)) ?? [];
@@ -17,9 +20,10 @@ export class CheckpointDeadlines {
     }
   }
 
-  /** Forgets all Checkpoints, because a snapshot replaced the state. */
+  /** Forgets all entries, because a snapshot replaced the state. */
   clear(): void {
     this.#byLease.clear();
+    this.expiries.clear();
   }
 
   /** Returns the earliest deadline since the lease's last ClearCheckpoint, or undefined if there is none. */

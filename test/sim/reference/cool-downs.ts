@@ -9,6 +9,8 @@ const LATE_MS = 60;
 
 interface CoolDownTimer {
   readonly since: number;
+  /** The cool-down may end from `earliest` on, and must end at `until`. They differ for an inherited one. */
+  readonly earliest: number;
   readonly until: number;
   /** The index of the pending EndCoolDown. */
   endIndex: number | undefined;
@@ -22,10 +24,13 @@ interface CoolDownTimer {
  */
 export class CoolDowns {
   readonly #term: number;
+  readonly #starts: ReadonlyMap<number, number>;
   readonly #closed = new Map<string, CoolDownTimer>();
 
-  constructor(term: number, leases: LeaseModel, nowMs: number) {
+  /** `starts` has the time at which this process applied each expiry, by its revision. */
+  constructor(term: number, leases: LeaseModel, nowMs: number, starts: ReadonlyMap<number, number>) {
     this.#term = term;
+    this.#starts = starts;
     this.follow(leases, nowMs);
   }
 
@@ -36,7 +41,8 @@ export class CoolDowns {
     }
     for (const { domain, since, ms } of leases.closed.values()) {
       if (this.#closed.has(domain)) continue;
-      this.#closed.set(domain, { since, until: nowMs + ms, endIndex: undefined, overdueIn: undefined });
+      const earliest = (this.#starts.get(since) ?? nowMs) + ms;
+      this.#closed.set(domain, { since, earliest, until: nowMs + ms, endIndex: undefined, overdueIn: undefined });
     }
   }
 
@@ -54,7 +60,8 @@ export class CoolDowns {
         fail(`ends a cool-down of ${domain} from revision ${since}, which does not exist`);
         continue;
       }
-      if (nowMs < closed.until - EPSILON_MS) fail(`ends the cool-down of ${domain} ${closed.until - nowMs} ms early`);
+      if (nowMs < closed.earliest - EPSILON_MS)
+        fail(`ends the cool-down of ${domain} ${closed.earliest - nowMs} ms early`);
       if (closed.endIndex !== undefined) fail(`ends the cool-down of ${domain} twice`);
       closed.endIndex = index;
     }

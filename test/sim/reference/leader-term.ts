@@ -39,7 +39,7 @@ export class LeaderTerm {
     this.#fail = fail;
     this.clock = new LeaderClock(term, leases, nowMs, timersPerTick, (lease) => deadlines.of(lease));
     this.waits = new Waits(term, leases, nowMs, graceMs, step);
-    this.coolDowns = new CoolDowns(term, leases, nowMs);
+    this.coolDowns = new CoolDowns(term, leases, nowMs, deadlines.expiries);
   }
 
   /** Records an applied entry of this term and its `outcome`. */
