@@ -49,6 +49,22 @@ function through(peers: readonly PeerStatus[], own = status('n1')): Replies {
   };
 }
 
+describe('status without a leader', () => {
+  const lost = { leader: undefined, role: 'follower' } as const;
+  const empty = (node: string) => up(node, { ...lost, members: [] });
+
+  it.each([
+    [[up('n2', lost), empty('n3')], 'wait a few seconds'],
+    [[empty('n2'), DOWN], 'start more nodes'],
+    [
+      [empty('n2'), empty('n3')],
+      'the data directories of n2, n3 are empty; put the old disks back, or run fencepost recover',
+    ],
+  ])('counts no node with an empty directory towards the quorum (%#)', async (peers, advice) => {
+    expect((await run('status --endpoints a:1', through(peers, status('n1', lost)))).out).toContain(advice);
+  });
+});
+
 describe('the cluster version in status', () => {
   const at = (current: number, max: number) => ({ clusterVersion: { current, max } });
 

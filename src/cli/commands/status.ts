@@ -219,8 +219,14 @@ export function noLeader(status: ClusterStatus): string {
     return `no leader: ${responding.size} of ${nodes.length} endpoints responded, and none reported the members`;
   const up = voters.filter((member) => responding.has(member.node)).length;
   const needed = Math.floor(voters.length / 2) + 1;
-  const next = up < needed ? 'start more nodes' : 'wait a few seconds, then check their logs';
-  return `no leader: ${up} of ${voters.length} voters responded, ${needed} are needed; ${next}`;
+  // A node that has lost its data responds under a voter's name, but cannot vote.
+  const empty = answersOf(status)
+    .filter(({ node, members }) => members.length === 0 && voters.some((voter) => voter.node === node))
+    .map(({ node }) => node);
+  const counted = `no leader: ${up} of ${voters.length} voters responded, ${needed} are needed`;
+  if (voters.length - empty.length < needed)
+    return `${counted}, but the data directories of ${empty.join(', ')} are empty; put the old disks back, or run fencepost recover`;
+  return `${counted}; ${up - empty.length < needed ? 'start more nodes' : 'wait a few seconds, then check their logs'}`;
 }
 
 function asJson({ nodes, relayed }: ClusterStatus, leader: NodeId | undefined): unknown {

@@ -124,7 +124,7 @@ export function respondNotGranted(
 export function rejectReuse(context: Context, request: LeaderRequest, difference: string): void {
   const message =
     difference === 'owner'
-      ? `the request and its lease belong to the certificate subject or token that first used the id, not to ${request.principal.name}`
+      ? `the request and its lease belong to the certificate subject or token that first used the id, not to ${request.principal.name}; an operator can end the lease with force-release`
       : `the request id was used before with a different ${difference}`;
   rejectNotDone(context, request, 'REQUEST_ID_REUSED', message);
 }
