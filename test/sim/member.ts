@@ -1,12 +1,14 @@
 import { FIRST_CLUSTER_VERSION, LATEST_CLUSTER_VERSION } from '../../src/base/cluster-version.js';
 import type { BootId, DirectoryId, Incarnation, NodeId } from '../../src/base/ids.js';
 import { nextUint32 } from '../../src/base/random.js';
+import type { Revision } from '../../src/base/revision.js';
 import { createBootstrap } from '../../src/bootstrap/machine.js';
 import { createExecutor } from '../../src/node/executor.js';
 import type { Member, MemberAddress } from '../../src/raft/types.js';
 import type { EntryCodec, Store } from '../../src/replica/ports.js';
 import { createReplica, type Replica } from '../../src/replica/replica.js';
 import type { Event, Genesis, Time } from '../../src/replica/types.js';
+import type { RestoredState } from '../../src/storage/format/restore.js';
 import { type BootstrapPorts, SimBootstrap } from './bootstrap-driver.js';
 import { Listener } from './listener.js';
 import type { Machine } from './machine.js';
@@ -50,6 +52,10 @@ export class SimMember implements Server {
   corrupted = false;
   /** The process starts with `--form`. Without that flag, a node with an empty disk waits to be added. */
   mayBootstrap: boolean;
+  /** The `--floor` of the next process. */
+  floor: Revision | undefined;
+  /** The backup that the operator restores into an empty directory before a process starts on it. */
+  backup: RestoredState | undefined;
   /** The machine is gone for good and is not restarted. */
   gone = false;
   /** The free disk space that the process sees. */
@@ -93,6 +99,11 @@ export class SimMember implements Server {
   /** The running replica, if any. */
   get replica(): Replica | undefined {
     return this.#state?.running?.replica;
+  }
+
+  /** The store of the running replica, if any. */
+  get store(): Store | undefined {
+    return this.#state?.running && this.#state.store;
   }
 
   /** The process of the running replica, if any. */
@@ -201,6 +212,7 @@ export class SimMember implements Server {
   }
 
   async #open(state: ProcessState): Promise<void> {
+    if (this.backup !== undefined) await this.disk.restoreBackup(this.backup);
     const found = await this.disk.inspect();
     if (this.#state !== state) return;
     if (found.type === 'member') state.store = await this.disk.open();
@@ -214,11 +226,12 @@ export class SimMember implements Server {
       cluster: CLUSTER,
       members: addresses,
       form: this.mayBootstrap,
-      floor: undefined,
+      floor: this.floor,
       holdMs: parameters.holdMs,
       limits: parameters.limits,
       incarnation: hexId(random) as Incarnation,
       genesis: state.store?.loaded.genesis,
+      restored: found.restored,
     });
     state.bootstrap = new SimBootstrap(bootstrap, this.#bootstrapPorts(state));
     network.listen(this.node, state.boot, state.bootstrap);

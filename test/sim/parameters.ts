@@ -178,6 +178,7 @@ export function drawParameters(seed: number): Parameters {
       ['short appends', 100, 0],
       ['term without the log', 20, 1],
       ['roll back all', 120, 0.6],
+      ['restore', 150, 0.4],
     ],
     deaf: weighted(stream(seed, 'deaf'), [
       ['leader', 1],

@@ -7,6 +7,8 @@ import type { Member } from '../../src/raft/types.js';
 import type { SnapshotReader, Store } from '../../src/replica/ports.js';
 import type { CallResult, Event, FormRequest, FormResponse, Genesis, Principal } from '../../src/replica/types.js';
 import type { WatchSink } from '../../src/server/watch-table.js';
+import type { RestoredState } from '../../src/storage/format/restore.js';
+import type { RestoreInfo } from '../../src/storage/restore.js';
 import type { Coverage } from './coverage.js';
 import type { Scheduler } from './scheduler.js';
 
@@ -21,9 +23,9 @@ export interface SimRuntime {
 
 /** The state of a data directory at startup. */
 export type DirectoryState =
-  | { readonly type: 'empty' }
-  | { readonly type: 'new'; readonly directory: DirectoryId }
-  | { readonly type: 'member'; readonly directory: DirectoryId };
+  | { readonly type: 'empty'; readonly restored?: RestoreInfo | undefined }
+  | { readonly type: 'new'; readonly directory: DirectoryId; readonly restored?: RestoreInfo | undefined }
+  | { readonly type: 'member'; readonly directory: DirectoryId; readonly restored?: undefined };
 
 /** Which writes survive a crash. */
 export interface CrashOptions {
@@ -35,6 +37,8 @@ export interface CrashOptions {
 
 /** One data directory on one disk. It outlives the processes that use it. */
 export interface Disk {
+  /** Restores a backup, unless one was restored completely since the last `wipe`. */
+  restoreBackup(state: RestoredState): Promise<void>;
   /** Inspects the directory as production code does. Rejects if the node must not start on it. */
   inspect(): Promise<DirectoryState>;
   /** Gives an empty directory its identity. */

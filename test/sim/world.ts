@@ -1,6 +1,5 @@
 import { AssertionFailed } from '../../src/base/assert.js';
 import type { NodeId } from '../../src/base/ids.js';
-import { createRandom, nextUint32 } from '../../src/base/random.js';
 import type { Member } from '../../src/raft/types.js';
 import { lastIndex } from '../../src/raft/view.js';
 import { revisionOf } from '../../src/replica/revisions/mapping.js';
@@ -24,7 +23,9 @@ import { ByteDisk } from './disk/byte-disk.js';
 import { ObjectDisk } from './disk/object-disk.js';
 import type { TrialOutcome, TrialOptions } from './disk/trials.js';
 import { createEntryCodec } from './entry-codec.js';
+import { handleExit } from './exits.js';
 import { EffectTriggers } from './faults/effect-triggers.js';
+import type { Restore } from './faults/restore.js';
 import { StepTriggers } from './faults/triggers.js';
 import { Machine } from './machine.js';
 import { SimMember } from './member.js';
@@ -33,7 +34,7 @@ import { SimNetwork } from './network/network.js';
 import type { Violation, Observer, Process, Step } from './observation.js';
 import type { Parameters } from './parameters.js';
 import type { SimRuntime } from './ports.js';
-import { CLUSTER, type ExitReason } from './process.js';
+import { CLUSTER } from './process.js';
 import { between, stream } from './random.js';
 import { createReference } from './reference/refinement.js';
 import { Resource } from './resource.js';
@@ -43,8 +44,6 @@ import { Trace } from './trace.js';
 
 /** The reading of an accurate wall clock at true time 0. */
 const START_UNIX_MS = Date.UTC(2026, 11, 2, 12);
-/** Minimum and maximum delay before a process that exited by itself is restarted. */
-const RESTART_MS = [20, 600] as const;
 
 /** Everything in one simulated run: machines, members, network, clients, the fenced resource and the checkers. */
 export class World {
@@ -66,6 +65,8 @@ export class World {
   checksDisabled = false;
   /** All directories were put back to copies. Only the checks that need no complete history run from here on. */
   rolledBack = false;
+  /** The restore from which the latest incarnation begins, if any. */
+  restore: Restore | undefined;
   /** The safety phase has ended, and no more planned faults start. A multi-step fault may still finish. */
   healed = false;
   /** A leader that stays down after healing until the others elect a new one. Setting it ends the safety phase. */
@@ -147,7 +148,7 @@ export class World {
           this.#bootstrapChecker.decided(incarnation);
         },
         ended: (member, ending) => {
-          this.#ended(member, ending);
+          handleExit(this, member, ending);
         },
       });
     });
@@ -182,8 +183,20 @@ export class World {
   }
 
   /** Tells the bootstrap checker that all disks are empty again, so a new incarnation may begin. */
-  allowNewIncarnation(): void {
-    this.#bootstrapChecker.reset();
+  allowNewIncarnation(restore: Restore | undefined): void {
+    this.restore = restore;
+    this.#bootstrapChecker.reset(restore?.revision ?? 0);
+  }
+
+  /** The highest revision that any log has held. */
+  get revision(): number {
+    return this.#revision;
+  }
+
+  /** Sets every member's wall clock to the true time. */
+  correctClocks(): void {
+    for (const { machine } of this.members) machine.jumpWall(START_UNIX_MS + this.scheduler.now - machine.wallMs);
+    this.#bootstrapChecker.clocksSet();
   }
 
   /** Tells the checkers that all directories were put back to copies that were made at `clusterVersion`. */
@@ -309,7 +322,8 @@ export class World {
         if (begun !== undefined) {
           this.coverage.count(begun.ahead ? 'history begun' : 'history begun behind an older one');
           this.#replays.set(process.genesis.incarnation, new ReplayChecker(loaded));
-          this.clients.incarnationChanged(process.genesis.incarnation, begun.ahead, this.parameters.holdMs);
+          const holdMs = Math.max(this.parameters.holdMs, this.restore?.neededHoldMs ?? 0);
+          this.clients.incarnationChanged(process.genesis.incarnation, begun.ahead, holdMs, loaded);
         }
         this.#opened(process);
         this.#safety(process).started(process, loaded, context);
@@ -368,44 +382,5 @@ export class World {
   #note({ context }: Step): void {
     this.#admitted.note(context.raft);
     this.#revision = Math.max(this.#revision, revisionOf(context, lastIndex(context.raft)));
-  }
-
-  #ended(member: SimMember, ending: ExitReason): void {
-    const random = createRandom(nextUint32(stream(this.parameters.seed, `${member.node} ${this.scheduler.count}`)));
-    const restartMs = between(random, ...RESTART_MS);
-    switch (ending.type) {
-      case 'stopped':
-        this.coverage.count('stopped in order');
-        this.startLater(member, restartMs);
-        return;
-      case 'assertion':
-        this.asserted(ending.error);
-        return;
-      case 'disk': {
-        const injected = 'code' in ending.error && (ending.error.code === 'EIO' || ending.error.code === 'ENOSPC');
-        if (!injected) this.asserted(ending.error);
-        else this.startLater(member, restartMs);
-        return;
-      }
-      case 'refused':
-        this.#refused(member, ending, restartMs);
-    }
-  }
-
-  #refused(member: SimMember, ending: Extract<ExitReason, { type: 'refused' }>, restartMs: number): void {
-    if (ending.where === 'forming' && ending.message.includes('wall clock')) {
-      // The operator corrects the clocks, as the error message advises.
-      this.coverage.count('forming refused for its clocks');
-      for (const each of this.members) each.machine.jumpWall(START_UNIX_MS + this.scheduler.now - each.machine.wallMs);
-      this.#bootstrapChecker.clocksSet();
-      this.startLater(member, restartMs);
-      return;
-    }
-    if (member.corrupted || (member.wiped && ending.where === 'forming')) {
-      this.coverage.count(member.wiped ? 'wiped member refused' : 'damaged directory refused');
-      member.gone = true;
-      return;
-    }
-    this.report({ code: 'REFUSED', text: `${member.node}: ${ending.message}` });
   }
 }

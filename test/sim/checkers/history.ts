@@ -2,6 +2,7 @@
 import type { AcquireAnswer, LeaseRef } from '../../../src/base/api.js';
 import { slotOf } from '../../../src/base/domain.js';
 import type { Incarnation, RequestId } from '../../../src/base/ids.js';
+import type { Loaded } from '../../../src/replica/types.js';
 import { judge } from '../../linearizability/check-history.js';
 import { splitRenewal, type CheckedCall, type Operation, type Outcome } from '../../linearizability/operations.js';
 import type { Attempt } from '../clients/attempts.js';
@@ -44,6 +45,39 @@ export function historyOf(
     }
   }
   return history;
+}
+
+/**
+ * Removes the operations on leases and requests that `first` restored from a backup. They began in another history, so
+ * only the reference model can check them.
+ */
+export function withoutRestored(history: readonly Operation[], { genesis, records }: Loaded): readonly Operation[] {
+  if (genesis.stateDigest === '') return history;
+  const finished = records.flatMap((record) => (record.type === 'finished' ? record.requests : []));
+  const requestIds = new Set(finished.map(({ requestId }) => requestId));
+  const isOld = (token: number): boolean => token <= genesis.history.base;
+  return history.flatMap((operation): Operation[] => {
+    const { call, outcome } = operation;
+    switch (call.type) {
+      case 'acquire':
+      case 'withdraw': {
+        // A restored request can be granted after its record is evicted.
+        const isGranted =
+          outcome.type === 'answer' && outcome.answer.type === 'acquire' && outcome.answer.outcome.type === 'granted';
+        if (!requestIds.has(call.requestId) || isGranted) return [operation];
+        return [{ ...operation, returnedAt: undefined, outcome: { type: 'unknown' } }];
+      }
+      case 'renew':
+        return call.leases.every(({ token }) => isOld(token)) ? [] : [operation];
+      case 'release':
+      case 'verify':
+        return isOld(call.lease.token) ? [] : [operation];
+      case 'forceRelease':
+        return isOld(call.token) ? [] : [operation];
+      case 'get':
+        return [operation];
+    }
+  });
 }
 
 /** Returns the violations in a history. A history that the checker cannot decide also counts as a violation. */

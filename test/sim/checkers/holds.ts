@@ -7,7 +7,7 @@ import type { Report } from '../observation.js';
 const ROUNDING_MS = 0.01;
 
 /** A grant freeze of this many TTLs outlasts a lease, even with clock drift. */
-const FREEZE_TTLS = 1.02;
+export const FREEZE_TTLS = 1.02;
 
 /** True milliseconds after a deadline at which clients are polled for claims: once for no slack, once for slack. */
 const POLL_AFTER_MS = [2, 30] as const;

@@ -239,7 +239,9 @@ export class TakeoverChecker implements Observer {
     if (fresh > 2 && fresh * this.#domains.length > limits.finishedRequests) history.grants = undefined;
     if (fresh > 1) {
       for (const { requestId, domain, token } of requests.finished.slice(0)) {
-        if (token !== undefined) history.grants?.set(requestId, { domain, token });
+        // A lower token was restored from a backup.
+        if (token !== undefined && token > process.genesis.history.base)
+          history.grants?.set(requestId, { domain, token });
       }
     }
     if (sameTokens(context.lease.leases, seen.leases)) return;

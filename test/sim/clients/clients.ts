@@ -1,7 +1,8 @@
 import type { Call } from '../../../src/base/api.js';
 import type { Domain, Incarnation, NodeId } from '../../../src/base/ids.js';
 import { createRandom, nextUint32, type Random } from '../../../src/base/random.js';
-import { historyOf, checkHistory } from '../checkers/history.js';
+import type { Loaded } from '../../../src/replica/types.js';
+import { historyOf, checkHistory, withoutRestored } from '../checkers/history.js';
 import { HolderChecker } from '../checkers/holds.js';
 import { LibraryChecker } from '../checkers/library.js';
 import { TakeoverChecker } from '../checkers/takeover.js';
@@ -72,6 +73,7 @@ export class Clients {
   readonly #watchers: readonly ClientHost<Watcher>[];
   /** The incarnations of the run, oldest first. */
   readonly #incarnations: Incarnation[] = [];
+  readonly #firstStates = new Map<Incarnation, Loaded>();
   #polling = false;
 
   constructor(
@@ -241,9 +243,10 @@ export class Clients {
 
   /**
    * Reports the start of an incarnation. `ahead` is true if its base revision is above every token issued before.
-   * `holdMs` is the length of its grant freeze.
+   * `holdMs` is the length of its grant freeze, and `first` is what its first member loaded.
    */
-  incarnationChanged(incarnation: Incarnation, ahead: boolean, holdMs = 0): void {
+  incarnationChanged(incarnation: Incarnation, ahead: boolean, holdMs = 0, first?: Loaded): void {
+    if (first !== undefined) this.#firstStates.set(incarnation, first);
     this.#holds.incarnationStarted(incarnation, holdMs);
     this.#incarnations.push(incarnation);
     this.#tokens.incarnationStarted(incarnation, ahead);
@@ -297,7 +300,9 @@ export class Clients {
 
   #checkHistory(incarnation: Incarnation): void {
     const grants = this.#takeover.grantsOf(incarnation);
-    const history = historyOf(incarnation, this.attempts.all, grants);
+    const whole = historyOf(incarnation, this.attempts.all, grants);
+    const first = this.#firstStates.get(incarnation);
+    const history = first === undefined ? whole : withoutRestored(whole, first);
     this.#runtime.coverage.count(grants === undefined ? 'history judged without its log' : 'history judged');
     for (const violation of checkHistory(history, grants)) this.#report(violation);
   }

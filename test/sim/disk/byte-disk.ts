@@ -2,9 +2,11 @@ import type { DirectoryId } from '../../../src/base/ids.js';
 import type { Store } from '../../../src/replica/ports.js';
 import type { Genesis } from '../../../src/replica/types.js';
 import { DATABASE, inspectDirectory, prepareDirectory, type ExpectedOwner } from '../../../src/storage/directory.js';
+import type { RestoredState } from '../../../src/storage/format/restore.js';
 import { storeGenesis } from '../../../src/storage/initialize.js';
 import { openStore } from '../../../src/storage/open.js';
 import type { StoragePorts } from '../../../src/storage/ports.js';
+import { writeRestore } from '../../../src/storage/restore.js';
 import type { CrashOptions, Disk, DirectoryState, SimRuntime } from '../ports.js';
 import { flipByte, dataDirectoryOf } from './damage.js';
 import { Device, type DiskLatency } from './device.js';
@@ -25,6 +27,7 @@ export class ByteDisk implements Disk {
   #root = new DirectoryNode();
   /** True while `prepare` or `storeGenesis` is running. */
   #bootstrapping = false;
+  #restore: 'none' | 'begun' | 'complete' = 'none';
   /** The directory id that the current process has read or created. */
   #directory = '' as DirectoryId;
 
@@ -36,7 +39,17 @@ export class ByteDisk implements Disk {
     this.#device = new Device(expected.node, runtime, latency);
     this.#expected = expected;
     this.#trials = trials && new Trials(trials, PATH, expected, () => this.#root);
-    this.#device.beforeWrite = () => this.#trials?.beforeWrite();
+    this.#device.beforeWrite = () => {
+      // No node starts before the restore has finished.
+      if (this.#restore !== 'begun') this.#trials?.beforeWrite();
+    };
+  }
+
+  async restoreBackup(state: RestoredState): Promise<void> {
+    if (this.#restore === 'complete') return;
+    this.#restore = 'begun';
+    await this.#recordingErrors(writeRestore(PATH, state, this.#ports().files));
+    this.#restore = 'complete';
   }
 
   async inspect(): Promise<DirectoryState> {
@@ -44,7 +57,7 @@ export class ByteDisk implements Disk {
     const found = await this.#recordingErrors(inspectDirectory(PATH, this.#expected, files));
     if (found.type === 'empty') return found;
     this.#directory = found.type === 'member' ? found.identity.directory : found.directory;
-    return { type: found.type, directory: this.#directory };
+    return found.type === 'new' ? found : { type: 'member', directory: this.#directory };
   }
 
   async prepare(): Promise<DirectoryId> {
@@ -126,6 +139,7 @@ export class ByteDisk implements Disk {
     this.#device.count('directory wiped');
     this.#device.replaced();
     this.#root = new DirectoryNode();
+    this.#restore = 'none';
   }
 
   corruptByte(): boolean {

@@ -41,6 +41,10 @@ export class ObjectDisk implements Disk {
     this.#expected = expected;
   }
 
+  restoreBackup(): Promise<void> {
+    throw new Error('only a ByteDisk can hold a restored backup');
+  }
+
   async inspect(): Promise<DirectoryState> {
     const state = await this.#readState();
     return state.type === 'empty' ? state : { type: state.type, directory: state.directory };

@@ -1,6 +1,5 @@
 import { createRandom, nextInt, type Random } from '../../../src/base/random.js';
 import type { SimMember } from '../member.js';
-import { isQuiet, canLoseDisk } from '../membership.js';
 import { NetworkFaults } from '../network/faults.js';
 import type { CrashOptions } from '../ports.js';
 import { between, chance, pick } from '../random.js';
@@ -8,6 +7,7 @@ import type { World } from '../world.js';
 import { Copies } from './copies.js';
 import { DiskTriggers } from './disk-triggers.js';
 import type { NetworkFaultKind } from './kinds.js';
+import { LostDisks } from './lost-disks.js';
 import type { PlannedFault } from './plan.js';
 import { startScenario } from './scripted/scenarios.js';
 import { injectSequence } from './sequences.js';
@@ -17,8 +17,6 @@ const TOO_FEW_BYTES = 10;
 /** A leader is busy with this many uncommitted entries. A fault waits `BUSY_LIMIT` election timeouts for one. */
 const BUSY_ENTRIES = 2;
 const BUSY_LIMIT = 3;
-/** Around a disk wipe, membership changes are suspended for this many maximum election timeouts. */
-const REST_ELECTIONS = 3;
 /** A process that does not stop when told to is killed after this many election timeouts. */
 const STOP_LIMIT = 6;
 
@@ -30,6 +28,7 @@ export class FaultInjector {
   readonly #world: World;
   readonly #copies: Copies;
   readonly #diskTriggers: DiskTriggers;
+  readonly #lostDisks: LostDisks;
   #partitioningUntil = 0;
 
   constructor(world: World) {
@@ -38,6 +37,7 @@ export class FaultInjector {
     this.#diskTriggers = new DiskTriggers(world, (member, how, ms) => {
       this.#kill(member, how, ms);
     });
+    this.#lostDisks = new LostDisks(world, this.#copies, this.#diskTriggers);
   }
 
   /** Injects one fault now. */
@@ -149,10 +149,10 @@ export class FaultInjector {
         world.clients.transferLeadership(pick(random, world.members).node);
         return;
       case 'wipe':
-        this.#wipe(member);
+        this.#lostDisks.wipe(member);
         return;
       case 'wipe while new':
-        this.#wipeNew(member);
+        this.#lostDisks.wipeNew(member);
         return;
       case 'roll back':
         this.#copies.rollBack(member, ms);
@@ -164,10 +164,15 @@ export class FaultInjector {
         this.#copies.clone(member, ms);
         return;
       case 'flip':
-        this.#corrupt(member, ms);
+        this.#lostDisks.corrupt(member, ms);
         return;
       case 'form again':
-        this.#bootstrapAgain(random);
+        this.#lostDisks.bootstrapAgain(random);
+        return;
+      case 'restore':
+        this.#lostDisks.restore(member, ms, random).catch((error: unknown) => {
+          world.threw(error);
+        });
         return;
       case 'client pause':
         world.clients.pause(random, ms);
@@ -250,81 +255,6 @@ export class FaultInjector {
     scheduler.after(ms, () => {
       for (const each of few) each.freeBytes = Infinity;
     });
-  }
-
-  /**
-   * Wipes the member's disk. The machine restarts with an empty one and must not be mistaken for the old member. This
-   * does not happen during or just before a membership change, when a leader could rely on the member without knowing
-   * that its disk is lost.
-   */
-  #wipe(member: SimMember): void {
-    const { members, network, scheduler, clients, parameters } = this.#world;
-    const { electionMaxMs, tickMs } = parameters.replica;
-    const changes = parameters.clients.membersEveryMs > 0;
-    const restMs = REST_ELECTIONS * electionMaxMs;
-    const until = scheduler.now + restMs;
-    const poll = (): void => {
-      const idle = clients.freezeMembership(restMs);
-      if (changes && !(idle && isQuiet(members, network))) {
-        if (scheduler.now < until) scheduler.after(tickMs, poll);
-        return;
-      }
-      if (!canLoseDisk(members, member)) return;
-      this.#count('disk wiped');
-      // The checkers keep the member's acknowledgements. They were durable, and this directory never returns.
-      member.kill({ lose: 'unsynced', inFlight: 'lost' });
-      member.disk.wipe();
-      member.wiped = true;
-      // Operators must drop `--form` when they replace a member. Two empty nodes with it could start their own cluster.
-      if (changes) member.mayBootstrap = false;
-      this.#world.startLater(member, 10);
-    };
-    poll();
-  }
-
-  /**
-   * Wipes a disk that holds no member yet. The bootstrap then waits for the new directory, unless Genesis already lists
-   * the old one. In that case the member is lost, so this fault too may affect only a minority.
-   */
-  #wipeNew(member: SimMember): void {
-    const { members } = this.#world;
-    const lost = members.filter(({ wiped, corrupted }) => wiped || corrupted).length;
-    if (!member.isNew || member.wiped || 2 * (lost + 1) >= members.length) return;
-    this.#count('disk wiped while new');
-    member.kill({ lose: 'unsynced', inFlight: 'lost' });
-    member.disk.wipe();
-    member.wiped = true;
-    this.#world.startLater(member, 10);
-  }
-
-  #corrupt(member: SimMember, ms: number): void {
-    if (!canLoseDisk(this.#world.members, member)) return;
-    member.kill({ lose: 'none', inFlight: 'lost' });
-    if (member.disk.corruptByte()) {
-      this.#count('byte flipped on a disk');
-      member.corrupted = true;
-    }
-    this.#world.startLater(member, ms);
-  }
-
-  /** Wipes every disk. The initial members bootstrap again under the same name. The resource keeps its fence. */
-  #bootstrapAgain(random: Random): void {
-    const { members } = this.#world;
-    if (this.#world.rolledBack || members.some(({ gone }) => gone)) return;
-    this.#count('cluster formed again');
-    this.#copies.discard();
-    for (const member of members) member.kill({ lose: 'unsynced', inFlight: 'lost' });
-    this.#world.allowNewIncarnation();
-    // The members start one after another, or all at once as after a power outage.
-    const withinMs = pick(random, [300, 10, 10]);
-    for (const member of members) {
-      this.#world.forget(member);
-      member.disk.wipe();
-      member.wiped = false;
-      member.corrupted = false;
-      this.#world.startLater(member, between(random, 0, withinMs));
-      if (chance(random, 700)) this.#diskTriggers.atRandomWrite(member, random);
-    }
   }
 
   /** Waits for a leader with uncommitted entries, and isolates it for long enough to elect another. */

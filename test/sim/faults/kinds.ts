@@ -102,6 +102,8 @@ export type FaultKind =
   | 'flip'
   /** Every disk is lost, and the cluster is bootstrapped again under the same name. */
   | 'form again'
+  /** Like `form again`, from a backup that was saved `ms` earlier. */
+  | 'restore'
   | 'client pause'
   | 'client suspend'
   | 'client wall jump'

@@ -6,6 +6,7 @@ import { LIMITS_MUTANTS } from './limits.js';
 import { MEMBERS_MUTANTS } from './members.js';
 import type { Mutant } from './mutant.js';
 import { RAFT_MUTANTS } from './raft.js';
+import { RESTORE_MUTANTS } from './restore.js';
 import { REVISION_MUTANTS } from './revisions.js';
 import { STORAGE_MUTANTS } from './storage.js';
 import { WAITING_MUTANTS } from './waiting.js';
@@ -24,4 +25,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...CLIENT_MUTANTS,
   ...STORAGE_MUTANTS,
   ...BOOTSTRAP_MUTANTS,
+  ...RESTORE_MUTANTS,
 ];

@@ -83,6 +83,7 @@ export function members(random: Random, drawn: Parameters): Parameters {
     onceFaults: [
       ['leave to a newcomer', 500, 0.05],
       ['stall within a removal', 500, 0.05],
+      ['restore', 600, 0.1],
     ],
     // A leader that receives nothing might start a change that needs its own vote.
     deaf: 'nobody',

@@ -22,6 +22,7 @@ interface FirstStart {
  * - Each member runs with a directory that the Genesis record or a later configuration lists.
  * - The members' clocks are close together.
  * - The token base is not below any member's clock.
+ * - The token base is above the revision of a restored backup.
  * - If the highest clock is ahead of all earlier tokens, the base is above those tokens too.
  *
  * The checker reads the machines' clocks directly and does not trust the values that bootstrap reports.
@@ -35,6 +36,7 @@ export class BootstrapChecker {
   readonly #known = new Map<Incarnation, readonly FirstStart[]>();
   /** The only incarnation that may exist since all disks were last empty. */
   #incarnation: Incarnation | undefined;
+  #restoredRevision = 0;
 
   /** `now` returns true time. `isAdmitted` tells whether any configuration has listed the member's directory. */
   constructor(now: () => number, isAdmitted: (member: Member) => boolean, report: Report) {
@@ -43,8 +45,9 @@ export class BootstrapChecker {
     this.#report = report;
   }
 
-  /** Records that every member has an empty disk again. */
-  reset(): void {
+  /** Records that every member has an empty disk again. `restoredRevision` is that of a restored backup, or 0. */
+  reset(restoredRevision: number): void {
+    this.#restoredRevision = restoredRevision;
     this.#incarnation = undefined;
     this.#starts.clear();
   }
@@ -90,6 +93,8 @@ export class BootstrapChecker {
     if (history.base < highestUs) {
       this.#violation(`base ${history.base} is below a member's clock, which was ${highestUs}`);
     }
+    if (history.base <= this.#restoredRevision)
+      this.#violation(`base ${history.base} is not above revision ${this.#restoredRevision} of the backup`);
     const errors = starts.map(({ wallMs, at }) => wallMs - at);
     const apartMs = Math.max(...errors) - Math.min(...errors);
     if (steady.length === starts.length && apartMs > MAX_BOOTSTRAP_CLOCK_SPREAD_MS + CLOCK_TOLERANCE_MS) {

@@ -1,0 +1,44 @@
+/** What the supervisor and the operator do when a member's process exits by itself. */
+import { createRandom, nextUint32 } from '../../src/base/random.js';
+import type { SimMember } from './member.js';
+import type { ExitReason } from './process.js';
+import { between, stream } from './random.js';
+import type { World } from './world.js';
+
+/** Minimum and maximum delay before the process is restarted. */
+const RESTART_MS = [20, 600] as const;
+
+/** Restarts the member or retires its machine. An exit that no injected fault explains fails the run. */
+export function handleExit(world: World, member: SimMember, ending: ExitReason): void {
+  const random = createRandom(nextUint32(stream(world.parameters.seed, `${member.node} ${world.scheduler.count}`)));
+  const restartMs = between(random, ...RESTART_MS);
+  switch (ending.type) {
+    case 'stopped':
+      world.coverage.count('stopped in order');
+      world.startLater(member, restartMs);
+      return;
+    case 'assertion':
+      world.asserted(ending.error);
+      return;
+    case 'disk': {
+      const injected = 'code' in ending.error && (ending.error.code === 'EIO' || ending.error.code === 'ENOSPC');
+      if (!injected) world.asserted(ending.error);
+      else world.startLater(member, restartMs);
+      return;
+    }
+    case 'refused':
+      if (ending.where === 'forming' && followAdvice(world, ending.message)) world.startLater(member, restartMs);
+      else if (member.corrupted || (member.wiped && ending.where === 'forming')) {
+        world.coverage.count(member.wiped ? 'wiped member refused' : 'damaged directory refused');
+        member.gone = true;
+      } else world.report({ code: 'REFUSED', text: `${member.node}: ${ending.message}` });
+  }
+}
+
+/** Does what the message of a failed bootstrap advises. Returns false if the operator has nothing to correct. */
+function followAdvice(world: World, message: string): boolean {
+  if (!message.includes('wall clock')) return world.restore?.followAdvice(message) ?? false;
+  world.coverage.count('forming refused for its clocks');
+  world.correctClocks();
+  return true;
+}
