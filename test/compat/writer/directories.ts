@@ -86,7 +86,7 @@ export async function writeDirectories(build: Build, folder: string): Promise<Cl
   await writeSnapshotPart(cluster, requests);
   await writeTail(cluster, requests);
 
-  const api = cluster.api('n1');
+  const api = cluster.api('n2');
   const { lastRevision, term } = await api.call('GetStatus');
   const durable = (status: Status) => status.durableRevision === lastRevision;
   await Promise.all(MEMBERS.map((name) => cluster.untilStatus(name, 'the whole log', durable)));
@@ -95,7 +95,7 @@ export async function writeDirectories(build: Build, folder: string): Promise<Cl
   for (const name of MEMBERS) await copyLevelFiles(cluster.dataDir(name), join(folder, name));
   cluster.signal('SIGCONT');
 
-  const state = await cluster.state('n1');
+  const state = await cluster.state('n2');
   const ended = await Promise.all(
     requests.ended.map(async (request) => {
       const response = await cluster.acquire(request);
@@ -147,6 +147,9 @@ async function writeTail(cluster: FixtureCluster, requests: Requests): Promise<v
     cluster.api('n1').call('ChangeLimits', { queueLimit: 9, waitersPerPrincipal: 60 }),
     changeMembers(cluster, { remove: { nodeId: 'n4' } }),
   ]);
+  // A new leader puts an Advance into the tail, and the next lease gets a token above it.
+  await cluster.available(() => cluster.api('n1').call('TransferLeadership', { toNodeId: 'n2' }));
+  await requests.hold({ domain: 'tail/advanced' });
 }
 
 async function changeMembers(cluster: FixtureCluster, change: object): Promise<void> {
