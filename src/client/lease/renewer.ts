@@ -63,6 +63,8 @@ const MAX_ATTEMPT_MS = 2_000;
 /** The delay after the second failure in a row, in milliseconds. It then doubles. The first is retried at once. */
 const BACKOFF_MS = 50;
 const MAX_BACKOFF_MS = 1_000;
+/** Up to this many denied leases are split again at each retry, because the role for some of them may have returned. */
+const MAX_SPLIT_AGAIN = 32;
 
 /** Renews leases until they are lost or released. */
 export class Renewer {
@@ -206,7 +208,7 @@ export class Renewer {
   }
 
   #onReply(batch: readonly TrackedLease[], call: number, reply: RenewReply): void {
-    if (reply.type === 'failed' && lacksRole(reply) && batch.length > 1 && !batch.every(lacksRole)) {
+    if (reply.type === 'failed' && lacksRole(reply) && isWorthSplitting(batch)) {
       this.#sendHalves(batch, call);
       return;
     }
@@ -312,4 +314,8 @@ function urgency(tracked: TrackedLease, now: Moment): number {
   return tracked.state.type === 'held' || tracked.state.type === 'jeopardy'
     ? leftMs(tracked.state.sentAt, tracked.ttlMs, now)
     : Infinity;
+}
+
+function isWorthSplitting(denied: readonly TrackedLease[]): boolean {
+  return denied.length > 1 && (denied.length <= MAX_SPLIT_AGAIN || !denied.every(lacksRole));
 }

@@ -264,6 +264,13 @@ describe('a denied renewal', () => {
     expect([held(), sent.at(-1)?.leases.length]).toEqual([64, 64]);
   });
 
+  test('keeps the leases whose role comes back, while others stay denied', async () => {
+    const { serve, held } = denying('PERMISSION_DENIED');
+    await serve(TTL / 2, ({ token }) => token === 7 || token === 40);
+    await serve(TTL, ({ token }) => token === 40);
+    expect(held()).toBe(63);
+  });
+
   test('of an unknown client is not split', async () => {
     const { serve, held, sent } = denying('UNAUTHENTICATED');
     await serve(TTL, () => true);
