@@ -10,6 +10,7 @@ import { idleTicks } from '../raft/idle.js';
 import { step } from '../raft/raft.js';
 import { leaderOf } from '../raft/view.js';
 import { waitingSince } from './requests/pacing.js';
+import { CHECK_EVERY_MS } from './revisions/clocks.js';
 import type { Context, Leadership } from './state.js';
 import { nextDueAt } from './timer-wheel.js';
 
@@ -85,11 +86,12 @@ function isLeaderBusy(leadership: Leadership): boolean {
   );
 }
 
-/** Returns the time of the leader's first lease, wait or cool-down timer, or `horizon` if that is earlier. */
-function leaderDueAt({ clock, waits, coolDownsDue }: Leadership, horizon: number): number {
+/** Returns the time of the leader's first timer or clock comparison, or `horizon` if that is earlier. */
+function leaderDueAt({ clock, waits, coolDownsDue, revisions }: Leadership, horizon: number): number {
   return Math.min(
     clock.queue.first?.queuedAt ?? horizon,
     nextDueAt(waits.due, horizon),
     nextDueAt(coolDownsDue, horizon),
+    revisions.checkedAt + CHECK_EVERY_MS,
   );
 }

@@ -17,8 +17,7 @@ import { returnRequests, serveWaiting } from './requests/dispatch.js';
 import { OpenRequests } from './requests/open-requests.js';
 import { createPacedQueue } from './requests/pacing.js';
 import { proposeInternal } from './requests/propose.js';
-import { continueAdvance, startAdvance } from './revisions/advance.js';
-import { checkClocks } from './revisions/clocks.js';
+import { continueAdvance, followClocks, startAdvance } from './revisions/advance.js';
 import { checkHeadroom } from './revisions/headroom.js';
 import { createRevisionState } from './revisions/state.js';
 import { type Context, type Leadership, log } from './state.js';
@@ -115,6 +114,6 @@ export function leaderTick(context: Context, leadership: Leadership): void {
   }
   scanWaits(context, leadership);
   scanCoolDowns(context, leadership);
-  checkClocks(context, leadership);
+  followClocks(context, leadership);
   checkHeadroom(context, leadership);
 }

@@ -320,7 +320,7 @@ export interface Context {
   /** The members that reported a shorter log than they had acknowledged, with the alarm. See `health/alarms.ts`. */
   readonly rolledBack: Map<NodeId, { readonly member: Member; readonly text: string }>;
   /** The alarm about the last client that had seen a higher revision than this node. */
-  revisionAhead: { readonly text: string; readonly untilMs: number } | undefined;
+  revisionAhead: { readonly alarm: string | undefined; readonly untilMs: number } | undefined;
   /** The configuration that the last `peers` and `configured` effects described. */
   reportedMembers: Configuration | undefined;
   serving: { readonly serving: boolean; readonly leader: NodeId | undefined } | undefined;

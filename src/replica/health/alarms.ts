@@ -1,4 +1,5 @@
 /** Alarms about lost log entries. Each starts at an event and lasts until its cause is gone. */
+import { ADVANCE_VERSION } from '../../base/cluster-version.js';
 import { sameMember } from '../../raft/member.js';
 import type { Member } from '../../raft/types.js';
 import { listedMembers } from '../membership/current.js';
@@ -17,16 +18,20 @@ export function alarmRolledBack(context: Context, member: Member, acknowledged: 
 }
 
 /**
- * Reports a client that has seen a higher revision than this leader has applied. Either committed entries were lost, or
- * the client's revision comes from another incarnation.
+ * Reports a client that has seen a higher revision than this leader has applied. Committed entries were lost, or the
+ * revision comes from another incarnation, or the client invented it. The report is an alarm only at a cluster version
+ * without Advances, where nothing else protects the tokens. Otherwise any client could make the cluster unhealthy.
  */
-export function alarmRevisionAhead(context: Context, seenRevision: number): void {
-  const { nowMs } = context.time;
+export function reportRevisionAhead(context: Context, seenRevision: number, by: string): void {
+  const { time, lease } = context;
   const text =
-    `a client has seen revision ${seenRevision}, above ${context.lease.revision} of this leader: ` +
+    `a client has seen revision ${seenRevision}, above ${lease.revision} of this leader: ` +
     'members may have been rolled back to copies (replace them), or the revision comes from another incarnation of the cluster';
-  if (nowMs >= (context.revisionAhead?.untilMs ?? -Infinity)) log(context, 'error', text);
-  context.revisionAhead = { text, untilMs: nowMs + REVISION_ALARM_MS };
+  const isAlarm = lease.clusterVersion < ADVANCE_VERSION;
+  if (time.nowMs >= (context.revisionAhead?.untilMs ?? -Infinity))
+    log(context, isAlarm ? 'error' : 'warn', text, { by });
+  else if (!isAlarm) return;
+  context.revisionAhead = { alarm: isAlarm ? text : undefined, untilMs: time.nowMs + REVISION_ALARM_MS };
 }
 
 /** The alarms of this file whose cause still holds. */
@@ -36,5 +41,7 @@ export function historyAlarms(context: Context): string[] {
   const alarms = [...rolledBack.values()]
     .filter(({ member }) => members.some((listed) => sameMember(listed, member)))
     .map(({ text }) => text);
-  return revisionAhead !== undefined && time.nowMs < revisionAhead.untilMs ? [...alarms, revisionAhead.text] : alarms;
+  return revisionAhead?.alarm !== undefined && time.nowMs < revisionAhead.untilMs
+    ? [...alarms, revisionAhead.alarm]
+    : alarms;
 }

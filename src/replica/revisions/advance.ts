@@ -10,10 +10,10 @@ import type { Revision } from '../../base/revision.js';
 import { afterRound } from '../expiry/renewal.js';
 import { proposeInternal } from '../requests/propose.js';
 import type { Context, Leadership } from '../state.js';
-import { majorityClock } from './clocks.js';
+import { AGREEMENT_MS, CHECK_EVERY_MS, checkClocks, majorityClock } from './clocks.js';
 import { awaitsHandshakes, nextEntryVersion, raiseClusterVersion } from './cluster-version.js';
 
-/** The least time between two Advances that clients cause. */
+/** The least time between two Advances of one leader. */
 const INTERVAL_MS = 1_000;
 
 /** Starts the first Advance of a term. Called when the leader's no-op is applied. */
@@ -31,8 +31,24 @@ export function advanceAgain({ time }: Context, { revisions }: Leadership): void
 }
 
 /**
- * Raises the cluster version if it may, and proposes the wanted Advance once the clocks are known. Returns true if that has unblocked the grants. The leader waits
- * for a majority, and for the other members at most a minimum election timeout, so a dead member cannot stop the cluster.
+ * Compares the clocks once a second. The last Advance was too low if a slow clock has been set since, or a member with a
+ * better clock has returned, so the leader then asks for another one. Called at each tick.
+ */
+export function followClocks(context: Context, leadership: Leadership): void {
+  const { revisions } = leadership;
+  const { nowMs } = context.time;
+  if (nowMs - revisions.checkedAt < CHECK_EVERY_MS) return;
+  revisions.checkedAt = nowMs;
+  checkClocks(context, leadership);
+  // Before the first Advance, the expected time is infinite.
+  const expectedUnixMs = revisions.advancedTo / 1_000 + (nowMs - revisions.advancedAt);
+  if (majorityClock(context, leadership).unixMs > expectedUnixMs + AGREEMENT_MS) advanceAgain(context, leadership);
+}
+
+/**
+ * Raises the cluster version if it may, and proposes the wanted Advance once the clocks are known. Returns true if that
+ * has unblocked the grants. The leader waits for a majority, and for the other members at most a minimum election
+ * timeout, so a dead member cannot stop the cluster.
  */
 export function continueAdvance(context: Context, leadership: Leadership): boolean {
   const { revisions } = leadership;

@@ -11,9 +11,9 @@ import { currentConfiguration } from '../membership/current.js';
 import { type Context, type Leadership, log } from '../state.js';
 
 /** Clocks this close together agree, so the leader need not wait for the remaining voters. */
-const AGREEMENT_MS = 1_000;
+export const AGREEMENT_MS = 1_000;
 /** The time between two comparisons of the clocks. */
-const CHECK_EVERY_MS = 1_000;
+export const CHECK_EVERY_MS = 1_000;
 
 /** The time that a majority of the voters has reached. */
 export interface MajorityClock {
@@ -50,11 +50,9 @@ export function majorityClock(context: Context, { revisions }: Leadership): Majo
   return { unixMs, reported: heard === 1, settled };
 }
 
-/** Starts, updates or ends the alarm about the clocks of the members that respond. Called at each tick. */
+/** Starts, updates or ends the alarm about the clocks of the members that respond. */
 export function checkClocks(context: Context, { revisions }: Leadership): void {
   const { time, options } = context;
-  if (time.nowMs - revisions.checkedAt < CHECK_EVERY_MS) return;
-  revisions.checkedAt = time.nowMs;
   const clocks = [{ node: options.self.node, unixMs: time.unixMs }];
   for (const { member, active } of followers(context.raft)) {
     const reading = active ? revisions.clocks.get(keyOf(member)) : undefined;

@@ -5,7 +5,7 @@
 import type { AcquireCall } from '../../base/api.js';
 import { MAX_BOOTSTRAP_CLOCK_SPREAD_MS } from '../../base/limits.js';
 import { afterRound } from '../expiry/renewal.js';
-import { alarmRevisionAhead } from '../health/alarms.js';
+import { reportRevisionAhead } from '../health/alarms.js';
 import { reject } from '../requests/respond.js';
 import type { Context, LeaderRequest, Leadership } from '../state.js';
 import { advanceAgain } from './advance.js';
@@ -34,11 +34,10 @@ export function rejectAhead(
       restart();
       return;
     }
-    // A lost entry cannot have had a revision above the clock. Such a revision is no reason for an alarm or an entry.
-    if (call.seenRevision <= (context.time.unixMs + MAX_BOOTSTRAP_CLOCK_SPREAD_MS) * 1_000) {
-      alarmRevisionAhead(context, call.seenRevision);
+    reportRevisionAhead(context, call.seenRevision, request.principal.name);
+    // An Advance cannot reach a revision above the clock.
+    if (call.seenRevision <= (context.time.unixMs + MAX_BOOTSTRAP_CLOCK_SPREAD_MS) * 1_000)
       advanceAgain(context, leadership);
-    }
     const message = `the client has seen revision ${call.seenRevision}, but the leader is at ${context.lease.revision} and grants no lower token`;
     reject(context, request, 'NODE_BEHIND', message);
   });

@@ -49,7 +49,10 @@ export function changesLost({ watching }: Context, revision: Revision): void {
 export function revisionsSkipped(context: Context, first: Revision): void {
   const { watching } = context;
   watching.gaps.push({ first, last: (appliedRevision(context) - 1) as Revision });
-  if (watching.gaps.length > MAX_GAPS) watching.gaps.shift();
+  const dropped = watching.gaps.length > MAX_GAPS ? watching.gaps.shift() : undefined;
+  // The oldest gap grows to cover the dropped one, so a watcher that resumes from there must still start over.
+  const [oldest] = watching.gaps;
+  if (dropped !== undefined && oldest !== undefined) watching.gaps[0] = { first: dropped.first, last: oldest.last };
   for (const watcher of watching.watchers.values()) {
     if (!watcher.behind && watcher.from > first && watcher.from < appliedRevision(context))
       setBehind(watching, watcher);

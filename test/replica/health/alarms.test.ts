@@ -23,7 +23,7 @@ it('the alarm about a rolled-back member lasts until that member is gone', async
 });
 
 it('the alarm about a client that has seen a higher revision ends when no such client calls any more', async () => {
-  const { cluster, leader } = await scene();
+  const { cluster, leader } = await scene({ options: { maxClusterVersion: 1 } });
   const { token } = await granted(cluster, leader, acquireOf('a'));
   await cluster.answered(cluster.call(leader, acquireOf('b', { seenRevision: (token + 1_000) as Revision })));
   await cluster.run(REVISION_ALARM_MS - 1_000);

@@ -50,6 +50,48 @@ describe('after all disks are put back to copies', () => {
     }
   });
 
+  it.each([-50 * YEAR_MS, -HOUR_MS])(
+    'a clock that is off by %i ms matters only until a third one is known',
+    async (ms) => {
+      const { cluster } = await scene();
+      const rollBack = copyDisks(cluster);
+      const erased = await someGrants(cluster);
+      cluster.node('n2').wallOffsetMs = ms;
+      rollBack(['n1', 'n2']);
+      await cluster.run(2_500);
+      cluster.start('n3');
+      await cluster.run(2_500);
+      expect((await granted(cluster, 'n1', acquireOf('d'))).token).toBeGreaterThan(erased);
+    },
+  );
+
+  it('slow clocks matter only until they are set', async () => {
+    const { cluster } = await scene();
+    const rollBack = copyDisks(cluster);
+    const erased = await someGrants(cluster);
+    for (const node of cluster.nodes.values()) node.wallOffsetMs = -HOUR_MS;
+    rollBack();
+    await cluster.run(5_000);
+    for (const node of cluster.nodes.values()) node.wallOffsetMs = 0;
+    await cluster.run(1_500);
+    expect((await granted(cluster, 'n1', acquireOf('d'))).token).toBeGreaterThan(erased);
+  });
+
+  it('a watcher that has seen erased revisions must start over after any number of later Advances', async () => {
+    const { cluster } = await scene();
+    const rollBack = copyDisks(cluster);
+    const erased = await someGrants(cluster);
+    rollBack();
+    const leader = await cluster.untilLeader();
+    for (let i = 0; i < 105; i++) {
+      await cluster.run(1_050);
+      cluster.call(leader, acquireOf('d', { seenRevision: Math.floor(nowUs(cluster)) as Revision }));
+    }
+    const { messages } = cluster.watches.open(leader, '', erased + 1);
+    await cluster.run(100);
+    expect(messages.map(({ update }) => update.type)).toEqual(['compacted']);
+  });
+
   it('copies from before the cluster version rose are upgraded before the first grant', async () => {
     const { cluster } = await scene({ options: { maxClusterVersion: 1 } });
     const rollBack = copyDisks(cluster);
@@ -170,6 +212,19 @@ describe('a client that has seen a higher revision than the leader', () => {
     const call = acquireOf('d', { seenRevision: Number.MAX_SAFE_INTEGER as Revision });
     expect(failureOf(await cluster.answered(cluster.call(followers[0], call))).reason).toBe('NODE_BEHIND');
     expect(lastIndex(raft)).toBe(before);
+    expect(await alarmsOf(cluster, leader)).toBe('');
+  });
+
+  it.each([0, HOUR_MS])('causes one warning and no alarm with a revision %i ms ahead of the clock', async (ms) => {
+    const { cluster, leader } = await scene();
+    for (let i = 0; i < 3; i++) {
+      await cluster.run(2_000);
+      const seenRevision = Math.floor(nowUs(cluster) + ms * 1_000) as Revision;
+      await cluster.answered(cluster.call(leader, acquireOf('d', { seenRevision })));
+    }
+    expect(cluster.node(leader).logs.filter(({ level }) => level === 'warn')).toMatchObject([
+      { message: expect.stringContaining('a client has seen revision') as string },
+    ]);
     expect(await alarmsOf(cluster, leader)).toBe('');
   });
 

@@ -1,16 +1,27 @@
 /** Checks the cluster version, the Advances, and the tokens after a rollback of all data directories. */
 import { ADVANCE_VERSION } from '../../../src/base/cluster-version.js';
 import type { Command } from '../../../src/lease/commands.js';
+import { keyOf } from '../../../src/raft/member.js';
 import { entriesBetween } from '../../../src/raft/raft.js';
-import type { Configuration, Entry } from '../../../src/raft/types.js';
+import type { Configuration, Entry, Member } from '../../../src/raft/types.js';
 import { configurationAt, lastIndex } from '../../../src/raft/view.js';
-import type { Context } from '../../../src/replica/state.js';
+import type { Context, Leadership } from '../../../src/replica/state.js';
 import type { Loaded } from '../../../src/replica/types.js';
 import type { Coverage } from '../coverage.js';
 import type { Observer, Process, Report, Step } from '../observation.js';
 
 /** The payloads of RaiseVersion and Advance are shorter than this, so longer ones need not be decoded. */
 const SHORT_BYTES = 20;
+
+/** A leader must follow clocks that are this far ahead of its last Advance, and has this long to notice them. */
+const FOLLOW_MS = 2_100;
+
+/** One leader's last Advance, and the clocks that were reported to it. Other times are on its monotonic clock. */
+interface Following {
+  readonly clocks: Map<string, number>;
+  advance: { readonly unixMs: number; readonly at: number } | undefined;
+  behindSince: number | undefined;
+}
 
 /** What is known since the directories were put back. */
 interface Rollback {
@@ -28,7 +39,8 @@ interface Rollback {
  * Reports:
  *
  * - VERSION: a leader raises the cluster version although a member does not allow it.
- * - ADVANCE: a leader moves the revision to a time that no majority of the voters' clocks has reached.
+ * - ADVANCE: a leader moves the revision to a time that no majority of the voters' clocks has reached, or does not follow
+ *   a majority of clocks that was set forward.
  * - ROLLBACK: after a rollback of all directories, a new entry grants a token that is not above all earlier ones.
  */
 export class RevisionChecker implements Observer {
@@ -39,6 +51,7 @@ export class RevisionChecker implements Observer {
   readonly #clocks = new Map<string, number>();
   /** By process: the end of its log after its last step. */
   readonly #ends = new Map<number, number>();
+  readonly #following = new WeakMap<Leadership, Following>();
   #issued = 0;
   #rollback: Rollback | undefined;
 
@@ -81,19 +94,23 @@ export class RevisionChecker implements Observer {
     this.#ends.set(process.run, end);
     if (leadership !== undefined && end > before && before >= raft.snapshot.index) {
       for (const entry of entriesBetween(raft, before, end))
-        if (entry.term === leadership.term) this.#check(step, entry);
+        if (entry.term === leadership.term) this.#check(step, leadership, entry);
     }
+    if (leadership !== undefined) this.#checkFollowing(step, leadership);
     if (this.#rollback?.guaranteed === true) this.#checkTokens(step, this.#rollback);
   }
 
-  #check({ process, context }: Step, entry: Entry): void {
+  #check({ process, context, time }: Step, leadership: Leadership, entry: Entry): void {
     const command = shortCommand(context, entry);
     if (command?.type !== 'raiseVersion' && command?.type !== 'advance') return;
     const { node } = process.member;
     const { configuration } = configurationAt(context.raft, entry.index);
     if (command.type === 'advance') {
       this.#coverage.count('revision advanced');
-      if (command.to <= this.#majorityClockMs(configuration) * 1_000) return;
+      const following = this.#followingOf(leadership);
+      following.advance = { unixMs: Math.max(command.to / 1_000, following.advance?.unixMs ?? 0), at: time.nowMs };
+      following.behindSince = undefined;
+      if (command.to <= majorityClockMs(configuration, (voter) => this.#clocks.get(voter.node)) * 1_000) return;
       this.#report({
         code: 'ADVANCE',
         text: `${node} advances to ${command.to}, which no majority's clock has reached`,
@@ -108,12 +125,34 @@ export class RevisionChecker implements Observer {
     }
   }
 
-  #majorityClockMs({ voters, outgoing }: Configuration): number {
-    const reached = (outgoing.length === 0 ? [voters] : [voters, outgoing]).map((members) => {
-      const clocks = members.map(({ node }) => this.#clocks.get(node) ?? 0);
-      return Math.max(...clocks.filter((each) => 2 * clocks.filter((other) => other >= each).length > clocks.length));
-    });
-    return Math.min(...reached);
+  #followingOf(leadership: Leadership): Following {
+    const following = this.#following.get(leadership) ?? {
+      clocks: new Map(),
+      advance: undefined,
+      behindSince: undefined,
+    };
+    this.#following.set(leadership, following);
+    return following;
+  }
+
+  #checkFollowing({ process, events, time, context }: Step, leadership: Leadership): void {
+    const following = this.#followingOf(leadership);
+    const { clocks, advance } = following;
+    const { node } = process.member;
+    for (const event of events) {
+      const reply = event.type === 'message' && event.message.type === 'heartbeatReply' ? event.message : undefined;
+      if (reply?.term === leadership.term && reply.unixMs !== undefined) clocks.set(keyOf(reply.from), reply.unixMs);
+    }
+    if (advance === undefined || !events.some(({ type }) => type === 'tick')) return;
+    clocks.set(keyOf(process.member), time.unixMs);
+    const { configuration } = configurationAt(context.raft, lastIndex(context.raft));
+    const reachedMs = majorityClockMs(configuration, (voter) => clocks.get(keyOf(voter)));
+    const behindMs = reachedMs - advance.unixMs - (time.nowMs - advance.at);
+    // A leader that wants an Advance may be unable to propose it.
+    const isBehind = behindMs > FOLLOW_MS && leadership.revisions.wantedSince === undefined;
+    following.behindSince = isBehind ? (following.behindSince ?? time.nowMs) : undefined;
+    if (time.nowMs - (following.behindSince ?? Infinity) <= FOLLOW_MS) return;
+    this.#report({ code: 'ADVANCE', text: `${node} stays ${Math.round(behindMs)} ms behind a majority of the clocks` });
   }
 
   #checkTokens({ process, time, context }: Step, rollback: Rollback): void {
@@ -129,6 +168,14 @@ export class RevisionChecker implements Observer {
       this.#report({ code: 'ROLLBACK', text });
     }
   }
+}
+
+function majorityClockMs({ voters, outgoing }: Configuration, clockOf: (voter: Member) => number | undefined): number {
+  const reached = (outgoing.length === 0 ? [voters] : [voters, outgoing]).map((members) => {
+    const clocks = members.map((member) => clockOf(member) ?? 0);
+    return Math.max(...clocks.filter((each) => 2 * clocks.filter((other) => other >= each).length > clocks.length));
+  });
+  return Math.min(...reached);
 }
 
 function shortCommand({ codec }: Readonly<Context>, { kind, payload }: Entry): Command | undefined {

@@ -51,6 +51,16 @@ export const REVISION_MUTANTS: readonly Mutant[] = [
     code: 'ADVANCE',
   },
   {
+    name: 'corrected-clocks-ignored',
+    area: 'lease',
+    file: 'src/replica/revisions/advance.ts',
+    text: '> expectedUnixMs + AGREEMENT_MS)',
+    replacement: '> expectedUnixMs + AGREEMENT_MS * Infinity)',
+    rule: 'A leader appends another Advance when a majority of the clocks is ahead of its last one.',
+    source: SOURCE,
+    code: 'ADVANCE',
+  },
+  {
     name: 'gap-not-in-the-snapshot',
     area: 'lease',
     file: 'src/lease/state.ts',
