@@ -8,7 +8,8 @@ import { errorMessage } from '../../base/error-message.js';
 export interface BearerOptions {
   /**
    * A token from `fencepost token create`. It needs `tls`, unless every endpoint is a loopback address. Leases belong
-   * to the token's principal, even if the client also has a certificate. Default: none.
+   * to the token's principal, even if the client also has a certificate. White space around the token is ignored.
+   * Default: none.
    */
   readonly bearerToken?: string | undefined;
   /**
@@ -35,7 +36,7 @@ export function bearerProblems(
   const problems: string[] = [];
   if (bearerToken !== undefined && bearerTokenFile !== undefined)
     problems.push(`give either ${nameOf('bearerToken')} or ${nameOf('bearerTokenFile')}, not both`);
-  if (bearerToken !== undefined && !isBearerToken(bearerToken))
+  if (bearerToken !== undefined && tokenIn(bearerToken) === undefined)
     problems.push(`${nameOf('bearerToken')} must be ${A_TOKEN}`);
   const read = bearerTokenFile === undefined ? '' : readToken(bearerTokenFile);
   if (typeof read !== 'string') problems.push(`${nameOf('bearerTokenFile')} ${read.problem}`);
@@ -47,7 +48,10 @@ export function bearerProblems(
 
 /** Returns a function that gives the current token, or undefined if `options` has none. See {@link bearerProblems}. */
 export function bearerSource({ bearerToken, bearerTokenFile }: BearerOptions): (() => string) | undefined {
-  if (bearerTokenFile === undefined) return bearerToken === undefined ? undefined : () => bearerToken;
+  if (bearerTokenFile === undefined) {
+    const fixed = tokenIn(bearerToken);
+    return fixed === undefined ? undefined : () => fixed;
+  }
   let token = '';
   let readAt = -Infinity;
   const current = (): string => {
@@ -67,11 +71,16 @@ function readToken(path: unknown): string | { readonly problem: string } {
   if (typeof path !== 'string' || withoutBearerTokens(path) !== path)
     return { problem: 'must be the path of a file, not the token itself' };
   try {
-    const token = readFileSync(path, 'utf8').trim();
-    return isBearerToken(token) ? token : { problem: `(${path}) must contain only ${A_TOKEN}` };
+    return tokenIn(readFileSync(path, 'utf8')) ?? { problem: `(${path}) must contain only ${A_TOKEN}` };
   } catch (error) {
     return { problem: `(${path}) cannot be read: ${errorMessage(error)}` };
   }
+}
+
+/** A token file ends with a newline, which also reaches a variable that is filled from that file. */
+function tokenIn(value: unknown): string | undefined {
+  const token = typeof value === 'string' ? value.trim() : undefined;
+  return isBearerToken(token) ? token : undefined;
 }
 
 /** A malformed endpoint is reported elsewhere. */

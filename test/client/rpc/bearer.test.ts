@@ -18,7 +18,13 @@ it('a token needs TLS unless every endpoint is a loopback address', () => {
   expect(JSON.stringify(clientSettings({ endpoints, bearerToken: token, tls: {} }))).not.toContain(token);
 });
 
-it.each([hash, 17n, `${token}\n`])('a value that is not a token is rejected without being shown', (value) => {
+it('a token may keep the line ending of the file that it came from', () => {
+  const bearerToken = `${token}\r\n`;
+  expect(() => clientSettings({ endpoints: ['127.0.0.1:1'], bearerToken })).not.toThrow();
+  expect(bearerSource({ bearerToken })?.()).toBe(token);
+});
+
+it.each([hash, 17n, `${token}\n${token}`])('a value that is not a token is rejected without being shown', (value) => {
   expect(() => clientSettings({ endpoints: ['127.0.0.1:1'], bearerToken: value as string })).toThrow(
     /^connect: bearerToken must be a token from `fencepost token create`, which starts with fpbt_\.$/,
   );
