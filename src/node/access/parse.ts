@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import { withoutBearerTokens } from '../../base/bearer-token.js';
 import { prefixProblem } from '../../base/domain.js';
+import { errorMessage } from '../../base/error-message.js';
 import { isNodeId } from '../../base/ids.js';
 import { type Policy, type Roles, tokenPrincipal } from '../../server/access/policy.js';
 import { MAX_SUBJECT_BYTES } from '../../server/principal.js';
@@ -29,7 +30,7 @@ const prefixes = z
   .array(
     text(
       (value) => prefixProblem(value) === undefined,
-      'must be the start of a domain, such as "orders/", without * or #; "" matches every domain',
+      'must be the start of a domain, such as "orders/": segments of [A-Za-z0-9._~:@+=-] separated by single slashes; "" matches every domain',
     ),
     { error: 'must be a list of domain prefixes' },
   )
@@ -80,8 +81,10 @@ function principalsIn(json: string, problems: string[]): readonly z.infer<typeof
   } catch (error) {
     // The parser's own message may quote a part of a token.
     const position = /at position (\d+)/.exec(String(error))?.[1];
-    const where = position === undefined ? '' : ` at line ${lineAt(json, Number(position))}`;
-    problems.push(`the file is not valid JSON${where}; look for a missing or extra comma, quote or bracket`);
+    const line = lineAt(json, position === undefined ? unexpectedTokenAt(json) : Number(position));
+    problems.push(
+      `the file is not valid JSON at line ${line}; look for a comment, or a missing or extra comma, quote or bracket`,
+    );
     return [];
   }
   findRepeatedKeys(json, problems);
@@ -90,6 +93,29 @@ function principalsIn(json: string, problems: string[]): readonly z.infer<typeof
   for (const { path, message } of result.error.issues)
     problems.push(`${z.core.toDotPath(path) || 'the file'} ${message}`);
   return [];
+}
+
+/**
+ * Returns the position of the first unexpected token, or the length of `json` if it has none. `JSON.parse` reports no
+ * position for that error, so a binary search finds the longest start of the text that does not cause it.
+ */
+function unexpectedTokenAt(json: string): number {
+  let [low, high] = [0, json.length];
+  while (low < high) {
+    const middle = Math.ceil((low + high) / 2);
+    if (hasUnexpectedToken(json.slice(0, middle))) high = middle - 1;
+    else low = middle;
+  }
+  return low;
+}
+
+function hasUnexpectedToken(json: string): boolean {
+  try {
+    JSON.parse(json);
+    return false;
+  } catch (error) {
+    return errorMessage(error).startsWith('Unexpected token');
+  }
 }
 
 /** `JSON.parse` keeps only the last value of a repeated key, so an edit of the first one would have no effect. */

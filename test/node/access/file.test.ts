@@ -51,6 +51,8 @@ describe('an access file', () => {
   it.each([
     ['nothing', '', /not valid JSON/],
     ['half of its text', fileOf(APP).slice(0, 60), /not valid JSON at line 5/],
+    ['a comma after the last entry', fileOf(APP).replace('}\n  ]', '},\n  ]'), /not valid JSON at line 12;/],
+    ['a comment', fileOf(APP).replace('[', '[\r\n// the shop'), /not valid JSON at line 3;/],
     ['a bare token', `{"principals": [${token}]}`, /not valid JSON/],
     ['a list at the top', '[]', /the file must be an object; its fields are principals/],
     ['no principals', '{}', /principals must be a list/],
@@ -60,6 +62,7 @@ describe('an access file', () => {
     ['a token as its name', fileOf({ ...APP, name: token }), /name must be .* not a token/],
     ['one prefix for a list', fileOf({ ...APP, holder: 'a/' }), /holder must be a list/],
     ['a wildcard', fileOf({ ...APP, holder: ['a/*'] }), /holder\[0\] must be the start of a domain/],
+    ['two prefixes in one string', fileOf({ ...APP, holder: ['a/,b/'] }), /segments of \[A-Za-z0-9/],
     ['a slot as a prefix', fileOf({ ...APP, reader: ['gpu#1'] }), /reader\[0\] must be the start of a domain/],
     ['too many prefixes', fileOf({ ...APP, reader: Array<string>(101).fill('a') }), /at most 100 prefixes/],
     ['prefixes for an operator', fileOf({ ...APP, operator: ['a/'] }), /operator must be true or false/],
