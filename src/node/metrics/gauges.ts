@@ -103,7 +103,7 @@ export function addGauges(registry: Registry, context: Readonly<Context>, leader
   );
   gauge(
     'fencepost_revision_headroom_seconds',
-    'How far the wall clock is ahead of the last revision; below 0, a new bootstrap needs a floor.',
+    'How far the wall clock is ahead of the last revision; far below 0, a new bootstrap needs a floor.',
     () => revisionHeadroomUs(context) / 1_000_000,
   );
 }
