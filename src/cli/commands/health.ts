@@ -22,7 +22,7 @@ export const spec: CommandSpec = {
   options: CLUSTER_OPTIONS,
   notes: 'Checks all members, even through one endpoint, and prints one line for each problem.',
   exitCodes:
-    'Exit codes: 0 there is a leader, every member is up, and no node has an alarm; 1 a member is down or a node has an\nalarm; 2 usage error; 3 no endpoint knows a leader.',
+    'Exit codes: 0 there is a leader, every member is up, and no node has an alarm; 1 a member is down or a node has an\nalarm; 2 usage error; 3 no endpoint knows a leader, or an endpoint denied the call.',
   async run(input, io) {
     const where = readEndpoints(input, io);
     input.finish('health');
