@@ -13,12 +13,11 @@ export function nextUpdate({ metadata, spec, status }: StatefulSet, pods: readon
   // An unready pod serves nobody, and the update may be what repairs it.
   const broken = outdated.find((pod) => !isReady(pod));
   if (broken !== undefined) return { evict: broken };
-  const last = outdated.at(-1);
-  if (last === undefined) return { wait: 'all pods are up to date' };
   // A pod becomes available only after it has been ready for minReadySeconds.
   if (present.filter(isReady).length < spec.replicas || status.availableReplicas < spec.replicas)
     return { wait: 'waiting until all pods are available' };
-  return { evict: last };
+  const last = outdated.at(-1);
+  return last === undefined ? { wait: 'all pods are up to date' } : { evict: last };
 }
 
 function isReady({ status }: Pod): boolean {
