@@ -1,8 +1,10 @@
 /** Installs the chart on a real control plane, and runs its updater. The test plays the kubelet. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import { ControlPlane, helm, NO_KUBERNETES } from '../servers/control-plane.js';
+import { parseManifests } from '../servers/kubernetes.js';
 import { until } from '../support/until.js';
 
 const PODS = '/api/v1/namespaces/default/pods';
@@ -77,4 +79,16 @@ test('an update never takes a second member down', { timeout: 600_000 }, async (
   expect(log.match(/^evicted .*/gm)).toEqual([0, 2, 2, 0].map((at) => `evicted locks-${at}`));
   updater.kill('SIGTERM');
   expect(await once(updater, 'exit')).toEqual([0, null]);
+});
+
+test("the manifest applies over the first release's StatefulSet", { timeout: 600_000 }, async (context) => {
+  context.skip(NO_KUBERNETES !== undefined, NO_KUBERNETES);
+  await using plane = await ControlPlane.start();
+  const sets = '/apis/apps/v1/namespaces/default/statefulsets';
+  const manifest = readFileSync('cluster/kubernetes/stateful-set.yaml', 'utf8');
+  // The first release named no strategy, so the API server filled in the default one with its parameters.
+  await plane.call('POST', sets, parseManifests(manifest.replace(/^ *updateStrategy: .*\n/m, ''))[0]);
+  // Like this patch, `kubectl apply` keeps the fields that no manifest has named.
+  const applied = await plane.call('PATCH', `${sets}/fencepost`, parseManifests(manifest)[0]);
+  expect(applied).toHaveProperty('spec.updateStrategy', { type: 'OnDelete' });
 });

@@ -13,7 +13,8 @@ spec:
   # With OrderedReady, the first pod would wait for a quorum while the second pod waits for the first.
   podManagementPolicy: Parallel
   # With Parallel, a RollingUpdate stops a member although another is down. The updater evicts the pods instead.
-  updateStrategy: { type: OnDelete }
+  # The null clears the defaults of an existing StatefulSet, with which the API server would reject OnDelete.
+  updateStrategy: { type: OnDelete, rollingUpdate: null }
   # During an update, clients get time to reconnect to a member before the next member stops.
   minReadySeconds: 10
   selector:
