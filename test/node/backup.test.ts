@@ -1,6 +1,6 @@
 /** Runs the backup commands against nodes with real disks and sockets. */
 import { randomUUID } from 'node:crypto';
-import { cp, mkdtemp, readdir, readFile, rm, truncate } from 'node:fs/promises';
+import { cp, mkdir, mkdtemp, readdir, readFile, rm, symlink, truncate } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
@@ -236,12 +236,25 @@ it("recover uses a survivor's log beyond its snapshot, and keeps the survivor's 
   expect(await failure('recover --from copy --save c.backup --data-dir c')).toMatch(
     /MARK.*Recover from another member/,
   );
+  // LevelDB fails in the same way on a read-only volume snapshot.
+  await rm(join(home, 'copy/database/LOCK'));
+  await mkdir(join(home, 'copy/database/LOCK'));
+  expect(await failure('recover --from copy --save c.backup --data-dir c')).toContain('recover from a writable copy');
+});
+
+it('recover keeps its directories apart if a symbolic link names one of them', async () => {
+  await mkdir(join(home, 'old'));
+  await symlink('old', join(home, 'link'));
+  expect(await failure('recover --from link --data-dir old/new --save a', 2)).toContain('must be outside --from');
+  expect(await failure('recover --from c --data-dir link --save old/a', 2)).toContain('--save must be outside');
 });
 
 it.each([
   ['snapshot', 2, 'the subcommand must be one of save, inspect, restore'],
   ['snapshot save', 2, 'the file is missing'],
   ['snapshot save -', 2, 'the file cannot be -'],
+  ['snapshot inspect backups/', 2, 'names a directory'],
+  ['recover --from c --data-dir d --save backups/', 2, 'names a directory'],
   ['snapshot inspect a --floor 5', 2, '--floor applies only to restore'],
   ['snapshot restore a', 2, '--data-dir is missing'],
   ['snapshot restore a --data-dir d --floor=', 2, '--floor needs a value'],

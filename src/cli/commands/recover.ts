@@ -1,5 +1,7 @@
 import { isAbsolute, relative, resolve, sep } from 'node:path';
+import { followLinks } from '../../node/backup/files.js';
 import { recoverMember } from '../../node/backup/survivor.js';
+import { backupPath } from '../backup/file-name.js';
 import { readRestoreOptions, RESTORE_OPTIONS } from '../backup/restore-options.js';
 import { printOutcome, restoredView } from '../backup/views.js';
 import type { CommandSpec } from '../command.js';
@@ -28,12 +30,12 @@ See docs/operations/backup.md.`,
     'Exit codes: 0 success; 1 a directory or the file was rejected, or cannot be read or written; 2 usage error.',
   async run(input, io) {
     const survivor = resolve(io.folder, required(input, 'from', "give the surviving member's data directory"));
-    const file = resolve(io.folder, required(input, 'save', 'give the name of the backup file to write'));
+    const file = backupPath(required(input, 'save', 'give the name of the backup file to write'), input, io);
     const options = readRestoreOptions(input, io);
     if (input.problems.length === 0) {
-      if (isWithin(survivor, options.dataDir))
+      if (await isWithin(survivor, options.dataDir))
         input.addProblem("--data-dir must be outside --from: move the survivor's directory aside first");
-      if (isWithin(options.dataDir, file) || isWithin(survivor, file))
+      if ((await isWithin(options.dataDir, file)) || (await isWithin(survivor, file)))
         input.addProblem('--save must be outside both data directories');
     }
     input.finish('recover');
@@ -49,7 +51,9 @@ function required(input: Input, flag: string, advice: string): string {
 }
 
 /** Whether `path` is `directory` or lies below it. */
-function isWithin(directory: string, path: string): boolean {
-  const steps = relative(directory, path);
+async function isWithin(directory: string, path: string): Promise<boolean> {
+  // The recovery itself reports a path that cannot be followed.
+  const real = (each: string): Promise<string> => followLinks(each).catch(() => each);
+  const steps = relative(await real(directory), await real(path));
   return steps.split(sep)[0] !== '..' && !isAbsolute(steps);
 }

@@ -1,5 +1,5 @@
-import { resolve } from 'node:path';
 import { inspectBackup, restoreBackup } from '../../node/backup/restore.js';
+import { backupPath } from '../backup/file-name.js';
 import { readRestoreOptions, RESTORE_OPTIONS } from '../backup/restore-options.js';
 import { saveBackup } from '../backup/save.js';
 import { inspectedView, printOutcome, restoredView, savedView } from '../backup/views.js';
@@ -30,9 +30,7 @@ See docs/operations/backup.md.`,
     'Exit codes: 0 success; 1 the file or the directory was rejected, or cannot be read or written; 2 usage error;\n3 the cluster was unreachable or returned an error.',
   async run(input, io) {
     const action = readAction(input);
-    const name = input.operand('the file');
-    if (name === '-') input.addProblem('the file cannot be -: a backup is verified before it is used, so give a path');
-    const file = resolve(io.folder, name);
+    const file = backupPath(input.operand('the file'), input, io);
     const connection = action === 'save' ? readEndpoints(input, io) : undefined;
     const options = action === 'restore' ? readRestoreOptions(input, io) : undefined;
     input.finish('snapshot');

@@ -2,7 +2,7 @@
 import { BackupRefused } from '../../storage/backup/file.js';
 import { DirectoryRefused } from '../../storage/refused.js';
 
-export { type VerifiedBackup, writeBackup } from '../../storage/backup/file.js';
+export { followLinks, type VerifiedBackup, writeBackup } from '../../storage/backup/file.js';
 
 /** An expected failure of a command that works on files. */
 export interface FileFailure {

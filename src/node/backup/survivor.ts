@@ -9,7 +9,7 @@ import { ownerOf } from '../../storage/directory.js';
 import { nodeFiles, undefinedIfMissing } from '../../storage/files.js';
 import { BackupEncoder, type BackupHeader } from '../../storage/format/backup.js';
 import { readMember } from '../../storage/open.js';
-import { adviceFor, DirectoryRefused, REPLACE_MEMBER } from '../../storage/refused.js';
+import { adviceFor, CHECK_DISK, DirectoryRefused, REPLACE_MEMBER } from '../../storage/refused.js';
 import { checkRestoreTarget } from '../../storage/restore.js';
 import { CorruptBytes } from '../../wire/codec/corrupt.js';
 import { encodeStateRecord } from '../../wire/record/state.js';
@@ -19,6 +19,7 @@ import { replay } from './revisions.js';
 
 const RECORDS_PER_FRAME = 500;
 const USE_ANOTHER_SOURCE = 'Recover from another member, or restore a backup';
+const USE_A_COPY = 'LevelDB writes to the directory when it opens. Run as its owner, or recover from a writable copy';
 
 /**
  * Saves the state of the member in the directory `survivor` as the new backup `file`, and restores that file. The
@@ -88,6 +89,8 @@ async function withRecoveryAdvice<T>(survivor: string, read: () => T | Promise<T
     const options = { cause: error };
     if (error instanceof DirectoryRefused && error.next === REPLACE_MEMBER)
       throw new DirectoryRefused(error.file, error.problem, USE_ANOTHER_SOURCE, options);
+    if (error instanceof DirectoryRefused && error.next === CHECK_DISK)
+      throw new DirectoryRefused(error.file, error.problem, USE_A_COPY, options);
     if (error instanceof CorruptBytes)
       throw new DirectoryRefused(survivor, error.message, adviceFor(error, USE_ANOTHER_SOURCE), options);
     if (error instanceof CorruptState)

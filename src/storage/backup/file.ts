@@ -1,7 +1,7 @@
 /** Reads and writes backup files as streams, so that their size does not matter. */
 import { createHash, randomBytes } from 'node:crypto';
-import { type FileHandle, open, realpath, rename, rm, stat } from 'node:fs/promises';
-import { dirname } from 'node:path';
+import { type FileHandle, open, readlink, realpath, rename, rm, stat } from 'node:fs/promises';
+import { basename, dirname, isAbsolute, join, sep } from 'node:path';
 import type { EncodedRecord } from '../../replica/types.js';
 import { CorruptBytes } from '../../wire/codec/corrupt.js';
 import { NewerFormat } from '../../wire/codec/newer-format.js';
@@ -101,10 +101,21 @@ export async function withBackupErrors<T>(
   }
 }
 
+/** Like `realpath`, but the end of the path, or the target of a symbolic link, need not exist yet. */
+export async function followLinks(path: string): Promise<string> {
+  const real = await realpath(path).catch(undefinedIfMissing);
+  if (real !== undefined) return real;
+  const parent = await followLinks(dirname(path));
+  const target = await readlink(path).catch(undefinedIfMissing);
+  if (target === undefined) return join(parent, basename(path));
+  // `resolve` would drop a `..` without following the link before it.
+  return await followLinks(isAbsolute(target) ? target : `${parent}${sep}${target}`);
+}
+
 /** Returns the file that a rename may replace. A rename would also replace a symbolic link or a device. */
 async function replaceableFile(path: string): Promise<string> {
   const found = await stat(path).catch(undefinedIfMissing);
-  if (found === undefined) return path;
+  if (found === undefined) return await followLinks(path);
   if (!found.isFile()) throw new BackupRefused(path, 'is not a regular file', 'Give the name of the file to write');
   if (!(await beginsLikeBackup(path)))
     throw new BackupRefused(path, 'exists and is not a Fencepost backup', 'Give another name, or delete that file');

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { open, readdir, readFile, readlink, stat, symlink, writeFile } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { dirname, join, relative } from 'node:path';
 import { afterAll, afterEach, describe, expect, it, vi } from 'vitest';
 import { crc32c } from '../../../src/base/digest.js';
 import { inspectBackup } from '../../../src/node/backup/restore.js';
@@ -120,6 +120,13 @@ describe('writing a backup', () => {
     expect(await readlink(link)).toBe(file);
     expect(await readFile(file)).toEqual(WHOLE);
     await expect(writeBackup(dirname(file), PIECES)).rejects.toThrow('is not a regular file');
+  });
+
+  it('creates the missing target of a symbolic link', async () => {
+    const [file, link] = [await freshFile(), await freshFile()];
+    await symlink(relative(dirname(link), file), link);
+    await writeBackup(link, PIECES);
+    expect(await readFile(file)).toEqual(WHOLE);
   });
 
   it('replaces an empty file, but no file of another kind', async () => {
