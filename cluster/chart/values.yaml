@@ -8,11 +8,12 @@ imagePullSecrets: []
 cluster: production
 # The number of pods. Changing it does not change the membership; see docs/operations/membership.md.
 replicas: 3
-# Lets empty members bootstrap a cluster. It does nothing once the cluster exists.
+# Lets empty members bootstrap a cluster. It does nothing once the cluster exists, unless all volumes are lost.
 form: true
 # Listens on IPv6 as well as IPv4.
 ipv6: false
-# Further settings as environment variables, such as FENCEPOST_LOG_LEVEL: debug.
+# Further settings as environment variables, such as FENCEPOST_LOG_LEVEL: debug. Do not repeat a variable that the
+# chart sets, such as NODE_OPTIONS.
 env: {}
 
 # The default suits about 100 000 leases. The heap limit is 70 % of the memory limit.

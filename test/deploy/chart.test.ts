@@ -127,15 +127,18 @@ it('deletes only the oldest backups of its own release', () => {
   expect(readdirSync(folder)).toEqual(files.filter((file) => file !== 'locks-backup-9.backup').sort());
 });
 
+it('gives the backup a bearer token only if the nodes cannot identify it by its certificate', () => {
+  const job = (values: object) => JSON.stringify(render({ backup: BACKUP, ...values }).one('CronJob'));
+  const tls = { requireClientCertificates: false };
+  expect(job({ accessSecret: 'roles', tls })).toContain('"secretKeyRef":{"name":"locks-backup-token","key":"token"}');
+  expect(job({ accessSecret: 'roles' }) + job({ tls })).not.toContain('token');
+});
+
 it.each([
   [{ replica: 5 }, /replica/],
   [{ replicas: 2 }, /replicas/],
   [{ memoryMiB: '2Gi' }, /memoryMiB/],
   [{ backup: { schedule: '@daily' } }, /needs backup.claim/],
-  [
-    { backup: BACKUP, accessSecret: 'roles', tls: { requireClientCertificates: false } },
-    /authenticates with a certificate/,
-  ],
 ])('rejects the values %j', (values, says) => {
   expect(() => render(values)).toThrow(says);
 });

@@ -1,8 +1,7 @@
 {{- $name := .Release.Name -}}
 {{- with .Values.backup.schedule }}
-{{- if and $.Values.accessSecret (not $.Values.tls.requireClientCertificates) }}
-{{- fail "The backup authenticates with a certificate. With accessSecret, it needs tls.requireClientCertificates: true." }}
-{{- end }}
+{{- /* A node that asks for no certificates knows its clients only by their bearer tokens. */}}
+{{- $needsToken := and $.Values.accessSecret (not $.Values.tls.requireClientCertificates) }}
 apiVersion: batch/v1
 kind: CronJob
 metadata:
@@ -36,6 +35,11 @@ spec:
                 - { name: FENCEPOST_CA_FILE, value: /etc/fencepost/ca.pem }
                 - { name: FENCEPOST_CERT_FILE, value: /etc/fencepost/client.pem }
                 - { name: FENCEPOST_KEY_FILE, value: /etc/fencepost/client-key.pem }
+                {{- if $needsToken }}
+                - name: FENCEPOST_BEARER_TOKEN
+                  valueFrom:
+                    secretKeyRef: { name: {{ $name }}-backup-token, key: token }
+                {{- end }}
               volumeMounts:
                 - { name: backups, mountPath: /backups }
                 - { name: tls, mountPath: /etc/fencepost, readOnly: true }
