@@ -2,6 +2,8 @@
 
 /** The prefix of every message about a failed TLS handshake. */
 export const HANDSHAKE_FAILED = 'TLS handshake failed: ';
+/** The reason with which a node that has an empty data directory rejects a member. */
+export const NOT_JOINED = 'it has not bootstrapped or joined a cluster yet';
 const UNTRUSTED = 'its certificate is not from a trusted CA; compare the CA file with its issuer';
 const NO_TLS = 'the other end does not use TLS; give certificates to both ends, or to neither';
 

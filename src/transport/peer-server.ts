@@ -2,6 +2,7 @@ import { type AddressInfo, createServer, type Socket } from 'node:net';
 import type { PeerCertificate } from 'node:tls';
 import * as grpc from '@grpc/grpc-js';
 import type { ConnectionPool } from '../base/connection-pool.js';
+import { NOT_JOINED } from '../base/handshake.js';
 import type { BootId, NodeId } from '../base/ids.js';
 import type { FormRequest, FormResponse, Hello } from '../replica/types.js';
 import { helloFrame } from '../wire/peer/frames.js';
@@ -197,7 +198,7 @@ export class PeerServer implements IncomingOwner {
   /** Returns this node's hello if the caller passes the checks of a stream's handshake. Throws otherwise. */
   #greet(certificate: PeerCertificate | undefined, hello: Hello): Hello {
     const self = this.#self;
-    if (self === undefined) throw new Error('it has not bootstrapped or joined a cluster yet');
+    if (self === undefined) throw new Error(NOT_JOINED);
     const problem = this.#identityProblem(certificate, hello) ?? helloProblem(self, hello);
     if (problem !== undefined) throw new Error(problem);
     return self;

@@ -1,6 +1,7 @@
 /** `health`, and `status` through one endpoint. */
 import { describe, expect, it } from 'vitest';
 import type { GetStatusAnswer, PeerStatus } from '../../src/base/api.js';
+import { NOT_JOINED } from '../../src/base/handshake.js';
 import type { NodeId } from '../../src/base/ids.js';
 import type { Revision } from '../../src/base/revision.js';
 import { errorWith } from '../../src/client/errors.js';
@@ -48,6 +49,12 @@ function through(peers: readonly PeerStatus[], own = status('n1')): Replies {
     return call.type === 'getStatus' && call.allMembers === true ? { ...own, peers } : own;
   };
 }
+
+it.each(['status', 'health'])('%s advises to replace a member that has lost its disk', async (command) => {
+  const wiped = { ...DOWN, error: NOT_JOINED };
+  const { out } = await run(`${command} --endpoints a:1`, through([up('n2'), wiped]));
+  expect(out).toContain('run fencepost member replace');
+});
 
 describe('status without a leader', () => {
   const lost = { leader: undefined, role: 'follower' } as const;

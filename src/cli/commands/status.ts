@@ -2,7 +2,7 @@ import type { GetStatusAnswer, GetStatusCall, PeerStatus } from '../../base/api.
 import { FIRST_CLUSTER_VERSION, LATEST_CLUSTER_VERSION } from '../../base/cluster-version.js';
 import { errorMessage } from '../../base/error-message.js';
 import { isDenial } from '../../base/errors.js';
-import { HANDSHAKE_FAILED } from '../../base/handshake.js';
+import { HANDSHAKE_FAILED, NOT_JOINED } from '../../base/handshake.js';
 import type { NodeId } from '../../base/ids.js';
 import { FencepostError } from '../../client/errors.js';
 import type { CallResponse, Cluster } from '../cluster.js';
@@ -88,6 +88,7 @@ export async function queryStatus(
 
 /** Appends advice, except after a failed TLS handshake: that node is running, and the reason names the problem. */
 export function withNextStep(why: string): string {
+  if (why.includes(NOT_JOINED)) return `${why}; if it has lost its disk, run fencepost member replace`;
   return why.startsWith(HANDSHAKE_FAILED) ? why : `${why}; start the node, check its log, or correct the address`;
 }
 
