@@ -95,7 +95,8 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet: { path: /readyz, port: http }
+            # The disruption budget counts ready pods, so a member that does not vote must not be ready.
+            httpGet: { path: /readyz/voter, port: http }
             periodSeconds: 2
             timeoutSeconds: 2
           # There is no CPU limit, because a throttled leader steps down.

@@ -20,7 +20,7 @@ import { addGauges } from './metrics/gauges.js';
 import { addHistogram } from './metrics/histogram.js';
 import { createMeter } from './metrics/meter.js';
 import { addProcessMetrics } from './metrics/process.js';
-import { notReadyReasons } from './readiness.js';
+import { notReadyReasons, notVotingReasons } from './readiness.js';
 
 /** The node's current lifecycle state. */
 export interface NodeView {
@@ -89,7 +89,8 @@ export class Monitor {
     const pages = new Map<string, () => Page | Promise<Page>>([
       // Always 200: a restart restores neither a quorum nor a disk, and a failed node exits by itself.
       ['/livez', () => OK],
-      ['/readyz', () => this.#readyz()],
+      ['/readyz', () => this.#readyz(false)],
+      ['/readyz/voter', () => this.#readyz(true)],
       ['/metrics', () => this.#metrics()],
     ]);
     this.#server = createHttpServer(address, pool, pages, (error) => {
@@ -147,12 +148,13 @@ export class Monitor {
     return { status: 200, body: await this.registry.metrics(), contentType: this.registry.contentType };
   }
 
-  #readyz(): Page {
+  #readyz(mustVote: boolean): Page {
     const { waitingFor, stopping } = this.#view();
     const reasons =
       this.#attached === undefined
         ? [`starting: ${waitingFor[0] ?? 'the data directory is being read'}`]
         : notReadyReasons(this.#attached.context, this.#leaderCommit);
+    if (mustVote && this.#attached !== undefined) reasons.push(...notVotingReasons(this.#attached.context));
     if (stopping) reasons.unshift('draining: this node is shutting down');
     return reasons.length === 0 ? OK : { status: 503, body: `${reasons.join('\n')}\n` };
   }

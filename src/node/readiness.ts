@@ -1,5 +1,6 @@
 /** Decides whether a member should receive calls, and whether a rolling restart may proceed to the next member. */
-import { isMember, leaderOf, roleName } from '../raft/view.js';
+import { sameMember } from '../raft/member.js';
+import { isMember, leaderOf, membershipOf, roleName } from '../raft/view.js';
 import type { Context } from '../replica/state.js';
 
 /** The apply lag that a ready member may have. Under load, some committed entries are always in flight. */
@@ -31,4 +32,10 @@ export function notReadyReasons(context: Readonly<Context>, leaderCommit: number
   if (watchdog.stalled) reasons.push('disk: a write has taken longer than the election timeout');
   if (!isMember(raft)) reasons.push('member: the cluster does not list this node; see fencepost status');
   return reasons;
+}
+
+/** Returns the reason why a member does not count towards the quorum yet. Empty if it is a voter. */
+export function notVotingReasons({ raft, options }: Readonly<Context>): string[] {
+  const votes = membershipOf(raft).configuration.voters.some((voter) => sameMember(voter, options.self));
+  return votes ? [] : ['voter: this node does not vote; repeat the fencepost member command that added it'];
 }

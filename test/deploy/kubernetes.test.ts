@@ -95,7 +95,7 @@ describe('the manifests', () => {
     expect(container).toMatchObject({
       startupProbe: { httpGet: { path: '/livez' } },
       livenessProbe: { httpGet: { path: '/livez' } },
-      readinessProbe: { httpGet: { path: '/readyz' } },
+      readinessProbe: { httpGet: { path: '/readyz/voter' } },
     });
   });
 });

@@ -1,5 +1,6 @@
 /** The HTTP port uses a real socket here, and reports on a replica that runs in virtual time. */
 import { describe, expect, it, onTestFinished } from 'vitest';
+import type { MemberChange } from '../../src/base/api.js';
 import type { NodeId } from '../../src/base/ids.js';
 import { createHttpServer } from '../../src/node/http-server.js';
 import { createLog } from '../../src/node/log.js';
@@ -95,6 +96,24 @@ describe('/readyz', () => {
     cluster.join('n4');
     const page = await monitored(cluster, 'n4');
     expect(await page('/readyz')).toMatch(/^503 .*member: /s);
+  });
+
+  it('accepts a learner, while /readyz/voter waits for its promotion', async () => {
+    const { cluster, leader } = await scene();
+    const node = 'n4' as NodeId;
+    const change = (step: MemberChange) =>
+      cluster.answered(cluster.call(leader, { type: 'changeMembers', change: step, force: false }));
+    cluster.join(node);
+    const page = await monitored(cluster, node);
+    await change({ type: 'add', node, peerAddress: 'n4:7201' });
+    await cluster.run(1_000);
+    expect([await page('/readyz'), await page('/readyz/voter')]).toEqual([
+      '200 ok',
+      expect.stringMatching(/^503 voter: /),
+    ]);
+    await change({ type: 'promote', node });
+    await cluster.run(1_000);
+    expect(await page('/readyz/voter')).toBe('200 ok');
   });
 });
 
