@@ -38,6 +38,8 @@ export const BOOTSTRAP_MUTANTS: readonly Mutant[] = [
     replacement: 'const clock = clocks[0] ?? 0;',
     rule: 'The token base is the highest wall clock among the initial members.',
     source: 'docs/guarantees.md; docs/internals/leases.md',
+    // The first Advance usually hides the harm of a low base.
+    code: 'FORM',
   },
   {
     name: 'base-not-from-the-clock',
