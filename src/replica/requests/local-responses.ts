@@ -20,7 +20,7 @@ import { historyAlarms } from '../health/alarms.js';
 import { directoryAlarms } from '../health/failure-detector.js';
 import { limitsAlarm, sharedLimits } from '../limits.js';
 import { currentConfiguration, listedMembers } from '../membership/current.js';
-import { revisionOf } from '../revisions/mapping.js';
+import { loggedRevisionOf, revisionOf } from '../revisions/mapping.js';
 import type { Context } from '../state.js';
 import type { CallResult } from '../types.js';
 import { domainBytes } from './sizes.js';
@@ -101,8 +101,8 @@ function status(context: Context): GetStatusAnswer {
     role: roleName(raft),
     term: raft.hard.term,
     base: genesis.history.base,
-    lastRevision: revisionOf(context, lastIndex(raft)),
-    durableRevision: revisionOf(context, stableIndex(raft)),
+    lastRevision: loggedRevisionOf(context, lastIndex(raft)),
+    durableRevision: loggedRevisionOf(context, stableIndex(raft)),
     committedRevision: revisionOf(context, commitIndex(raft)),
     appliedRevision: context.lease.revision,
     members: memberViews(context),

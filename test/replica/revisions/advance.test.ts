@@ -3,7 +3,7 @@ import { WATCH_LIMITS } from '../../../src/base/limits.js';
 import type { Revision } from '../../../src/base/revision.js';
 import { lastIndex } from '../../../src/raft/view.js';
 import { type MemoryCluster, START_UNIX_MS } from '../../support/memory-cluster.js';
-import { acquireOf, expectEqualStates, failureOf, granted, release, renew } from '../helpers.js';
+import { acquireOf, expectEqualStates, failureOf, granted, release, renew, responseOf } from '../helpers.js';
 import { scene } from '../waiters/kit.js';
 import { alarmsOf, copyDisks } from './kit.js';
 
@@ -183,6 +183,19 @@ describe('a new leader', () => {
     await cluster.run(30_000);
     expect(cluster.node(followers[0]).logs.filter(({ level }) => level === 'warn')).toEqual([]);
   });
+});
+
+it('the status counts an Advance that is in the log but not applied', async () => {
+  const { cluster, leader, followers } = await scene();
+  await cluster.run(5_000);
+  await cluster.answered(cluster.call(leader, { type: 'transferLeadership', to: undefined }));
+  const { token } = await granted(cluster, leader, acquireOf('d'));
+  await cluster.run(50);
+  for (const node of cluster.nodes.keys()) cluster.kill(node);
+  cluster.start(followers[0]);
+  const status = responseOf(await cluster.answered(cluster.call(followers[0], { type: 'getStatus' })));
+  expect(status).toMatchObject({ lastRevision: token, durableRevision: token });
+  expect(cluster.replica(followers[0]).context.lease.revision).toBeLessThan(token - 1_000_000);
 });
 
 it('the alarm about a wrong clock lasts until the clock is set', async () => {
