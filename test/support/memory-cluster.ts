@@ -6,13 +6,12 @@ import { createRandom, nextInt, nextUint32, type Random } from '../../src/base/r
 import type { Revision } from '../../src/base/revision.js';
 import { createExecutor, type Executor } from '../../src/node/executor.js';
 import type { Member } from '../../src/raft/types.js';
-import type { PeerEffect } from '../../src/replica/ports.js';
 import { createReplica, type SleepingReplica } from '../../src/replica/replica.js';
 import type { CallResult, Event, Genesis } from '../../src/replica/types.js';
 import { createMemoryDisk, openMemoryStore } from '../../src/testing/memory-store.js';
 import { entryCodec } from '../../src/wire/record/command.js';
 import type { ClusterCall, ClusterNode, ClusterSettings } from './cluster-node.js';
-import { MemoryTransfers } from './memory-transfers.js';
+import { MemoryPeers } from './memory-peers.js';
 import { MemoryWatches } from './memory-watches.js';
 import { defaultOptions } from './replica-options.js';
 import { VirtualTime } from './virtual-time.js';
@@ -45,12 +44,16 @@ export class MemoryCluster {
   readonly #clock = new VirtualTime();
   #nextCall = 1;
   readonly #calls = new Map<number, ClusterCall>();
-  readonly #transfers = new MemoryTransfers({
+  readonly #peers = new MemoryPeers({
     after: (ms, task) => {
       this.after(ms, task);
     },
     delay: () => this.#between(this.latency),
+    isLost: () => nextInt(this.#random, 0, 999) < this.loss,
     isBlocked: (from, to) => this.blockedLinks.has(`${from.member.node}>${to.member.node}`),
+    find: (name) => this.nodes.get(name),
+    node: (name) => this.node(name),
+    genesis: () => this.genesis,
     dispatchTo: (node, event) => {
       this.dispatchTo(node, event);
     },
@@ -148,7 +151,7 @@ export class MemoryCluster {
       },
       peers: {
         perform: (effect) => {
-          this.#perform(node, effect);
+          this.#peers.perform(node, effect);
         },
         chunkStaged: () => undefined,
       },
@@ -183,8 +186,8 @@ export class MemoryCluster {
     node.failed = undefined;
     for (const other of this.nodes.values()) {
       if (other.running === undefined || other === node) continue;
-      this.#sendHello(node, other);
-      this.#sendHello(other, node);
+      this.#peers.sendHello(node, other);
+      this.#peers.sendHello(other, node);
     }
     this.#tick(node, executor);
   }
@@ -328,10 +331,10 @@ export class MemoryCluster {
         if (failed?.cause === 'assertion')
           throw new Error(`${member.node}: ${failed.error.message}`, { cause: failed.error });
       }
-      this.#transfers.check();
+      this.#peers.transfers.check();
       if (!this.#clock.runNext(end)) return;
       // A snapshot reader is asynchronous, so it gets a turn of the event loop before virtual time advances.
-      if (this.#transfers.inFlight > 0) await new Promise((resolve) => setImmediate(resolve));
+      if (this.#peers.transfers.inFlight > 0) await new Promise((resolve) => setImmediate(resolve));
     }
   }
 
@@ -341,90 +344,6 @@ export class MemoryCluster {
       if (!node.paused) executor.dispatch({ type: 'tick' });
       this.#tick(node, executor);
     });
-  }
-
-  #sendHello(from: ClusterNode, to: ClusterNode): void {
-    if (from.running === undefined) return;
-    const { boot, replica } = from.running;
-    this.#deliver(from, to, { type: 'hello', ...from.member, boot, format: replica.context.options.maxClusterVersion });
-  }
-
-  #deliver(from: ClusterNode, to: ClusterNode, event: Event): void {
-    const { running } = to;
-    this.after(this.#between(this.latency), () => {
-      if (to.running !== running || this.blockedLinks.has(`${from.member.node}>${to.member.node}`)) return;
-      this.dispatchTo(to, event);
-    });
-  }
-
-  #perform(from: ClusterNode, effect: PeerEffect): void {
-    switch (effect.type) {
-      case 'send': {
-        if (nextInt(this.#random, 0, 999) < this.loss) return;
-        const to = this.nodes.get(effect.message.to.node);
-        if (to?.member.directory === effect.message.to.directory)
-          this.#deliver(from, to, { type: 'message', message: effect.message });
-        return;
-      }
-      case 'forward': {
-        const { to, ...passed } = effect;
-        const node = this.node(to);
-        if (node.running === undefined) this.dispatchTo(from, { type: 'forwardLost', node: to });
-        else this.#deliver(from, node, { ...passed, type: 'forwarded', from: from.member.node });
-        return;
-      }
-      case 'forwardCancel':
-        this.#deliver(from, this.node(effect.to), { type: 'forwardCancelled', from: from.member.node, id: effect.id });
-        return;
-      case 'forwardResult':
-        this.#deliver(from, this.node(effect.to), {
-          type: 'forwardResult',
-          from: from.member.node,
-          id: effect.id,
-          result: effect.result,
-        });
-        return;
-      case 'probe': {
-        const refused = this.node(effect.node).running === undefined;
-        this.after(this.#between(this.latency), () => {
-          this.dispatchTo(from, { type: 'probed', node: effect.node, outcome: refused ? 'refused' : 'other' });
-        });
-        return;
-      }
-      case 'peers':
-        // The in-memory network needs no addresses.
-        return;
-      case 'identify': {
-        const { node, peerAddress } = effect;
-        const { running, member } = this.node(node);
-        const { cluster, incarnation } = this.genesis;
-        this.after(this.#between(this.latency), () => {
-          this.dispatchTo(from, {
-            type: 'identified',
-            node,
-            peerAddress,
-            outcome:
-              running === undefined
-                ? { type: 'failed', reason: 'it does not run' }
-                : {
-                    type: 'answered',
-                    cluster,
-                    incarnation,
-                    ...member,
-                    format: running.replica.context.options.maxClusterVersion,
-                  },
-          });
-        });
-        return;
-      }
-      case 'sendSnapshot':
-        this.#transfers.send(from, this.node(effect.to.node), effect);
-        return;
-      case 'abortSnapshot':
-      case 'rejectChunks':
-      case 'chunksDone':
-        this.#transfers.end(from, effect);
-    }
   }
 
   #between([low, high]: readonly [number, number]): number {
