@@ -1,15 +1,26 @@
 /** What the supervisor and the operator do when a member's process exits by itself. */
 import { createRandom, nextUint32 } from '../../src/base/random.js';
+import type { OperatedWorld, Restore } from './faults/restore.js';
 import type { SimMember } from './member.js';
+import type { Violation } from './observation.js';
 import type { ExitReason } from './process.js';
 import { between, stream } from './random.js';
-import type { World } from './world.js';
+import type { Scheduler } from './scheduler.js';
+
+/** The parts of the simulated world that an exit affects. */
+interface SupervisedWorld extends OperatedWorld {
+  readonly scheduler: Scheduler;
+  readonly restore: Restore | undefined;
+  readonly report: (violation: Violation) => void;
+  asserted(error: Error): void;
+  correctClocks(): void;
+}
 
 /** Minimum and maximum delay before the process is restarted. */
 const RESTART_MS = [20, 600] as const;
 
 /** Restarts the member or retires its machine. An exit that no injected fault explains fails the run. */
-export function handleExit(world: World, member: SimMember, ending: ExitReason): void {
+export function handleExit(world: SupervisedWorld, member: SimMember, ending: ExitReason): void {
   const random = createRandom(nextUint32(stream(world.parameters.seed, `${member.node} ${world.scheduler.count}`)));
   const restartMs = between(random, ...RESTART_MS);
   switch (ending.type) {
@@ -36,7 +47,7 @@ export function handleExit(world: World, member: SimMember, ending: ExitReason):
 }
 
 /** Does what the message of a failed bootstrap advises. Returns false if the operator has nothing to correct. */
-function followAdvice(world: World, message: string): boolean {
+function followAdvice(world: SupervisedWorld, message: string): boolean {
   if (!message.includes('wall clock')) return world.restore?.followAdvice(message) ?? false;
   world.coverage.count('forming refused for its clocks');
   world.correctClocks();

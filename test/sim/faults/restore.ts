@@ -9,8 +9,19 @@ import type { RestoredState } from '../../../src/storage/format/restore.js';
 import { decodeStateRecord, encodeStateRecord } from '../../../src/wire/record/state.js';
 import { encodeSummary } from '../../../src/wire/record/summary.js';
 import { FREEZE_TTLS } from '../checkers/holds.js';
+import type { Coverage } from '../coverage.js';
 import type { SimMember } from '../member.js';
-import type { World } from '../world.js';
+import type { Parameters } from '../parameters.js';
+
+/** The parts of the simulated world that the operator sees and changes. */
+export interface OperatedWorld {
+  readonly parameters: Parameters;
+  readonly members: readonly SimMember[];
+  readonly coverage: Coverage;
+  /** The highest revision that any log has held. */
+  readonly revision: number;
+  startLater(member: SimMember, ms: number): void;
+}
 
 /** The contents of a backup file. */
 export interface Backup {
@@ -56,12 +67,12 @@ export class Restore {
   readonly revision: Revision;
   /** The grant freeze that outlasts every lease in the backup. It does not depend on the product's choice. */
   readonly neededHoldMs: number;
-  readonly #world: World;
+  readonly #world: OperatedWorld;
   readonly #state: RestoredState;
   readonly #wrongState: RestoredState | undefined;
 
   /** The last initial member gets the backup `wrong` by mistake. */
-  constructor(world: World, backup: Backup, wrong: Backup | undefined) {
+  constructor(world: OperatedWorld, backup: Backup, wrong: Backup | undefined) {
     this.#world = world;
     this.revision = backup.header.revision;
     const ttls = backup.records.map((record) => (record.type === 'domain' ? record.lease.ttlMs : 0));
