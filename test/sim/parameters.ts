@@ -95,7 +95,8 @@ export interface Parameters {
   readonly durationMs: number;
   /**
    * The safety phase ends early after this many events; may be Infinity. Without the limit, the busiest tenth of the
-   * runs would take a third of the time.
+   * runs would take a third of the time. The count starts again when all directories are lost or rolled back, so that
+   * the cluster also grants under faults afterwards.
    */
   readonly safetyEvents: number;
   /** The final phase also waits until all unreleased leases have expired. */

@@ -83,7 +83,7 @@ class Run {
     await this.#runUntil(
       durationMs,
       () =>
-        (world.scheduler.count >= safetyEvents || world.lostLeader !== undefined || world.scenarioFinished) &&
+        (world.eventsSinceLoss >= safetyEvents || world.lostLeader !== undefined || world.scenarioFinished) &&
         this.#injector.mayHeal,
     );
     // Node reports unhandled rejections before the next immediate runs.

@@ -96,6 +96,7 @@ export class World {
   readonly #admitted = new Admitted();
   #runs = 0;
   #revision = 0;
+  #eventsBeforeLoss = 0;
 
   constructor(parameters: Parameters, judges: NonNullable<RunOptions['judges']>) {
     this.parameters = parameters;
@@ -185,7 +186,13 @@ export class World {
   /** Tells the bootstrap checker that all disks are empty again, so a new incarnation may begin. */
   allowNewIncarnation(restore: Restore | undefined): void {
     this.restore = restore;
+    this.#eventsBeforeLoss = this.scheduler.count;
     this.#bootstrapChecker.reset(restore?.revision ?? 0);
+  }
+
+  /** The number of events since the run began, or since all directories were last lost or rolled back. */
+  get eventsSinceLoss(): number {
+    return this.scheduler.count - this.#eventsBeforeLoss;
   }
 
   /** The highest revision that any log has held. */
@@ -202,6 +209,7 @@ export class World {
   /** Tells the checkers that all directories were put back to copies that were made at `clusterVersion`. */
   rollBack(clusterVersion: number): void {
     this.rolledBack = true;
+    this.#eventsBeforeLoss = this.scheduler.count;
     this.#watches.referenceEnded();
     this.#revisions.rolledBack(clusterVersion);
   }
