@@ -186,7 +186,7 @@ describe('a second process of a node', () => {
     await until('the second is admitted', () => raw.responses.length > 0);
     expect(n1.all('streamEnded')).toHaveLength(2);
     expect(n1.all('forwarderLost')).toHaveLength(1);
-    expect(n1.all('hello').at(-1)).toEqual({ type: 'hello', ...member('n2'), boot: hex(7) });
+    expect(n1.all('hello').at(-1)).toEqual({ type: 'hello', ...member('n2'), boot: hex(7), format: 1 });
     // The old streams are reported as ended before the new process is announced.
     expect(n1.events.findLastIndex(({ type }) => type === 'streamEnded')).toBeLessThan(
       n1.events.findLastIndex(({ type }) => type === 'hello'),

@@ -132,6 +132,7 @@ describe('identifying a node', () => {
         cluster: 'test',
         incarnation,
         ...member('n2', 5),
+        format: 1,
       });
     }
   });
