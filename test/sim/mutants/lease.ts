@@ -210,6 +210,14 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     text: `if (leadership.ready === undefined) leadership.waiting.push(request);
   else start(context, leadership, request);`,
     replacement: 'start(context, leadership, request);',
+    // The wait for the first Advance would still hold back the proposals.
+    also: [
+      {
+        file: 'src/replica/requests/propose.ts',
+        text: 'if (leadership.revisions.grantsBlocked) return {',
+        replacement: 'if (leadership.ready !== undefined && leadership.revisions.grantsBlocked) return {',
+      },
+    ],
     rule: 'A leader serves no call before its own no-op is applied.',
     source: 'scenario RD1',
   },
