@@ -81,6 +81,7 @@ describe('the cluster version in status', () => {
       through([up('n2', at(1, 1)), OLDER], status('n1', at(1, 2))),
       '1, held back by n2 (maxClusterVersion), n3 (older release)',
     ],
+    [through([up('n2', at(1, 2)), DOWN], status('n1', at(1, 2))), '1, held back by n3 (no response)'],
     [through([]), '1, held back by n1 (older release)'],
   ])('names the members that hold it back, and why: %#', async (replies, line) => {
     const { out } = await run('status --endpoints a:1', replies);

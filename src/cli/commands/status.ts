@@ -166,7 +166,9 @@ function clusterVersionLine(status: ClusterStatus): [string, string][] {
       if (clusterVersion === undefined) return [`${node} (older release)`];
       return clusterVersion.max <= current ? [`${node} (maxClusterVersion)`] : [];
     }),
-    ...status.relayed.flatMap(({ type, node }) => (type === 'unsupported' ? [`${node} (older release)`] : [])),
+    ...status.relayed
+      .filter(({ type }) => type !== 'answered')
+      .map(({ type, node }) => `${node} (${type === 'unsupported' ? 'older release' : 'no response'})`),
   ];
   const heldBack = current < LATEST_CLUSTER_VERSION && holding.length > 0;
   return [['cluster version', heldBack ? `${current}, held back by ${holding.sort().join(', ')}` : String(current)]];
