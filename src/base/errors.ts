@@ -91,7 +91,7 @@ export const ERRORS = {
     outcome: 'not-done',
     retryDelayMs: 500,
     remedy:
-      'The node has not applied the start revision of the watch. Watch from another node. If every node returns this error, the revision belongs to another cluster or incarnation: call List, then watch from its revision. An Acquire gets this error if its seen_revision is above the revision of the leader: retry it, and if the error persists, check the alarms and send only a revision from a response of this cluster.',
+      'The node has not reached the revision that the call names. Retry, on another node if you can. If the error persists, the revision belongs to another cluster or incarnation, or the cluster was rolled back. For a Watch, call List, then watch from its revision. For an Acquire, check the alarms, and send as seen_revision only a revision from a response of this cluster.',
   },
   OVERLOADED: {
     code: RESOURCE_EXHAUSTED,

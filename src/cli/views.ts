@@ -21,7 +21,7 @@ export const NOT_GRANTED: Readonly<Record<NotGrantedReason, string>> = {
   queue_full: 'the queue for this domain is full',
   cool_down: 'the domain is in cool-down because its last lease expired',
   slots_differ: 'the domain has a different number of slots, which cannot be changed; use another name',
-  recovering: 'the cluster is holding back grants after its bootstrap (--hold-ms); retry later',
+  recovering: 'the cluster is holding back grants after its bootstrap (a restore, or --hold-ms); retry later',
 };
 
 /** Describes a lease as rows for `pairs`. */

@@ -26,7 +26,7 @@ export function reportRevisionAhead(context: Context, seenRevision: number, by: 
   const { time, lease } = context;
   const text =
     `a client has seen revision ${seenRevision}, above ${lease.revision} of this leader: ` +
-    'members may have been rolled back to copies (replace them), or the revision comes from another incarnation of the cluster';
+    'members may have been rolled back to copies (see docs/operations/rollback.md), or the revision comes from another incarnation of the cluster';
   const isAlarm = lease.clusterVersion < ADVANCE_VERSION;
   if (time.nowMs >= (context.revisionAhead?.untilMs ?? -Infinity))
     log(context, isAlarm ? 'error' : 'warn', text, { by });
