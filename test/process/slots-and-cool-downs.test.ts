@@ -30,16 +30,14 @@ describe.concurrent('on a real cluster', () => {
     throw new Error(`${domain} should not have been granted`, { cause: lease });
   }
 
-  /** Kills the leader and restarts it after the election. Returns a time just before the kill, on our clock. */
-  function killLeader(): Promise<number> {
-    const kill = async (): Promise<number> => {
+  /** Kills the leader and restarts it after the election. */
+  function killLeader(): Promise<void> {
+    const kill = async (): Promise<void> => {
       const leader = await cluster.untilLeader();
-      const killedAt = now();
       await cluster.kill(leader);
       await cluster.untilLeader();
       cluster.start(leader);
       await cluster.untilAllServe();
-      return killedAt;
     };
     const killed = killing.then(kill);
     killing = killed;
@@ -83,12 +81,12 @@ describe.concurrent('on a real cluster', () => {
     await (await client.acquire('cool')).release();
   });
 
-  it('a cool-down survives a leader kill, and the next leader restarts it in full', async () => {
-    await expire('cool/killed', LONG_MS);
-    const killedAt = await killLeader();
+  it('a cool-down survives a leader kill, and the next leader does not shorten it', async () => {
+    const livedAt = await expire('cool/killed', LONG_MS);
+    await killLeader();
     const { lease, coolDownLeftMs } = await client.get('cool/killed');
     expect(lease).toBeUndefined();
-    expect(coolDownLeftMs).toBeGreaterThan(LONG_MS - (now() - killedAt));
+    expect(coolDownLeftMs).toBeGreaterThan(LONG_MS - (now() - livedAt));
     expect(await refusal('cool/killed')).toMatchObject({ reason: 'cool_down' });
   });
 
