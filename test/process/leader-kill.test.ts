@@ -16,11 +16,19 @@ describe('killing the leader under load', () => {
 
 describe('the leader-kill check', () => {
   it('detects an incarnation without a base after the wipe', async () => {
-    await using broken = await patchedPackage({
-      file: 'bootstrap/machine.js',
-      text: 'const base = Math.max(clock, options.floor ?? 0);',
-      replacement: 'const base = 1;',
-    });
+    await using broken = await patchedPackage(
+      {
+        file: 'bootstrap/agreement.js',
+        text: 'const base = Math.max(clock, floor ?? 0);',
+        replacement: 'const base = 1;',
+      },
+      // An Advance would make up for the missing base.
+      {
+        file: 'base/cluster-version.js',
+        text: 'const ADVANCE_VERSION = 2;',
+        replacement: 'const ADVANCE_VERSION = 99;',
+      },
+    );
     await using cluster = await ProcessCluster.started({ package: broken.path });
     const load = await killRounds(cluster, { rounds: 1, allEvery: 4, wipe: true });
     expect(load.violations.join('\n')).toMatch(/was granted with \d+ after \d+/);
