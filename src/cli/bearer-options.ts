@@ -1,13 +1,13 @@
 /** The bearer token of the commands that call a cluster. No flag takes the token, because `ps` shows every flag. */
 import { resolve } from 'node:path';
+import { readVariable, VARIABLES } from '../client/environment.js';
 import { type BearerOptions, bearerProblems } from '../client/rpc/bearer-source.js';
 import type { OptionSpec } from './command.js';
 import type { Input } from './input.js';
 import type { Io } from './io.js';
 
 const FLAG = 'bearer-token-file';
-const FILE_VARIABLE = 'FENCEPOST_BEARER_TOKEN_FILE';
-const TOKEN_VARIABLE = 'FENCEPOST_BEARER_TOKEN';
+const { bearerTokenFile: FILE_VARIABLE, bearerToken: TOKEN_VARIABLE } = VARIABLES;
 
 /** The flag as `--help` lists it. */
 export const BEARER_OPTION: OptionSpec = {
@@ -19,9 +19,9 @@ export const BEARER_OPTION: OptionSpec = {
 /** Reads and validates the token. The flag overrides both variables. `plaintext` lists the endpoints without TLS. */
 export function readBearer(input: Input, io: Io, plaintext: readonly string[]): BearerOptions {
   const flag = input.text(FLAG);
-  const path = flag ?? io.environment[FILE_VARIABLE];
+  const path = flag ?? readVariable(io.environment, FILE_VARIABLE);
   const bearer = {
-    bearerToken: flag === undefined ? io.environment[TOKEN_VARIABLE]?.trim() : undefined,
+    bearerToken: flag === undefined ? readVariable(io.environment, TOKEN_VARIABLE)?.trim() : undefined,
     bearerTokenFile: path && resolve(io.folder, path),
   };
   const names = { bearerToken: TOKEN_VARIABLE, bearerTokenFile: flag === undefined ? FILE_VARIABLE : `--${FLAG}` };

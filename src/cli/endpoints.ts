@@ -1,5 +1,6 @@
-import { parseAddress } from '../base/address.js';
 import type { Freshness } from '../base/api.js';
+import { DEFAULT_ENDPOINTS, ENDPOINT_FORM, ENDPOINTS_VARIABLE, parseEndpoints } from '../base/endpoints.js';
+import { readVariable } from '../client/environment.js';
 import type { BearerOptions } from '../client/rpc/bearer-source.js';
 import type { TlsOptions } from '../client/rpc/tls-files.js';
 import { BEARER_OPTION, readBearer } from './bearer-options.js';
@@ -8,12 +9,6 @@ import type { OptionSpec } from './command.js';
 import type { Input } from './input.js';
 import type { Io } from './io.js';
 import { readTls, TLS_OPTIONS } from './tls-options.js';
-
-/** The client addresses of the nodes that `npm start` and `fencepost dev` run. */
-export const DEFAULT_ENDPOINTS: readonly string[] = ['127.0.0.1:7101', '127.0.0.1:7102', '127.0.0.1:7103'];
-
-/** The environment variable that is used if `--endpoints` is not given. */
-export const ENDPOINTS_VARIABLE = 'FENCEPOST_ENDPOINTS';
 
 const DEFAULT_TIMEOUT_MS = 10_000;
 const MAX_TIMEOUT_MS = 3_600_000;
@@ -45,17 +40,13 @@ export interface ConnectionSettings {
 /** Reads {@link CLUSTER_OPTIONS}. Call `input.finish` before passing the result to {@link withCluster}. */
 export function readEndpoints(input: Input, io: Io): ConnectionSettings {
   const flag = input.text('endpoints');
-  const variable = io.environment[ENDPOINTS_VARIABLE];
-  const text = flag ?? variable;
-  const endpoints = text === undefined ? DEFAULT_ENDPOINTS : [...new Set(text.split(',').map((part) => part.trim()))];
+  const text = flag ?? readVariable(io.environment, ENDPOINTS_VARIABLE) ?? DEFAULT_ENDPOINTS.join(',');
+  const { addresses: endpoints, invalid, secure } = parseEndpoints(text);
   const origin = flag === undefined ? ENDPOINTS_VARIABLE : '--endpoints';
-  for (const endpoint of endpoints)
-    if (parseAddress(endpoint) === undefined)
-      input.addProblem(
-        `${origin} must be HOST:PORT,… with ports from 1 to 65535; ${JSON.stringify(endpoint)} is not one`,
-      );
+  for (const item of endpoints.length + invalid.length === 0 ? [text] : invalid)
+    input.addProblem(`${origin}: ${JSON.stringify(item)} must be ${ENDPOINT_FORM}`);
   const timeoutMs = input.integer('timeout-ms', 1, MAX_TIMEOUT_MS) ?? DEFAULT_TIMEOUT_MS;
-  const tls = readTls(input, io);
+  const tls = readTls(input, io) ?? (secure ? {} : undefined);
   return { endpoints, timeoutMs, tls, bearer: readBearer(input, io, tls === undefined ? endpoints : []) };
 }
 

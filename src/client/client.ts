@@ -5,6 +5,15 @@ import { ClosedError, type FencepostError, UnexpectedAnswerError } from './error
 import { elect, type ElectOptions } from './lease/elect.js';
 import { Holdings } from './lease/holdings.js';
 import type { Lease } from './lease/lease.js';
+import {
+  acquireAll,
+  type AcquireAllOptions,
+  runAndRelease,
+  type SeveralPorts,
+  splitWorkOptions,
+  type WithLeaseOptions,
+  type WithLeasesOptions,
+} from './lease/several.js';
 import { type Slots, slotsOf } from './lease/slots.js';
 import { checkedChange, type MembersChange, membersProgress, type MembersProgress } from './members.js';
 import { nodeInfo, type NodeStatus } from './node-status.js';
@@ -95,15 +104,40 @@ export class Client implements AsyncDisposable {
   /**
    * Acquires a lease like {@link acquire}, runs `work`, and releases the lease when `work` returns or throws. Returns
    * the result of `work`. Losing the lease does not interrupt `work`, which must watch `lease.signal` itself.
+   * Set `options.throwIfLost` to learn of a loss afterwards.
    */
-  async withLease<T>(domain: string, options: AcquireOptions, work: (lease: Lease) => Promise<T> | T): Promise<T> {
+  async withLease<T>(domain: string, options: WithLeaseOptions, work: (lease: Lease) => Promise<T> | T): Promise<T> {
     checkWork('withLease', work);
-    const lease = await this.acquire(domain, options);
-    try {
-      return await work(lease);
-    } finally {
-      await lease.release();
-    }
+    const [throwIfLost, acquireOptions] = splitWorkOptions('withLease', options);
+    const lease = await this.acquire(domain, acquireOptions);
+    return await runAndRelease([lease], throwIfLost, () => work(lease));
+  }
+
+  /**
+   * Acquires a lease on each of `domains`, and returns the leases in the same order. A domain that is listed twice gets
+   * one lease. The domains are taken in byte order, so calls of this method cannot deadlock each other. The earlier
+   * leases are held while it waits for a later one.
+   *
+   * Throws like {@link acquire}, or {@link LeaseLostError} if an earlier lease is lost meanwhile. It then holds none.
+   */
+  acquireAll(domains: readonly string[], options: AcquireAllOptions = {}): Promise<Lease[]> {
+    const ports: SeveralPorts = {
+      monotonicMs: () => this.#observePorts.timeline.monotonicMs(),
+      acquire: (domain, each) => this.acquire(domain, each),
+    };
+    return acquireAll(ports, domains, options);
+  }
+
+  /** Works like {@link withLease}, with the leases of {@link acquireAll}. */
+  async withLeases<T>(
+    domains: readonly string[],
+    options: WithLeasesOptions,
+    work: (leases: Lease[]) => Promise<T> | T,
+  ): Promise<T> {
+    checkWork('withLeases', work);
+    const [throwIfLost, acquireOptions] = splitWorkOptions('withLeases', options);
+    const leases = await this.acquireAll(domains, acquireOptions);
+    return await runAndRelease(leases, throwIfLost, () => work([...leases]));
   }
 
   /**

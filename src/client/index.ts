@@ -4,6 +4,7 @@
  * @packageDocumentation
  */
 import { type Client, createClient } from './client.js';
+import { resolveOptions } from './environment.js';
 import type { ConnectOptions } from './options.js';
 import { bearerSource } from './rpc/bearer-source.js';
 import { withBearer } from './rpc/bearer.js';
@@ -15,16 +16,17 @@ import { systemRuntime } from './runtime.js';
 import { grpcWatches } from './watch/grpc.js';
 
 /**
- * Creates a client for the cluster at `options.endpoints`. The client connects on its first call, so this function
- * returns at once and succeeds even if no node is running. Throws {@link InvalidOptionsError} if an option is invalid.
+ * Creates a client for the cluster at `options.endpoints`, or else for the one that the environment names. The client
+ * connects on its first call, so this function returns at once and succeeds even if no node is running. Throws
+ * {@link InvalidOptionsError} if an option or a variable is invalid.
  */
-export function connect(options: ConnectOptions): Client {
-  // A JavaScript caller may omit the options. `createClient` reports that.
-  const { transport, tls, bearerToken, bearerTokenFile } = (options as ConnectOptions | undefined) ?? {};
+export function connect(options: ConnectOptions = {}): Client {
+  const resolved = resolveOptions(options, process.env);
+  const { transport, tls, bearerToken, bearerTokenFile } = resolved;
   const security = withBearer(securityOf(tls), bearerSource({ bearerToken, bearerTokenFile }));
   const open = transport === 'unary' ? openGrpcChannel : openPipelineChannel;
   return createClient(
-    options,
+    resolved,
     systemRuntime(),
     (endpoint) => new ReconnectingChannel(() => open(endpoint, security)),
     grpcWatches(security),
@@ -35,6 +37,9 @@ export type { EndReason, Freshness, NotGrantedReason, RoleView } from '../base/a
 export { ERRORS } from '../base/errors.js';
 export type { Outcome, Reason } from '../base/errors.js';
 export type { Client } from './client.js';
+export { encodeDomain } from './encode-domain.js';
+export type { LeaseEvent, Logger } from './lease/events.js';
+export type { AcquireAllOptions, WithLeaseOptions, WithLeasesOptions } from './lease/several.js';
 export type { ElectOptions } from './lease/elect.js';
 export { CLIENT_ERRORS } from './error-codes.js';
 export type { ErrorCode } from './error-codes.js';

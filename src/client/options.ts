@@ -3,11 +3,13 @@ import { hostname } from 'node:os';
 import type { Metadata } from '../base/api.js';
 import {
   domainProblem,
+  ENCODE_HINT,
   leasedDomainProblem,
   MAX_SEMAPHORE_NAME_BYTES,
   MAX_DOMAIN_BYTES,
   MAX_SLOTS,
 } from '../base/domain.js';
+import { ENDPOINT_FORM } from '../base/endpoints.js';
 import { type Domain, isNodeId, type NodeId } from '../base/ids.js';
 import {
   DEFAULT_CALL_MS,
@@ -22,13 +24,22 @@ import {
 import { type Revision, ZERO_REVISION } from '../base/revision.js';
 import { utf8Length } from '../base/utf8.js';
 import { InvalidOptionsError } from './errors.js';
+import type { Logger } from './lease/events.js';
 import { type BearerOptions, bearerProblems } from './rpc/bearer-source.js';
 import { tlsFileProblems, type TlsOptions } from './rpc/tls-files.js';
 
 /** The options of {@link connect}. */
 export interface ConnectOptions extends BearerOptions {
-  /** The client addresses of 1 to 100 nodes, each as `host:port` with IPv6 in brackets. List all nodes if you can. */
-  readonly endpoints: readonly string[];
+  /**
+   * The client addresses of 1 to 100 nodes, as a list or separated by commas. List all nodes if you can. Each is
+   * `host:port` with IPv6 in brackets, a host with port 7101, or a URL. `https://` and `grpcs://` enable TLS.
+   *
+   * Default: `FENCEPOST_ENDPOINTS`, or else the local cluster of `fencepost dev`. Only then do `tls` and the bearer token
+   * default to `FENCEPOST_CA_FILE`, `FENCEPOST_CERT_FILE`, `FENCEPOST_KEY_FILE` and `FENCEPOST_BEARER_TOKEN[_FILE]`.
+   */
+  readonly endpoints?: readonly string[] | string | undefined;
+  /** Gets a line when a lease is acquired, in jeopardy, lost or released. Default: none. */
+  readonly logger?: Logger | undefined;
   /** The holder name that operators see on this client's leases, 1 to 255 bytes. Default: `<host name>/pid-<pid>`. */
   readonly holder?: string;
   /**
@@ -58,7 +69,8 @@ export interface AcquireOptions {
    */
   readonly ttlMs?: number;
   /**
-   * How long to wait in the domain's FIFO queue, in milliseconds, from 0 to 86 400 000. Default: 0 (no wait).
+   * How long to wait in the domain's FIFO queue, in milliseconds, from 0 to 86 400 000, or `Infinity`. Default:
+   * 0 (no wait). An endless wait joins the queue again once a day.
    *
    * A client that cannot reach the cluster keeps its queue position for five seconds. An acquire never takes longer
    * than `waitMs` plus `callTimeoutMs`.
@@ -98,6 +110,7 @@ export interface ClientSettings {
   readonly endpoints: readonly string[];
   readonly holder: string;
   readonly callTimeoutMs: number;
+  readonly logger?: Logger | undefined;
 }
 
 /** Validated {@link AcquireOptions} with defaults applied. */
@@ -122,7 +135,7 @@ export interface ObserveSettings {
 const TRANSPORTS: readonly unknown[] = ['pipelined', 'unary'];
 const MAX_ENDPOINTS = 100;
 const MIN_CALL_MS = 100;
-const ENDPOINT = /^(?:\[[0-9A-Fa-f:.%]+\]|[^\s:/[\]]+):(\d{1,5})$/;
+const ENDPOINT = /^(?:\[[0-9A-Fa-f:.%]+\]|[^\s:/@[\]]+):(\d{1,5})$/;
 
 /** Validates the options of `connect`. */
 export function clientSettings(options: ConnectOptions): ClientSettings {
@@ -135,6 +148,7 @@ export function clientSettings(options: ConnectOptions): ClientSettings {
     tls,
     bearerToken,
     bearerTokenFile,
+    logger,
     ...others
   } = options;
   const problems = unknownOptionProblems(others);
@@ -145,7 +159,7 @@ export function clientSettings(options: ConnectOptions): ClientSettings {
     for (const endpoint of endpoints as readonly unknown[]) {
       const port = typeof endpoint === 'string' ? ENDPOINT.exec(endpoint)?.[1] : undefined;
       if (port === undefined || Number(port) < 1 || Number(port) > 65_535) {
-        problems.push(`endpoints: ${show(endpoint)} must be host:port (IPv6 in brackets, port 1 to 65535)`);
+        problems.push(`endpoints: ${show(endpoint)} must be ${ENDPOINT_FORM}`);
       }
       if (seen.has(endpoint)) problems.push(`endpoints: ${show(endpoint)} is listed twice`);
       seen.add(endpoint);
@@ -160,10 +174,11 @@ export function clientSettings(options: ConnectOptions): ClientSettings {
   if (!TRANSPORTS.includes(transport))
     problems.push(`transport must be ${TRANSPORTS.join(' or ')}, not ${show(transport)}`);
   if (tls !== undefined) problems.push(...tlsOptionProblems(tls));
+  if (logger !== undefined && !isLogger(logger)) problems.push('logger must have the methods debug and warn');
   const plaintext = tls === undefined && Array.isArray(endpoints) ? endpoints : [];
   problems.push(...bearerProblems({ bearerToken, bearerTokenFile }, plaintext));
   throwIfInvalid('connect', problems);
-  return { endpoints: [...endpoints], holder, callTimeoutMs };
+  return { endpoints: [...(endpoints as readonly string[])], holder, callTimeoutMs, logger };
 }
 
 const ACQUIRE_OPTIONS: Readonly<Record<keyof AcquireOptions, true>> = {
@@ -185,8 +200,8 @@ export function acquireSettings(domain: string, options: AcquireOptions): Acquir
     if (!Object.hasOwn(ACQUIRE_OPTIONS, name)) problems.push(`unknown option ${name}`);
   if (!isInteger(ttlMs, 1, MAX_TTL_MS))
     problems.push(`ttlMs must be an integer from 1 to ${MAX_TTL_MS}, not ${show(ttlMs)}`);
-  if (!isInteger(waitMs, 0, MAX_WAIT_MS))
-    problems.push(`waitMs must be an integer from 0 to ${MAX_WAIT_MS}, not ${show(waitMs)}`);
+  if (!isInteger(waitMs, 0, MAX_WAIT_MS) && waitMs !== Infinity)
+    problems.push(`waitMs must be an integer from 0 to ${MAX_WAIT_MS} or Infinity, not ${show(waitMs)}`);
   if (!isInteger(coolDownMs, 0, MAX_COOL_DOWN_MS))
     problems.push(`coolDownMs must be an integer from 0 to ${MAX_COOL_DOWN_MS}, not ${show(coolDownMs)}`);
   if (!isInteger(slots, 1, MAX_SLOTS))
@@ -273,8 +288,9 @@ function defaultHolder(): string {
 }
 
 function domainProblems(domain: string, problemOf: (text: string) => string | undefined = domainProblem): string[] {
-  const problem = typeof domain === 'string' ? problemOf(domain) : 'must be a string';
-  return problem === undefined ? [] : [`domain ${show(domain)} ${problem}`];
+  if (typeof domain !== 'string') return [`domain ${show(domain)} must be a string`];
+  const problem = problemOf(domain);
+  return problem === undefined ? [] : [`domain ${show(domain)} ${problem} (${ENCODE_HINT})`];
 }
 
 /** Validates the callback of `withLease` or `elect`. Call it before the lease is acquired. */
@@ -292,7 +308,8 @@ function unknownOptionProblems(others: object): string[] {
   return Object.keys(others).map((name) => `unknown option ${name}`);
 }
 
-function requireObject(method: string, options: unknown): void {
+/** Throws {@link InvalidOptionsError} unless `options` is an object. */
+export function requireObject(method: string, options: unknown): void {
   if (!isObject(options)) throwIfInvalid(method, [`options must be an object, not ${show(options)}`]);
 }
 
@@ -303,11 +320,17 @@ function isSignal(value: unknown): boolean {
   return typeof aborted === 'boolean' && typeof addEventListener === 'function';
 }
 
+function isLogger(value: unknown): boolean {
+  const { debug, warn } = (value ?? {}) as Readonly<Record<string, unknown>>;
+  return typeof debug === 'function' && typeof warn === 'function';
+}
+
 function isObject(value: unknown): boolean {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-function throwIfInvalid(method: string, problems: readonly string[]): void {
+/** Throws {@link InvalidOptionsError} with all `problems`, if there is one. */
+export function throwIfInvalid(method: string, problems: readonly string[]): void {
   if (problems.length > 0) throw new InvalidOptionsError(`${method}: ${problems.join('; ')}.`);
 }
 

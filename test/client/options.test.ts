@@ -19,7 +19,7 @@ describe('options', () => {
     const shown = typeof none === 'string' ? `"${none}"` : String(none);
     const message = (what: string): string => `${what}: options must be an object, not ${shown}.`;
     expect(() => clientSettings(none as unknown as ConnectOptions)).toThrow(message('connect'));
-    expect(() => connect(none as unknown as ConnectOptions)).toThrow(message('connect'));
+    if (none !== undefined) expect(() => connect(none as unknown as ConnectOptions)).toThrow(message('connect'));
     expect(() => acquireSettings('d', none as unknown as AcquireOptions)).toThrow(message('acquire'));
     expect(() => observeSettings('', none as unknown as ObserveOptions)).toThrow(message('observe'));
   });
@@ -36,9 +36,9 @@ describe('options', () => {
     const options = { endpoints: ['a', 'b:1', 'b:1', 'c:0', 5], holder: '', callTimeoutMs: 99.5, transport: 'udp' };
     expect(() => clientSettings(options as unknown as ConnectOptions)).toThrow(
       'connect: ' +
-        'endpoints: "a" must be host:port (IPv6 in brackets, port 1 to 65535); endpoints: "b:1" is listed twice; ' +
-        'endpoints: "c:0" must be host:port (IPv6 in brackets, port 1 to 65535); ' +
-        'endpoints: 5 must be host:port (IPv6 in brackets, port 1 to 65535); ' +
+        'endpoints: "a" must be host:port, a host or a URL without a path (IPv6 in brackets, port 1 to 65535); endpoints: "b:1" is listed twice; ' +
+        'endpoints: "c:0" must be host:port, a host or a URL without a path (IPv6 in brackets, port 1 to 65535); ' +
+        'endpoints: 5 must be host:port, a host or a URL without a path (IPv6 in brackets, port 1 to 65535); ' +
         'holder must be a well-formed string of 1 to 255 bytes; ' +
         'callTimeoutMs must be an integer from 100 to 3600000, not 99.5; ' +
         'transport must be pipelined or unary, not "udp".',
@@ -53,8 +53,9 @@ describe('options', () => {
   it('of an acquire are reported with every problem at once', () => {
     const options = { ttlMs: 0, waitMs: -1, coolDownMs: 600_001, slots: 1_001, metadata: null, signal: {} };
     expect(() => acquireSettings('a b', options as unknown as AcquireOptions)).toThrow(
-      'acquire: domain "a b" must be segments of [A-Za-z0-9._~:@+=-] separated by single slashes; ' +
-        'ttlMs must be an integer from 1 to 86400000, not 0; waitMs must be an integer from 0 to 86400000, not -1; ' +
+      'acquire: domain "a b" must be segments of [A-Za-z0-9._~:@+=-] separated by single slashes ' +
+        '(encodeDomain(text), or --encode on the command line, makes a domain of any text); ' +
+        'ttlMs must be an integer from 1 to 86400000, not 0; waitMs must be an integer from 0 to 86400000 or Infinity, not -1; ' +
         'coolDownMs must be an integer from 0 to 600000, not 600001; slots must be an integer from 1 to 1000, not 1001; ' +
         'signal must be an AbortSignal; metadata must be an object with string values, not null.',
     );

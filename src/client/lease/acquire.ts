@@ -5,6 +5,7 @@
 import type { AcquireCall, Call, EndReason, Header, LeaseView, NotGranted } from '../../base/api.js';
 import { nameOf } from '../../base/domain.js';
 import type { Domain, RequestId } from '../../base/ids.js';
+import { MAX_WAIT_MS } from '../../base/limits.js';
 import { type Revision, ZERO_REVISION } from '../../base/revision.js';
 import { elapsedMs, type Moment, type Timeline } from '../clock.js';
 import {
@@ -91,8 +92,10 @@ export async function acquire(ports: AcquirePorts, acquisition: Acquisition): Pr
     const attempt = await acquireWithId(ports, acquisition, endsAtMs, {
       requestId: ports.runtime.newRequestId(),
       seenRevision: seen > seenRevision ? seen : seenRevision,
-      waitMs: Math.ceil(Math.max(0, settings.waitMs - waitedMs())),
+      waitMs: Math.min(MAX_WAIT_MS, Math.ceil(Math.max(0, settings.waitMs - waitedMs()))),
     });
+    // The cluster limits the wait of one request id.
+    if (attempt.type === 'notGranted' && attempt.reason === 'wait_over' && settings.waitMs === Infinity) continue;
     if (attempt.type === 'notGranted') return withWaitOverReason(attempt, settings.waitMs, waitedMs());
     if (attempt.type !== 'again') return attempt;
     if (ports.timeline.monotonicMs() >= endsAtMs) throw attempt.error;

@@ -10,8 +10,9 @@ import type { Transport } from '../rpc/retry.js';
 import type { Runtime } from '../runtime.js';
 import { leaseInfo } from '../views.js';
 import { abortedError, acquire, type AcquirePorts } from './acquire.js';
+import { reportEvent } from './events.js';
 import { FirstHeader } from './first-header.js';
-import { holdLease, type Lease, type LeasePorts } from './lease.js';
+import { holdLease, type Lease, type LeasePorts, noteEndBeforeRelease } from './lease.js';
 import { type TrackedLease, Renewer, type RenewReply } from './renewer.js';
 
 type Retrying = (error: FencepostError) => void;
@@ -39,6 +40,9 @@ export class Holdings {
       timeline,
       timers: runtime.timers,
       random: () => runtime.random(),
+      report: (type, tracked) => {
+        reportEvent(settings, type, tracked);
+      },
       renew: (leases, timeoutMs, done) => {
         throwIfRejected(this.#renewOnce(leases, timeoutMs).then(done));
       },
@@ -139,6 +143,8 @@ export class Holdings {
     const call = { type: 'release', lease: tracked.ref } as const;
     const waitedMs = Math.min(tracked.ttlMs, this.#settings.callTimeoutMs);
     const outcome = await this.#transport.call(call, waitedMs).result;
+    if (outcome.type === 'answer' && outcome.answer.ended !== undefined)
+      noteEndBeforeRelease(tracked, outcome.answer.ended);
     if (outcome.type === 'answer' || !outcome.error.retryable || waitedMs === tracked.ttlMs) return;
     // The caller stops waiting here. Keep trying until the lease expires, because the next holder is still blocked.
     this.#acquirePorts.background(this.#transport.call(call, tracked.ttlMs - waitedMs).result);

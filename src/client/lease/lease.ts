@@ -142,6 +142,20 @@ export function renewalDenialOf(lease: Lease): FencepostError | undefined {
   return (lease as Lease & WithSources)[SOURCES].tracked.denial;
 }
 
+/** How each lease had ended whose release came too late. */
+const endsBeforeRelease = new WeakMap<TrackedLease, EndedView>();
+
+/** Records that the cluster had already ended the lease when its release arrived. */
+export function noteEndBeforeRelease(tracked: TrackedLease, ended: EndedView): void {
+  endsBeforeRelease.set(tracked, ended);
+}
+
+/** Returns the loss that the release of `lease` has revealed, if any. */
+export function lossBeforeRelease(lease: Lease): LeaseLostError | undefined {
+  const ended = endsBeforeRelease.get((lease as Lease & WithSources)[SOURCES].tracked);
+  return ended === undefined ? undefined : new LeaseLostError(lease.domain, lease.token, endInfo(ended));
+}
+
 function dispose(this: Lease): Promise<void> {
   return this.release();
 }

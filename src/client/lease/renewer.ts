@@ -25,6 +25,8 @@ export interface RenewerPorts {
   readonly timers: Timers;
   /** Uniform in [0, 1). */
   random(): number;
+  /** Called after a lease was acquired, or has entered a state other than `held`. */
+  report(type: 'acquired' | 'jeopardy' | 'lost' | 'released', tracked: TrackedLease): void;
   /** Renews 1 to 1 000 leases at one node within `timeoutMs`. Calls `done` exactly once, and never synchronously. */
   renew(leases: readonly LeaseRef[], timeoutMs: number, done: (reply: RenewReply) => void): void;
 }
@@ -94,6 +96,7 @@ export class Renewer {
     };
     tracked.entry = this.#leases.add(tracked);
     this.#schedule(this.#ports.timeline.recent(), [tracked]);
+    this.#ports.report('acquired', tracked);
     return tracked;
   }
 
@@ -142,13 +145,16 @@ export class Renewer {
         tracked.call = 0;
         tracked.dueAtMs = now.monotonicMs;
         this.#schedule(now, [tracked]);
+        this.#ports.report('jeopardy', tracked);
         return;
       case 'released':
         this.#forget(tracked);
+        this.#ports.report('released', tracked);
         return;
       case 'lost':
         this.#forget(tracked);
         tracked.onLost(tracked.state.cause);
+        this.#ports.report('lost', tracked);
         return;
     }
   }

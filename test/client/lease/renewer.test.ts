@@ -26,6 +26,7 @@ function setUp() {
   const startMs = time.reading.monotonicMs;
   const sent: Sent[] = [];
   const renewer = new Renewer({
+    report: () => undefined,
     timeline,
     timers: time.runtime.timers,
     random: () => time.runtime.random(),

@@ -1,0 +1,53 @@
+/** Reports the events of a client's leases to its logger and on `diagnostics_channel`. */
+import { channel } from 'node:diagnostics_channel';
+import type { EndReason } from '../../base/api.js';
+import type { TrackedLease } from './renewer.js';
+
+/** A logger such as `console`, pino or winston. Each call passes one line of text. What it throws is ignored. */
+export interface Logger {
+  /** Gets a line when a lease is acquired or released. */
+  debug(message: string): void;
+  /** Gets a line when a lease is in jeopardy or lost. */
+  warn(message: string): void;
+}
+
+/** A message on the diagnostics channel `fencepost:lease:<type>`. */
+export interface LeaseEvent {
+  /** `acquired`, or the state that the lease has entered. */
+  readonly type: 'acquired' | 'jeopardy' | 'lost' | 'released';
+  /** The domain of the lease. */
+  readonly domain: string;
+  /** The fencing token of the lease. */
+  readonly token: bigint;
+  /** The holder name of the client. */
+  readonly holder: string;
+  /** Why the lease is lost: `deadline` if its safe deadline passed, or the cluster's reason. Otherwise undefined. */
+  readonly reason: EndReason | 'deadline' | undefined;
+}
+
+const EVENTS = {
+  acquired: { channel: channel('fencepost:lease:acquired'), level: 'debug', text: 'was acquired' },
+  jeopardy: { channel: channel('fencepost:lease:jeopardy'), level: 'warn', text: 'is in jeopardy' },
+  lost: { channel: channel('fencepost:lease:lost'), level: 'warn', text: 'is lost' },
+  released: { channel: channel('fencepost:lease:released'), level: 'debug', text: 'was released' },
+} as const;
+
+/** Reports one event. It allocates nothing if nobody listens. */
+export function reportEvent(
+  { holder, logger }: { readonly holder: string; readonly logger?: Logger | undefined },
+  type: LeaseEvent['type'],
+  { ref, state }: Pick<TrackedLease, 'ref' | 'state'>,
+): void {
+  const { channel: events, level, text } = EVENTS[type];
+  if (logger === undefined && !events.hasSubscribers) return;
+  const cause = state.type === 'lost' ? state.cause : undefined;
+  const reason = cause?.type === 'ended' ? cause.ended.reason : cause?.type;
+  events.publish({ type, domain: ref.domain, token: BigInt(ref.token), holder, reason } satisfies LeaseEvent);
+  try {
+    logger?.[level](
+      `fencepost: the lease of ${ref.domain} under token ${ref.token} ${text}${reason ? ` (${reason})` : ''}`,
+    );
+  } catch {
+    // A broken logger must not stop the renewal of the other leases.
+  }
+}

@@ -1,0 +1,103 @@
+/** Acquires several domains, all or none, and runs work under the leases. */
+import { follow } from '../abort.js';
+import { type AcquireOptions, acquireSettings, requireObject, throwIfInvalid } from '../options.js';
+import { type Lease, lossBeforeRelease } from './lease.js';
+
+/** The options of {@link Client.withLease}. */
+export interface WithLeaseOptions extends AcquireOptions {
+  /**
+   * Throws {@link LeaseLostError} in place of the result if the lease was lost before the work returned. The work has
+   * then run, perhaps beside another holder. An error of the work takes precedence. Default: false.
+   */
+  readonly throwIfLost?: boolean;
+}
+
+/** The options of {@link Client.acquireAll}. They apply to each lease, but `waitMs` covers all of them together. */
+export type AcquireAllOptions = Omit<AcquireOptions, 'slots'>;
+
+/** The options of {@link Client.withLeases}. */
+export type WithLeasesOptions = Omit<WithLeaseOptions, 'slots'>;
+
+/** The dependencies of {@link acquireAll}. */
+export interface SeveralPorts {
+  monotonicMs(): number;
+  acquire(domain: string, options: AcquireOptions): Promise<Lease>;
+}
+
+/** Implements `Client.acquireAll`, which documents the behaviour. */
+export async function acquireAll(
+  ports: SeveralPorts,
+  domains: readonly string[],
+  options: AcquireAllOptions,
+): Promise<Lease[]> {
+  requireObject('acquireAll', options);
+  throwIfInvalid('acquireAll', [
+    ...(Array.isArray(domains) ? [] : ['the domains must be an array of strings']),
+    ...('slots' in options ? ['unknown option slots'] : []),
+  ]);
+  const asked = [...domains];
+  for (const domain of asked) acquireSettings(domain, options);
+  const { waitMs = 0, signal } = options;
+  const endsAtMs = ports.monotonicMs() + waitMs;
+  const held = new Map<string, Lease>();
+  const stop = new AbortController();
+  const unlink = [follow(signal, stop)];
+  try {
+    // Every client takes the domains in byte order, so no two can wait for each other.
+    for (const domain of [...new Set(asked)].sort()) {
+      const leftMs = Math.min(waitMs, Math.max(1, Math.ceil(endsAtMs - ports.monotonicMs())));
+      const lease = await ports.acquire(domain, { ...options, waitMs: leftMs, signal: stop.signal });
+      held.set(domain, lease);
+      unlink.push(follow(lease.signal, stop));
+    }
+    throwIfAnyLost([...held.values()]);
+    return asked.flatMap((domain) => held.get(domain) ?? []);
+  } catch (error) {
+    await releaseAll([...held.values()]);
+    // A loss aborts the pending acquire, and is the real cause.
+    throwIfAnyLost([...held.values()]);
+    throw error;
+  } finally {
+    for (const end of unlink) end();
+  }
+}
+
+/** Validates `throwIfLost`, and separates it from the options of the acquire. */
+export function splitWorkOptions(method: string, options: WithLeaseOptions): readonly [boolean, AcquireOptions] {
+  requireObject(method, options);
+  const { throwIfLost = false, ...acquireOptions } = options;
+  throwIfInvalid(method, typeof throwIfLost === 'boolean' ? [] : ['throwIfLost must be true or false']);
+  return [throwIfLost, 'throwIfLost' in options ? acquireOptions : options];
+}
+
+/** Runs `work`, and releases the leases when it returns or throws. */
+export async function runAndRelease<T>(
+  leases: readonly Lease[],
+  throwIfLost: boolean,
+  work: () => Promise<T> | T,
+): Promise<T> {
+  let result: T;
+  let wereHeld: readonly boolean[];
+  try {
+    result = await work();
+    wereHeld = throwIfLost ? leases.map((lease) => lease.isHeld()) : [];
+  } finally {
+    await releaseAll(leases);
+  }
+  if (!throwIfLost) return result;
+  throwIfAnyLost(leases);
+  // Only the release reveals a loss since the last renewal. An expiry cannot precede the safe deadline, though.
+  for (const [at, lease] of leases.entries()) {
+    const loss = lossBeforeRelease(lease);
+    if (loss !== undefined && !(wereHeld[at] === true && loss.ended?.reason === 'expired')) throw loss;
+  }
+  return result;
+}
+
+function throwIfAnyLost(leases: readonly Lease[]): void {
+  for (const lease of leases) if (lease.state === 'lost') lease.signal.throwIfAborted();
+}
+
+function releaseAll(leases: readonly Lease[]): Promise<unknown> {
+  return Promise.all(leases.map((lease) => lease.release()));
+}

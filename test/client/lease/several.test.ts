@@ -1,0 +1,111 @@
+import { describe, expect, it } from 'vitest';
+import type { EndReason } from '../../../src/base/api.js';
+import { MAX_WAIT_MS } from '../../../src/base/limits.js';
+import { ZERO_REVISION } from '../../../src/base/revision.js';
+import { notGranted } from '../../support/answers.js';
+import { clientWorld, held, settle, successReply, within } from '../world.js';
+
+const endedBy = (reason: EndReason) => ({ lease: undefined, reason, by: '', note: '', currentToken: ZERO_REVISION });
+
+describe('acquireAll', () => {
+  it('takes each domain once, in byte order, and returns the leases as they were asked for', async () => {
+    const { client, net } = clientWorld();
+    const leases = await client.acquireAll(['b', 'a', 'B', 'b']);
+    expect(net.of('acquire').map(({ call }) => call.domain)).toEqual(['B', 'a', 'b']);
+    expect(leases.map(({ domain }) => domain)).toEqual(['b', 'a', 'B', 'b']);
+  });
+
+  it('releases the earlier leases if a later one is not granted', async () => {
+    const { client, net } = clientWorld();
+    const grant = net.respond;
+    net.respond = (arrived) =>
+      arrived.call.type === 'acquire' && arrived.call.domain === 'b'
+        ? successReply(held(arrived.call.requestId))
+        : grant(arrived);
+    await expect(client.acquireAll(['a', 'b', 'c'])).rejects.toMatchObject({ code: 'NOT_GRANTED', domain: 'b' });
+    expect(net.of('release').map(({ call }) => call.lease.domain)).toEqual(['a']);
+    expect(net.of('acquire')).toHaveLength(2);
+  });
+
+  it('spends one wait on all domains', async () => {
+    const { client, net, time } = clientWorld();
+    const grant = net.respond;
+    net.respond = (arrived) => {
+      if (arrived.call.type === 'acquire') time.stall(400);
+      return grant(arrived);
+    };
+    await client.acquireAll(['a', 'b'], { waitMs: 1_000 });
+    expect(net.of('acquire').map(({ call }) => call.waitMs)).toEqual([1_000, 600]);
+  });
+
+  it('stops waiting when an earlier lease is lost', async () => {
+    const { client, net, time } = clientWorld();
+    const grant = net.respond;
+    net.respond = (arrived) => {
+      const { call } = arrived;
+      if (call.type === 'acquire' && call.domain === 'b') return undefined;
+      if (call.type !== 'renew') return grant(arrived);
+      return successReply({ type: 'renew', results: [{ type: 'ended', ended: endedBy('force_released') }] });
+    };
+    const all = client.acquireAll(['a', 'b'], { waitMs: Infinity });
+    await expect(within(time, 10_000, all)).rejects.toMatchObject({ code: 'LEASE_LOST', domain: 'a' });
+    expect(net.last('withdraw').call.domain).toBe('b');
+  });
+
+  it.each([
+    [['a', 'z z'], {}, 'encodeDomain'],
+    ['ab', {}, 'must be an array'],
+    [['a'], { slots: 2 }, 'unknown option slots'],
+  ])('sends nothing for %j with %j', async (domains, options, text) => {
+    const { client, net } = clientWorld();
+    await expect(client.acquireAll(domains as string[], options as object)).rejects.toThrow(text);
+    expect(net.arrived).toEqual([]);
+  });
+});
+
+it('withLeases releases all leases when the work throws', async () => {
+  const { client, net } = clientWorld();
+  await expect(client.withLeases(['a', 'b'], {}, () => Promise.reject(new Error('mine')))).rejects.toThrow('mine');
+  expect(net.of('release')).toHaveLength(2);
+});
+
+describe('throwIfLost', () => {
+  it('turns a result into an error only if it is set and the safe deadline has passed', async () => {
+    const { client, time } = clientWorld();
+    const paused = (): number => {
+      time.stall(20_000);
+      return 7;
+    };
+    expect(await client.withLease('a', { throwIfLost: true }, () => 7)).toBe(7);
+    expect(await client.withLease('a', {}, paused)).toBe(7);
+    await expect(client.withLease('a', { throwIfLost: true }, paused)).rejects.toMatchObject({ code: 'LEASE_LOST' });
+    await expect(client.withLeases(['a', 'b'], { throwIfLost: true }, paused)).rejects.toThrow('is lost');
+  });
+
+  it.each([
+    ['force_released', 'LEASE_LOST'],
+    ['expired', 7],
+  ] as const)('learns from the release that a held lease was %s, and gives %s', async (reason, expected) => {
+    const { client, net } = clientWorld();
+    const result = client.withLease('a', { throwIfLost: true }, () => {
+      net.respond = () => successReply({ type: 'release', released: false, ended: endedBy(reason) });
+      return 7;
+    });
+    expect(await result.catch((error: unknown) => (error as { code: string }).code)).toBe(expected);
+  });
+});
+
+it('an endless wait joins the queue again when the longest wait of the cluster has ended', async () => {
+  const { client, net } = clientWorld();
+  const grant = net.respond;
+  net.respond = (arrived) => (arrived.call.type === 'acquire' ? undefined : grant(arrived));
+  const lease = client.acquire('a', { waitMs: Infinity });
+  await settle();
+  const first = net.last('acquire');
+  net.respond = grant;
+  const outcome = { ...notGranted(), reason: 'wait_over' } as const;
+  first.reply(successReply({ type: 'acquire', requestId: first.call.requestId, outcome }));
+  expect((await lease).domain).toBe('a');
+  expect(net.of('acquire').map(({ call }) => call.waitMs)).toEqual([MAX_WAIT_MS, MAX_WAIT_MS]);
+  expect(net.last('acquire').call.requestId).not.toBe(first.call.requestId);
+});
