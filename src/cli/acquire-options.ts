@@ -5,6 +5,7 @@ import { MAX_SLOTS } from '../base/domain.js';
 import type { Domain } from '../base/ids.js';
 import { MAX_COOL_DOWN_MS, MAX_HOLDER_BYTES, MAX_TTL_MS, MAX_WAIT_MS } from '../base/limits.js';
 import type { OptionSpec } from './command.js';
+import { FOREVER } from './durations.js';
 import type { Input } from './input.js';
 
 /** The shared flags. Each command declares `--ttl-ms` itself, because its default differs. */
@@ -12,7 +13,7 @@ export const ACQUIRE_OPTIONS: readonly OptionSpec[] = [
   {
     flag: 'wait-ms',
     value: 'MS',
-    about: 'how long to wait if the domain is held or the cluster is not up yet (default 0)',
+    about: `how long to wait if the domain is held or the cluster is not up yet, or ${FOREVER} (default 0)`,
   },
   {
     flag: 'slots',
@@ -58,7 +59,7 @@ export function readAcquireArgs(input: Input): AcquireArgs {
     holder,
     metadata: [...metadata].sort(([a], [b]) => (a < b ? -1 : 1)),
     ttlMs: input.integer('ttl-ms', 1, MAX_TTL_MS),
-    waitMs: input.integer('wait-ms', 0, MAX_WAIT_MS) ?? 0,
+    waitMs: input.value('wait-ms') === FOREVER ? Infinity : (input.integer('wait-ms', 0, MAX_WAIT_MS) ?? 0),
     slots: input.integer('slots', 1, MAX_SLOTS) ?? 1,
     coolDownMs: input.integer('cool-down-ms', 0, MAX_COOL_DOWN_MS) ?? 0,
   };

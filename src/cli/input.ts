@@ -1,10 +1,12 @@
 /** Parsing and validation of a command's arguments. */
 import { distance } from 'fastest-levenshtein';
-import { domainProblem, leasedDomainProblem } from '../base/domain.js';
+import { domainProblem, ENCODE_HINT, leasedDomainProblem } from '../base/domain.js';
 import { type Domain, isNodeId, type NodeId, parseRequestId, type RequestId } from '../base/ids.js';
 import { MAX_NOTE_BYTES } from '../base/limits.js';
 import { type Revision, ZERO_REVISION } from '../base/revision.js';
+import { encodeDomain } from '../client/encode-domain.js';
 import { UsageError } from '../node/usage-error.js';
+import { durationFlagOf, inMilliseconds } from './durations.js';
 
 /** The arguments after the command's name. */
 export interface RawArgs {
@@ -29,7 +31,7 @@ export class Input {
   readonly #problems: string[] = [];
 
   constructor(words: RawArgs) {
-    this.#options = words.options;
+    this.#options = inMilliseconds(words.options, this.#problems);
     this.#literal = words.literal;
     const flags = words.rest.length - words.literal;
     words.rest.forEach((word, at) => {
@@ -139,7 +141,13 @@ export class Input {
     if (text === undefined) return undefined;
     const value = /^\d{1,15}$/.test(text) ? Number(text) : NaN;
     if (value >= low && value <= high) return value;
-    this.#problems.push(`--${flag} must be a whole number from ${low} to ${high}, not ${JSON.stringify(text)}`);
+    const short = durationFlagOf(flag);
+    const duration = short === undefined ? undefined : this.value(short);
+    this.#problems.push(
+      duration === undefined
+        ? `--${flag} must be a whole number from ${low} to ${high}, not ${JSON.stringify(text)}`
+        : `--${short ?? flag} must be from ${low} ms to ${high} ms, not ${JSON.stringify(duration)}`,
+    );
     return undefined;
   }
 
@@ -171,8 +179,9 @@ export class Input {
 
   #domain(problemOf: (text: string) => string | undefined): Domain {
     const text = this.operand('the domain');
+    if (this.has('encode') && text !== '') return encodeDomain(text) as Domain;
     const problem = text === '' ? undefined : problemOf(text);
-    if (problem !== undefined) this.#problems.push(`domain ${JSON.stringify(text)} ${problem}`);
+    if (problem !== undefined) this.#problems.push(`domain ${JSON.stringify(text)} ${problem} (${ENCODE_HINT})`);
     return text as Domain;
   }
 
@@ -183,10 +192,10 @@ export class Input {
     return `there is no flag ${name}${suggestion}`;
   }
 
-  /** Suggests a flag that is at most two edits away, or that only adds the unit, as `--ttl-ms` does to `--ttl`. */
+  /** Suggests a flag that is at most two edits away. */
   #suggestion(word: string): string {
     const typed = word.replace(/^-+/, '').split('=')[0] ?? '';
-    const near = Object.keys(this.#options).find((flag) => distance(typed, flag) <= 2 || flag === `${typed}-ms`);
+    const near = Object.keys(this.#options).find((flag) => distance(typed, flag) <= 2);
     return near === undefined ? '' : `; did you mean --${near}?`;
   }
 

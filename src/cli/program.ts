@@ -1,13 +1,16 @@
 /** The `fencepost` program: its commands, its help and its error handling. */
-import { readFileSync } from 'node:fs';
 import { Command, CommanderError } from 'commander';
 import { FencepostError } from '../client/errors.js';
 import { ResourceError } from '../guard/admin/resource-error.js';
 import { UsageError } from '../node/usage-error.js';
+import { withCommandFirst } from './command-first.js';
 import type { CommandSpec, OptionSpec } from './command.js';
+import { withDurationFlags } from './durations.js';
 import { printFailure } from './failure.js';
 import { Input } from './input.js';
 import { EXIT, type Io } from './io.js';
+import { ownVersion } from './own-version.js';
+import { printableJson } from './printable.js';
 import { secretHider } from './secrets.js';
 
 /** A command. Its module is loaded on demand, so that `status`, for example, does not load a database. */
@@ -69,13 +72,17 @@ export const COMMANDS: readonly Entry[] = [
     about: 'in Kubernetes: update the members one at a time',
     load: () => import('./commands/update-pods.js'),
   },
+  { name: 'version', about: 'print the version', load: () => import('./commands/version.js') },
 ];
+
+const ENCODE_OPTION: OptionSpec = { flag: 'encode', about: 'accept any text as the domain, and encode it' };
 
 const EXIT_CODES = `Exit codes: 0 success; 1 not granted, or the lease is not live; 2 usage or configuration error (one message lists all
 problems); 3 the cluster was unreachable or returned an error.`;
 
 /** Runs a command line and returns its exit code. `args` excludes `node` and the script. Prints expected errors. */
-export async function runProgram(args: readonly string[], given: Io): Promise<number> {
+export async function runProgram(typed: readonly string[], given: Io): Promise<number> {
+  const args = await commandFirst(typed);
   const hideSecrets = secretHider(args, given.environment);
   const io: Io = {
     ...given,
@@ -88,9 +95,12 @@ export async function runProgram(args: readonly string[], given: Io): Promise<nu
   try {
     return await parse(args, io);
   } catch (error) {
-    if (error instanceof CommanderError) return error.exitCode === 0 ? EXIT.ok : EXIT.usage;
-    if (error instanceof UsageError) {
-      io.err(error.message);
+    if (error instanceof CommanderError && error.exitCode === 0) return EXIT.ok;
+    if (error instanceof CommanderError || error instanceof UsageError) {
+      // Commander has printed its own message.
+      if (error instanceof UsageError) io.err(error.message);
+      const message = hideSecrets(error.message);
+      if (json) io.out(printableJson({ error: { code: 'INVALID_OPTIONS', message, outcome: 'not-done' } }));
       return EXIT.usage;
     }
     if (error instanceof FencepostError || error instanceof ResourceError) {
@@ -98,6 +108,19 @@ export async function runProgram(args: readonly string[], given: Io): Promise<nu
     }
     throw error;
   }
+}
+
+/** Returns the arguments with the command's name first. */
+export function commandFirst(args: readonly string[]): Promise<readonly string[]> {
+  return withCommandFirst(args, async (word) => {
+    const loaded = await COMMANDS.find(({ name }) => name === word)?.load();
+    return loaded && optionsOf(loaded.spec);
+  });
+}
+
+/** Returns a command's own flags, and those that follow from them or from its operands. */
+function optionsOf({ options, operands }: CommandSpec): readonly OptionSpec[] {
+  return [...withDurationFlags(options), ...(operands.startsWith('<domain>') ? [ENCODE_OPTION] : [])];
 }
 
 /** Returns the arguments before `--`. Those after it belong to the command that `run` starts. */
@@ -114,7 +137,7 @@ async function parse(args: readonly string[], io: Io): Promise<number> {
     .version(ownVersion(), '-V, --version', 'print the version')
     .addHelpText(
       'after',
-      `\n${EXIT_CODES}\nSome commands, such as run and start, have other exit codes.\n\nSee fencepost <command> --help for details. In scripts, add --json: the result is JSON, with tokens as strings.`,
+      `\n${EXIT_CODES}\nSome commands, such as run and start, have other exit codes.\n\nSee fencepost <command> --help for details. In scripts, add --json: the result is JSON, with tokens as strings.\nlist and watch print one JSON document per line.`,
     );
   let run: (() => Promise<number>) | undefined;
   for (const entry of COMMANDS) {
@@ -129,11 +152,6 @@ async function parse(args: readonly string[], io: Io): Promise<number> {
   }
   program.parse(['node', 'fencepost', ...args]);
   return run === undefined ? EXIT.usage : await run();
-}
-
-function ownVersion(): string {
-  const text = readFileSync(new URL('../../package.json', import.meta.url), 'utf8');
-  return (JSON.parse(text) as { readonly version: string }).version;
 }
 
 /** Makes commander throw instead of exiting, and print through `io`. */
@@ -157,7 +175,7 @@ function redirect(command: Command, io: Io): Command {
  */
 function describe(command: Command, spec: CommandSpec): void {
   command.usage(`[flags] ${spec.operands}`.trimEnd()).allowUnknownOption().allowExcessArguments();
-  for (const option of spec.options) addOption(command, option);
+  for (const option of optionsOf(spec)) addOption(command, option);
   command.addHelpText('after', `${spec.notes === undefined ? '' : `\n${spec.notes}`}\n${spec.exitCodes ?? EXIT_CODES}`);
 }
 

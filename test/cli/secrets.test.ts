@@ -49,7 +49,7 @@ it.each([
   'fence --password hunter2 show',
   'fence show -phunter2',
   'status --endpoints app:hunter2@db:5432/app',
-  '--at=mysql://app:hunter2@db/app fence show',
+  '--at=mysql://app:hunter2@db/app status',
   'postgres://app:hunter2@db/app',
   'fence migrate PGPASSWORD=hunter2 --at sqlite:x',
   'fence migrate postgres://app:hunter2/app --at sqlite:x',
@@ -112,7 +112,7 @@ it('a long domain is not taken for a key', async () => {
 
 it('a password in the environment is hidden', async () => {
   const { err } = await run('status', NOTHING, { environment: { FENCEPOST_ENDPOINTS: 'redis://:hunter2@db/0' } });
-  expect(err).toContain('"redis://:***@db/0" is not one');
+  expect(err).toContain('"redis://…@db/0" must be');
 });
 
 describe('a private key in place of its path is hidden', () => {

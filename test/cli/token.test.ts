@@ -25,7 +25,7 @@ describe('token create', () => {
     const folder = temporaryFolder();
     const create = () => run('token create ops --operator --out ops.token --json', undefined, { folder });
     const { out, err } = await create();
-    expect(await create()).toMatchObject({ code: 2, out: '' });
+    expect(await create()).toMatchObject({ code: 2, out: expect.not.stringContaining('fpbt_') as string });
     const path = join(folder, 'ops.token');
     const hash = hashOfToken(readFileSync(path, 'utf8').trim());
     const entry = { name: 'ops', tokenHashes: [hash], operator: true };
@@ -58,7 +58,6 @@ describe('the bearer token of a command', () => {
     ['as an operand', token, {}, /unexpected argument "fpbt_\*\*\*"/],
     ['as a path', `--bearer-token-file ${token}`, {}, /--bearer-token-file must be the path of a file/],
     ['cut short', '', { FENCEPOST_BEARER_TOKEN: token.slice(0, -1) }, /FENCEPOST_BEARER_TOKEN must be a token from/],
-    ['left empty', '', { FENCEPOST_BEARER_TOKEN: '' }, /FENCEPOST_BEARER_TOKEN must be a token from/],
     [
       'given twice',
       '',

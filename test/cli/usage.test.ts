@@ -9,7 +9,7 @@ import { NOTHING, run } from './kit.js';
 describe('usage', () => {
   it('reports every problem of a command line in one message, and makes no call', async () => {
     const result = await run(
-      'acquire a//b --ttl-ms 0 --meta x --bogus --holder --request-id 7 --endpoints nowhere,1.2.3.4:5',
+      'acquire a//b --ttl-ms 0 --meta x --bogus --holder --request-id 7 --endpoints nowhere:0,1.2.3.4:5',
     );
     expect(result.code).toBe(2);
     expect(result.calls).toEqual([]);
@@ -20,7 +20,7 @@ describe('usage', () => {
       '--meta must be KEY=VALUE, not "x"',
       '--request-id must be a UUID, not "7"',
       '--ttl-ms must be a whole number from 1 to 86400000, not "0"',
-      '--endpoints must be HOST:PORT,… with ports from 1 to 65535; "nowhere" is not one',
+      '--endpoints: "nowhere:0" must be host:port',
     ])
       expect(result.err).toContain(`  - ${text}`);
     expect(result.err).toContain('cannot be run (fencepost acquire --help), 7 problems:');
@@ -137,9 +137,9 @@ describe('usage', () => {
   });
 
   it('suggests the intended flag', async () => {
-    const { err } = await run('acquire a --ttl-sm 5 --endpoint a:1 --wait 5 --xyz');
+    const { err } = await run('acquire a --ttl-sm 5 --endpoint a:1 --wiat 5 --xyz');
     expect(err).toContain('there is no flag --ttl-sm; did you mean --ttl-ms?');
-    expect(err).toContain('there is no flag --wait; did you mean --wait-ms?');
+    expect(err).toContain('there is no flag --wiat; did you mean --wait?');
     expect(err).toContain('there is no flag --endpoint; did you mean --endpoints?');
     expect(err).toMatch(/there is no flag --xyz$/m);
   });

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import type { AcquireAnswer } from '../../base/api.js';
 import type { Domain, RequestId } from '../../base/ids.js';
-import { DEFAULT_TTL_MS } from '../../base/limits.js';
+import { DEFAULT_TTL_MS, MAX_WAIT_MS } from '../../base/limits.js';
 import { type Revision, ZERO_REVISION } from '../../base/revision.js';
 import { FencepostError, rewrapError } from '../../client/errors.js';
 import { ACQUIRE_OPTIONS, readAcquireArgs } from '../acquire-options.js';
@@ -38,6 +38,7 @@ export const spec: CommandSpec = {
       about: 'retry an earlier request; pass the same arguments (default: a new id)',
     },
     { flag: 'seen-revision', value: 'REV', about: 'with --request-id: the seen revision of the earlier attempt' },
+    { flag: 'token-only', about: 'print only the token; the reason for a rejection goes to standard error' },
     ...CLUSTER_OPTIONS,
   ],
   notes:
@@ -46,41 +47,69 @@ export const spec: CommandSpec = {
     const args = read(input);
     const where = readEndpoints(input, io);
     input.finish('acquire');
+    const format = input.has('json') ? 'json' : input.has('token-only') ? 'token' : 'text';
     return await withCluster(io, where, async (cluster) => {
-      const requestId = args.requestId ?? (randomUUID() as string as RequestId);
-      const wait = new StartupWait(args.waitMs);
-      const seenRevision =
-        args.requestId === undefined
-          ? await wait.repeat(() => readSeenRevision(cluster, args.domain))
-          : args.seenRevision;
-      const json = input.has('json');
-      try {
-        let { waitMs } = args;
-        const ask = async (): Promise<AcquireAnswer['outcome']> =>
-          (await cluster.call({ ...args, type: 'acquire', waitMs, requestId, seenRevision })).answer.outcome;
-        let outcome = await wait.repeat(() => {
-          waitMs = wait.leftMs();
-          return ask();
-        });
-        // The server ends each long poll after a bounded time. Calling again keeps the queue position.
-        while (outcome.type === 'queued') outcome = await ask();
-        return show(requestId, outcome, seenRevision, json, io);
-      } catch (error) {
-        if (!(error instanceof FencepostError)) throw error;
-        return printFailure(io, json, 'acquire', error, {
-          json: { requestId, seenRevision: String(seenRevision) },
-          ifUnknown: `The lease may have been granted. To find out, retry with --request-id ${requestId} --seen-revision ${seenRevision}`,
-        });
+      for (;;) {
+        const code = await request(cluster, args, format, io);
+        if (code !== undefined) return code;
       }
     });
   },
 };
+
+type Format = 'text' | 'json' | 'token';
+
+/** Waits under one request id and prints the result. Returns the exit code, or undefined if a new id must go on waiting. */
+async function request(
+  cluster: Cluster,
+  args: ReturnType<typeof read>,
+  format: Format,
+  io: Io,
+): Promise<number | undefined> {
+  const requestId = args.requestId ?? (randomUUID() as string as RequestId);
+  const wait = new StartupWait(args.waitMs);
+  const seenRevision =
+    args.requestId === undefined ? await wait.repeat(() => readSeenRevision(cluster, args.domain)) : args.seenRevision;
+  try {
+    let { waitMs } = args;
+    const ask = async (): Promise<AcquireAnswer['outcome']> =>
+      (await cluster.call({ ...args, type: 'acquire', waitMs, requestId, seenRevision })).answer.outcome;
+    let outcome = await wait.repeat(() => {
+      waitMs = Math.min(wait.leftMs(), MAX_WAIT_MS);
+      return ask();
+    });
+    // The server ends each long poll after a bounded time. Calling again keeps the queue position.
+    while (outcome.type === 'queued') outcome = await ask();
+    if (args.waitMs === Infinity && outcome.type === 'notGranted' && outcome.reason === 'wait_over') return undefined;
+    if (format !== 'token') return show(requestId, outcome, seenRevision, format === 'json', io);
+    if (outcome.type !== 'granted') {
+      // A script that captures the token must not capture an explanation.
+      const out = (text: string): void => {
+        io.err(text);
+      };
+      return show(requestId, outcome, seenRevision, false, { ...io, out });
+    }
+    io.out(String(outcome.lease.token));
+    return EXIT.ok;
+  } catch (error) {
+    if (!(error instanceof FencepostError)) throw error;
+    return printFailure(io, format === 'json', 'acquire', error, {
+      json: { requestId, seenRevision: String(seenRevision) },
+      ifUnknown: `The lease may have been granted. To find out, retry with --request-id ${requestId} --seen-revision ${seenRevision}`,
+    });
+  }
+}
 
 function read(input: Input) {
   const { ttlMs = CLUSTER_DEFAULT_TTL, ...args } = readAcquireArgs(input);
   const requestId = input.requestId('request-id');
   const seenRevision = input.revision('seen-revision');
   if (seenRevision !== undefined && requestId === undefined) input.addProblem('--seen-revision requires --request-id');
+  if (args.waitMs === Infinity && requestId !== undefined)
+    input.addProblem('one --request-id can wait for a day at most; give --wait a duration');
+  if (input.has('token-only') && input.has('json')) input.addProblem('give either --token-only or --json, not both');
+  if (input.has('token-only') && args.slots > 1)
+    input.addProblem('--token-only would hide the slot that the token belongs to; use --json with --slots');
   return { ...args, ttlMs, requestId, seenRevision: seenRevision ?? ZERO_REVISION };
 }
 
