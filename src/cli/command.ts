@@ -12,10 +12,21 @@ export interface OptionSpec {
   readonly repeatable?: boolean;
 }
 
+/** The help text of a subcommand. The command itself reads the subcommand's name as its first operand. */
+export interface SubcommandSpec {
+  readonly name: string;
+  /** The operands after the name. */
+  readonly operands: string;
+  readonly about: string;
+  /** Whether its help lists this flag of the command. Default: it lists all. */
+  readonly takes?: (flag: string) => boolean;
+}
+
 /** A command's help text and implementation. */
 export interface CommandSpec {
   /** The operands in the usage line, such as `<domain> <token>`. */
   readonly operands: string;
+  readonly subcommands?: readonly SubcommandSpec[];
   readonly options: readonly OptionSpec[];
   /** Text that `--help` prints after the flags. */
   readonly notes?: string;

@@ -12,20 +12,26 @@ import { systemRuntime } from '../client/runtime.js';
 import { grpcWatches } from '../client/watch/grpc.js';
 import { observe } from '../client/watch/observe.js';
 import type { CallResponse, Cluster } from './cluster.js';
+import { SilenceNotice } from './silence-notice.js';
 
-/** Creates a gRPC connection to a cluster. It connects lazily, so this function succeeds even if no node is up. */
+/**
+ * Creates a gRPC connection to a cluster. It connects lazily, so this function succeeds even if no node is up. `say`
+ * gets a notice if no node responds at first.
+ */
 export function connect(
   endpoints: readonly string[],
   timeoutMs: number,
   tls?: TlsOptions,
   bearer: BearerOptions = {},
+  say: (text: string) => void = () => undefined,
 ): Cluster {
   const security = withBearer(securityOf(tls), bearerSource(bearer));
+  const notice = new SilenceNotice(endpoints, say);
   const closed = new AbortController();
   const { transport, observePorts } = createPorts(
     { endpoints, callTimeoutMs: timeoutMs },
     systemRuntime(),
-    (endpoint) => new ReconnectingChannel(() => openGrpcChannel(endpoint, security)),
+    (endpoint) => notice.watching(endpoint, new ReconnectingChannel(() => openGrpcChannel(endpoint, security))),
     grpcWatches(security),
     closed.signal,
   );
@@ -35,6 +41,7 @@ export function connect(
     ask: (endpoint, call) => responseOf(transport.once(call, timeoutMs, endpoint)),
     observe: (prefix, from) => observe(observePorts, observeSettings(prefix, from === undefined ? {} : { from })),
     close: () => {
+      notice.close();
       closed.abort();
       transport.close();
     },

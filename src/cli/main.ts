@@ -25,17 +25,20 @@ function drained(): Promise<void> {
   });
 }
 
+function err(text: string): void {
+  process.stderr.write(`${text}\n`);
+}
+
 process.exitCode = await runProgram(words, {
   out: (text) => {
     process.stdout.write(`${text}\n`);
   },
   drained,
-  err: (text) => {
-    process.stderr.write(`${text}\n`);
-  },
+  err,
   colour: process.stdout.isTTY && process.env['NO_COLOR'] === undefined,
   folder: process.cwd(),
   environment: process.env,
   // The client loads on demand, so that `--help`, `--version` and usage errors do not wait for it.
-  connect: async (...parameters) => (await import('./connect.js')).connect(...parameters),
+  connect: async (endpoints, timeoutMs, tls, bearer) =>
+    (await import('./connect.js')).connect(endpoints, timeoutMs, tls, bearer, err),
 });

@@ -5,6 +5,7 @@ import { ResourceError } from '../guard/admin/resource-error.js';
 import { UsageError } from '../node/usage-error.js';
 import { withCommandFirst } from './command-first.js';
 import type { CommandSpec, OptionSpec } from './command.js';
+import { type Completable, completionSpec } from './completion.js';
 import { withDurationFlags } from './durations.js';
 import { printFailure } from './failure.js';
 import { Input } from './input.js';
@@ -72,6 +73,11 @@ export const COMMANDS: readonly Entry[] = [
     about: 'in Kubernetes: update the members one at a time',
     load: () => import('./commands/update-pods.js'),
   },
+  {
+    name: 'completion',
+    about: 'print a completion script for bash, zsh or fish',
+    load: () => Promise.resolve({ spec: completionSpec(listWords) }),
+  },
   { name: 'version', about: 'print the version', load: () => import('./commands/version.js') },
 ];
 
@@ -123,6 +129,20 @@ function optionsOf({ options, operands }: CommandSpec): readonly OptionSpec[] {
   return [...withDurationFlags(options), ...(operands.startsWith('<domain>') ? [ENCODE_OPTION] : [])];
 }
 
+/** Loads all commands, and returns the words that a shell can complete. */
+function listWords(): Promise<Completable[]> {
+  return Promise.all(
+    COMMANDS.map(async (entry) => {
+      const { spec } = await entry.load();
+      return {
+        name: entry.name,
+        subcommands: spec.subcommands?.map(({ name }) => name) ?? [],
+        options: optionsOf(spec),
+      };
+    }),
+  );
+}
+
 /** Returns the arguments before `--`. Those after it belong to the command that `run` starts. */
 function ownArgs(args: readonly string[]): readonly string[] {
   const dashes = args.indexOf('--');
@@ -145,7 +165,7 @@ async function parse(args: readonly string[], io: Io): Promise<number> {
     // Only the chosen command needs its flags. The others are registered so that `--help` lists them.
     if (entry !== chosen) continue;
     const { spec } = await entry.load();
-    describe(command, spec);
+    describe(command, spec, args);
     command.action(() => {
       run = () => spec.run(inputOf(command, args), io);
     });
@@ -173,10 +193,22 @@ function redirect(command: Command, io: Io): Command {
  * Declares the flags so that commander accepts any input. Commander would stop at the first problem, whereas
  * {@link Input} reports them all.
  */
-function describe(command: Command, spec: CommandSpec): void {
+function describe(command: Command, whole: CommandSpec, args: readonly string[]): void {
+  const spec = forHelp(whole, ownArgs(args));
+  const subcommands = spec.subcommands?.map(({ name, about }) => `${name}: ${about}`).join('\n');
+  const notes = [subcommands, spec.notes].filter((text) => text !== undefined).join('\n\n');
   command.usage(`[flags] ${spec.operands}`.trimEnd()).allowUnknownOption().allowExcessArguments();
   for (const option of optionsOf(spec)) addOption(command, option);
-  command.addHelpText('after', `${spec.notes === undefined ? '' : `\n${spec.notes}`}\n${spec.exitCodes ?? EXIT_CODES}`);
+  command.addHelpText('after', `${notes === '' ? '' : `\n${notes}`}\n${spec.exitCodes ?? EXIT_CODES}`);
+}
+
+/** Narrows `spec` to one subcommand, if the arguments ask for help and name one. */
+function forHelp(spec: CommandSpec, args: readonly string[]): CommandSpec {
+  if (args[0] !== 'help' && !args.includes('--help') && !args.includes('-h')) return spec;
+  const chosen = args.flatMap((word) => spec.subcommands?.find(({ name }) => name === word) ?? []).at(0);
+  if (chosen === undefined) return spec;
+  const options = spec.options.filter(({ flag }) => chosen.takes?.(flag) ?? true);
+  return { ...spec, operands: `${chosen.name} ${chosen.operands}`, subcommands: [chosen], options };
 }
 
 function addOption(command: Command, option: OptionSpec): void {

@@ -79,3 +79,13 @@ it.each([
   const error = { code: 'INVALID_OPTIONS', outcome: 'not-done', message: expect.stringContaining(text) as string };
   expect([code, JSON.parse(out)]).toEqual([2, { error }]);
 });
+
+it.each(['snapshot restore --help', 'help snapshot restore', '--json snapshot restore x -h'])(
+  'a subcommand has its own help: %s',
+  async (line) => {
+    const { code, out } = await run(line);
+    expect([code, out.split('\n')[0]]).toEqual([0, 'Usage: fencepost snapshot [flags] restore <file>']);
+    expect(out).toContain('--data-dir');
+    expect(out).not.toMatch(/--endpoints|inspect:/);
+  },
+);

@@ -4,6 +4,7 @@ import type { Domain, RequestId } from '../../base/ids.js';
 import { DEFAULT_TTL_MS, MAX_WAIT_MS } from '../../base/limits.js';
 import { type Revision, ZERO_REVISION } from '../../base/revision.js';
 import { FencepostError, rewrapError } from '../../client/errors.js';
+import { dieBy, onStopSignals } from '../../node/signals.js';
 import { ACQUIRE_OPTIONS, readAcquireArgs } from '../acquire-options.js';
 import type { Cluster } from '../cluster.js';
 import type { CommandSpec } from '../command.js';
@@ -70,16 +71,34 @@ async function request(
   const wait = new StartupWait(args.waitMs);
   const seenRevision =
     args.requestId === undefined ? await wait.repeat(() => readSeenRevision(cluster, args.domain)) : args.seenRevision;
+  // Without the withdrawal, an interrupted command would keep its queue position for some seconds.
+  let withdrawal: Promise<unknown> | undefined;
+  // The caller may already use the lease of a request id that it gave, unless that request is still queued.
+  let mayWithdraw = args.requestId === undefined;
+  const offSignals = onStopSignals((signal) => {
+    const end = (): never => {
+      offSignals();
+      return dieBy(signal);
+    };
+    if (!mayWithdraw) end();
+    withdrawal = cluster.call({ type: 'withdraw', domain: args.domain, requestId }).then(end, end);
+  });
   try {
     let { waitMs } = args;
-    const ask = async (): Promise<AcquireAnswer['outcome']> =>
-      (await cluster.call({ ...args, type: 'acquire', waitMs, requestId, seenRevision })).answer.outcome;
+    const ask = async (): Promise<AcquireAnswer['outcome']> => {
+      const call = cluster.call({ ...args, type: 'acquire', waitMs, requestId, seenRevision });
+      // A grant that is being withdrawn must not be printed. The withdrawal ends the process.
+      return (await call.finally(() => withdrawal)).answer.outcome;
+    };
     let outcome = await wait.repeat(() => {
       waitMs = Math.min(wait.leftMs(), MAX_WAIT_MS);
       return ask();
     });
     // The server ends each long poll after a bounded time. Calling again keeps the queue position.
-    while (outcome.type === 'queued') outcome = await ask();
+    while (outcome.type === 'queued') {
+      mayWithdraw = true;
+      outcome = await ask();
+    }
     if (args.waitMs === Infinity && outcome.type === 'notGranted' && outcome.reason === 'wait_over') return undefined;
     if (format !== 'token') return show(requestId, outcome, seenRevision, format === 'json', io);
     if (outcome.type !== 'granted') {
@@ -97,6 +116,8 @@ async function request(
       json: { requestId, seenRevision: String(seenRevision) },
       ifUnknown: `The lease may have been granted. To find out, retry with --request-id ${requestId} --seen-revision ${seenRevision}`,
     });
+  } finally {
+    offSignals();
   }
 }
 

@@ -49,15 +49,36 @@ export const spec: CommandSpec = {
         : option,
     ),
   ],
-  notes: `migrate: create or upgrade the fence schema. Safe to repeat. Redis needs no schema. With --print, --at may be just a
-  scheme, such as mysql, and defaults to DATABASE_URL or else to postgres.
-show: list the fences and the violations counted in observe mode.
-reset: raise or lower an existing fence. Use it only if the resource accepted a token that no cluster granted.
-  Give the token of the most recently granted lease; an older token lets stale holders write.
-doctor: find problems that let a stale write through or block the next holder. Also prints the --floor to use when you
-  bootstrap a new cluster.
-
-The driver is loaded from the project in the current directory. Without one, this package's own driver is used; SQLite
+  subcommands: [
+    {
+      name: 'migrate',
+      operands: '',
+      about: `create or upgrade the fence schema. Safe to repeat. Redis needs no schema. With --print, --at may be just a
+  scheme, such as mysql, and defaults to DATABASE_URL or else to postgres.`,
+      takes: takenBy('migrate'),
+    },
+    {
+      name: 'show',
+      operands: '[domain]',
+      about: 'list the fences and the violations counted in observe mode.',
+      takes: takenBy('show'),
+    },
+    {
+      name: 'reset',
+      operands: '<domain> <token>',
+      about: `raise or lower an existing fence. Use it only if the resource accepted a token that no cluster granted.
+  Give the token of the most recently granted lease; an older token lets stale holders write.`,
+      takes: takenBy('reset'),
+    },
+    {
+      name: 'doctor',
+      operands: '',
+      about: `find problems that let a stale write through or block the next holder. Also prints the --floor to use when you
+  bootstrap a new cluster.`,
+      takes: takenBy('doctor'),
+    },
+  ],
+  notes: `The driver is loaded from the project in the current directory. Without one, this package's own driver is used; SQLite
 then needs Node 22.13 or later.
 Keep passwords off the command line where you can: pg reads PGPASSWORD and ~/.pgpass.`,
   exitCodes:
@@ -85,6 +106,10 @@ Keep passwords off the command line where you can: pg reads PGPASSWORD and ~/.pg
     });
   },
 };
+
+function takenBy(action: Action): (flag: string) => boolean {
+  return (flag) => (SUBCOMMAND_FLAGS[flag] ?? action) === action;
+}
 
 function readAction(input: Input): Action | undefined {
   const word = input.operand(`the subcommand (${ACTIONS.join(', ')})`);

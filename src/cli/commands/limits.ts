@@ -23,6 +23,7 @@ const FLAGS = NAMES.map((name) => flagName(name).slice(2));
 /** `fencepost limits` and `fencepost limits set …`. */
 export const spec: CommandSpec = {
   operands: '[set]',
+  subcommands: [{ name: 'set', operands: '', about: 'change the limits that you give as flags, and keep the others.' }],
   options: [
     ...NAMES.map((name) => ({
       flag: flagName(name).slice(2),
@@ -32,7 +33,7 @@ export const spec: CommandSpec = {
     ...CLUSTER_OPTIONS,
   ],
   notes:
-    'Shows the cluster-wide limits, as reported by the most up-to-date node.\n\nlimits set changes the limits that you give as flags and keeps the others. --prefix-quotas replaces the whole list.\nLowering a limit does not affect existing leases or waiters; only new requests are rejected. Also update the\nconfiguration of each node, or the node will report a mismatch.',
+    'Shows the cluster-wide limits, as reported by the most up-to-date node.\n\n--prefix-quotas replaces the whole list.\nLowering a limit does not affect existing leases or waiters; only new requests are rejected. Also update the\nconfiguration of each node, or the node will report a mismatch.',
   exitCodes: 'Exit codes: 0 success; 2 usage error; 3 the cluster was unreachable or returned an error.',
   async run(input, io) {
     const operand = input.optionalOperand();

@@ -25,15 +25,38 @@ export const spec: CommandSpec = {
     ...CLUSTER_OPTIONS.filter(({ flag }) => flag !== 'timeout-ms'),
     { flag: 'timeout-ms', value: 'MS', about: 'give up if the cluster does not respond for this long (default 10000)' },
   ],
-  notes: `list: show the members as the leader sees them.
-replace: replace a member that has lost its disk. First start the node with an empty data directory (--form may stay
-  set), on the same machine or another. The new directory receives the data and replaces the lost one.
-add: add a learner, a member that does not vote. First start the node with an empty directory and without --form.
-promote: make a learner a voter once it has caught up. Four voters tolerate no more failures than three.
-remove: remove a member. Then stop the node and delete its data directory.
-set-address: change the address of a member that has moved with its data directory.
-
-host:port is the member's peerAddress (usually port 7201). The command reports progress until the change is complete.
+  subcommands: [
+    {
+      name: 'list',
+      operands: '',
+      about: 'show the members as the leader sees them.',
+      takes: (flag) => flag !== 'force',
+    },
+    {
+      name: 'replace',
+      operands: '<node> [host:port]',
+      about: `replace a member that has lost its disk. First start the node with an empty data directory (--form may stay
+  set), on the same machine or another. The new directory receives the data and replaces the lost one.`,
+    },
+    {
+      name: 'add',
+      operands: '<node> <host:port>',
+      about:
+        'add a learner, a member that does not vote. First start the node with an empty directory and without --form.',
+    },
+    {
+      name: 'promote',
+      operands: '<node>',
+      about: 'make a learner a voter once it has caught up. Four voters tolerate no more failures than three.',
+    },
+    { name: 'remove', operands: '<node>', about: 'remove a member. Then stop the node and delete its data directory.' },
+    {
+      name: 'set-address',
+      operands: '<node> <host:port>',
+      about: 'change the address of a member that has moved with its data directory.',
+    },
+  ],
+  notes: `host:port is the member's peerAddress (usually port 7201). The command reports progress until the change is complete.
 It is safe to interrupt: run the same command again to resume.`,
   exitCodes:
     'Exit codes: 0 success, or the change was already made; 2 usage error; 3 the cluster was unreachable or returned an\nerror.',

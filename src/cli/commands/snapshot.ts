@@ -19,13 +19,24 @@ const ACTIONS = ['save', 'inspect', 'restore'] as const;
 export const spec: CommandSpec = {
   operands: 'save <file> | inspect <file> | restore <file>',
   options: [...SAVE_OPTIONS, ...RESTORE_OPTIONS, JSON_OPTION],
-  notes: `save: save a backup of a running cluster from any of its nodes. It has every change that was acknowledged before the
-  command began. An existing file is replaced only by a complete, verified backup.
-inspect: verify a backup and show its contents.
-restore: prepare an empty data directory for a new incarnation of the cluster. Stop the old cluster for good, restore
-  the same file on every member, and start all of them with --form. All leases and waiters are dropped.
-
-See docs/operations/backup.md.`,
+  subcommands: [
+    {
+      name: 'save',
+      operands: '<file>',
+      about: `save a backup of a running cluster from any of its nodes. It has every change that was acknowledged before the
+  command began. An existing file is replaced only by a complete, verified backup.`,
+      takes: takenBy('save'),
+    },
+    { name: 'inspect', operands: '<file>', about: 'verify a backup and show its contents.', takes: takenBy('inspect') },
+    {
+      name: 'restore',
+      operands: '<file>',
+      about: `prepare an empty data directory for a new incarnation of the cluster. Stop the old cluster for good, restore
+  the same file on every member, and start all of them with --form. All leases and waiters are dropped.`,
+      takes: takenBy('restore'),
+    },
+  ],
+  notes: 'See docs/operations/backup.md.',
   exitCodes:
     'Exit codes: 0 success; 1 the file or the directory was rejected, or cannot be read or written; 2 usage error;\n3 the cluster was unreachable or returned an error.',
   async run(input, io) {
@@ -41,6 +52,10 @@ See docs/operations/backup.md.`,
     });
   },
 };
+
+function takenBy(action: (typeof ACTIONS)[number]): (flag: string) => boolean {
+  return (flag) => [...OPTIONS_OF[action], JSON_OPTION].some((option) => option.flag === flag);
+}
 
 /** Reads the subcommand, and rejects the flags of the other subcommands. */
 function readAction(input: Input): (typeof ACTIONS)[number] | undefined {

@@ -12,6 +12,7 @@ import { print } from '../print.js';
 /** `fencepost token create <name>`. */
 export const spec: CommandSpec = {
   operands: 'create <name>',
+  subcommands: [{ name: 'create', operands: '<name>', about: 'create a token for the principal with this name.' }],
   options: [
     {
       flag: 'reader',
