@@ -27,6 +27,8 @@ export interface LeaseView {
   readonly metadata: Metadata;
   readonly ttlMs: number;
   readonly grantedAtUnixMs: number;
+  /** Absent for no minimum hold. */
+  readonly minHoldMs?: number;
 }
 
 /**
@@ -82,6 +84,8 @@ export interface AcquireCall {
   readonly metadata: Metadata;
   /** How long the domain stays closed if this lease expires. */
   readonly coolDownMs: number;
+  /** How long after the grant the domain stays closed, even if the lease ends earlier. Absent for no minimum hold. */
+  readonly minHoldMs?: number;
   /** 1 for an exclusive lease; n > 1 for one slot of a semaphore with n slots. */
   readonly slots: number;
   /** The highest revision that the client knew when it created the id. If it is 0, the receiving node fills it in. */

@@ -7,5 +7,7 @@
 export const FIRST_CLUSTER_VERSION = 1;
 /** From this version on, each new leader commits an Advance before it grants. */
 export const ADVANCE_VERSION = 2;
+/** From this version on, a lease may have a minimum hold. */
+export const MIN_HOLD_VERSION = 3;
 /** The highest version that this build supports. */
-export const LATEST_CLUSTER_VERSION = 2;
+export const LATEST_CLUSTER_VERSION = 3;

@@ -53,6 +53,8 @@ export const MAX_SKIPPED_WAITERS = 10_000;
 export const MAX_WAIT_MS = 86_400_000;
 /** The maximum cool-down: ten minutes. */
 export const MAX_COOL_DOWN_MS = 600_000;
+/** The longest minimum hold of a lease. */
+export const MAX_MIN_HOLD_MS = 86_400_000;
 
 /**
  * The default limit on the waiters of one domain. This limit and the next four are replicated state, first set by the

@@ -3,7 +3,8 @@ import { hostname, userInfo } from 'node:os';
 import type { Metadata } from '../base/api.js';
 import { MAX_SLOTS } from '../base/domain.js';
 import type { Domain } from '../base/ids.js';
-import { MAX_COOL_DOWN_MS, MAX_HOLDER_BYTES, MAX_TTL_MS, MAX_WAIT_MS } from '../base/limits.js';
+import { MAX_COOL_DOWN_MS, MAX_HOLDER_BYTES, MAX_MIN_HOLD_MS, MAX_TTL_MS, MAX_WAIT_MS } from '../base/limits.js';
+import { withMinHold } from '../base/min-hold.js';
 import type { OptionSpec } from './command.js';
 import { FOREVER } from './durations.js';
 import type { Input } from './input.js';
@@ -25,6 +26,11 @@ export const ACQUIRE_OPTIONS: readonly OptionSpec[] = [
     value: 'MS',
     about: 'block new grants for this long if the lease expires, for resources that cannot check tokens (default 0)',
   },
+  {
+    flag: 'min-hold-ms',
+    value: 'MS',
+    about: 'keep the domain closed for this long after the grant, so that a scheduled job runs on one host (default 0)',
+  },
   { flag: 'holder', value: 'NAME', about: 'holder name shown to operators (default user@host)' },
   { flag: 'meta', value: 'KEY=VALUE', about: 'metadata shown to operators; may be repeated', repeatable: true },
 ];
@@ -38,6 +44,7 @@ export interface AcquireArgs {
   readonly waitMs: number;
   readonly slots: number;
   readonly coolDownMs: number;
+  readonly minHoldMs?: number;
 }
 
 /** Reads the domain, `--ttl-ms` and {@link ACQUIRE_OPTIONS}. */
@@ -54,15 +61,18 @@ export function readAcquireArgs(input: Input): AcquireArgs {
     else if (metadata.has(text.slice(0, at))) input.addProblem(`--meta sets the key ${text.slice(0, at)} twice`);
     else metadata.set(text.slice(0, at), text.slice(at + 1));
   }
-  return {
-    domain,
-    holder,
-    metadata: [...metadata].sort(([a], [b]) => (a < b ? -1 : 1)),
-    ttlMs: input.integer('ttl-ms', 1, MAX_TTL_MS),
-    waitMs: input.value('wait-ms') === FOREVER ? Infinity : (input.integer('wait-ms', 0, MAX_WAIT_MS) ?? 0),
-    slots: input.integer('slots', 1, MAX_SLOTS) ?? 1,
-    coolDownMs: input.integer('cool-down-ms', 0, MAX_COOL_DOWN_MS) ?? 0,
-  };
+  return withMinHold(
+    {
+      domain,
+      holder,
+      metadata: [...metadata].sort(([a], [b]) => (a < b ? -1 : 1)),
+      ttlMs: input.integer('ttl-ms', 1, MAX_TTL_MS),
+      waitMs: input.value('wait-ms') === FOREVER ? Infinity : (input.integer('wait-ms', 0, MAX_WAIT_MS) ?? 0),
+      slots: input.integer('slots', 1, MAX_SLOTS) ?? 1,
+      coolDownMs: input.integer('cool-down-ms', 0, MAX_COOL_DOWN_MS) ?? 0,
+    },
+    input.integer('min-hold-ms', 0, MAX_MIN_HOLD_MS),
+  );
 }
 
 /** Falls back to the user id, because a user in a container often has no name. */

@@ -19,7 +19,7 @@ export const NOT_GRANTED: Readonly<Record<NotGrantedReason, string>> = {
   held: 'the domain is held by the lease below; it ends when it is released or not renewed in time',
   wait_over: 'the domain did not become free within --wait-ms',
   queue_full: 'the queue for this domain is full',
-  cool_down: 'the domain is in cool-down because its last lease expired',
+  cool_down: 'the domain is in cool-down because its last lease expired or had a minimum hold',
   slots_differ: 'the domain has a different number of slots, which cannot be changed; use another name',
   recovering: 'the cluster is holding back grants after its bootstrap (a restore, or --hold-ms); retry later',
 };

@@ -216,7 +216,7 @@ function why(reason: NotGrantedReason, current: LeaseInfo | undefined): string {
     case 'queue_full':
       return 'its queue is full. Try again later';
     case 'cool_down':
-      return 'it is in cool-down because its last lease expired. Try again later, or set waitMs to wait for it';
+      return 'it is in cool-down because its last lease expired or had a minimum hold. Try again later, or set waitMs to wait for it';
     case 'slots_differ':
       return 'the name is in use with a different number of slots, which cannot be changed. Use another name';
     case 'recovering':

@@ -18,6 +18,7 @@ import {
   MAX_COOL_DOWN_MS,
   MAX_HOLDER_BYTES,
   MAX_METADATA_BYTES,
+  MAX_MIN_HOLD_MS,
   MAX_TTL_MS,
   MAX_WAIT_MS,
 } from '../base/limits.js';
@@ -83,6 +84,12 @@ export interface AcquireOptions {
    */
   readonly coolDownMs?: number;
   /**
+   * How long after the grant the domain stays unavailable, even if the lease is released or expires earlier, in
+   * milliseconds, from 0 to 86 400 000. Default: 0. The cluster keeps the time, so the process need not wait. Use it to
+   * run a scheduled job on only one host. It needs cluster version 3.
+   */
+  readonly minHoldMs?: number;
+  /**
    * The number of concurrent holders, from 1 to 1 000. Default: 1. With n > 1 the name is a semaphore, and the lease's
    * domain is one of the slots `<name>#0` to `<name>#<n-1>`. Tokens are ordered per slot. The first acquire of a
    * semaphore fixes n permanently.
@@ -119,6 +126,7 @@ export interface AcquireSettings {
   readonly ttlMs: number;
   readonly waitMs: number;
   readonly coolDownMs: number;
+  readonly minHoldMs: number;
   readonly slots: number;
   readonly metadata: Metadata;
   readonly signal: AbortSignal | undefined;
@@ -185,6 +193,7 @@ const ACQUIRE_OPTIONS: Readonly<Record<keyof AcquireOptions, true>> = {
   ttlMs: true,
   waitMs: true,
   coolDownMs: true,
+  minHoldMs: true,
   slots: true,
   metadata: true,
   signal: true,
@@ -193,7 +202,15 @@ const ACQUIRE_OPTIONS: Readonly<Record<keyof AcquireOptions, true>> = {
 /** Validates the arguments of an acquire. */
 export function acquireSettings(domain: string, options: AcquireOptions): AcquireSettings {
   requireObject('acquire', options);
-  const { ttlMs = DEFAULT_TTL_MS, waitMs = 0, coolDownMs = 0, slots = 1, metadata = {}, signal } = options;
+  const {
+    ttlMs = DEFAULT_TTL_MS,
+    waitMs = 0,
+    coolDownMs = 0,
+    minHoldMs = 0,
+    slots = 1,
+    metadata = {},
+    signal,
+  } = options;
   const problems = domainProblems(domain);
   // This runs for every acquire, and a rest pattern would copy the options in V8's runtime.
   for (const name of Object.keys(options))
@@ -204,6 +221,8 @@ export function acquireSettings(domain: string, options: AcquireOptions): Acquir
     problems.push(`waitMs must be an integer from 0 to ${MAX_WAIT_MS} or Infinity, not ${show(waitMs)}`);
   if (!isInteger(coolDownMs, 0, MAX_COOL_DOWN_MS))
     problems.push(`coolDownMs must be an integer from 0 to ${MAX_COOL_DOWN_MS}, not ${show(coolDownMs)}`);
+  if (!isInteger(minHoldMs, 0, MAX_MIN_HOLD_MS))
+    problems.push(`minHoldMs must be an integer from 0 to ${MAX_MIN_HOLD_MS}, not ${show(minHoldMs)}`);
   if (!isInteger(slots, 1, MAX_SLOTS))
     problems.push(`slots must be an integer from 1 to ${MAX_SLOTS}, not ${show(slots)}`);
   if (slots > 1 && typeof domain === 'string' && domain.length > MAX_SEMAPHORE_NAME_BYTES)
@@ -220,7 +239,7 @@ export function acquireSettings(domain: string, options: AcquireOptions): Acquir
     problems.push(`metadata has more than ${MAX_METADATA_BYTES} bytes, keys and values together`);
   }
   throwIfInvalid('acquire', problems);
-  return { domain: domain as Domain, ttlMs, waitMs, coolDownMs, slots, metadata: pairs, signal };
+  return { domain: domain as Domain, ttlMs, waitMs, coolDownMs, minHoldMs, slots, metadata: pairs, signal };
 }
 
 /** Validates the arguments of `elect`, which are those of an acquire plus `onRetry`. */

@@ -1,5 +1,6 @@
 /** Applies the Acquire command. */
 import type { Domain } from '../base/ids.js';
+import { withMinHold } from '../base/min-hold.js';
 import type { CommandOf } from './commands.js';
 import { grantDomain, grantWaiter } from './grant-next.js';
 import { termsOf, endedRequest, findRequest, type FoundRequest, blockingLease, queueOf } from './lookup.js';
@@ -99,18 +100,21 @@ function notGranted(state: State, domain: Domain, reason: RejectReason): Result 
 
 function waiterFrom(state: State, command: AcquireCommand): Waiter {
   const { domain, requestId, holder, metadata, ttlMs, coolDownMs, slots, waitMs, atUnixMs, owner, principal } = command;
-  return {
-    domain,
-    queuedAt: state.revision,
-    requestId,
-    holder,
-    metadata,
-    ttlMs,
-    coolDownMs,
-    slots,
-    waitMs,
-    queuedAtUnixMs: atUnixMs,
-    owner,
-    principal,
-  };
+  return withMinHold(
+    {
+      domain,
+      queuedAt: state.revision,
+      requestId,
+      holder,
+      metadata,
+      ttlMs,
+      coolDownMs,
+      slots,
+      waitMs,
+      queuedAtUnixMs: atUnixMs,
+      owner,
+      principal,
+    },
+    command.minHoldMs,
+  );
 }

@@ -31,8 +31,12 @@ export interface SkipList {
 export interface Timestamped {
   readonly atUnixMs: number;
 }
+/** For a lease with a minimum hold: the time since its grant, as the proposer measured it. Absent counts as 0. */
+export interface HeldFor {
+  readonly heldMs?: number;
+}
 /** A lease to expire, with the version that the proposer saw. */
-export interface LeaseEnd extends LeaseKey, SkipList {
+export interface LeaseEnd extends LeaseKey, SkipList, HeldFor {
   readonly version: number;
 }
 /** A cool-down to end, identified by the revision at which it began. */
@@ -59,6 +63,7 @@ export type Command =
       readonly waitMs: number;
       readonly metadata: Metadata;
       readonly coolDownMs: number;
+      readonly minHoldMs?: number;
       /** 1 for an exclusive domain. */
       readonly slots: number;
       readonly seenRevision: Revision;
@@ -72,7 +77,7 @@ export type Command =
       readonly owner: string;
     } & SkipList &
       Timestamped)
-  | ({ readonly type: 'release'; readonly owner: string } & LeaseKey & SkipList & Timestamped)
+  | ({ readonly type: 'release'; readonly owner: string } & HeldFor & LeaseKey & SkipList & Timestamped)
   | ({ readonly type: 'forceRelease'; readonly note: string; readonly by: string } & LeaseKey & SkipList & Timestamped)
   /** Sets only the limits in `change`, so it does not undo a concurrent change of other limits. */
   | { readonly type: 'limits'; readonly change: Partial<ChangeableLimits>; readonly by: string }

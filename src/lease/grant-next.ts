@@ -2,6 +2,7 @@
 import { appended } from '../base/collections/short-list.js';
 import { nameOf } from '../base/domain.js';
 import type { Domain, RequestId } from '../base/ids.js';
+import { withMinHold } from '../base/min-hold.js';
 import type { SkipList, Timestamped } from './commands.js';
 import { grant, leaveQueue } from './mutate.js';
 import { firstNotSkipped } from './queue.js';
@@ -71,12 +72,15 @@ export function grantWaiter(
 export function grantDomain(
   state: State,
   target: Domain,
-  request: Pick<Waiter, 'requestId' | 'holder' | 'metadata' | 'ttlMs' | 'coolDownMs' | 'owner' | 'principal'>,
+  request: Pick<
+    Waiter,
+    'requestId' | 'holder' | 'metadata' | 'ttlMs' | 'coolDownMs' | 'minHoldMs' | 'owner' | 'principal'
+  >,
   atUnixMs: number,
   effects: ApplyEffects,
 ): Lease {
   const { requestId, holder, metadata, ttlMs, coolDownMs, owner, principal } = request;
-  const lease: Lease = {
+  const plain: Lease = {
     domain: target,
     token: state.revision,
     requestId,
@@ -90,6 +94,7 @@ export function grantDomain(
     version: 0,
     checkpointLeftMs: undefined,
   };
+  const lease = withMinHold(plain, request.minHoldMs);
   grant(state, lease);
   effects.granted = appended(effects.granted, lease);
   return lease;

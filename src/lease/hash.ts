@@ -81,13 +81,33 @@ function leaseFields(lease: Lease): readonly unknown[] {
     owner,
     principal,
     clock,
+    ...minHoldFields(lease),
   ];
+}
+
+/** A record without a minimum hold must have the same hash as on a member of an older release. */
+function minHoldFields({ minHoldMs }: Lease | Waiter): readonly number[] {
+  return minHoldMs === undefined ? [] : [minHoldMs];
 }
 
 function waiterFields(waiter: Waiter): readonly unknown[] {
   const { domain, queuedAt, requestId, holder, metadata, ttlMs, coolDownMs, slots, waitMs, owner, principal } = waiter;
   const at = [queuedAt, waiter.queuedAtUnixMs];
-  return ['waiter', domain, at, requestId, holder, metadata, ttlMs, coolDownMs, slots, waitMs, owner, principal];
+  return [
+    'waiter',
+    domain,
+    at,
+    requestId,
+    holder,
+    metadata,
+    ttlMs,
+    coolDownMs,
+    slots,
+    waitMs,
+    owner,
+    principal,
+    ...minHoldFields(waiter),
+  ];
 }
 
 function requestFields(request: FinishedRequest): readonly unknown[] {

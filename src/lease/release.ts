@@ -6,7 +6,7 @@ import { appended } from '../base/collections/short-list.js';
 import { nameOf } from '../base/domain.js';
 import type { Domain } from '../base/ids.js';
 import { ZERO_REVISION } from '../base/revision.js';
-import type { CommandOf } from './commands.js';
+import type { CommandOf, HeldFor } from './commands.js';
 import { grantNext, grantNextAll } from './grant-next.js';
 import { termsOf, currentToken, describeEnd, findRequest, finishedLease, liveLease } from './lookup.js';
 import { close, end, finishUngranted, leaveQueue } from './mutate.js';
@@ -23,6 +23,7 @@ export function release(state: State, command: CommandOf<'release'>, effects: Ap
   if (lease !== undefined) {
     if (hasOtherOwner(lease, command)) return { type: 'reused', difference: 'owner' };
     endLease(state, lease, 'released', effects);
+    closeFor(state, lease, holdLeftMs(lease, command), effects);
     grantNext(state, nameOf(lease.domain), command, effects);
     return { type: 'released', released: true, ended: undefined };
   }
@@ -82,11 +83,9 @@ export function expire(state: State, command: CommandOf<'expire'>, term: number,
     const lease = liveLease(state, key);
     if (lease?.version !== key.version) continue;
     endLease(state, lease, 'expired', effects);
-    if (lease.coolDownMs > 0) {
-      const coolDown = { domain: lease.domain, since: state.revision, ms: lease.coolDownMs };
-      close(state, coolDown);
-      effects.closed = appended(effects.closed, coolDown);
-    } else freed.push(lease.domain);
+    const closedMs = Math.max(lease.coolDownMs, holdLeftMs(lease, key));
+    if (closedMs === 0) freed.push(lease.domain);
+    closeFor(state, lease, closedMs, effects);
   }
   grantNextAll(state, freed, command.leases, command.atUnixMs, effects);
 }
@@ -108,6 +107,19 @@ export function endWait(state: State, command: CommandOf<'endWait'>, term: numbe
   }
   // The handoff comes last, so that it cannot grant to a waiter that this same entry removes.
   grantNextAll(state, freed, command.waits, command.atUnixMs, effects);
+}
+
+/** Returns what is left of the lease's minimum hold, in milliseconds. */
+function holdLeftMs({ minHoldMs = 0 }: Lease, { heldMs = 0 }: HeldFor): number {
+  return Math.max(0, minHoldMs - heldMs);
+}
+
+/** Starts a cool-down of the ended lease's domain, unless `ms` is 0. */
+function closeFor(state: State, { domain }: Lease, ms: number, effects: ApplyEffects): void {
+  if (ms === 0) return;
+  const coolDown = { domain, since: state.revision, ms };
+  close(state, coolDown);
+  effects.closed = appended(effects.closed, coolDown);
 }
 
 function endWaiter(state: State, waiter: Waiter, reason: 'withdrawn' | 'left_queue', effects: ApplyEffects): void {

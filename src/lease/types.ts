@@ -21,6 +21,8 @@ export interface Lease {
   readonly ttlMs: number;
   /** The cool-down that follows if this lease expires; 0 for none. */
   readonly coolDownMs: number;
+  /** The time after the grant for which the domain stays closed, even if the lease ends. Absent for none. */
+  readonly minHoldMs?: number;
   /** The leader's wall clock when it proposed the granting entry. Informational only. */
   readonly grantedAtUnixMs: number;
   /** The certificate subject that may use the request id, or '' if the id is unbound. */
@@ -44,6 +46,7 @@ export interface Waiter {
   readonly metadata: Metadata;
   readonly ttlMs: number;
   readonly coolDownMs: number;
+  readonly minHoldMs?: number;
   /** 1 for an exclusive domain, or the semaphore's slot count. */
   readonly slots: number;
   /** The total time that it may wait. The leader counts from the queueing entry; a new leader restarts at its no-op. */
@@ -54,10 +57,10 @@ export interface Waiter {
   readonly principal: string;
 }
 
-/** The period after an expiry in which a domain or slot is not granted. An EndCoolDown ends it. */
+/** The period after an expiry, or within a minimum hold, in which a domain or slot is not granted. An EndCoolDown ends it. */
 export interface CoolDown {
   readonly domain: Domain;
-  /** The revision of the expiry. EndCoolDown compares it. */
+  /** The revision that ended the lease. EndCoolDown compares it. */
   readonly since: Revision;
   readonly ms: number;
 }

@@ -9,6 +9,7 @@ import { audit } from './audit.js';
 import { trackCheckpoints } from './expiry/checkpoint-deadlines.js';
 import { deadlineOf, leaderTtl, startTimer, stopTimer } from './expiry/clock.js';
 import { settleCoolDowns } from './expiry/cool-down.js';
+import { trackMinHolds } from './expiry/min-hold.js';
 import { becomeReady } from './leadership.js';
 import { warnIfLimitsDiffer } from './limits.js';
 import { newLeaderApplied } from './membership/leader-transfer.js';
@@ -40,6 +41,7 @@ export function restore(context: Context, meta: SnapshotMeta): void {
   context.lease = incoming.state;
   // The skipped entries may have cleared any of the checkpoints.
   context.checkpointDeadlines = new StringMap();
+  context.minHolds = { grantedAt: new Map(), loadedAt: undefined };
   warnIfLimitsDiffer(context, before);
   context.applied = meta.index;
   context.appliedTerm = meta.term;
@@ -61,6 +63,7 @@ function applyEntry(context: Context, entry: Entry): void {
   context.meter?.applied(entry.index);
   entryApplied(context, entry);
   trackCheckpoints(context, command, applied);
+  trackMinHolds(context, applied);
   for (const coolDown of applied.closed) context.coolDownStarts.set(coolDown, context.time.nowMs);
   noteChanges(context, revision, applied);
   if (context.lease.revision > revision) revisionsSkipped(context, revision);

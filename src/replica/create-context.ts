@@ -47,6 +47,7 @@ export function createContext(
     lease: createState(loaded.summary, genesis.history, revision, loaded.records),
     checkpointDeadlines: new StringMap(),
     coolDownStarts: new WeakMap(),
+    minHolds: { grantedAt: new Map(), loadedAt: undefined },
     applied: snapshot.index,
     appliedTerm: snapshot.term,
     time: { nowMs: 0, unixMs: 0 },

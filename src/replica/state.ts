@@ -282,6 +282,8 @@ export interface Context {
   checkpointDeadlines: StringMap<Domain, number>;
   /** When this process applied the expiry that began each cool-down; see `expiry/cool-down.ts`. */
   readonly coolDownStarts: WeakMap<CoolDown, number>;
+  /** When this member applied each grant with a minimum hold. A lease from a snapshot counts from `loadedAt`. */
+  minHolds: { readonly grantedAt: Map<string, number>; loadedAt: number | undefined };
   /** The Raft index up to which `lease` is applied. It equals the commit index after every step. */
   applied: number;
   appliedTerm: number;

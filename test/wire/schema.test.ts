@@ -46,6 +46,7 @@ const lease: Kind<wire.WireLease> = {
   metadata: 'map<string, string>',
   ttlMs: 'uint32',
   grantedAtUnixMs: 'int64',
+  minHoldMs: 'uint32',
 };
 const ended: Kind<wire.WireEnded> = {
   lease: 'LeaseRef',
@@ -64,6 +65,7 @@ const acquireRequest: Kind<wire.WireAcquireRequest> = {
   coolDownMs: 'uint32',
   slots: 'uint32',
   seenRevision: 'int64',
+  minHoldMs: 'uint32',
 };
 const acquireResponse: Kind<wire.WireAcquireResponse> = {
   header: 'ResponseHeader',

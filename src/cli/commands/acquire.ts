@@ -4,6 +4,7 @@ import type { Domain, RequestId } from '../../base/ids.js';
 import { DEFAULT_TTL_MS, MAX_WAIT_MS } from '../../base/limits.js';
 import { type Revision, ZERO_REVISION } from '../../base/revision.js';
 import { FencepostError, rewrapError } from '../../client/errors.js';
+import { minHoldIgnoredError } from '../../client/lease/acquire.js';
 import { dieBy, onStopSignals } from '../../node/signals.js';
 import { ACQUIRE_OPTIONS, readAcquireArgs } from '../acquire-options.js';
 import type { Cluster } from '../cluster.js';
@@ -98,6 +99,10 @@ async function request(
     while (outcome.type === 'queued') {
       mayWithdraw = true;
       outcome = await ask();
+    }
+    if (outcome.type === 'granted' && args.requestId === undefined && outcome.lease.minHoldMs !== args.minHoldMs) {
+      await cluster.call({ type: 'withdraw', domain: args.domain, requestId });
+      throw minHoldIgnoredError(args.domain);
     }
     if (args.waitMs === Infinity && outcome.type === 'notGranted' && outcome.reason === 'wait_over') return undefined;
     if (format !== 'token') return show(requestId, outcome, seenRevision, format === 'json', io);

@@ -149,6 +149,7 @@ async function acquire(client: Client, options: RunOptions, signals: Signals): P
       waitMs,
       slots,
       coolDownMs,
+      minHoldMs: options.minHoldMs ?? 0,
       metadata: Object.fromEntries(metadata),
       signal: interrupted.signal,
     });

@@ -164,7 +164,9 @@ function clusterVersionLine(status: ClusterStatus): [string, string][] {
   const holding = [
     ...joined.flatMap(({ node, clusterVersion }) => {
       if (clusterVersion === undefined) return [`${node} (older release)`];
-      return clusterVersion.max <= current ? [`${node} (maxClusterVersion)`] : [];
+      return clusterVersion.max <= current
+        ? [`${node} (${clusterVersion.max === FIRST_CLUSTER_VERSION ? '' : 'older release or '}maxClusterVersion)`]
+        : [];
     }),
     ...status.relayed
       .filter(({ type }) => type !== 'answered')

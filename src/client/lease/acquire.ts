@@ -6,6 +6,7 @@ import type { AcquireCall, Call, EndReason, Header, LeaseView, NotGranted } from
 import { nameOf } from '../../base/domain.js';
 import type { Domain, RequestId } from '../../base/ids.js';
 import { MAX_WAIT_MS } from '../../base/limits.js';
+import { withMinHold } from '../../base/min-hold.js';
 import { type Revision, ZERO_REVISION } from '../../base/revision.js';
 import { elapsedMs, type Moment, type Timeline } from '../clock.js';
 import {
@@ -184,6 +185,10 @@ async function acquireWithId(
             `The response to the acquire of ${settings.domain} belongs to another call, or has no header.`,
           );
         }
+        if ((lease.minHoldMs ?? 0) !== settings.minHoldMs) {
+          giveBack();
+          throw minHoldIgnoredError(settings.domain);
+        }
         try {
           // The results of one message share its header.
           const isFresh = isRecentlyConfirmed(lease, sentAt, ports.timeline.afterArrival(header));
@@ -207,7 +212,10 @@ async function acquireWithId(
 function callOf({ holder }: AcquirePorts, settings: Acquisition['settings'], request: RequestIdentity): AcquireCall {
   const { domain, ttlMs, metadata, coolDownMs, slots } = settings;
   const { requestId, seenRevision, waitMs } = request;
-  return { type: 'acquire', domain, holder, ttlMs, metadata, coolDownMs, slots, requestId, seenRevision, waitMs };
+  return withMinHold(
+    { type: 'acquire', domain, holder, ttlMs, metadata, coolDownMs, slots, requestId, seenRevision, waitMs },
+    settings.minHoldMs,
+  );
 }
 
 /** The result when the request is still queued at the client's own deadline. */
@@ -220,6 +228,12 @@ function endedBeforeGrantError(domain: Domain, reason: EndReason): FencepostErro
   return new ClusterError('TIMED_OUT', `${domain}: the request ended (${reason}) before the client received a grant.`, {
     outcome: 'not-done',
   });
+}
+
+/** The error for a grant without the requested minimum hold. A node of an older release drops that field. */
+export function minHoldIgnoredError(domain: Domain): FencepostError {
+  const text = `${domain}: a node ignored the minimum hold, so the grant was withdrawn. Upgrade all members first.`;
+  return new UnexpectedAnswerError(text, { outcome: 'not-done' });
 }
 
 function isRecentlyConfirmed({ ttlMs }: LeaseView, sentAt: Moment, now: Moment): boolean {

@@ -8,6 +8,7 @@ import type { Context, Leadership } from '../state.js';
 import { MAX_DUE_PER_TICK } from '../timer-wheel.js';
 import { freeingBatches } from '../waiters/skip.js';
 import { checkpointIntervalMs, enqueue, expireIgnored, type LeaseTimer, takeDue } from './clock.js';
+import { heldFor } from './min-hold.js';
 import { isCheckpointed } from './renewal.js';
 
 /** The delay before retrying a proposal that a leadership transfer or overload blocked, in milliseconds. */
@@ -47,7 +48,7 @@ function proposeExpire(context: Context, leadership: Leadership, due: readonly L
     const leases = part.map(({ item: { domain, token }, detached }) => {
       const lease = leaseOf(context.lease, domain);
       assert(lease?.token === token, () => `the timer of ${domain} does not belong to its live lease`);
-      return { domain, token, version: lease.version, detached };
+      return { domain, token, version: lease.version, detached, ...heldFor(context, lease) };
     });
     const atUnixMs = context.time.unixMs;
     const command = { type: 'expire', term: leadership.term, leases, atUnixMs } as const;

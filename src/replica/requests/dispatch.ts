@@ -5,19 +5,22 @@
  */
 import type { GetAnswer, ListAnswer } from '../../base/api.js';
 import { assert, violation } from '../../base/assert.js';
+import { MIN_HOLD_VERSION } from '../../base/cluster-version.js';
 import { nameOf } from '../../base/domain.js';
 import type { Domain } from '../../base/ids.js';
 import { differenceOf } from '../../lease/acquire.js';
 import type { Command, SkipList, Timestamped } from '../../lease/commands.js';
-import { findRequest } from '../../lease/lookup.js';
+import { findRequest, liveLease } from '../../lease/lookup.js';
 import type { Applied } from '../../lease/types.js';
 import { timerOf } from '../expiry/clock.js';
+import { heldFor } from '../expiry/min-hold.js';
 import { afterRound, renewNow } from '../expiry/renewal.js';
 import { diskIsLow } from '../health/disk-space.js';
 import { overMemoryQuota } from '../health/memory.js';
 import { stateChange } from '../limits.js';
 import { changeMembers } from '../membership/change.js';
 import { transferTo } from '../membership/leader-transfer.js';
+import { nextEntryVersion } from '../revisions/cluster-version.js';
 import { hasSeenMore, rejectAhead } from '../revisions/seen-revision.js';
 import { type Context, type Leadership, type PendingEntry, type LeaderRequest } from '../state.js';
 import { startLongPoll } from '../waiters/queue.js';
@@ -27,6 +30,8 @@ import { bulkOf, callCost, charge, hasBudget, pace, type PacedQueue, readCost } 
 import { acquireBytes, acquireCommand, ownerOf, type Proposal, tryPropose } from './propose.js';
 import { respond, respondGranted, respondToAcquire, respondWithResult, reject, rejectReuse } from './respond.js';
 import { belongsToOther, leaseState, leaseView, renewedState } from './views.js';
+
+const MIN_HOLD_TOO_NEW = `min_hold_ms needs cluster version ${MIN_HOLD_VERSION}; fencepost status names the members that hold it back`;
 
 /** Accepts a request. It gets exactly one result through `context.completed`, unless it is cancelled. */
 export function serve(context: Context, leadership: Leadership, request: LeaderRequest): void {
@@ -105,7 +110,9 @@ function startNow(context: Context, leadership: Leadership, request: LeaderReque
     case 'release': {
       const { domain, token } = call.lease;
       const { detached, atUnixMs } = handoffFields(context, leadership, domain);
-      propose(context, leadership, { type: 'release', domain, token, owner, detached, atUnixMs }, request);
+      const command = { type: 'release', domain, token, owner, detached, atUnixMs } as const;
+      const held = heldFor(context, liveLease(context.lease, command));
+      propose(context, leadership, held === undefined ? command : { ...command, ...held }, request);
       return;
     }
     case 'withdraw': {
@@ -175,6 +182,12 @@ export function startAcquire(context: Context, leadership: Leadership, request: 
     rejectAhead(context, leadership, request, call, () => {
       startAcquire(context, leadership, request);
     });
+    return;
+  }
+  if (call.minHoldMs !== undefined && nextEntryVersion(context) < MIN_HOLD_VERSION) {
+    // A new leader raises the version before its first Advance, if all members allow that.
+    if (leadership.revisions.grantsBlocked) leadership.waiting.push(request);
+    else reject(context, request, 'INVALID_REQUEST', MIN_HOLD_TOO_NEW);
     return;
   }
   const known = findRequest(context.lease, call.requestId);

@@ -3,6 +3,7 @@ import type { AcquireCall } from '../../base/api.js';
 import { assert } from '../../base/assert.js';
 import type { Domain } from '../../base/ids.js';
 import { ACQUIRE_SHARE } from '../../base/limits.js';
+import { withMinHold } from '../../base/min-hold.js';
 import type { AcquireCommand } from '../../lease/acquire.js';
 import type { Command } from '../../lease/commands.js';
 import { requestFootprint } from '../../lease/footprint.js';
@@ -64,21 +65,24 @@ export function proposeAcquire(context: Context, leadership: Leadership, request
 export function acquireCommand(context: Context, request: LeaderRequest, call: AcquireCall): AcquireCommand {
   const { domain, requestId, holder, ttlMs, waitMs, metadata, coolDownMs, slots, seenRevision } = call;
   const { principal } = request;
-  return {
-    type: 'acquire',
-    domain,
-    requestId,
-    holder,
-    ttlMs,
-    waitMs,
-    metadata,
-    coolDownMs,
-    slots,
-    seenRevision,
-    atUnixMs: context.time.unixMs,
-    owner: ownerOf(request),
-    principal: principal.name,
-  };
+  return withMinHold(
+    {
+      type: 'acquire',
+      domain,
+      requestId,
+      holder,
+      ttlMs,
+      waitMs,
+      metadata,
+      coolDownMs,
+      slots,
+      seenRevision,
+      atUnixMs: context.time.unixMs,
+      owner: ownerOf(request),
+      principal: principal.name,
+    },
+    call.minHoldMs,
+  );
 }
 
 /** Returns the subject that the request's id is bound to, or '' if the client is not authenticated. */

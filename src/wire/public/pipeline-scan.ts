@@ -48,6 +48,7 @@ function scanAcquire(scanner: FieldScanner): PipelineRequest | undefined {
     coolDownMs: scanner.uint32(7),
     slots: scanner.uint32(8),
     seenRevision: scanner.uint64(9),
+    minHoldMs: scanner.uint32(10),
   };
   scanner.leave(outer);
   return { type: 'acquire', message };

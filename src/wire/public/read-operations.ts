@@ -86,9 +86,9 @@ type RawOperation = { readonly id: number; readonly timeoutMs: number } & {
 function requestIn(raw: RawOperation): PipelineRequest | undefined {
   if (kindsOf(raw) !== 1) return undefined;
   if (raw.acquire !== null) {
-    const { domain, requestId, holder, ttlMs, waitMs, metadata, coolDownMs, slots } = raw.acquire;
+    const { domain, requestId, holder, ttlMs, waitMs, metadata, coolDownMs, slots, minHoldMs } = raw.acquire;
     const seenRevision = int64(raw.acquire.seenRevision);
-    const message = { domain, requestId, holder, ttlMs, waitMs, metadata, coolDownMs, slots, seenRevision };
+    const message = { domain, requestId, holder, ttlMs, waitMs, metadata, coolDownMs, slots, seenRevision, minHoldMs };
     return { type: 'acquire', message };
   }
   if (raw.renew !== null) return { type: 'renew', message: { leases: raw.renew.leases.map(refIn) } };

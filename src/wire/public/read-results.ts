@@ -114,8 +114,8 @@ function responseIn(raw: RawResult): WireResponse {
   return { type: 'withdraw', message: { header: null } };
 }
 
-function leaseIn({ domain, token, holder, metadata, ttlMs, grantedAtUnixMs }: Raw<WireLease>): WireLease {
-  return { domain, token: int64(token), holder, metadata, ttlMs, grantedAtUnixMs: int64(grantedAtUnixMs) };
+function leaseIn({ domain, token, holder, metadata, ttlMs, grantedAtUnixMs, minHoldMs }: Raw<WireLease>): WireLease {
+  return { domain, token: int64(token), holder, metadata, ttlMs, grantedAtUnixMs: int64(grantedAtUnixMs), minHoldMs };
 }
 
 function leaseOrNull(lease: Raw<WireLease> | null): WireLease | null {

@@ -53,6 +53,7 @@ export function writeCall(to: FieldWriter, call: PipelineCall): void {
       uint32(to, 7, call.coolDownMs);
       uint32(to, 8, call.slots);
       int64(to, 9, call.seenRevision);
+      uint32(to, 10, call.minHoldMs ?? 0);
       return;
     case 'renew':
       for (const lease of call.leases) leaseRef(to, 1, lease);

@@ -18,6 +18,7 @@ export function requestOf(call: Call): WireRequest {
           coolDownMs: call.coolDownMs,
           slots: call.slots,
           seenRevision: BigInt(call.seenRevision),
+          minHoldMs: call.minHoldMs ?? 0,
         },
       };
     case 'renew':

@@ -21,11 +21,13 @@ import {
   MAX_COOL_DOWN_MS,
   MAX_HOLDER_BYTES,
   MAX_METADATA_BYTES,
+  MAX_MIN_HOLD_MS,
   MAX_NOTE_BYTES,
   MAX_PAGE_SIZE,
   MAX_RENEW_LEASES,
   MAX_WAIT_MS,
 } from '../../base/limits.js';
+import { withMinHold } from '../../base/min-hold.js';
 import { type Revision, ZERO_REVISION } from '../../base/revision.js';
 import { LIMIT_NAMES, LIMIT_RANGES, type LimitsChange, quotaProblems } from '../../base/shared-limits.js';
 import { utf8Length } from '../../base/utf8.js';
@@ -127,7 +129,7 @@ function callOf(request: ReadableRequest, limits: TtlLimits, problems: string[])
 }
 
 function acquire(message: WireAcquireRequest, limits: TtlLimits, problems: string[]): ParsedAcquire {
-  const { waitMs, coolDownMs } = message;
+  const { waitMs, coolDownMs, minHoldMs } = message;
   const call: ParsedAcquire = {
     type: 'acquire',
     domain: domain('domain', message.domain, problems),
@@ -144,13 +146,15 @@ function acquire(message: WireAcquireRequest, limits: TtlLimits, problems: strin
   if (coolDownMs > MAX_COOL_DOWN_MS) {
     problems.push(`cool_down_ms is ${coolDownMs}; it must be from 0 to ${MAX_COOL_DOWN_MS}`);
   }
+  if (minHoldMs > MAX_MIN_HOLD_MS)
+    problems.push(`min_hold_ms is ${minHoldMs}; it must be from 0 to ${MAX_MIN_HOLD_MS}`);
   if (message.slots > MAX_SLOTS) problems.push(`slots is ${message.slots}; it must be from 0 to ${MAX_SLOTS}`);
   if (message.slots > 1 && message.domain.length > MAX_SEMAPHORE_NAME_BYTES) {
     problems.push(
       `domain has ${message.domain.length} bytes; a name with slots has at most ${MAX_SEMAPHORE_NAME_BYTES}`,
     );
   }
-  return call;
+  return withMinHold(call, minHoldMs);
 }
 
 function leases(message: WireRenewRequest, problems: string[]): readonly LeaseRef[] {

@@ -144,6 +144,7 @@ function lease(to: FieldWriter, field: number, view: LeaseView): void {
   metadata(to, 4, view.metadata);
   uint32(to, 5, view.ttlMs);
   int64(to, 6, view.grantedAtUnixMs);
+  uint32(to, 7, view.minHoldMs ?? 0);
   to.end(begun);
 }
 

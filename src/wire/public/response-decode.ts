@@ -32,6 +32,7 @@ import {
   type NodeId,
   parseRequestId,
 } from '../../base/ids.js';
+import { withMinHold } from '../../base/min-hold.js';
 import { type Revision, ZERO_REVISION } from '../../base/revision.js';
 import type { SharedLimits } from '../../base/shared-limits.js';
 import { END_REASONS, NOT_GRANTED_REASONS, type PublicResponse, ROLES } from './response-encode.js';
@@ -162,14 +163,17 @@ export function readEnded(ended: WireEnded): EndedView {
 /** Converts a Lease message. Throws {@link UnexpectedResponse}. */
 export function readLease(lease: WireLease): LeaseView {
   const { domain: of, token } = readRef(lease);
-  return {
-    domain: of,
-    token,
-    holder: lease.holder,
-    metadata: readMetadata(lease.metadata),
-    ttlMs: lease.ttlMs,
-    grantedAtUnixMs: integer('grantedAtUnixMs', lease.grantedAtUnixMs),
-  };
+  return withMinHold(
+    {
+      domain: of,
+      token,
+      holder: lease.holder,
+      metadata: readMetadata(lease.metadata),
+      ttlMs: lease.ttlMs,
+      grantedAtUnixMs: integer('grantedAtUnixMs', lease.grantedAtUnixMs),
+    },
+    lease.minHoldMs,
+  );
 }
 
 function readRef(ref: WireLeaseRef): LeaseRef {

@@ -183,6 +183,7 @@ export function wireLease(lease: LeaseView): WireLease {
     metadata: Object.fromEntries(lease.metadata),
     ttlMs: lease.ttlMs,
     grantedAtUnixMs: BigInt(lease.grantedAtUnixMs),
+    minHoldMs: lease.minHoldMs ?? 0,
   };
 }
 

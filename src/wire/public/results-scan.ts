@@ -43,6 +43,7 @@ function scanGrant(scanner: FieldScanner, outer: number): WireResponse | undefin
     metadata: NO_PAIRS,
     ttlMs: scanner.uint32(5),
     grantedAtUnixMs: scanner.uint64(6),
+    minHoldMs: scanner.uint32(7),
   };
   scanner.leave(response);
   scanner.leave(outer);

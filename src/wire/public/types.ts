@@ -28,6 +28,7 @@ export interface WireAcquireRequest {
   readonly coolDownMs: number;
   readonly slots: number;
   readonly seenRevision: WireInt64;
+  readonly minHoldMs: number;
 }
 /** RenewRequest. */
 export interface WireRenewRequest {
@@ -154,6 +155,7 @@ export interface WireLease {
   readonly metadata: Readonly<Record<string, string>>;
   readonly ttlMs: number;
   readonly grantedAtUnixMs: WireInt64;
+  readonly minHoldMs: number;
 }
 /** Ended. */
 export interface WireEnded {

@@ -1,12 +1,14 @@
 /** Encodes and decodes state machine commands as log entry payloads (Command in `record.proto`). */
 import { unreachable } from '../../base/assert.js';
-import { ADVANCE_VERSION, LATEST_CLUSTER_VERSION } from '../../base/cluster-version.js';
-import type { Command, LeaseKey, SkipList, Timestamped } from '../../lease/commands.js';
+import { ADVANCE_VERSION, LATEST_CLUSTER_VERSION, MIN_HOLD_VERSION } from '../../base/cluster-version.js';
+import { withMinHold } from '../../base/min-hold.js';
+import type { Command, HeldFor, LeaseKey, SkipList, Timestamped } from '../../lease/commands.js';
 import type { EntryCodec } from '../../replica/ports.js';
 import { CorruptBytes } from '../codec/corrupt.js';
 import {
   checkFormat,
   domain,
+  has,
   integer,
   leasedDomain,
   name,
@@ -49,7 +51,18 @@ export function encodeCommand(command: Command): Uint8Array {
 /** Returns the cluster version that a member must support to apply the command. */
 function formatOf(command: Command): number {
   if (command.type === 'raiseVersion') return command.version;
+  if (usesMinHold(command)) return MIN_HOLD_VERSION;
   return command.type === 'advance' ? ADVANCE_VERSION : FORMAT;
+}
+
+function usesMinHold(command: Command): boolean {
+  if (command.type === 'acquire') return command.minHoldMs !== undefined;
+  if (command.type === 'release') return command.heldMs !== undefined;
+  return command.type === 'expire' && command.leases.some(({ heldMs }) => heldMs !== undefined);
+}
+
+function readHeld(fields: Fields, what: string): HeldFor {
+  return has(fields, 'heldMs') ? { heldMs: integer(fields, 'heldMs', what) } : {};
 }
 
 /** Decodes a command. Throws {@link CorruptBytes}. */
@@ -73,21 +86,24 @@ function readCommand(fields: Fields): Command {
   const body = part(fields, type, what);
   switch (type) {
     case 'acquire':
-      return {
-        type,
-        domain: domain(body, 'domain', what),
-        requestId: requestId(body, 'requestId', what),
-        holder: name(body, 'holder', what),
-        ttlMs: positive(body, 'ttlMs', what),
-        metadata: readMetadata(body, what),
-        seenRevision: revision(body, 'seenRevision', what),
-        atUnixMs: integer(body, 'atUnixMs', what),
-        owner: text(body, 'owner', what),
-        waitMs: integer(body, 'waitMs', what),
-        coolDownMs: integer(body, 'coolDownMs', what),
-        slots: slotCount(body, 'slots', what),
-        principal: name(body, 'principal', what),
-      };
+      return withMinHold(
+        {
+          type,
+          domain: domain(body, 'domain', what),
+          requestId: requestId(body, 'requestId', what),
+          holder: name(body, 'holder', what),
+          ttlMs: positive(body, 'ttlMs', what),
+          metadata: readMetadata(body, what),
+          seenRevision: revision(body, 'seenRevision', what),
+          atUnixMs: integer(body, 'atUnixMs', what),
+          owner: text(body, 'owner', what),
+          waitMs: integer(body, 'waitMs', what),
+          coolDownMs: integer(body, 'coolDownMs', what),
+          slots: slotCount(body, 'slots', what),
+          principal: name(body, 'principal', what),
+        },
+        has(body, 'minHoldMs') ? positive(body, 'minHoldMs', what) : undefined,
+      );
     case 'withdraw':
       return {
         type,
@@ -102,6 +118,7 @@ function readCommand(fields: Fields): Command {
         domain: leasedDomain(body, 'domain', what),
         token: token(body, 'token', what),
         owner: text(body, 'owner', what),
+        ...readHeld(body, what),
         detached: requestIds(body, 'detached', what),
         atUnixMs: integer(body, 'atUnixMs', what),
       };
@@ -123,6 +140,7 @@ function readCommand(fields: Fields): Command {
           domain: leasedDomain(lease, 'domain', what),
           token: token(lease, 'token', what),
           version: integer(lease, 'version', what),
+          ...readHeld(lease, what),
           detached: requestIds(lease, 'detached', what),
         })),
         atUnixMs: integer(body, 'atUnixMs', what),
@@ -176,7 +194,7 @@ export const entryCodec: EntryCodec = { encode: encodeCommand, decode: decodeCom
 /** Encodes a Command that holds an AcquireCommand. Asserts that numbers are in range and strings are well formed. */
 function acquireBytes(command: Of<'acquire'>): Uint8Array {
   writer.clear();
-  writer.integer(1, FORMAT);
+  writer.integer(1, formatOf(command));
   const body = writer.begin(2);
   writer.text(1, command.domain);
   writer.text(2, command.requestId);
@@ -190,6 +208,7 @@ function acquireBytes(command: Of<'acquire'>): Uint8Array {
   writer.integer(10, uint32(command.coolDownMs, 'coolDownMs'));
   writer.integer(11, uint32(command.slots, 'slots'));
   writeWellFormed(writer, 12, command.principal, 'principal');
+  if (command.minHoldMs !== undefined) writer.integer(13, uint32(command.minHoldMs, 'minHoldMs'));
   writer.end(body);
   return writer.take();
 }
@@ -197,13 +216,14 @@ function acquireBytes(command: Of<'acquire'>): Uint8Array {
 /** Encodes a Command that holds a ReleaseCommand, with the same assertions. */
 function releaseBytes(command: Of<'release'>): Uint8Array {
   writer.clear();
-  writer.integer(1, FORMAT);
+  writer.integer(1, formatOf(command));
   const body = writer.begin(4);
   writer.text(1, command.domain);
   writer.integer(2, uint64(command.token, 'token'));
   writeWellFormed(writer, 3, command.owner, 'owner');
   for (const requestId of command.detached) writer.text(4, requestId);
   writer.integer(5, uint64(command.atUnixMs, 'atUnixMs'));
+  if (command.heldMs !== undefined) writer.integer(6, uint32(command.heldMs, 'heldMs'));
   writer.end(body);
   return writer.take();
 }
@@ -229,10 +249,11 @@ function bodyOf(command: Exclude<Command, { readonly type: 'acquire' | 'release'
     case 'expire':
       return {
         term: uint64(command.term, 'term'),
-        leases: command.leases.map(({ domain: ended, token: granted, version, detached }) => ({
+        leases: command.leases.map(({ domain: ended, token: granted, version, detached, heldMs }) => ({
           domain: ended,
           token: uint64(granted, 'token'),
           version: uint64(version, 'version'),
+          ...(heldMs !== undefined && { heldMs: uint32(heldMs, 'heldMs') }),
           detached,
         })),
         atUnixMs: uint64(command.atUnixMs, 'atUnixMs'),

@@ -3,8 +3,10 @@
  * revision, so the records of one kind are adjacent and sort bytewise.
  */
 import { assert } from '../../base/assert.js';
+import { MIN_HOLD_VERSION } from '../../base/cluster-version.js';
 import { domainProblem, leasedDomainProblem } from '../../base/domain.js';
 import type { Domain } from '../../base/ids.js';
+import { withMinHold } from '../../base/min-hold.js';
 import type { Revision } from '../../base/revision.js';
 import { encodeUtf8 } from '../../base/utf8.js';
 import type {
@@ -234,56 +236,69 @@ function readRevisionKey(key: Uint8Array): Revision {
 }
 
 function readLease(fields: Fields, of: Domain, what: string): Lease {
-  checkFormat(fields, what);
-  return {
-    domain: of,
-    token: token(fields, 'token', what),
-    requestId: requestId(fields, 'requestId', what),
-    holder: name(fields, 'holder', what),
-    metadata: readMetadata(fields, what),
-    ttlMs: positive(fields, 'ttlMs', what),
-    coolDownMs: integer(fields, 'coolDownMs', what),
-    grantedAtUnixMs: integer(fields, 'grantedAtUnixMs', what),
-    owner: text(fields, 'owner', what),
-    principal: name(fields, 'principal', what),
-    version: integer(fields, 'version', what),
-    checkpointLeftMs: has(fields, 'checkpointLeftMs') ? integer(fields, 'checkpointLeftMs', what) : undefined,
-  };
+  checkFormat(fields, what, MIN_HOLD_VERSION);
+  return withMinHold(
+    {
+      domain: of,
+      token: token(fields, 'token', what),
+      requestId: requestId(fields, 'requestId', what),
+      holder: name(fields, 'holder', what),
+      metadata: readMetadata(fields, what),
+      ttlMs: positive(fields, 'ttlMs', what),
+      coolDownMs: integer(fields, 'coolDownMs', what),
+      grantedAtUnixMs: integer(fields, 'grantedAtUnixMs', what),
+      owner: text(fields, 'owner', what),
+      principal: name(fields, 'principal', what),
+      version: integer(fields, 'version', what),
+      checkpointLeftMs: has(fields, 'checkpointLeftMs') ? integer(fields, 'checkpointLeftMs', what) : undefined,
+    },
+    has(fields, 'minHoldMs') ? positive(fields, 'minHoldMs', what) : undefined,
+  );
+}
+
+function formatOf({ minHoldMs }: Lease | Waiter): number {
+  return minHoldMs === undefined ? FORMAT : MIN_HOLD_VERSION;
 }
 
 function waiterFields(waiter: Waiter): Fields {
-  return {
-    format: FORMAT,
-    domain: waiter.domain,
-    requestId: waiter.requestId,
-    holder: wellFormed(waiter.holder, 'holder'),
-    metadata: metadataFields(waiter.metadata),
-    ttlMs: uint32(waiter.ttlMs, 'ttlMs'),
-    queuedAtUnixMs: uint64(waiter.queuedAtUnixMs, 'queuedAtUnixMs'),
-    owner: wellFormed(waiter.owner, 'owner'),
-    waitMs: uint32(waiter.waitMs, 'waitMs'),
-    coolDownMs: uint32(waiter.coolDownMs, 'coolDownMs'),
-    slots: uint32(waiter.slots, 'slots'),
-    principal: wellFormed(waiter.principal, 'principal'),
-  };
+  return withMinHold(
+    {
+      format: formatOf(waiter),
+      domain: waiter.domain,
+      requestId: waiter.requestId,
+      holder: wellFormed(waiter.holder, 'holder'),
+      metadata: metadataFields(waiter.metadata),
+      ttlMs: uint32(waiter.ttlMs, 'ttlMs'),
+      queuedAtUnixMs: uint64(waiter.queuedAtUnixMs, 'queuedAtUnixMs'),
+      owner: wellFormed(waiter.owner, 'owner'),
+      waitMs: uint32(waiter.waitMs, 'waitMs'),
+      coolDownMs: uint32(waiter.coolDownMs, 'coolDownMs'),
+      slots: uint32(waiter.slots, 'slots'),
+      principal: wellFormed(waiter.principal, 'principal'),
+    },
+    waiter.minHoldMs,
+  );
 }
 
 function readWaiter(fields: Fields, queuedAt: Revision, what: string): Waiter {
-  checkFormat(fields, what);
-  return {
-    domain: domain(fields, 'domain', what),
-    queuedAt,
-    requestId: requestId(fields, 'requestId', what),
-    holder: name(fields, 'holder', what),
-    metadata: readMetadata(fields, what),
-    ttlMs: positive(fields, 'ttlMs', what),
-    coolDownMs: integer(fields, 'coolDownMs', what),
-    slots: slotCount(fields, 'slots', what),
-    waitMs: positive(fields, 'waitMs', what),
-    queuedAtUnixMs: integer(fields, 'queuedAtUnixMs', what),
-    owner: text(fields, 'owner', what),
-    principal: name(fields, 'principal', what),
-  };
+  checkFormat(fields, what, MIN_HOLD_VERSION);
+  return withMinHold(
+    {
+      domain: domain(fields, 'domain', what),
+      queuedAt,
+      requestId: requestId(fields, 'requestId', what),
+      holder: name(fields, 'holder', what),
+      metadata: readMetadata(fields, what),
+      ttlMs: positive(fields, 'ttlMs', what),
+      coolDownMs: integer(fields, 'coolDownMs', what),
+      slots: slotCount(fields, 'slots', what),
+      waitMs: positive(fields, 'waitMs', what),
+      queuedAtUnixMs: integer(fields, 'queuedAtUnixMs', what),
+      owner: text(fields, 'owner', what),
+      principal: name(fields, 'principal', what),
+    },
+    has(fields, 'minHoldMs') ? positive(fields, 'minHoldMs', what) : undefined,
+  );
 }
 
 function readCoolDown(fields: Fields, of: Domain, what: string): CoolDown {
@@ -317,7 +332,7 @@ function readAsked(fields: Fields, what: string): AcquireTerms {
 /** Encodes a DomainRecord. This record and FinishedRecord change most often, so their encoders are hand-written. */
 function leaseBytes(lease: Lease): Uint8Array {
   writer.clear();
-  writer.integer(1, FORMAT);
+  writer.integer(1, formatOf(lease));
   writer.integer(2, uint64(lease.token, 'token'));
   writer.text(3, lease.requestId);
   writeWellFormed(writer, 4, lease.holder, 'holder');
@@ -329,6 +344,7 @@ function leaseBytes(lease: Lease): Uint8Array {
   if (lease.checkpointLeftMs !== undefined) writer.integer(10, uint64(lease.checkpointLeftMs, 'checkpointLeftMs'));
   writer.integer(11, uint32(lease.coolDownMs, 'coolDownMs'));
   writeWellFormed(writer, 12, lease.principal, 'principal');
+  if (lease.minHoldMs !== undefined) writer.integer(13, uint32(lease.minHoldMs, 'minHoldMs'));
   return writer.take();
 }
 

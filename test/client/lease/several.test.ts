@@ -109,3 +109,9 @@ it('an endless wait joins the queue again when the longest wait of the cluster h
   expect(net.of('acquire').map(({ call }) => call.waitMs)).toEqual([MAX_WAIT_MS, MAX_WAIT_MS]);
   expect(net.last('acquire').call.requestId).not.toBe(first.call.requestId);
 });
+
+it('a grant that lacks the requested minimum hold is withdrawn', async () => {
+  const { client, net } = clientWorld();
+  await expect(client.acquire('a', { minHoldMs: 5_000 })).rejects.toThrow('ignored the minimum hold');
+  expect(net.last('withdraw').call.requestId).toBe(net.last('acquire').call.requestId);
+});

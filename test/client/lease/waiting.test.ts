@@ -322,7 +322,7 @@ test.each<[NotGrantedReason, RegExp]>([
   ['queue_full', /^d was not granted: its queue is full\. Try again later\.$/],
   [
     'cool_down',
-    /^d was not granted: it is in cool-down because its last lease expired\. .*set waitMs to wait for it\.$/,
+    /^d was not granted: it is in cool-down because its last lease expired or had a minimum hold\. .*set waitMs to wait for it\.$/,
   ],
   ['slots_differ', /^d was not granted: the name is in use with a different number of slots.* Use another name\.$/],
   ['recovering', /^d was not granted: the cluster grants no leases until the freeze after its bootstrap ends\./],

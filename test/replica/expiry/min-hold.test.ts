@@ -1,0 +1,86 @@
+/** A domain stays closed until the minimum hold of its last lease has passed. All times are virtual. */
+import { expect, it } from 'vitest';
+import type { LeaseRef } from '../../../src/base/api.js';
+import type { MemoryCluster } from '../../support/memory-cluster.js';
+import { acquireOf, granted } from '../helpers.js';
+import { scene } from '../waiters/kit.js';
+
+const HOLD_MS = 20_000;
+const WITH_HOLD = { ttlMs: 10_000, minHoldMs: HOLD_MS };
+
+async function release(cluster: MemoryCluster, { domain, token }: LeaseRef) {
+  await cluster.answered(cluster.call(await cluster.untilLeader(), { type: 'release', lease: { domain, token } }));
+}
+
+/** Tries to acquire `d` until it is granted, and returns the time of that. */
+async function nextGrantAt(cluster: MemoryCluster) {
+  for (;;) {
+    const result = await cluster.answered(cluster.call(await cluster.untilLeader(), acquireOf('d')));
+    if (result.type === 'answer' && result.answer.type === 'acquire' && result.answer.outcome.type === 'granted')
+      return cluster.now;
+    await cluster.run(200);
+  }
+}
+
+it.each<[string, number, (cluster: MemoryCluster, lease: LeaseRef) => Promise<unknown>]>([
+  ['a release', 1_000, release],
+  ['an expiry', 1_000, () => Promise.resolve()],
+  [
+    'a leader crash and a release',
+    1_000,
+    async (cluster, lease) => {
+      cluster.kill(await cluster.untilLeader());
+      await release(cluster, lease);
+    },
+  ],
+  [
+    'a restart of all members and a release',
+    8_000,
+    async (cluster, lease) => {
+      for (const name of cluster.nodes.keys()) cluster.kill(name);
+      for (const name of cluster.nodes.keys()) cluster.start(name);
+      await release(cluster, lease);
+    },
+  ],
+])('the hold counts from the grant, after %s', async (_, slackMs, end) => {
+  const { cluster, leader } = await scene();
+  const from = cluster.now;
+  const lease = await granted(cluster, leader, acquireOf('d', WITH_HOLD));
+  await cluster.run(6_000);
+  await end(cluster, lease);
+  const closedMs = (await nextGrantAt(cluster)) - from;
+  expect(closedMs).toBeGreaterThanOrEqual(HOLD_MS);
+  expect(closedMs).toBeLessThan(HOLD_MS + slackMs);
+});
+
+it('a lease that outlasts its hold frees the domain with its release', async () => {
+  const { cluster, leader } = await scene();
+  const lease = await granted(cluster, leader, acquireOf('d', { ttlMs: 10_000, minHoldMs: 2_000 }));
+  await cluster.run(2_100);
+  await release(cluster, lease);
+  expect((await granted(cluster, leader, acquireOf('d'))).token).toBeGreaterThan(lease.token);
+});
+
+it('a withdrawn grant starts no hold, because its job has not run', async () => {
+  const { cluster, leader } = await scene();
+  const call = acquireOf('d', WITH_HOLD);
+  const lease = await granted(cluster, leader, call);
+  await cluster.answered(cluster.call(leader, { type: 'withdraw', domain: call.domain, requestId: call.requestId }));
+  expect((await granted(cluster, leader, acquireOf('d'))).token).toBeGreaterThan(lease.token);
+});
+
+it('a waiter keeps its hold through the handoff', async () => {
+  const { cluster, leader } = await scene();
+  const first = await granted(cluster, leader, acquireOf('d'));
+  const waiting = cluster.call(leader, acquireOf('d', { ...WITH_HOLD, waitMs: 5_000 }));
+  await cluster.run(100);
+  await release(cluster, first);
+  expect(await cluster.answered(waiting)).toMatchObject({ answer: { outcome: { lease: { minHoldMs: HOLD_MS } } } });
+});
+
+it('is rejected while a member holds the cluster version back', async () => {
+  const { cluster, leader } = await scene({ options: { maxClusterVersion: 2 } });
+  expect(await cluster.answered(cluster.call(leader, acquireOf('d', WITH_HOLD)))).toMatchObject({
+    failure: { reason: 'INVALID_REQUEST', message: expect.stringContaining('cluster version 3') as string },
+  });
+});
