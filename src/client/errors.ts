@@ -1,6 +1,7 @@
 /** The client's errors: one hierarchy of classes under {@link FencepostError}, one stable code each. */
 import type { NotGrantedReason } from '../base/api.js';
 import { assert } from '../base/assert.js';
+import { brandError } from '../base/error-brand.js';
 import { ERRORS, type Failure, type Outcome, type Reason } from '../base/errors.js';
 import { stringifyBigints } from '../base/json.js';
 import { CLIENT_ERRORS, type ErrorCode } from './error-codes.js';
@@ -17,10 +18,14 @@ export interface ErrorDetails {
 }
 
 /**
- * The base class of the errors that the client throws. Distinguish them with `instanceof` or by `code`. Only `code`
- * works if a process has loaded two copies of the package.
+ * The base class of the errors that the client throws. Distinguish them with `instanceof` or by `code`. Both also
+ * work if a process has loaded the package twice, as ES modules and as CommonJS.
  */
 export abstract class FencepostError extends Error {
+  static {
+    brandError(this, 'FencepostError');
+  }
+
   /** The kind of error. Codes are never renamed or reused. */
   readonly code: ErrorCode;
   /** `not-done` if the call had no effect, and `unknown` if it may have taken effect. */
@@ -52,6 +57,10 @@ export abstract class FencepostError extends Error {
  * clients in every language. The message of an error that a node reported ends with the next step.
  */
 export class ClusterError extends FencepostError {
+  static {
+    brandError(this, 'ClusterError');
+  }
+
   /** A key of {@link ERRORS}. */
   declare readonly code: Reason;
 
@@ -65,6 +74,10 @@ export class ClusterError extends FencepostError {
  * their responses. Stop those nodes, or remove them from `endpoints`.
  */
 export class OldClusterError extends FencepostError {
+  static {
+    brandError(this, 'OldClusterError');
+  }
+
   /** The code of this class. */
   declare readonly code: 'OLD_CLUSTER';
 
@@ -75,6 +88,10 @@ export class OldClusterError extends FencepostError {
 
 /** The caller's `signal` aborted the call, and `cause` is the signal's reason. Any grant is withdrawn. */
 export class AbortedError extends FencepostError {
+  static {
+    brandError(this, 'AbortedError');
+  }
+
   /** The code of this class. */
   declare readonly code: 'ABORTED';
 
@@ -85,6 +102,10 @@ export class AbortedError extends FencepostError {
 
 /** The client was closed before or during the call. */
 export class ClosedError extends FencepostError {
+  static {
+    brandError(this, 'ClosedError');
+  }
+
   /** The code of this class. */
   declare readonly code: 'CLOSED';
 
@@ -95,6 +116,10 @@ export class ClosedError extends FencepostError {
 
 /** No node responded in time. `outcome` is `not-done` if the call was never sent. */
 export class UnreachableError extends FencepostError {
+  static {
+    brandError(this, 'UnreachableError');
+  }
+
   /** The code of this class. */
   declare readonly code: 'UNREACHABLE';
 
@@ -105,6 +130,10 @@ export class UnreachableError extends FencepostError {
 
 /** The endpoint is not a Fencepost node, or runs a version that this client does not understand. */
 export class UnexpectedAnswerError extends FencepostError {
+  static {
+    brandError(this, 'UnexpectedAnswerError');
+  }
+
   /** The code of this class. */
   declare readonly code: 'UNEXPECTED_ANSWER';
 
@@ -115,6 +144,10 @@ export class UnexpectedAnswerError extends FencepostError {
 
 /** An option or argument is invalid. The message lists every problem. No request was sent. */
 export class InvalidOptionsError extends FencepostError {
+  static {
+    brandError(this, 'InvalidOptionsError');
+  }
+
   /** The code of this class. */
   declare readonly code: 'INVALID_OPTIONS';
 
@@ -163,6 +196,10 @@ export function errorFromFailure(failure: Failure, endpoint: string): ClusterErr
 
 /** The lease was not granted within `waitMs`, or waiting cannot help. */
 export class NotGrantedError extends FencepostError {
+  static {
+    brandError(this, 'NotGrantedError');
+  }
+
   /** The code of this class. */
   declare readonly code: 'NOT_GRANTED';
   /** The requested domain. */
@@ -226,6 +263,10 @@ function why(reason: NotGrantedReason, current: LeaseInfo | undefined): string {
 
 /** The lease is lost, and its work must stop. This error is the `reason` of an aborted {@link Lease.signal}. */
 export class LeaseLostError extends FencepostError {
+  static {
+    brandError(this, 'LeaseLostError');
+  }
+
   /** The code of this class. */
   declare readonly code: 'LEASE_LOST';
   /** The domain of the lost lease. */
@@ -256,6 +297,10 @@ export class LeaseLostError extends FencepostError {
 
 /** An observer missed changes that no node retains any longer. List the current state and observe from there. */
 export class CompactedError extends FencepostError {
+  static {
+    brandError(this, 'CompactedError');
+  }
+
   /** The code of this class. */
   declare readonly code: 'COMPACTED';
   /** The oldest revision from which changes can be observed. */
