@@ -1,0 +1,81 @@
+/**
+ * The standard gRPC health service, `grpc.health.v1.Health`. The stock implementation is not used because it reads a
+ * `.proto` file when it is imported, which fails in a bundle.
+ */
+import {
+  type MethodDefinition,
+  type sendUnaryData,
+  type Server,
+  type ServerWritableStream,
+  status,
+} from '@grpc/grpc-js';
+import protobuf from 'protobufjs';
+
+const { root } = protobuf.parse(`
+  syntax = "proto3";
+  message CheckRequest { string service = 1; }
+  message CheckResponse { int32 status = 1; }
+  message ListRequest {}
+  message ListResponse { map<string, CheckResponse> statuses = 1; }
+`);
+
+/** The values of `HealthCheckResponse.ServingStatus`. */
+const SERVING = 1;
+const NOT_SERVING = 2;
+const SERVICE_UNKNOWN = 3;
+
+interface CheckRequest {
+  readonly service: string;
+}
+
+interface CheckResponse {
+  readonly status: number;
+}
+
+type Watch = ServerWritableStream<CheckRequest, CheckResponse>;
+
+function method(name: string, messages: 'Check' | 'List', responseStream: boolean): MethodDefinition<object, object> {
+  const request = root.lookupType(`${messages}Request`);
+  const response = root.lookupType(`${messages}Response`);
+  return {
+    path: `/grpc.health.v1.Health/${name}`,
+    requestStream: false,
+    responseStream,
+    requestSerialize: (message) => Buffer.from(request.encode(message).finish()),
+    requestDeserialize: (bytes) => request.decode(bytes),
+    responseSerialize: (message) => Buffer.from(response.encode(message).finish()),
+    responseDeserialize: (bytes) => response.decode(bytes),
+  };
+}
+
+const SERVICE = {
+  Check: method('Check', 'Check', false),
+  Watch: method('Watch', 'Check', true),
+  List: method('List', 'List', false),
+};
+
+/** Registers the health service. Returns a function that sets the status of a service and sends it to its watchers. */
+export function addHealth(server: Server): (service: string, serving: boolean) => void {
+  const statuses = new Map<string, CheckResponse>();
+  const watches = new Set<Watch>();
+  server.addService(SERVICE, {
+    Check: ({ request: { service } }: { request: CheckRequest }, respond: sendUnaryData<CheckResponse>) => {
+      const known = statuses.get(service);
+      if (known !== undefined) respond(null, known);
+      else respond({ code: status.NOT_FOUND, details: `Health status unknown for service ${service}` });
+    },
+    Watch: (watch: Watch) => {
+      watches.add(watch);
+      watch.on('cancelled', () => watches.delete(watch));
+      watch.write(statuses.get(watch.request.service) ?? { status: SERVICE_UNKNOWN });
+    },
+    List: (_: unknown, respond: sendUnaryData<object>) => {
+      respond(null, { statuses: Object.fromEntries(statuses) });
+    },
+  });
+  return (service, serving) => {
+    const response = { status: serving ? SERVING : NOT_SERVING };
+    statuses.set(service, response);
+    for (const watch of watches) if (watch.request.service === service) watch.write(response);
+  };
+}
