@@ -19,6 +19,9 @@ const COMMAND = 'dist/cli/main.js';
 /** The build info files of the two projects in `src`. The compiler writes each one after the project's output. */
 const BUILD_RECORDS = ['dist/.tsbuild/pure.tsbuildinfo', 'dist/.tsbuild/node.tsbuildinfo'];
 
+/** `scripts/commonjs.js` writes this file last, so it marks a complete CommonJS build. */
+export const COMMONJS_RECORD = 'dist/cjs/package.json';
+
 /** The package of servers and drivers that only tests need, with a lock file of its own. */
 const SERVERS = 'test/servers';
 
@@ -100,8 +103,9 @@ export function installServers() {
 }
 
 /**
- * Compiles `src` into `dist` incrementally. The type check is optional because it is slow and does not change the
- * output. The compiler records a skipped check as pending, so a later `tsc -b` still checks every file.
+ * Compiles `src` into `dist` incrementally, and updates the CommonJS build. The type check is optional because it is
+ * slow and does not change the output. The compiler records a skipped check as pending, so a later `tsc -b` still
+ * checks every file.
  * @param {{ readonly typeCheck?: boolean }} [options]
  */
 export function build({ typeCheck = false } = {}) {
@@ -109,6 +113,9 @@ export function build({ typeCheck = false } = {}) {
   step('tsc -b src', process.execPath, [join(root, COMPILER), '-b', 'src', ...(typeCheck ? [] : ['--noCheck'])]);
   // npx runs this file as a program, and the compiler does not make it executable.
   chmodSync(join(root, COMMAND), 0o755);
+  const inputs = [...BUILD_RECORDS, 'package.json', 'scripts/commonjs.js'];
+  if (writtenAt(COMMONJS_RECORD) < Math.max(...inputs.map(writtenAt)))
+    step('The CommonJS build', process.execPath, ['scripts/commonjs.js']);
 }
 
 /**

@@ -4,8 +4,8 @@ import { join, relative } from 'node:path';
 
 /** `src/guard` contains the SQL files of `fencepost fence`. */
 const OWN = ['LICENSE', 'package.json', 'dist', 'proto', 'src/guard'];
-/** Files that only compilers, debuggers and checks read. */
-const UNUSED = /\.([cm]?ts|map|cc|h)$|^dist.\.tsbuild$|^proto.baseline$/;
+/** Files that only compilers, debuggers and checks read, and the CommonJS build. */
+const UNUSED = /\.([cm]?ts|map|cc|h)$|^dist.(\.tsbuild|cjs)$|^proto.baseline$/;
 
 /**
  * Copies the program and the production dependencies in the lock file.

@@ -67,8 +67,8 @@ describe('the package', () => {
     { tool: 'publint', args: ['run', TARBALL, '--strict'], says: 'All good' },
     {
       tool: 'attw',
-      // SQL and protos have no types, and there is no CommonJS build: Node can `require` these modules.
-      args: [TARBALL, '--no-definitely-typed', '--profile', 'esm-only', '--entrypoints', ...MODULES],
+      // SQL and protos have no types.
+      args: [TARBALL, '--no-definitely-typed', '--entrypoints', ...MODULES],
       says: 'fencepost/testing',
     },
   ])('passes $tool', async ({ tool, args, says }, context) => {
