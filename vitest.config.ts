@@ -20,7 +20,7 @@ const servers = [
   'test/deploy/{chart,kubernetes,prometheus,rolling-update,systemd}.test.ts',
   'test/compat/fences.test.ts',
   'test/compat/api/*sql*.test.ts',
-  'test/package/{guard-docs,install,tarball}.test.ts',
+  'test/package/{consumers,guard-docs,install,tarball}.test.ts',
   'test/server/{principal,tls}.test.ts',
   'test/storage/process.test.ts',
 ];

@@ -10,6 +10,7 @@ import { encodeUtf8 } from '../base/utf8.js';
 import { admitAll, checkLease, type Fence, fenceOf, leasesOf, namedIssuer } from './core/fence.js';
 import { Mutex } from './core/mutex.js';
 import { observerOf, type ObserverOptions } from './core/observer.js';
+import { sharedWeakMap } from './core/shared-state.js';
 import { openTenure } from './core/tenure.js';
 import { withTimeout, type WorkTimeOptions, workTimeoutOf } from './core/timeout.js';
 import type { Applied, FencedLease, Rejected, Stale } from './core/types.js';
@@ -109,7 +110,7 @@ const PREFIX_BYTES = encodeUtf8(PREFIX);
 const TEXT: TextEncodings = { keyEncoding: 'utf8', valueEncoding: 'utf8' };
 
 /** One mutex per database, shared by all guards of that database in this process. */
-const mutexes = new WeakMap<object, Mutex>();
+const mutexes = sharedWeakMap<Mutex>('leveldb');
 
 /**
  * Creates a guard for an open database. The guard stores fences in that database under keys that start with

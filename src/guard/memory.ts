@@ -14,6 +14,7 @@ import { serializable } from '../base/json.js';
 import { admitAll, checkLease, type Fence, fenceOf, leasesOf, namedIssuer } from './core/fence.js';
 import { Mutex } from './core/mutex.js';
 import { observerOf, type ObserverOptions } from './core/observer.js';
+import { sharedWeakMap } from './core/shared-state.js';
 import { openTenure } from './core/tenure.js';
 import { withTimeout, type WorkTimeOptions, workTimeoutOf } from './core/timeout.js';
 import type { Applied, FencedLease, Rejected, Stale } from './core/types.js';
@@ -88,7 +89,7 @@ interface DomainState {
 }
 
 /** The domains of each resource, shared by all guards of that resource. */
-const domainsByResource = new WeakMap<object, Map<string, DomainState>>();
+const domainsByResource = sharedWeakMap<Map<string, DomainState>>('memory');
 
 /**
  * Creates a guard for `resource`. The guard exposes the resource only inside {@link Act}; do not access it through any

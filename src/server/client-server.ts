@@ -1,7 +1,6 @@
 /** The gRPC server for clients: leases, cluster, health, reflection. */
 import type { Socket } from 'node:net';
 import { Server } from '@grpc/grpc-js';
-import { HealthImplementation } from 'grpc-health-check';
 import type { ConnectionPool } from '../base/connection-pool.js';
 import { SAVE_SNAPSHOT_METHOD } from '../wire/public/backup.js';
 import { CLUSTER_SERVICE, LEASE_SERVICE } from '../wire/public/methods.js';
@@ -12,6 +11,7 @@ import { MAX_REQUEST_BYTES } from './call-account.js';
 import { CallAccounts } from './call-accounts.js';
 import { addMeteredService } from './call-meter.js';
 import { createHandler, type HandlerContext } from './handler.js';
+import { addHealth } from './health.js';
 import { Intake } from './intake.js';
 import { Listener } from './listener.js';
 import { pacedMethod } from './paced-method.js';
@@ -107,12 +107,12 @@ export function createClientServer(
     ChangeMembers: handler,
     GetStateHash: handler,
   });
-  const health = new HealthImplementation({ [ALWAYS]: 'SERVING' });
+  const setHealth = addHealth(server);
+  setHealth(ALWAYS, true);
   const setServing = (serving: boolean): void => {
-    for (const name of NEEDS_LEADER) health.setStatus(name, serving ? 'SERVING' : 'NOT_SERVING');
+    for (const name of NEEDS_LEADER) setHealth(name, serving);
   };
   setServing(false);
-  health.addToServer(server);
   addReflection(server, accounts);
   return {
     backlog,

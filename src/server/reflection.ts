@@ -3,17 +3,12 @@
  * descriptor set that `buf build` generates from `proto/fencepost/v1`. The stock implementation is not used because
  * protobufjs writes descriptors with relative type names, which strict clients reject (grpc-node #3018).
  */
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import type { Server, ServerDuplexStream } from '@grpc/grpc-js';
 import protobuf from 'protobufjs';
 import descriptor from 'protobufjs/ext/descriptor/index.js';
 import { elementsProblem } from '../wire/public/elements.js';
-import { PROTO_DIRECTORY } from '../wire/public/proto-path.js';
 import type { CallAccounts } from './call-accounts.js';
-
-/** The descriptor set, made by `npm run fix:descriptor`; a test compares it with the sources. */
-export const DESCRIPTOR_SET = join(PROTO_DIRECTORY, 'fencepost-v1.binpb');
+import { DESCRIPTOR_SET_BASE64 } from './descriptor-set.js';
 
 const NOT_FOUND = 5;
 const UNIMPLEMENTED = 12;
@@ -67,7 +62,7 @@ interface Index {
 
 /** Registers both versions of the reflection service. */
 export function addReflection(server: Server, accounts: Pick<CallAccounts, 'of'>): void {
-  const index = readIndex(readFileSync(DESCRIPTOR_SET));
+  const index = readIndex(Buffer.from(DESCRIPTOR_SET_BASE64, 'base64'));
   for (const version of ['v1', 'v1alpha']) {
     server.addService(
       {

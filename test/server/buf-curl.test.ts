@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import protobuf from 'protobufjs';
 import { afterEach, describe, expect, it } from 'vitest';
 import { ERRORS, failure } from '../../src/base/errors.js';
-import { DESCRIPTOR_SET } from '../../src/server/reflection.js';
+import { DESCRIPTOR_SET_BASE64 } from '../../src/server/descriptor-set.js';
 import { ANSWERING, endAll, HEADER, LEASE, serve, TOKEN } from './kit.js';
 import { buf, curl, curlCall } from './stock-client.js';
 
@@ -96,7 +96,7 @@ describe('the descriptor set', () => {
       const made = join(home, 'made.binpb');
       const { code, stderr } = await buf('build', '--path', 'proto/fencepost/v1', '--exclude-source-info', '-o', made);
       expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
-      expect((await readFile(made)).equals(await readFile(DESCRIPTOR_SET))).toBe(true);
+      expect((await readFile(made)).equals(Buffer.from(DESCRIPTOR_SET_BASE64, 'base64'))).toBe(true);
     } finally {
       await rm(home, { recursive: true, force: true });
     }

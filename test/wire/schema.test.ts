@@ -6,7 +6,7 @@ import { enumNumbers } from '../../src/wire/codec/schema.js';
 import { ENTRY_KINDS } from '../../src/wire/peer/entry.js';
 import { FAILURE_OUTCOMES, FORWARDED_METHODS } from '../../src/wire/peer/forward.js';
 import { METHOD_OF } from '../../src/wire/public/methods.js';
-import { PROTO_DIRECTORY } from '../../src/wire/public/proto-path.js';
+import { PROTO_DIRECTORY } from '../support/proto-path.js';
 import { END_REASONS, NOT_GRANTED_REASONS, ROLES } from '../../src/wire/public/response-encode.js';
 import type * as wire from '../../src/wire/public/types.js';
 import { WATCH_METHOD } from '../../src/wire/public/watch.js';

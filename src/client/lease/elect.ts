@@ -1,4 +1,5 @@
 /** Leader election among clients: campaign, lead while the lease is held, and campaign again after a loss. */
+import { isError } from '../../base/is-error.js';
 import { MAX_WAIT_MS } from '../../base/limits.js';
 import { follow } from '../abort.js';
 import { FencepostError } from '../errors.js';
@@ -102,5 +103,5 @@ async function leadOnce<T>(lease: Lease, quit: AbortSignal, lead: Lead<T>): Prom
 /** Whether `error` comes from an operation that a signal aborted with `reason`. */
 function isCausedByAbort(error: unknown, reason: unknown): boolean {
   if (error === reason) return true;
-  return error instanceof Error && (error.name === 'AbortError' || error.cause === reason);
+  return isError(error) && (error.name === 'AbortError' || error.cause === reason);
 }

@@ -1,4 +1,5 @@
 /** The errors of the SQL guards, and the lookup of error codes inside the errors of other libraries. */
+import { brandError } from '../../base/error-brand.js';
 import { serializable } from '../../base/json.js';
 import type { Rejected, Stale } from './types.js';
 
@@ -6,6 +7,10 @@ const STATES = { stale: 'FT001', issuer: 'FT003', incarnation: 'FT004', jump: 'F
 
 /** The fence did not accept a lease. `advance` throws this error, so that the caller's transaction rolls back. */
 export class FenceError extends Error {
+  static {
+    brandError(this, 'FenceError');
+  }
+
   /** The SQLSTATE: `FT001` for a stale token, and `FT003`, `FT004` or `FT005` for a rejected lease. */
   readonly code: string;
   /** The outcome that `run` would have returned. */
@@ -26,6 +31,10 @@ export class FenceError extends Error {
 
 /** The database is not set up for the guard. Nothing was changed. The message names the command that sets it up. */
 export class SetupError extends Error {
+  static {
+    brandError(this, 'SetupError');
+  }
+
   /** `NOT_MIGRATED`: the fencing schema is missing or incomplete. `NOT_GRANTED`: the role may not use it. */
   readonly code: 'NOT_MIGRATED' | 'NOT_GRANTED';
 

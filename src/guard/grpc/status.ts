@@ -1,6 +1,7 @@
 /** Converts rejections to and from a gRPC status with `google.rpc.ErrorInfo`. */
 import { Metadata, status } from '@grpc/grpc-js';
 import protobuf from 'protobufjs';
+import { brandError } from '../../base/error-brand.js';
 import { serializable } from '../../base/json.js';
 import type { LeaseMalformed, LeaseRequired } from '../core/request-leases.js';
 import type { FencedLease, Missing, Rejected, Retry, Stale } from '../core/types.js';
@@ -11,6 +12,10 @@ export type GrpcRefusal = Stale | Rejected | Missing | Retry | LeaseRequired | L
 
 /** The error with which a grpc-js handler ends a call that was rejected or that the guard did not apply. */
 export class GrpcRefusalError extends Error {
+  static {
+    brandError(this, 'GrpcRefusalError');
+  }
+
   /** Always `GrpcRefusalError`. */
   override readonly name = 'GrpcRefusalError';
   /** The gRPC status code: INVALID_ARGUMENT, FAILED_PRECONDITION, NOT_FOUND or ABORTED. */

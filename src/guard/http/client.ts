@@ -1,4 +1,5 @@
 /** The client side: sends leases with requests and converts responses to outcomes. */
+import { brandError } from '../../base/error-brand.js';
 import type { FencedLease, Outcome } from '../core/types.js';
 import { fencingHeaders, parseStringList } from './headers.js';
 import { isProblem, type ReceivedRejection, parseRejection } from './problem.js';
@@ -19,6 +20,10 @@ export const EARLIER_FIELD = 'Fencing-Earlier-Incarnation';
  * otherwise, the service may have applied the request.
  */
 export class FencedRequestError extends Error {
+  static {
+    brandError(this, 'FencedRequestError');
+  }
+
   /** Always `FencedRequestError`. */
   override readonly name = 'FencedRequestError';
   /** The response as received, with its body unread. */

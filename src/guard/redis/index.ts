@@ -14,6 +14,7 @@
  *
  * @packageDocumentation
  */
+import { brandError } from '../../base/error-brand.js';
 import { serializable } from '../../base/json.js';
 import { admit, checkLease, copyLease, type Fence, fenceOf, leasesOf, namedIssuer } from '../core/fence.js';
 import { observerOf, type ObserverOptions } from '../core/observer.js';
@@ -62,6 +63,10 @@ export type RedisClusterOutcome<T> = RedisOutcome<T> | Retry;
  * The later commands were not run.
  */
 export class RedisCommandError extends Error {
+  static {
+    brandError(this, 'RedisCommandError');
+  }
+
   /** The zero-based index of the failed command. */
   readonly at: number;
   /** The replies to the commands before the failed one. */

@@ -1,5 +1,6 @@
 /** The S3 guard's view of the AWS client: its methods and its errors. */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { isError } from '../../base/is-error.js';
 import { checkAwsClient } from '../core/aws-client.js';
 
 /**
@@ -57,7 +58,7 @@ const RESEND_PAUSE_MS = 20;
 
 /** Whether the connection was closed before a response arrived. */
 export function isConnectionReset(error: unknown): boolean {
-  return error instanceof Error && 'code' in error && (error.code === 'ECONNRESET' || error.code === 'EPIPE');
+  return isError(error) && 'code' in error && (error.code === 'ECONNRESET' || error.code === 'EPIPE');
 }
 
 /**

@@ -2,16 +2,16 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClassicLevel } from 'classic-level';
-import { Level } from 'level';
 import { isLevelError, wrapLevelError, withDirectoryErrors, type Database, type Databases } from '../database.js';
 import type { Files } from '../files.js';
 import { DirectoryRefused, REPLACE_MEMBER } from '../refused.js';
+import loadLevel from './load-level.cjs';
 import { checkDatabaseFiles } from './verify.js';
 
 type NodeLevel = ClassicLevel<Uint8Array, Uint8Array>;
 
 /** In Node, `Level` is `ClassicLevel`. Its own types describe only the features that browsers share. */
-const NodeLevel = Level as typeof ClassicLevel;
+const nodeLevel = loadLevel as () => typeof ClassicLevel;
 
 const OPTIONS = { keyEncoding: 'view', valueEncoding: 'view', compression: false } as const;
 /** A process that was just killed may hold the lock for a moment longer. */
@@ -23,7 +23,7 @@ const DAMAGE = /dropping \d+ bytes|ignoring error|Corruption: /i;
 /** Databases on disk. */
 export const levelDatabases: Databases = {
   async create(location) {
-    const database: NodeLevel = new NodeLevel(location, { ...OPTIONS, errorIfExists: true });
+    const database: NodeLevel = new (nodeLevel())(location, { ...OPTIONS, errorIfExists: true });
     await database.open();
     return asDatabase(database);
   },
@@ -43,7 +43,7 @@ export const levelDatabases: Databases = {
 
 async function openLevel(location: string): Promise<Database> {
   for (let tries = 1; ; tries++) {
-    const database: NodeLevel = new NodeLevel(location, { ...OPTIONS, createIfMissing: false });
+    const database: NodeLevel = new (nodeLevel())(location, { ...OPTIONS, createIfMissing: false });
     try {
       await database.open();
       return asDatabase(database);

@@ -2,11 +2,11 @@
  * The message types of `proto/fencepost/internal/v1`, loaded once at process start. The `.proto` files are the schema.
  * `../peer` and `../record` map the messages to the types of the `raft`, `lease` and `replica` modules.
  */
-import { isAbsolute, join } from 'node:path';
 import protobuf from 'protobufjs';
 import { plain } from '../../base/plain-bytes.js';
-import { PROTO_DIRECTORY } from '../public/proto-path.js';
+import { DESCRIPTOR } from '../public/descriptor.js';
 import { CorruptBytes } from './corrupt.js';
+import { INTERNAL_TYPES } from './internal-types.js';
 import { FieldReader } from './reader.js';
 
 /** The format version that this build writes. Readers reject a higher one, which comes from a newer build. */
@@ -15,9 +15,8 @@ export const FORMAT = 1;
 /** A decoded message whose fields are not yet validated. Read it only through `fields.ts`. */
 export type Fields = Readonly<Record<string, unknown>>;
 
-const root = new protobuf.Root();
-root.resolvePath = (_origin, target) => (isAbsolute(target) ? target : join(PROTO_DIRECTORY, target));
-root.loadSync(['record', 'peer', 'monitor'].map((name) => `fencepost/internal/v1/${name}.proto`));
+const root = protobuf.Root.fromJSON(DESCRIPTOR);
+root.define('fencepost.internal.v1', INTERNAL_TYPES);
 root.resolveAll();
 
 /** Looks up an internal message type by its short name. Throws for an unknown name. */

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import protobuf from 'protobufjs';
 import { expect, it } from 'vitest';
-import { PROTO_DIRECTORY } from '../../../src/wire/public/proto-path.js';
+import { PROTO_DIRECTORY } from '../../support/proto-path.js';
 
 it('descriptor.ts matches the proto files; `npx vitest run -u descriptor` rewrites it', async () => {
   const files = ['lease.proto', 'cluster.proto', 'backup.proto'].map((name) =>
