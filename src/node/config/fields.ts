@@ -22,9 +22,7 @@ import {
 import { type Revision, ZERO_REVISION } from '../../base/revision.js';
 import { LIMIT_RANGES, PREFIX_COUNT_RULE, PREFIX_RULE } from '../../base/shared-limits.js';
 import { NO_HTTP, type NodeConfig } from './types.js';
-
-/** Selects how a string from the environment or a flag is parsed. */
-export type Kind = 'text' | 'integer' | 'boolean' | 'members' | 'quotas';
+import type { Kind } from './values.js';
 
 /** One setting. */
 export interface Field<T> {
@@ -34,6 +32,8 @@ export interface Field<T> {
   readonly fallback: T | undefined;
   /** One line for `--help`. */
   readonly about: string;
+  /** Whether an empty value is an error instead of "not set", because the default gives up a protection. */
+  readonly protective?: true;
 }
 
 const DAY_MS = 86_400_000;
@@ -86,9 +86,15 @@ const prefixQuotas = z
   )
   .max(MAX_PREFIX_QUOTAS, { error: PREFIX_COUNT_RULE });
 const limit = (name: keyof typeof LIMIT_RANGES) => integer(LIMIT_RANGES[name].least, LIMIT_RANGES[name].most);
-const nonEmpty = z.string({ error: 'must be a string' }).min(1, { error: 'must not be empty' });
-/** An empty string is rejected, so that a variable left empty by mistake cannot turn TLS off. */
-const optionalFile = (about: string): Field<string> => ({ kind: 'text', schema: nonEmpty, fallback: '', about });
+const path = z.string({ error: 'must be a string' }).min(1, { error: 'must not be empty' });
+/** A variable that is left empty by mistake must not turn TLS or access control off. */
+const optionalFile = (about: string): Field<string> => ({
+  kind: 'path',
+  schema: path,
+  fallback: '',
+  about,
+  protective: true,
+});
 
 /** All settings; `NodeConfig` documents what each does. */
 export const FIELDS: { readonly [K in keyof NodeConfig]: Field<NodeConfig[K]> } = {
@@ -99,7 +105,7 @@ export const FIELDS: { readonly [K in keyof NodeConfig]: Field<NodeConfig[K]> } 
     about: 'name of the cluster, the same on every node; guards store it with their fences',
   },
   nodeId: { kind: 'text', schema: nodeId, fallback: undefined, about: 'name of this node; must be listed in members' },
-  dataDir: { kind: 'text', schema: nonEmpty, fallback: undefined, about: 'directory for the Raft log and the state' },
+  dataDir: { kind: 'path', schema: path, fallback: undefined, about: 'directory for the Raft log and the state' },
   clientAddress: {
     kind: 'text',
     schema: address,
@@ -113,7 +119,7 @@ export const FIELDS: { readonly [K in keyof NodeConfig]: Field<NodeConfig[K]> } 
     about: 'listen address for the other members',
   },
   httpAddress: {
-    kind: 'text',
+    kind: 'optionalAddress',
     schema: z.custom<string>((value) => value === NO_HTTP || address.safeParse(value).success, {
       error: `must be host:port with a port from 1 to 65535, or ${NO_HTTP}`,
     }),
@@ -121,7 +127,7 @@ export const FIELDS: { readonly [K in keyof NodeConfig]: Field<NodeConfig[K]> } 
     about: 'listen address for /livez, /readyz and /metrics (plain HTTP); none disables it',
   },
   drainMs: {
-    kind: 'integer',
+    kind: 'duration',
     schema: integer(0, 600_000),
     fallback: 0,
     about: 'at shutdown, keep serving this long while /readyz returns 503, so that load balancers notice',
@@ -142,19 +148,22 @@ export const FIELDS: { readonly [K in keyof NodeConfig]: Field<NodeConfig[K]> } 
     kind: 'text',
     schema: revision,
     fallback: ZERO_REVISION,
-    about: 'at bootstrap: all tokens will be higher than this revision; a string in the file',
+    about: 'at bootstrap: all tokens will be higher than this revision; a string in JSON',
+    protective: true,
   },
   holdMs: {
-    kind: 'integer',
+    kind: 'duration',
     schema: integer(0, DAY_MS),
     fallback: 0,
     about: 'at bootstrap: grant nothing for this long, because holders from an earlier cluster may still run',
+    protective: true,
   },
   maxClusterVersion: {
     kind: 'integer',
     schema: integer(FIRST_CLUSTER_VERSION, LATEST_CLUSTER_VERSION),
     fallback: LATEST_CLUSTER_VERSION,
     about: 'keep the cluster version from rising above this, so that the members can go back to the previous release',
+    protective: true,
   },
   clientCertFile: optionalFile('PEM file with the server certificate; enables TLS on the client port'),
   clientKeyFile: optionalFile('PEM file with the private key of clientCertFile'),
@@ -170,43 +179,43 @@ export const FIELDS: { readonly [K in keyof NodeConfig]: Field<NodeConfig[K]> } 
     about: 'allow listening without TLS on addresses that other machines can reach',
   },
   diskFloorBytes: {
-    kind: 'integer',
+    kind: 'size',
     schema: integer(0, Number.MAX_SAFE_INTEGER),
     fallback: DISK_FLOOR_BYTES,
     about: 'reject new leases when less disk space is free; renewals and releases continue',
   },
   memoryQuotaBytes: {
-    kind: 'integer',
+    kind: 'size',
     schema: integer(0, Number.MAX_SAFE_INTEGER),
     fallback: 0,
     about: 'heap for leases and waiters, at least 8 MiB; 0 derives it from the heap limit',
   },
   tickMs: {
-    kind: 'integer',
+    kind: 'duration',
     schema: integer(1, 1_000),
     fallback: TICK_MS,
     about: 'timer resolution; heartbeatMs and the election timeouts must be multiples of it',
   },
   heartbeatMs: {
-    kind: 'integer',
+    kind: 'duration',
     schema: integer(1, 60_000),
     fallback: HEARTBEAT_MS,
     about: "time between a leader's heartbeats",
   },
   electionMinMs: {
-    kind: 'integer',
+    kind: 'duration',
     schema: integer(1, 60_000),
     fallback: ELECTION_MIN_MS,
     about: 'minimum election timeout; at least three times heartbeatMs',
   },
   electionMaxMs: {
-    kind: 'integer',
+    kind: 'duration',
     schema: integer(1, 60_000),
     fallback: ELECTION_MAX_MS,
     about: 'maximum election timeout; at least 1.5 times electionMinMs',
   },
   defaultTtlMs: {
-    kind: 'integer',
+    kind: 'duration',
     schema: integer(1, MAX_TTL_MS),
     fallback: DEFAULT_TTL_MS,
     about: 'TTL of a lease that is requested without one; at least three times electionMaxMs',
@@ -236,7 +245,7 @@ export const FIELDS: { readonly [K in keyof NodeConfig]: Field<NodeConfig[K]> } 
     about: 'at bootstrap: quotas for all domains with a prefix, as PREFIX=LEASES/WAITERS,…',
   },
   logLevel: {
-    kind: 'text',
+    kind: 'choice',
     schema: z.enum(['debug', 'info', 'warn', 'error'], { error: 'must be debug, info, warn or error' }),
     fallback: 'info',
     about: 'lowest level to log: debug, info, warn or error; audit lines are always logged',
@@ -258,37 +267,24 @@ export const FIELDS: { readonly [K in keyof NodeConfig]: Field<NodeConfig[K]> } 
 /** The names of {@link FIELDS}, in the order of the documentation. */
 export const FIELD_NAMES = Object.keys(FIELDS) as readonly (keyof NodeConfig)[];
 
+/** `heartbeatMs` → `heartbeat`. A value under that name needs a unit. Undefined for a setting without a unit. */
+export function unitlessName(field: keyof NodeConfig): string | undefined {
+  return /^(.+)(?:Ms|Bytes)$/.exec(field)?.[1];
+}
+
+/** Every name under which a setting may be given, and that setting. */
+export const SPELLINGS: ReadonlyMap<string, keyof NodeConfig> = new Map(
+  FIELD_NAMES.flatMap((name) => [unitlessName(name) ?? name, name].map((key) => [key, name] as const)),
+);
+
 /** `dataDir` → `FENCEPOST_DATA_DIR`. */
-export function environmentName(field: keyof NodeConfig): string {
-  return `FENCEPOST_${field.replace(/[A-Z]/g, (letter) => `_${letter}`).toUpperCase()}`;
+export function environmentName(key: string): string {
+  return `FENCEPOST_${key.replace(/[A-Z]/g, (letter) => `_${letter}`).toUpperCase()}`;
 }
 
 /** `dataDir` → `--data-dir`. */
-export function flagName(field: keyof NodeConfig): string {
-  return `--${field.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
+export function flagName(key: string): string {
+  return `--${key.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
 }
 
-/** Parses a string from the environment or a flag. A malformed string is left for the schema to reject. */
-export function parseSetting(kind: Kind, text: string): unknown {
-  switch (kind) {
-    case 'text':
-      return text;
-    case 'integer':
-      return /^-?\d+$/.test(text) ? Number(text) : text;
-    case 'boolean':
-      return text === 'true' || text === '1' ? true : text === 'false' || text === '0' ? false : text;
-    case 'members':
-      return text.split(',').map((part) => {
-        const at = part.indexOf('=');
-        return at < 0 ? part.trim() : { nodeId: part.slice(0, at).trim(), peerAddress: part.slice(at + 1).trim() };
-      });
-    case 'quotas':
-      return text.split(',').map((part) => {
-        // A prefix may itself contain = and /, so the numbers follow the last occurrences.
-        const [, prefixText, leases, waiters] = /^(.*)=(\d+)\/(\d+)$/.exec(part.trim()) ?? [];
-        return prefixText === undefined
-          ? part
-          : { prefix: prefixText, leases: Number(leases), waiters: Number(waiters) };
-      });
-  }
-}
+export { parseSetting } from './values.js';

@@ -1,212 +1,130 @@
 /**
- * Loads a node's configuration from a JSON file, `FENCEPOST_*` variables and flags. Later sources override earlier
- * ones, field by field. All problems are reported together, so that the operator can fix them in one pass.
+ * Loads a node's configuration from a file, `FENCEPOST_*` variables and flags. All problems are reported together, so
+ * that the operator can fix them in one pass.
  */
-import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { isLoopback, parseAddress } from '../../base/address.js';
-import { errorMessage } from '../../base/error-message.js';
-import { repeatedPrefixes } from '../../base/shared-limits.js';
 import { UsageError } from '../usage-error.js';
-import { environmentName, type Field, FIELD_NAMES, FIELDS, flagName, parseSetting } from './fields.js';
+import { environmentName, type Field, FIELD_NAMES, FIELDS, flagName } from './fields.js';
+import { expandHome } from './home.js';
+import { checkRelations, type Valid } from './relations.js';
+import { type ConfigSources, type Findings, isBlank, mergeSources, type RawValue } from './sources.js';
 import type { NodeConfig } from './types.js';
+import { unknownVariables } from './unknown-variables.js';
+import { type Kind, parseSetting, UNITS } from './values.js';
 
-/** Where a configuration comes from. */
-export interface ConfigSources {
-  /** Path of the JSON file; undefined for none. */
-  readonly file: string | undefined;
-  readonly environment: Readonly<Record<string, string | undefined>>;
-  /** The flag values by field; `true` for a flag that was given without a value. */
-  readonly flags: Readonly<Partial<Record<keyof NodeConfig, string | boolean>>>;
-  /** Problems that the command-line parser found. They are reported together with the others. */
-  readonly usageProblems?: readonly string[];
-}
+export type { ConfigSources } from './sources.js';
 
-/** A raw value and its origin (file, variable or flag), which error messages name. */
-interface RawValue {
-  readonly value: unknown;
-  readonly origin: string;
+/** A valid configuration, and how it came about. */
+export interface ExplainedConfig {
+  readonly config: NodeConfig;
+  /** The effective source of each setting that does not have its default. */
+  readonly given: Readonly<Partial<Record<keyof NodeConfig, Pick<RawValue, 'source' | 'locate'>>>>;
+  /** Likely mistakes that do not prevent a start. */
+  readonly warnings: readonly string[];
 }
-type RawValues = Partial<Record<keyof NodeConfig, RawValue>>;
-type Valid = { -readonly [K in keyof NodeConfig]?: NodeConfig[K] };
 
 /** Reads, merges and validates the sources. @throws {@link UsageError} that lists every problem. */
 export function loadConfig(sources: ConfigSources): NodeConfig {
-  const problems = [...(sources.usageProblems ?? [])];
-  const given: RawValues = {};
-  const fileRead = readFile(sources.file, given, problems);
-  readEnvironmentAndFlags(sources, given);
+  return explainConfig(sources).config;
+}
+
+/** Like {@link loadConfig}, but also returns the sources of the settings and the warnings. */
+export function explainConfig(sources: ConfigSources): ExplainedConfig {
+  const findings: Findings = { problems: [...(sources.usageProblems ?? [])], warnings: [] };
+  const { problems, warnings } = findings;
+  const { given, complete } = mergeSources(sources, findings);
   const valid: Valid = {};
-  for (const name of FIELD_NAMES) checkField(name, FIELDS[name], given[name], fileRead, valid, problems);
-  checkRelations(valid, problems);
-  if (problems.length > 0) throw new UsageError('The configuration cannot be used', problems);
-  const config = valid as NodeConfig;
-  return deepFreeze({ ...config, dataDir: resolve(config.dataDir) });
-}
-
-/** Returns false if the file could not be read. Missing settings are then not reported, as the file may have them. */
-function readFile(path: string | undefined, given: RawValues, problems: string[]): boolean {
-  if (path === undefined) return true;
-  let content: unknown;
-  try {
-    content = JSON.parse(readFileSync(path, 'utf8'));
-  } catch (error) {
-    const problem = error instanceof SyntaxError ? 'is not JSON' : 'cannot be read';
-    problems.push(`${path} ${problem}: ${errorMessage(error)}`);
-    return false;
-  }
-  if (typeof content !== 'object' || content === null || Array.isArray(content)) {
-    problems.push(`${path} must contain one JSON object with the fields ${FIELD_NAMES.join(', ')}`);
-    return false;
-  }
-  for (const [key, value] of Object.entries(content)) {
-    const name = FIELD_NAMES.find((field) => field === key);
-    if (name === undefined)
-      problems.push(`${path}: unknown setting ${key}; the settings are ${FIELD_NAMES.join(', ')}`);
-    else given[name] = { value, origin: path };
-  }
-  return true;
-}
-
-/** Unknown variables are not an error, because Kubernetes generates some from the name of a service. */
-function readEnvironmentAndFlags(sources: ConfigSources, given: RawValues): void {
   for (const name of FIELD_NAMES) {
-    const { kind } = FIELDS[name];
-    const variable = environmentName(name);
-    const text = sources.environment[variable];
-    if (text !== undefined) given[name] = { value: parseSetting(kind, text), origin: variable };
-    const flag = sources.flags[name];
-    if (flag !== undefined)
-      given[name] = { value: typeof flag === 'string' ? parseSetting(kind, flag) : flag, origin: flagName(name) };
-  }
-}
-
-function checkField<K extends keyof NodeConfig>(
-  name: K,
-  field: Field<NodeConfig[K]>,
-  given: RawValue | undefined,
-  fileRead: boolean,
-  valid: Valid,
-  problems: string[],
-): void {
-  if (given === undefined) {
-    if (field.fallback !== undefined) valid[name] = field.fallback;
-    else if (fileRead)
+    const raw = given[name];
+    const value = raw === undefined ? FIELDS[name].fallback : checkField(name, raw, sources, findings);
+    if (value !== undefined) Object.assign(valid, { [name]: value });
+    else if (raw === undefined && complete)
       problems.push(`${name} is missing: set it in the file, by ${environmentName(name)} or by ${flagName(name)}`);
-    return;
   }
-  if (given.value === true && field.kind !== 'boolean') {
-    problems.push(`${given.origin} needs a value`);
-    return;
-  }
-  const result = field.schema.safeParse(given.value);
-  if (result.success) {
-    valid[name] = result.data;
-    return;
-  }
-  const found = result.error.issues.map((issue) => {
-    const path = issue.path.map((part) => (typeof part === 'number' ? `[${part}]` : `.${String(part)}`)).join('');
-    return `${given.origin}: ${name}${path} ${issue.message}, not ${shown(given.value, issue.path)}`;
+  checkRelations(valid, (settings, problem) => {
+    const origins = settings.flatMap((name) => given[name]?.locate([]) ?? []);
+    problems.push(`${origins.join(' and ')}: ${problem}`);
   });
-  problems.push(...new Set(found));
+  if (problems.length > 0) throw new UsageError('The configuration cannot be used', problems);
+  const checked = valid as NodeConfig;
+  const config = deepFreeze({ ...checked, dataDir: resolve(checked.dataDir) });
+  return { config, given, warnings: [...warnings, ...unknownVariables(sources.environment, config)] };
 }
 
-/** Returns the part of `value` at `path` as JSON, truncated to fit on a line. */
-function shown(value: unknown, path: readonly PropertyKey[]): string {
-  let part: unknown = value;
-  for (const key of path) part = (part as Record<PropertyKey, unknown> | undefined)?.[key];
-  const text = part === undefined ? 'nothing' : jsonOf(part);
+/** Returns the setting's value, or records its problems and returns undefined. */
+function checkField(name: keyof NodeConfig, raw: RawValue, sources: ConfigSources, findings: Findings): unknown {
+  const field: Field<unknown> = FIELDS[name];
+  const problem = formProblem(name, raw);
+  if (problem !== undefined) {
+    findings.problems.push(problem);
+    return undefined;
+  }
+  const value = parseSetting(field.kind, raw.value);
+  const result = field.schema.safeParse(value);
+  if (result.success)
+    return field.kind === 'path' ? checkPath(String(result.data), raw, sources, findings) : result.data;
+  const found = result.error.issues.map((issue) => {
+    const path = issue.path.map((part) => (typeof part === 'number' ? part : String(part)));
+    const suffix = path.map((part) => (typeof part === 'number' ? `[${part}]` : `.${part}`)).join('');
+    const part = path.reduce((outer, key) => (outer as Record<PropertyKey, unknown> | undefined)?.[key], value);
+    const advice = adviceFor(path.at(-1) ?? name, field.kind, part, raw.value);
+    return `${raw.locate(path)}: ${name}${suffix} ${issue.message}, not ${shown(part)}${advice}`;
+  });
+  findings.problems.push(...new Set(found));
+  return undefined;
+}
+
+/** Finds a value that is absent, or that lacks the unit which its name does not supply. */
+function formProblem(name: keyof NodeConfig, raw: RawValue): string | undefined {
+  const { key, value } = raw;
+  const { kind } = FIELDS[name];
+  const origin = raw.locate([]);
+  if (raw.source === 'flag' && value === true && kind !== 'boolean') return `${origin} needs a value`;
+  if (isBlank(raw))
+    return `${origin}: ${key} must not be empty, because its default gives up a protection; set a value or remove it`;
+  const unit = UNITS[kind];
+  if (unit === undefined || key === name || (typeof value === 'string' && unit.parse(value) !== undefined))
+    return undefined;
+  return `${origin}: ${key} must be ${unit.form}, not ${shown(value)}`;
+}
+
+function checkPath(path: string, raw: RawValue, sources: ConfigSources, findings: Findings): string | undefined {
+  const subject = `${raw.locate([])}: ${raw.key}`;
+  // A path is logged and printed, so a private key in its place must be stopped here.
+  const expanded = path.includes('-----BEGIN')
+    ? { problem: 'must be the path of a file, not PEM text' }
+    : expandHome(path, sources.environment['HOME']);
+  if ('problem' in expanded) {
+    findings.problems.push(`${subject} ${expanded.problem}`);
+    return undefined;
+  }
+  if (expanded.warning !== undefined) findings.warnings.push(`${subject} ${expanded.warning}`);
+  if (path.includes('\ufffd')) findings.warnings.push(`${subject} is not valid UTF-8, so it may name another path`);
+  return expanded.path;
+}
+
+/** Explains a rejection whose cause the rule alone does not show. `written` is the value before conversion. */
+function adviceFor(key: string | number, kind: Kind, value: unknown, written: unknown): string {
+  if (typeof value === 'number' && (key === 'cluster' || key === 'nodeId')) return '; put the name in quotes';
+  const unit = UNITS[kind];
+  if (unit === undefined) return '';
+  if (typeof value !== 'number') return `; it may also be ${unit.form}`;
+  return typeof written === 'string' && unit.parse(written) !== undefined ? ` (${shown(written)})` : '';
+}
+
+/** Returns `value` as JSON, truncated to fit on a line. */
+function shown(value: unknown): string {
+  const text = value === undefined ? 'nothing' : jsonOf(value);
   return text.length > 80 ? `${text.slice(0, 77)}…` : text;
 }
 
-/** `JSON.parse` accepts nesting that overflows the stack in `JSON.stringify`. That must not hide the real problem. */
-function jsonOf(part: unknown): string {
+/** Deep nesting and a circular YAML alias make `JSON.stringify` throw. That must not hide the real problem. */
+function jsonOf(value: unknown): string {
   try {
-    return JSON.stringify(part);
+    return JSON.stringify(value);
   } catch {
     return 'a value that is nested too deeply to show';
   }
-}
-
-/** Checks the constraints between settings. Each rule applies only if its settings are individually valid. */
-function checkRelations(valid: Valid, problems: string[]): void {
-  const { tickMs, heartbeatMs, electionMinMs, electionMaxMs, defaultTtlMs } = valid;
-  if (tickMs !== undefined)
-    for (const name of ['heartbeatMs', 'electionMinMs', 'electionMaxMs'] as const) {
-      const value = valid[name];
-      if (value !== undefined && value % tickMs !== 0)
-        problems.push(`${name} (${value}) must be a multiple of tickMs (${tickMs})`);
-    }
-  if (heartbeatMs !== undefined && electionMinMs !== undefined && electionMinMs < 3 * heartbeatMs)
-    problems.push(
-      `electionMinMs (${electionMinMs}) must be at least three times heartbeatMs (${heartbeatMs}), or a lost heartbeat starts an election`,
-    );
-  if (electionMinMs !== undefined && electionMaxMs !== undefined && electionMaxMs < 1.5 * electionMinMs)
-    problems.push(
-      `electionMaxMs (${electionMaxMs}) must be at least 1.5 times electionMinMs (${electionMinMs}), or split votes will repeat`,
-    );
-  if (defaultTtlMs !== undefined && electionMaxMs !== undefined && defaultTtlMs < 3 * electionMaxMs)
-    problems.push(
-      `defaultTtlMs (${defaultTtlMs}) must be at least three times electionMaxMs (${electionMaxMs}), or leases are lost during a leader change`,
-    );
-  for (const name of ['clientAddress', 'peerAddress'] as const)
-    if (valid.httpAddress !== undefined && valid[name] === valid.httpAddress)
-      problems.push(`${name} and httpAddress are both ${valid.httpAddress}: give each its own port`);
-  checkMembers(valid, problems);
-  checkListeners(valid, problems);
-  checkTls(valid, problems);
-  for (const prefix of repeatedPrefixes(valid.prefixQuotas ?? [])) problems.push(`prefixQuotas names ${prefix} twice`);
-}
-
-function checkMembers({ members, nodeId }: Valid, problems: string[]): void {
-  if (members === undefined) return;
-  const twice = (values: readonly string[]) => values.find((value, at) => values.indexOf(value) !== at);
-  const sameName = twice(members.map((member) => member.nodeId));
-  if (sameName !== undefined) problems.push(`members names ${sameName} twice`);
-  const sameAddress = twice(members.map((member) => member.peerAddress));
-  if (sameAddress !== undefined) problems.push(`members gives the address ${sameAddress} twice`);
-  if (nodeId !== undefined && !members.some((member) => member.nodeId === nodeId))
-    problems.push(
-      `members must contain this node, ${nodeId}; it names ${members.map((member) => member.nodeId).join(', ')}`,
-    );
-}
-
-function checkListeners(valid: Valid, problems: string[]): void {
-  const { clientAddress, peerAddress, insecure } = valid;
-  if (clientAddress !== undefined && clientAddress === peerAddress)
-    problems.push(`clientAddress and peerAddress are both ${clientAddress}: give each its own port`);
-  if (insecure !== false) return;
-  for (const port of ['client', 'peer'] as const) {
-    const text = valid[`${port}Address`] ?? '';
-    const address = parseAddress(text);
-    if (address !== undefined && !isLoopback(address) && valid[`${port}CertFile`] === '')
-      problems.push(
-        `${port}Address (${text}) can be reached from other machines without TLS: set ${port}CertFile, set insecure to true if the network is trusted, or listen on 127.0.0.1`,
-      );
-  }
-}
-
-/** Checks which files must be set together. `src/node/tls/material.ts` validates their contents. */
-function checkTls(valid: Valid, problems: string[]): void {
-  const given = (name: keyof NodeConfig): boolean => valid[name] !== '';
-  const demand = (by: readonly (keyof NodeConfig)[], needed: readonly (keyof NodeConfig)[]): void => {
-    const first = by.find(given);
-    const missing = needed.filter((name) => !given(name));
-    if (first !== undefined && missing.length > 0) problems.push(`${first} needs ${missing.join(' and ')}, too`);
-  };
-  const client = ['clientCertFile', 'clientKeyFile'] as const;
-  const peer = ['peerCertFile', 'peerKeyFile', 'peerCaFile'] as const;
-  demand([...client, 'clientCaFile'], client);
-  demand(peer, peer);
-  if (given('clientCaFile') && !peer.some(given))
-    problems.push(
-      `clientCaFile needs ${peer.join(', ')}: without them any process that reaches the peer port can act as any client`,
-    );
-  const peerAddress = parseAddress(valid.peerAddress ?? '');
-  if (given('accessFile') && !peer.some(given) && peerAddress !== undefined && !isLoopback(peerAddress))
-    problems.push(
-      `accessFile needs ${peer.join(', ')} unless peerAddress is a loopback address: without them any machine that reaches the peer port can act as an operator`,
-    );
 }
 
 function deepFreeze<T>(value: T): T {

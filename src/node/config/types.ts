@@ -37,7 +37,7 @@ export interface NodeConfig {
   readonly members: readonly MemberConfig[];
   /** Whether a node with an empty data directory may bootstrap a new cluster. Default false. */
   readonly form: boolean;
-  /** At bootstrap: all tokens will be higher than this revision. A string in the file. Default 0, no floor. */
+  /** At bootstrap: all tokens will be higher than this revision. A string in JSON. Default 0, no floor. */
   readonly floor: Revision;
   /** At bootstrap: the length of the grant freeze in milliseconds, 0–86 400 000. Default 0. */
   readonly holdMs: number;

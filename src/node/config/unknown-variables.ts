@@ -1,10 +1,10 @@
 /** Finds `FENCEPOST_*` variables that a node ignores. A misspelt one can silently leave TLS or authentication off. */
 import { distance } from 'fastest-levenshtein';
-import { environmentName, FIELD_NAMES } from './fields.js';
+import { environmentName, SPELLINGS } from './fields.js';
 import type { NodeConfig } from './types.js';
 
 const PREFIX = 'FENCEPOST_';
-const SETTINGS = FIELD_NAMES.map(environmentName);
+const SETTINGS = [...SPELLINGS.keys()].map(environmentName);
 
 /** Kubernetes generates these variables for every service whose name starts with "fencepost". */
 const KUBERNETES_NAME = /_SERVICE_(HOST|PORT(_\w+)?)$|_PORT_\d+_(TCP|UDP|SCTP)(_(ADDR|PORT|PROTO))?$/;

@@ -169,7 +169,9 @@ describe('configuration problems', () => {
     ])
       expect(faults.filter((fault) => fault.includes(`: ${text}`))).toHaveLength(1);
     const twice = 'a=1/1,b=1/1,a=2/2';
-    expect(faultsOf({ file: file(GOOD), flags: { prefixQuotas: twice } })).toEqual(['prefixQuotas names a twice']);
+    expect(faultsOf({ file: file(GOOD), flags: { prefixQuotas: twice } })).toEqual([
+      '--prefix-quotas: prefixQuotas names a twice',
+    ]);
     expect(faultsOf({ file: file(GOOD), flags: { prefixQuotas: 'a=1,b=/1' } })).toHaveLength(2);
     const many = Array.from({ length: 101 }, (_, at) => `a${at}=1/1`).join(',');
     expect(faultsOf({ file: file(GOOD), flags: { prefixQuotas: many } })).toHaveLength(1);
@@ -181,7 +183,7 @@ describe('configuration problems', () => {
       nodeId: 'bad name',
       clientAddress: '0.0.0.0:7101',
       peerAddress: 'nowhere',
-      heartbeat: 100,
+      port: 100,
       members: [{ nodeId: 'n1', peerAddress: '127.0.0.1:0', zone: 'b' }, { nodeId: 'n1' }],
       floor: 1_796_000_000_000_041,
       electionMaxMs: 600,
@@ -192,10 +194,10 @@ describe('configuration problems', () => {
       flags: { tickMs: true, defaultTtlMs: 'x', cluster: 'a/b' },
       usageProblems: ['there is no flag --bogus'],
     };
-    const faults = faultsOf(sources);
+    const faults = faultsOf(sources).map((fault) => fault.replace(/\.json:\d+:\d+/, '.json'));
     const expected = [
       'there is no flag --bogus',
-      `${path}: unknown setting heartbeat`,
+      `${path}: unknown setting port`,
       '--cluster: cluster must be 1–63 characters',
       `${path}: nodeId must be 1–63 characters`,
       `${path}: peerAddress must be host:port`,
@@ -208,7 +210,7 @@ describe('configuration problems', () => {
       '--tick-ms needs a value',
       '--default-ttl-ms: defaultTtlMs must be an integer from 1 to 86400000, not "x"',
       'FENCEPOST_LOG_LEVEL: logLevel must be debug, info, warn or error, not "loud"',
-      'electionMaxMs (600) must be at least 1.5 times electionMinMs (500)',
+      `${path}: electionMaxMs (600) must be at least 1.5 times electionMinMs (500)`,
     ];
     for (const text of expected) expect(faults.filter((fault) => fault.startsWith(text))).toHaveLength(1);
     expect(faults).toHaveLength(expected.length);
@@ -276,8 +278,8 @@ describe('configuration problems', () => {
   it('name a duplicate member or address', () => {
     const [n1] = GOOD.members;
     expect(faultsOf({ file: file({ ...GOOD, members: [n1, n1] }) })).toEqual([
-      'members names n1 twice',
-      'members gives the address 127.0.0.1:7201 twice',
+      expect.stringContaining('members names n1 twice'),
+      expect.stringContaining('members gives the address 127.0.0.1:7201 twice'),
     ]);
   });
 

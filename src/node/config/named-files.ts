@@ -1,0 +1,39 @@
+/** Validates the files that a configuration names, without starting a node. */
+import { loadAccess } from '../access/node-access.js';
+import type { Log } from '../log.js';
+import { loadTls } from '../tls/node-tls.js';
+import { UsageError } from '../usage-error.js';
+import type { Findings } from './sources.js';
+import type { NodeConfig } from './types.js';
+
+/** Loads the certificates and the access file as a starting node does, and returns what that node would report. */
+export function checkNamedFiles(config: NodeConfig): Findings {
+  const findings: Findings = { problems: [], warnings: [] };
+  const ignore = (): void => undefined;
+  const warn = (message: string): void => {
+    findings.warnings.push(message);
+  };
+  const log: Log = {
+    debugging: false,
+    debug: ignore,
+    info: ignore,
+    audit: ignore,
+    warn,
+    error: warn,
+    flush: () => Promise.resolve(),
+    flushNow: ignore,
+  };
+  const loaders = [
+    { load: loadTls, subject: '' },
+    { load: loadAccess, subject: `accessFile (${config.accessFile}): ` },
+  ];
+  for (const { load, subject } of loaders) {
+    try {
+      load(config, log);
+    } catch (error) {
+      if (!(error instanceof UsageError)) throw error;
+      findings.problems.push(...error.problems.map((problem) => subject + problem));
+    }
+  }
+  return findings;
+}

@@ -1,0 +1,97 @@
+/** Merges the file, the `FENCEPOST_*` variables and the flags. Later sources override earlier ones, setting by setting. */
+import { distance } from 'fastest-levenshtein';
+import { environmentName, FIELDS, flagName, SPELLINGS } from './fields.js';
+import { readConfigFile, type ValuePath } from './file.js';
+import { expandHome } from './home.js';
+import type { NodeConfig } from './types.js';
+
+/** Where a configuration comes from. */
+export interface ConfigSources {
+  /** Path of the YAML or JSON file; undefined for none. */
+  readonly file: string | undefined;
+  readonly environment: Readonly<Record<string, string | undefined>>;
+  /** The flag values by the keys of {@link SPELLINGS}; `true` for a flag that was given without a value. */
+  readonly flags: Readonly<Partial<Record<string, string | boolean>>>;
+  /** Problems that the command-line parser found. They are reported together with the others. */
+  readonly usageProblems?: readonly string[];
+}
+
+/** A value before validation. */
+export interface RawValue {
+  /** The setting's name as it was written, such as `heartbeat` or `heartbeatMs`. */
+  readonly key: string;
+  readonly value: unknown;
+  readonly source: 'file' | 'environment' | 'flag';
+  /** Returns the variable, the flag, or `file:line:column` of a part of the value. */
+  readonly locate: (path: ValuePath) => string;
+}
+
+/** The problems prevent a start; the warnings do not. */
+export interface Findings {
+  readonly problems: string[];
+  readonly warnings: string[];
+}
+
+/** The effective raw values. */
+export interface Merged {
+  readonly given: Partial<Record<keyof NodeConfig, RawValue>>;
+  /** False if the file is unusable. Missing settings are then not reported, as the file may have them. */
+  readonly complete: boolean;
+}
+
+/** Reads all sources. Unknown variables are not an error, because Kubernetes generates some for each service. */
+export function mergeSources(sources: ConfigSources, findings: Findings): Merged {
+  const file = fromFile(sources, findings);
+  const named = (source: RawValue['source'], key: string, origin: string, value: unknown): RawValue[] =>
+    value === undefined ? [] : [{ key, value, source, locate: () => origin }];
+  const keys = [...SPELLINGS.keys()];
+  const variables = keys.flatMap((key) =>
+    named('environment', key, environmentName(key), sources.environment[environmentName(key)]),
+  );
+  const flags = keys.flatMap((key) => named('flag', key, flagName(key), sources.flags[key]));
+  const given: Merged['given'] = {};
+  for (const raw of [...(file ?? []), ...variables, ...flags]) add(raw, given, findings);
+  return { given, complete: file !== undefined };
+}
+
+/** Whether a variable is empty, or a key in the file has no value. Templates produce both for "not set". */
+export function isBlank({ source, value }: RawValue): boolean {
+  return value === null || (source === 'environment' && typeof value === 'string' && value.trim() === '');
+}
+
+function add(raw: RawValue, given: Merged['given'], { problems, warnings }: Findings): void {
+  const name = SPELLINGS.get(raw.key);
+  if (name === undefined) {
+    problems.push(`${raw.locate([])}: ${unknownSetting(raw.key)}`);
+    return;
+  }
+  if (isBlank(raw) && FIELDS[name].protective !== true) return;
+  const earlier = given[name];
+  if (earlier?.source === raw.source) {
+    const twice = `${raw.locate([])}: ${name} is also set by ${earlier.locate([])}`;
+    // JSON allows a repeated key, and files in use may rely on that.
+    if (earlier.key === raw.key) warnings.push(`${twice}; the later value is used`);
+    else problems.push(`${twice}; remove one of them`);
+  }
+  given[name] = raw;
+}
+
+function fromFile({ file, environment }: ConfigSources, { problems }: Findings): RawValue[] | undefined {
+  if (file === undefined) return [];
+  const expanded = expandHome(file, environment['HOME']);
+  const content = 'path' in expanded ? readConfigFile(expanded.path) : { problem: `${file} ${expanded.problem}` };
+  if ('entries' in content)
+    return content.entries.filter(({ key }) => key !== '$schema').map((entry) => ({ ...entry, source: 'file' }));
+  problems.push(content.problem);
+  return undefined;
+}
+
+function unknownSetting(key: string): string {
+  const typed = key.slice(0, 60);
+  const letters = (text: string): string => text.toLowerCase().replace(/^fencepost|[-_]/g, '');
+  const away = (name: string): number => distance(letters(typed), letters(name));
+  const nearest = [...SPELLINGS.keys()].reduce((best, each) => (away(each) < away(best) ? each : best));
+  const close = away(nearest) <= (typed.length > 5 ? 2 : 1);
+  const shown = /^[\w$.-]+$/.test(typed) ? typed : JSON.stringify(typed);
+  return `unknown setting ${shown}; ${close ? `did you mean ${nearest}?` : `the settings are ${Object.keys(FIELDS).join(', ')}`}`;
+}
