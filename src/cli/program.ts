@@ -21,6 +21,7 @@ interface Entry {
 export const COMMANDS: readonly Entry[] = [
   { name: 'dev', about: 'run a local cluster for development', load: () => import('./commands/dev.js') },
   { name: 'start', about: 'run one node', load: () => import('./commands/start.js') },
+  { name: 'config', about: "check a node's configuration", load: () => import('./commands/config.js') },
   { name: 'status', about: 'show the leader, members and alarms', load: () => import('./commands/status.js') },
   { name: 'health', about: 'fail if a member is down or has an alarm', load: () => import('./commands/health.js') },
   { name: 'acquire', about: 'acquire a lease and its fencing token', load: () => import('./commands/acquire.js') },
