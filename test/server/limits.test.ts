@@ -32,6 +32,7 @@ const MINIMAL = {
   waitMs: 0,
   metadata: {},
   coolDownMs: 0,
+  minHoldMs: 0,
   slots: 0,
   seenRevision: 0n,
 };

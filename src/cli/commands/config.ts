@@ -12,6 +12,7 @@ import { type Cell, table } from '../table.js';
 /** `fencepost config check [file]`. */
 export const spec: CommandSpec = {
   operands: 'check [file]',
+  subcommands: [{ name: 'check', operands: '[file]', about: 'validate a configuration and show its settings.' }],
   options: [...SETTING_OPTIONS, { flag: 'json', about: 'print the result as JSON' }],
   notes: `Validates the settings, the certificates and the access file as fencepost start does, and prints each effective
 setting with its source. It opens no port and does not touch the data directory, so a node may be running.

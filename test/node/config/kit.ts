@@ -16,7 +16,7 @@ export function configOf(nodeId: NodeId, dataDir: string, peerAddress: string, c
     form: true,
     floor: ZERO_REVISION,
     holdMs: 0,
-    maxClusterVersion: 2,
+    maxClusterVersion: 3,
     clientCertFile: '',
     clientKeyFile: '',
     clientCaFile: '',

@@ -53,7 +53,7 @@ describe('a valid configuration', () => {
       form: false,
       floor: 0,
       holdMs: 0,
-      maxClusterVersion: 2,
+      maxClusterVersion: 3,
       clientCertFile: '',
       clientKeyFile: '',
       clientCaFile: '',

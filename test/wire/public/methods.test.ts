@@ -20,6 +20,7 @@ const ACQUIRE: RequestMessages['acquire'] = {
   waitMs: 0,
   metadata: {},
   coolDownMs: 0,
+  minHoldMs: 0,
   slots: 0,
   seenRevision: 0n,
 };
