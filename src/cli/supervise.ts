@@ -1,56 +1,69 @@
 /**
  * Runs a command under a lease. When the lease is lost or about to be, the command gets the stop signal and later
  * SIGKILL. The stop signal is sent `killAfterMs` before the lease's safe deadline, so SIGKILL comes no later than that
- * deadline. The domain therefore cannot be granted again while the command runs, unless this process was paused or an
- * operator ended the lease.
+ * deadline. The domain therefore cannot be granted again while the command runs, unless an operator ended the lease.
+ * The watchdog keeps that promise if this process dies or is suspended.
  */
 import { LeaseLostError } from '../client/errors.js';
 import type { Lease } from '../client/lease/lease.js';
-import { type CommandEnd, ProcessGroup } from './process-group.js';
+import { type CommandEnd, launch, type LaunchOptions } from './run/launch.js';
+import type { Scope } from './run/members.js';
+import { machineMs } from './run/orders.js';
+import type { Watchdog } from './run/watchdog.js';
 import { REASONS } from './views.js';
 
 /** The command to run and the way to stop it. */
-export interface SuperviseOptions {
-  /** The program's name or path, followed by its arguments. */
-  readonly command: readonly string[];
-  readonly environment: NodeJS.ProcessEnv;
+export interface SuperviseOptions extends LaunchOptions {
+  /** Receives the command's processes and each new deadline. */
+  readonly watchdog?: Pick<Watchdog, 'instruct' | 'hasExpired'>;
   /** The signal that the command gets when the lease is lost. */
   readonly stopSignal: NodeJS.Signals;
   /** The delay between `stopSignal` and SIGKILL, in milliseconds. */
   readonly killAfterMs: number;
   /** Shows a line to the user. */
   readonly say: (text: string) => void;
-  /** Called once, right after the spawn, with a function that forwards a signal to the command's process group. */
+  /** Called once, right after the spawn, with a function that forwards a signal to the command and its descendants. */
   readonly forward: (send: (signal: NodeJS.Signals) => void) => void;
 }
 
 /** The result of a supervised run. */
 export type Outcome =
   | CommandEnd
-  /** The lease was lost, or was about to be, before the whole process group had exited. */
+  /** The lease was lost, or was about to be, before the command and its descendants had exited. */
   | { readonly type: 'lost' };
 
 /** The longest interval between two checks of the lease's deadline, in milliseconds. */
 const MAX_CHECK_INTERVAL_MS = 1_000;
+/** The same limit as a fraction of the time left. The watchdog must learn of a renewal before the old deadline. */
+const MAX_CHECK_INTERVAL_FRACTION = 1 / 4;
 
-/** Runs the command and resolves when its whole process group has exited. */
+/** Runs the command and resolves when it and its descendants have exited. */
 export async function supervise(lease: Pick<Lease, 'signal' | 'leftMs'>, options: SuperviseOptions): Promise<Outcome> {
-  const { command, environment, stopSignal, killAfterMs, say, forward } = options;
-  const group = new ProcessGroup(command, environment);
+  const { stopSignal, killAfterMs, say, forward, watchdog } = options;
+  /** Returns the time left. `leftMs` reads the clocks; if the deadline has passed, it aborts the lease's signal. */
+  const instruct = (scope: Scope | undefined): number => {
+    const nowMs = machineMs();
+    const leftMs = lease.leftMs();
+    if (leftMs > 0) watchdog?.instruct({ scope, deadlineMs: nowMs + leftMs, stopSignal, killAfterMs });
+    return leftMs;
+  };
+  const { ended, members } = launch(options, (scope) => {
+    if (watchdog !== undefined) instruct(scope);
+  });
   forward((signal) => {
-    group.signal(signal);
+    members.signal(signal);
   });
   let stopped = false;
   const isStopped = (): boolean => stopped;
   let checkTimer: NodeJS.Timeout | undefined;
   let kill: NodeJS.Timeout | undefined;
   const killNow = (): void => {
-    group.signal('SIGKILL');
+    members.signal('SIGKILL');
   };
   const stop = (why: string): void => {
     stopped = true;
     say(`${why} The command gets ${stopSignal}${killAfterMs === 0 ? '' : `, and SIGKILL after ${killAfterMs} ms`}.`);
-    group.signal(stopSignal);
+    members.signal(stopSignal);
     kill = setTimeout(killNow, killAfterMs);
   };
   const lost = (): void => {
@@ -59,12 +72,14 @@ export async function supervise(lease: Pick<Lease, 'signal' | 'leftMs'>, options
     else stop(`The lease is lost: ${whyLost(lease.signal.reason)}.`);
   };
   const checkDeadline = (): void => {
-    // `leftMs` reads the clocks. If the deadline has passed, it aborts the lease's signal, which calls `lost`.
-    const leftMs = lease.leftMs();
+    const leftMs = instruct(members.refresh());
     if (isStopped()) return;
     if (leftMs <= killAfterMs)
       stop(`The lease is nearly lost: no renewal was confirmed, and ${Math.floor(leftMs)} ms are left.`);
-    else checkTimer = setTimeout(checkDeadline, Math.min(leftMs - killAfterMs, MAX_CHECK_INTERVAL_MS));
+    else {
+      const intervalMs = Math.min(leftMs - killAfterMs, leftMs * MAX_CHECK_INTERVAL_FRACTION, MAX_CHECK_INTERVAL_MS);
+      checkTimer = setTimeout(checkDeadline, intervalMs);
+    }
   };
   // If this process crashes, the lease is no longer renewed, so the command must not survive it.
   process.once('exit', killNow);
@@ -72,16 +87,21 @@ export async function supervise(lease: Pick<Lease, 'signal' | 'leftMs'>, options
   try {
     if (lease.signal.aborted) lost();
     else checkDeadline();
-    const end = await group.ended;
+    const end = await ended;
     if (end.type === 'notStarted') return end;
-    if (!group.isGone()) {
+    if (!members.isGone()) {
       if (!isStopped()) say('The command has exited; the lease is kept until its remaining child processes exit.');
-      await group.untilGone();
+      await members.untilGone();
     }
     // This process may have been paused past the deadline since the last check.
     lease.leftMs();
-    return isStopped() ? { type: 'lost' } : end;
+    if (isStopped()) return { type: 'lost' };
+    if (watchdog?.hasExpired() !== true) return end;
+    say('The lease was nearly lost while run was suspended. The command got SIGKILL.');
+    return { type: 'lost' };
   } finally {
+    // Nothing is left to kill, unless an error ended the supervision.
+    killNow();
     clearTimeout(checkTimer);
     clearTimeout(kill);
     lease.signal.removeEventListener('abort', lost);

@@ -49,6 +49,7 @@ function start(flags: string, ...command: string[]): Run {
   const words = ['run', ...flags.split(' ').filter((word) => word !== ''), domain, '--', ...command];
   const child = spawn(process.execPath, [MAIN, ...words], {
     stdio: ['ignore', 'pipe', 'pipe'],
+    detached: true,
     env: { ...process.env, FENCEPOST_ENDPOINTS: node.clientAddress, DIR: join(folder, String(domains)) },
   });
   const run: Run = {
@@ -235,7 +236,7 @@ describe('fencepost run', () => {
     expect((await cluster.call(node, { type: 'get', domain, freshness: 'linearizable' })).answer.queueLength).toBe(0);
   });
 
-  it('ignores Ctrl-Z', async () => {
+  it('ignores SIGTSTP without a terminal', async () => {
     const run = sh('', 'trap "exit 3" TERM; kill -TSTP $PPID; ' + WAITS);
     await file('pid');
     run.child.kill('SIGTERM');

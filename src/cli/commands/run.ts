@@ -1,4 +1,5 @@
 import { constants } from 'node:os';
+import { isatty } from 'node:tty';
 import { DEFAULT_TTL_MS, MAX_TTL_MS } from '../../base/limits.js';
 import type { Client } from '../../client/client.js';
 import { FencepostError, NotGrantedError } from '../../client/errors.js';
@@ -11,6 +12,11 @@ import { printFailure } from '../failure.js';
 import type { Input } from '../input.js';
 import { EXIT, type Io } from '../io.js';
 import { printable } from '../printable.js';
+import { inheritedDescriptors } from '../run/descriptors.js';
+import { FORWARDED, Signals } from '../run/signals.js';
+import { readTerminal } from '../run/terminal.js';
+import { showWaiting } from '../run/waiting.js';
+import { Watchdog } from '../run/watchdog.js';
 import { type Outcome, supervise } from '../supervise.js';
 import { NOT_GRANTED } from '../views.js';
 
@@ -33,12 +39,6 @@ const DEFAULT_KILL_AFTER_FRACTION = 1 / 5;
 /** The maximum fraction. A renewal is sent after a third of the TTL and needs time for retries. */
 const MAX_KILL_AFTER_FRACTION = 1 / 3;
 
-/**
- * The signals that are forwarded to the command. Unhandled, they could end this process and leave the command running
- * without renewals. Many programs treat SIGUSR1 and SIGUSR2 as "reload".
- */
-const FORWARDED = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT', 'SIGUSR1', 'SIGUSR2'] as const;
-
 /** `fencepost run <domain> -- <command> [argument…]`. */
 export const spec: CommandSpec = {
   operands: '<domain> -- <command> [argument…]',
@@ -59,12 +59,14 @@ export const spec: CommandSpec = {
   ],
   notes: `The command receives the lease in FENCING_DOMAIN (with --slots, the slot's name), FENCING_TOKEN, FENCING_CLUSTER,
 FENCING_ISSUER and FENCING_INCARNATION. It must pass the token to every resource that it changes. The lease is released
-when the command's whole process group has exited. These signals are forwarded to the group:
+when the command and its descendants have exited. These signals are forwarded to them:
 ${FORWARDED.join(', ')}.
+On Linux the command keeps the terminal and the open descriptors. Under nohup it survives a hang-up.
 
 If renewals fail, --signal is sent --kill-after-ms before the lease's safe deadline, so that SIGKILL arrives in time.
-If an operator ends the lease or this process is paused, the signal is sent as soon as the loss is detected.
-If this process gets SIGKILL, the command keeps running, and only a guard at the resource can stop its writes.`,
+If an operator ends the lease, the signal is sent as soon as the loss is detected.
+If this process dies, even by SIGKILL, a watchdog process stops the command in the same way.
+Ctrl-Z also suspends the renewals: a command that is still suspended at the deadline gets SIGKILL.`,
   exitCodes: `Exit codes: the command's own; ${RUN_EXIT.signalled}+N signal N ended the command or the wait for the lease; ${RUN_EXIT.notGranted} not granted;
 ${RUN_EXIT.lost} the lease was lost before the command ended; ${RUN_EXIT.failed} the cluster was unreachable or returned an error;
 ${RUN_EXIT.notExecutable} the command cannot be executed; ${RUN_EXIT.notFound} the command was not found; ${EXIT.usage} usage error, nothing was run.`,
@@ -72,21 +74,29 @@ ${RUN_EXIT.notExecutable} the command cannot be executed; ${RUN_EXIT.notFound} t
     const options = read(input);
     const { endpoints, timeoutMs: callTimeoutMs, tls, bearer } = readEndpoints(input, io);
     input.finish('run');
-    const signals = new Signals();
+    const descriptors = inheritedDescriptors();
+    const terminal = readTerminal();
+    const say = (text: string): void => {
+      io.err(`fencepost run: ${printable(text)}`);
+    };
     const client = connect({ endpoints, callTimeoutMs, tls, ...bearer, holder: options.holder });
+    const signals = new Signals(terminal);
+    const watchdog = new Watchdog();
     try {
-      const lease = await acquire(client, options, signals);
-      if (lease === undefined) return signals.exitCode();
+      const lease = await acquire(client, options, signals, watchdog, say);
+      if (typeof lease === 'number') return lease;
       const outcome = await supervise(lease, {
         ...options,
         environment: environmentOf(lease, io),
-        say: (text) => {
-          io.err(`fencepost run: ${printable(text)}`);
-        },
+        descriptors,
+        sharesGroup: terminal.sharesGroup,
+        watchdog,
+        say,
         forward: (send) => {
-          signals.receive = send;
+          signals.forward(send);
         },
       });
+      watchdog.close();
       const denial = outcome.type === 'lost' ? renewalDenialOf(lease) : undefined;
       if (denial !== undefined) printFailure(io, false, 'run', denial);
       // A signal lets the user skip the wait for the release.
@@ -105,6 +115,7 @@ ${RUN_EXIT.notExecutable} the command cannot be executed; ${RUN_EXIT.notFound} t
       if (!(error instanceof FencepostError)) throw error;
       return printFailure(io, false, 'run', error) === EXIT.usage ? EXIT.usage : RUN_EXIT.failed;
     } finally {
+      watchdog.close();
       await client.close();
       signals.close();
     }
@@ -136,14 +147,27 @@ function read(input: Input): RunOptions {
   return { ...args, command, ttlMs, stopSignal: name as NodeJS.Signals, killAfterMs };
 }
 
-/** Returns undefined if a signal interrupted the wait. */
-async function acquire(client: Client, options: RunOptions, signals: Signals): Promise<Lease | undefined> {
+/** Returns an exit code if a signal interrupted the wait, or if the watchdog did not start. */
+async function acquire(
+  client: Client,
+  options: RunOptions,
+  signals: Signals,
+  watchdog: Watchdog,
+  say: (text: string) => void,
+): Promise<Lease | number> {
   const { domain, ttlMs, waitMs, slots, coolDownMs, metadata } = options;
   const interrupted = new AbortController();
-  signals.receive = () => {
+  const waiting = new AbortController();
+  void signals.next().then(() => {
     interrupted.abort();
-  };
+  });
   try {
+    const problem = await watchdog.started;
+    if (problem !== undefined && !interrupted.signal.aborted) {
+      say(`The watchdog process did not start (${problem}), so the command was not run.`);
+      return RUN_EXIT.failed;
+    }
+    if (waitMs > 0 && isatty(2)) void showWaiting(client, options, say, waiting.signal);
     return await client.acquire(domain, {
       ttlMs,
       waitMs,
@@ -153,8 +177,10 @@ async function acquire(client: Client, options: RunOptions, signals: Signals): P
       signal: interrupted.signal,
     });
   } catch (error) {
-    if (interrupted.signal.aborted) return undefined;
+    if (interrupted.signal.aborted) return RUN_EXIT.signalled + constants.signals[signals.last];
     throw error;
+  } finally {
+    waiting.abort();
   }
 }
 
@@ -188,42 +214,4 @@ function exitCodeOf(outcome: Outcome, command: readonly string[], io: Io): numbe
 
 function isSignal(name: string): name is NodeJS.Signals {
   return Object.hasOwn(constants.signals, name);
-}
-
-/** Routes the signals of this process to the current handler. */
-class Signals {
-  /** The current handler. Each phase (acquire, run, release) installs its own. */
-  receive: (signal: NodeJS.Signals) => void = () => undefined;
-  #last: NodeJS.Signals = 'SIGTERM';
-  readonly #listener = (signal: NodeJS.Signals): void => {
-    this.#last = signal;
-    this.receive(signal);
-  };
-
-  constructor() {
-    for (const signal of FORWARDED) process.on(signal, this.#listener);
-    // Ctrl-Z would suspend this process but not the command, which would keep running without renewals.
-    process.on('SIGTSTP', ignore);
-  }
-
-  /** Resolves with the next signal. */
-  next(): Promise<NodeJS.Signals> {
-    return new Promise((resolve) => {
-      this.receive = resolve;
-    });
-  }
-
-  /** The exit code that reports termination by the last signal. */
-  exitCode(): number {
-    return RUN_EXIT.signalled + constants.signals[this.#last];
-  }
-
-  close(): void {
-    for (const signal of FORWARDED) process.off(signal, this.#listener);
-    process.off('SIGTSTP', ignore);
-  }
-}
-
-function ignore(): void {
-  // An empty listener disables the signal's default action.
 }

@@ -1,0 +1,134 @@
+/** Finds and signals the processes of a command: the command itself and its descendants. */
+import { setTimeout as pause } from 'node:timers/promises';
+import { type ProcessEntry, readProcesses, readVariable } from './process-table.js';
+
+/** The environment variable that marks the processes of a command. It lists the ids of all enclosing runs. */
+export const MARK_VARIABLE = 'FENCING_RUN';
+
+/** A command that leads its own process group. */
+interface GroupScope {
+  readonly type: 'group';
+  readonly id: number;
+}
+
+/** A command that shares its process group with others, such as the rest of a pipeline. This needs Linux. */
+interface TreeScope {
+  readonly type: 'tree';
+  /** The id of this run in {@link MARK_VARIABLE}. */
+  readonly mark: string;
+  /** The processes that were found so far. They remain members when their parent exits. */
+  readonly known: readonly Pick<ProcessEntry, 'pid' | 'started'>[];
+  /** If set, a process outside this session is not a member, so a daemon that calls setsid leaves the command. */
+  readonly session?: number | undefined;
+  /**
+   * The process group that `run` leads. Its orphans are members even without a mark, unless they started before the
+   * command: the rest of a pipeline is orphaned when its shell exits, and waits for `run` to end.
+   */
+  readonly ownGroup?: { readonly id: number; readonly since: number } | undefined;
+}
+
+/** Says which processes belong to a command. It is plain data, so that it can be sent to the watchdog. */
+export type Scope = GroupScope | TreeScope;
+
+/** The first interval between checks for leftover processes, in milliseconds. It doubles up to the maximum. */
+const FIRST_POLL_MS = 20;
+const MAX_POLL_MS = 500;
+
+/** The processes in a {@link Scope}. */
+export class Members {
+  /** Undefined once all processes have exited. No signal is sent after that, because their ids may be reused. */
+  #scope: Scope | undefined;
+
+  constructor(scope: Scope | undefined) {
+    this.#scope = scope;
+  }
+
+  /** The scope, including the descendants that have started since the last call. */
+  refresh(): Scope | undefined {
+    if (this.#scope?.type === 'tree') this.#scan(this.#scope);
+    return this.#scope;
+  }
+
+  /** Sends `signal` to every member. */
+  signal(signal: NodeJS.Signals): void {
+    if (this.#scope?.type === 'group') send(-this.#scope.id, signal);
+    if (this.#scope?.type !== 'tree') return;
+    if (signal === 'SIGKILL') this.#freeze();
+    for (const pid of this.#scan(this.#scope)) send(pid, signal);
+  }
+
+  /** Whether all members have exited. */
+  isGone(): boolean {
+    const scope = this.#scope;
+    if (scope === undefined) return true;
+    // A scan is not atomic. It misses a process that forks and exits meanwhile, and the second scan finds the child.
+    const runs = scope.type === 'group' ? groupRuns(scope.id) : this.#scan(scope).length + this.#scan(scope).length > 0;
+    if (!runs) this.#scope = undefined;
+    return !runs;
+  }
+
+  /** Resolves once {@link isGone} is true. */
+  async untilGone(): Promise<void> {
+    for (let ms = FIRST_POLL_MS; !this.isGone(); ms = Math.min(2 * ms, MAX_POLL_MS)) await pause(ms);
+  }
+
+  /** Suspends all members, so that none can start a process between the last scan and SIGKILL. */
+  #freeze(): void {
+    const frozen = new Set<number>();
+    for (let before = -1; frozen.size > before && this.#scope?.type === 'tree';) {
+      before = frozen.size;
+      for (const pid of this.#scan(this.#scope)) if (!frozen.has(pid) && send(pid, 'SIGSTOP')) frozen.add(pid);
+    }
+  }
+
+  /** Returns the ids of the running members, and remembers them. */
+  #scan(scope: TreeScope): number[] {
+    const members = findTree(scope);
+    this.#scope = { ...scope, known: members.map(({ pid, started }) => ({ pid, started })) };
+    return members.map(({ pid }) => pid);
+  }
+}
+
+function findTree({ mark, known, session, ownGroup }: TreeScope): ProcessEntry[] {
+  const candidates = readProcesses().filter((one) => !one.zombie && (session ?? one.session) === one.session);
+  const isRoot = ({ pid, started, group, parent }: ProcessEntry): boolean => {
+    if (known.some((one) => one.pid === pid && one.started === started)) return true;
+    const marks = readVariable(pid, MARK_VARIABLE);
+    if (marks !== undefined) return marks.split(',').includes(mark);
+    if (group !== ownGroup?.id || started < ownGroup.since) return false;
+    // As PID 1 of a container, `run` adopts the orphans itself.
+    return parent === ownGroup.id || !candidates.some((one) => one.pid === parent);
+  };
+  const members = new Set(candidates.filter(isRoot));
+  // The iteration also visits the members that it adds.
+  for (const { pid } of members) for (const one of candidates) if (one.parent === pid) members.add(one);
+  return [...members];
+}
+
+/**
+ * Whether the group has a process that is not a zombie. Zombies stay in the group forever in a container whose PID 1
+ * does not reap them. If `/proc` shows no process of the group, they are hidden (`hidepid`) and count as running.
+ */
+function groupRuns(id: number): boolean {
+  try {
+    process.kill(-id, 0);
+  } catch (error) {
+    return codeOf(error) !== 'ESRCH';
+  }
+  const members = readProcesses().filter(({ group }) => group === id);
+  return members.length === 0 || members.some(({ zombie }) => !zombie);
+}
+
+/** Returns false if the target is gone or belongs to another user. */
+function send(target: number, signal: NodeJS.Signals): boolean {
+  try {
+    return process.kill(target, signal);
+  } catch (error) {
+    if (codeOf(error) === 'ESRCH' || codeOf(error) === 'EPERM') return false;
+    throw error;
+  }
+}
+
+function codeOf(error: unknown): string | undefined {
+  return (error as NodeJS.ErrnoException).code;
+}

@@ -1,0 +1,55 @@
+/**
+ * The watchdog process. It stops the command when `run` cannot. Its standard input closes however `run` dies, and no
+ * new deadline arrives while `run` is suspended. Descriptor 3 is the standard error of `run`.
+ */
+import { write } from 'node:fs';
+import { createInterface } from 'node:readline';
+import { Members } from './members.js';
+import { machineMs, type Orders } from './orders.js';
+
+// A service manager signals all processes of a service at once. The watchdog must outlast the others.
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT', 'SIGUSR1', 'SIGUSR2'])
+  process.on(signal, () => undefined);
+process.stdout.on('error', () => undefined).write('ready\n');
+
+let orders: Orders | undefined;
+let members = new Members(undefined);
+let deadline: NodeJS.Timeout | undefined;
+
+function kill(): void {
+  members.signal('SIGKILL');
+}
+
+/** Kills the command, unless a later deadline is waiting in the pipe because this process was itself delayed. */
+function expire(): void {
+  setImmediate(() => {
+    if (orders === undefined) return;
+    if (machineMs() >= orders.deadlineMs) kill();
+    else arm(orders);
+  });
+}
+
+function arm({ deadlineMs }: Orders): void {
+  clearTimeout(deadline);
+  deadline = setTimeout(expire, Math.max(0, deadlineMs - machineMs()));
+}
+
+try {
+  for await (const line of createInterface({ input: process.stdin })) {
+    orders = JSON.parse(line) as Orders;
+    members = new Members(orders.scope);
+    arm(orders);
+  }
+} catch {
+  // `run` died in the middle of a line, or with unread input. The previous orders apply.
+}
+
+if (orders !== undefined && !members.isGone()) {
+  members.signal(orders.stopSignal);
+  const grace = setTimeout(kill, orders.killAfterMs);
+  const text = `fencepost run: The lease is no longer renewed, because run has died. The command gets ${orders.stopSignal}.\n`;
+  write(3, text, () => undefined);
+  await members.untilGone();
+  clearTimeout(grace);
+}
+clearTimeout(deadline);
