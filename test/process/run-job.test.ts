@@ -37,7 +37,10 @@ beforeEach(() => {
   run = `"$NODE" "$MAIN" run ${domain} --kill-after-ms 100`;
   output = '';
 });
-afterEach(() => {
+afterEach(async () => {
+  // The watchdog then ends the command.
+  const wrapper = existsSync(join(folder, 'wrapper')) ? await pidIn('wrapper') : undefined;
+  if (wrapper !== undefined && runs(wrapper)) process.kill(wrapper, 'SIGKILL');
   for (const child of shells.splice(0)) child.kill('SIGKILL');
   rmSync(folder, { recursive: true, force: true });
 });
@@ -164,6 +167,27 @@ describe.runIf(process.platform === 'linux')('on a terminal, fencepost run', () 
     const { token } = (await state()).lease ?? expect.unreachable();
     await cluster.call(node, { type: 'forceRelease', domain, token, note: 'stuck' });
     await Promise.all([...pids.map(ends), shows('reader=0')]);
+  });
+
+  it('ends with its command when the terminal hangs up, unless nohup started it', async () => {
+    const kept = `nohup ${run} --slots 2 -- sh -c 'echo $$ > kept; exec sleep 60' &`;
+    terminal(IDLES, `${kept} ${run} --slots 2 -- sh job`);
+    const [pid, wrapper, keptPid] = [await pidIn('pid'), await pidIn('wrapper'), await pidIn('kept')];
+    shells.at(-1)?.kill('SIGKILL');
+    await Promise.all([ends(pid), ends(wrapper)]);
+    expect(runs(keptPid)).toBe(true);
+    process.kill(keptPid, 'SIGTERM');
+  });
+
+  it('runs an interactive shell, which has its own job control', async () => {
+    const type = terminal('echo $$ > pid; exec sleep 60', `${run} -- bash --norc --noediting -i; echo code=$?`);
+    type('sh job\n');
+    await pidIn('pid');
+    type('\x03');
+    await ends(await pidIn('pid'));
+    type('exit 7\n');
+    await shows('code=7');
+    expect(output).not.toContain('no job control');
   });
 
   it('does not wait for the rest of its pipeline when the shell is gone', async () => {

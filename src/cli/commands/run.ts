@@ -158,7 +158,7 @@ async function acquire(
   const { domain, ttlMs, waitMs, slots, coolDownMs, metadata } = options;
   const interrupted = new AbortController();
   const waiting = new AbortController();
-  void signals.next().then(() => {
+  signals.interrupt(() => {
     interrupted.abort();
   });
   try {
@@ -167,7 +167,10 @@ async function acquire(
       say(`The watchdog process did not start (${problem}), so the command was not run.`);
       return RUN_EXIT.failed;
     }
-    if (waitMs > 0 && isatty(2)) void showWaiting(client, options, say, waiting.signal);
+    if (waitMs > 0 && isatty(2))
+      showWaiting(client, options, say, waiting.signal).catch((error: unknown) => {
+        say(`The queue cannot be shown: ${String(error)}`);
+      });
     return await client.acquire(domain, {
       ttlMs,
       waitMs,

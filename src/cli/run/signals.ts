@@ -29,11 +29,16 @@ export class Signals {
     this.#send = send;
   }
 
+  /** Stops forwarding, and passes signals to `handler` from now on. */
+  interrupt(handler: Handler): void {
+    this.#send = undefined;
+    this.#interrupt = handler;
+  }
+
   /** Stops forwarding, and resolves with the next signal. */
   next(): Promise<NodeJS.Signals> {
-    this.#send = undefined;
     return new Promise((resolve) => {
-      this.#interrupt = resolve;
+      this.interrupt(resolve);
     });
   }
 
@@ -44,19 +49,18 @@ export class Signals {
   }
 
   readonly #listener = (signal: NodeJS.Signals): void => {
-    void this.#route(signal);
-  };
-
-  async #route(signal: NodeJS.Signals): Promise<void> {
     const { sharesGroup, redirected } = this.#terminal;
     // A signal for the group, such as Ctrl-C, has reached a command in that group. A second one often means "abort".
     const mayBeDelivered = sharesGroup && this.#send !== undefined;
     // A hang-up goes to the group, whereas a request to reload goes to this process.
     const mayBeHangUp = redirected && signal === 'SIGHUP';
-    if ((mayBeDelivered || mayBeHangUp) && (await this.#witness.saw(signal))) return;
-    this.last = signal;
-    (this.#send ?? this.#interrupt)?.(signal);
-  }
+    const route = (): void => {
+      this.last = signal;
+      (this.#send ?? this.#interrupt)?.(signal);
+    };
+    if (mayBeDelivered || mayBeHangUp) this.#witness.unlessSeen(signal, route);
+    else route();
+  };
 
   /** Suspends a command in another session together with this process. Without a terminal, SIGTSTP is ignored. */
   readonly #suspend = (): void => {

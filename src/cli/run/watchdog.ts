@@ -8,7 +8,7 @@ const MAIN = fileURLToPath(new URL('watchdog-main.js', import.meta.url));
 /** The watchdog has its own session, so a signal to the process group of `run` does not reach it. */
 export class Watchdog {
   /** Resolves with undefined when the watchdog runs, or with the reason why it did not start. */
-  readonly started: Promise<string | undefined>;
+  started: Promise<string | undefined>;
   #child: ChildProcess | undefined;
   #orders: Orders | undefined;
   #expired = false;
@@ -60,7 +60,7 @@ export class Watchdog {
       });
       child.once('exit', (code, signal) => {
         resolve(`it exited with ${signal ?? String(code)}`);
-        if (ready && !this.#closed) void this.#start();
+        if (ready && !this.#closed) this.started = this.#start();
       });
     });
   }

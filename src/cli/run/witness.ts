@@ -39,18 +39,20 @@ export class Witness {
     });
   }
 
-  /** Whether the whole group got `signal`, which this process has just received. */
-  async saw(signal: NodeJS.Signals): Promise<boolean> {
+  /** Calls `then` unless the whole group got `signal`, which this process has just received. */
+  unlessSeen(signal: NodeJS.Signals, then: () => void): void {
     const receivedAtMs = performance.now();
-    if (!this.#gone) {
-      // The shell runs its traps before it responds. It cannot respond while it is suspended.
-      this.#child.kill('SIGCONT');
-      await new Promise<void>((resolve) => {
-        this.#questions.push(resolve);
-        this.#child.stdin.write('\n');
-      });
+    const answer = (): void => {
+      if ((this.#seenAtMs.get(signal) ?? -Infinity) <= receivedAtMs - SAME_EVENT_MS) then();
+    };
+    if (this.#gone) {
+      answer();
+      return;
     }
-    return (this.#seenAtMs.get(signal) ?? -Infinity) > receivedAtMs - SAME_EVENT_MS;
+    this.#questions.push(answer);
+    // The shell runs its traps before it responds. It cannot respond while it is suspended.
+    this.#child.kill('SIGCONT');
+    this.#child.stdin.write('\n');
   }
 
   close(): void {
