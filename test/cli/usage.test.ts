@@ -56,7 +56,7 @@ describe('usage', () => {
       ],
     ],
     ['run', ['the domain is missing', 'the command is missing']],
-    ['run a b', ['the command is missing']],
+    ['run a', ['the command is missing']],
     ['run a b -- c', ['unexpected argument "b"']],
     ['run -- a b', ['the domain is missing']],
     ['run a --bogus -- -- --bogus', ['there is no flag --bogus']],
