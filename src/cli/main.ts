@@ -1,8 +1,8 @@
 #!/usr/bin/env node
 import { EXIT } from './io.js';
-import { commandFirst, runProgram } from './program.js';
+import { normalised, runProgram } from './program.js';
 
-const words = await commandFirst(process.argv.slice(2));
+const words = await normalised(process.argv.slice(2));
 
 /** Commands that exit when their output pipe is closed, as in `fencepost watch | head`. */
 const ENDS_WITH_READER = ['watch', 'list', 'dev', 'start'];

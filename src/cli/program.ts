@@ -12,6 +12,7 @@ import { Input } from './input.js';
 import { EXIT, type Io } from './io.js';
 import { ownVersion } from './own-version.js';
 import { printableJson } from './printable.js';
+import { withDashes } from './run/dashes.js';
 import { secretHider } from './secrets.js';
 
 /** A command. Its module is loaded on demand, so that `status`, for example, does not load a database. */
@@ -89,7 +90,7 @@ problems); 3 the cluster was unreachable or returned an error.`;
 
 /** Runs a command line and returns its exit code. `args` excludes `node` and the script. Prints expected errors. */
 export async function runProgram(typed: readonly string[], given: Io): Promise<number> {
-  const args = await commandFirst(typed);
+  const args = await normalised(typed);
   const hideSecrets = secretHider(args, given.environment);
   const io: Io = {
     ...given,
@@ -117,12 +118,15 @@ export async function runProgram(typed: readonly string[], given: Io): Promise<n
   }
 }
 
-/** Returns the arguments with the command's name first. */
-export function commandFirst(args: readonly string[]): Promise<readonly string[]> {
-  return withCommandFirst(args, async (word) => {
-    const loaded = await COMMANDS.find(({ name }) => name === word)?.load();
-    return loaded && optionsOf(loaded.spec);
-  });
+/** Returns the arguments with the command's name first, and with `--` before the command that `run` starts. */
+export async function normalised(typed: readonly string[]): Promise<readonly string[]> {
+  const args = await withCommandFirst(typed, loadOptions);
+  return args[0] === 'run' ? withDashes(args, (await loadOptions('run')) ?? []) : args;
+}
+
+async function loadOptions(word: string): Promise<readonly OptionSpec[] | undefined> {
+  const loaded = await COMMANDS.find(({ name }) => name === word)?.load();
+  return loaded && optionsOf(loaded.spec);
 }
 
 /** Returns a command's own flags, and those that follow from them or from its operands. */

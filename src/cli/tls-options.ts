@@ -1,6 +1,6 @@
 /** The TLS flags of the commands that call a cluster. Any one of them enables TLS. */
 import { resolve } from 'node:path';
-import { readVariable, VARIABLES } from '../client/environment.js';
+import { VARIABLES } from '../client/environment.js';
 import { tlsFileProblems, type TlsOptions } from '../client/rpc/tls-files.js';
 import type { OptionSpec } from './command.js';
 import type { Input } from './input.js';
@@ -22,12 +22,12 @@ export const TLS_OPTIONS: readonly OptionSpec[] = Object.values(FILES).map(({ fl
 /** Reads {@link TLS_OPTIONS} and validates their files. Returns undefined if none is given. */
 export function readTls(input: Input, io: Io): TlsOptions | undefined {
   const pathOf = (option: keyof TlsOptions): string | undefined => {
-    const path = input.text(FILES[option].flag) ?? readVariable(io.environment, FILES[option].variable);
+    const path = input.text(FILES[option].flag) ?? io.environment[FILES[option].variable];
     return path && resolve(io.folder, path);
   };
   const originOf = (option: keyof TlsOptions): string => {
     const { flag, variable } = FILES[option];
-    return !input.has(flag) && readVariable(io.environment, variable) !== undefined ? variable : `--${flag}`;
+    return !input.has(flag) && io.environment[variable] !== undefined ? variable : `--${flag}`;
   };
   const tls = { caFile: pathOf('caFile'), certFile: pathOf('certFile'), keyFile: pathOf('keyFile') };
   if (Object.values(tls).every((path) => path === undefined)) return undefined;

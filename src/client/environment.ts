@@ -45,7 +45,12 @@ function fromEnvironment(options: ConnectOptions, environment: Environment): Con
   const problems = parseEndpoints(endpoints).invalid.map(
     (item) => `${ENDPOINTS_VARIABLE}: ${JSON.stringify(item)} must be ${ENDPOINT_FORM}`,
   );
-  const files = { caFile: read('caFile'), certFile: read('certFile'), keyFile: read('keyFile') };
+  // An empty path is an error here, because ignoring it could turn TLS off.
+  const files = {
+    caFile: environment[VARIABLES.caFile],
+    certFile: environment[VARIABLES.certFile],
+    keyFile: environment[VARIABLES.keyFile],
+  };
   const useFiles = options.tls === undefined && Object.values(files).some((path) => path !== undefined);
   if (useFiles) problems.push(...tlsFileProblems(files, nameOf));
   const hasToken = options.bearerToken !== undefined || options.bearerTokenFile !== undefined;

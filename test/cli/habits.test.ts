@@ -52,7 +52,7 @@ it('--encode accepts any text as the domain, and the error without it says so', 
 });
 
 it('endpoints may be URLs or hosts, and an empty variable counts as unset', async () => {
-  const environment = { FENCEPOST_ENDPOINTS: 'http://a:1,b,', FENCEPOST_BEARER_TOKEN: '', FENCEPOST_CA_FILE: '' };
+  const environment = { FENCEPOST_ENDPOINTS: 'http://a:1,b,', FENCEPOST_BEARER_TOKEN: '' };
   expect((await run('get a', NOTHING, { environment })).connects[0]?.[0]).toEqual(['a:1', 'b:7101']);
 });
 
