@@ -1,3 +1,4 @@
+import { durationFlagOf } from './durations.js';
 import type { Input } from './input.js';
 import type { Io } from './io.js';
 
@@ -34,4 +35,13 @@ export interface CommandSpec {
   readonly exitCodes?: string;
   /** Returns the exit code. Throws a usage error or a `FencepostError`, which `runProgram` prints. */
   run(input: Input, io: Io): Promise<number>;
+}
+
+/** Adds the spelling with a unit after each flag that takes milliseconds. */
+export function withDurationFlags(options: readonly OptionSpec[]): readonly OptionSpec[] {
+  return options.flatMap((option) => {
+    const flag = durationFlagOf(option.flag);
+    if (flag === undefined || options.some((other) => other.flag === flag)) return [option];
+    return [option, { flag, value: 'DURATION', about: `--${option.flag} with a unit, such as 30s or 5m` }];
+  });
 }

@@ -1,6 +1,5 @@
 /** Gives every flag that takes milliseconds, such as `--ttl-ms`, a second spelling with a unit, such as `--ttl 30s`. */
 import { DURATION_FORM, parseDuration } from '../base/units.js';
-import type { OptionSpec } from './command.js';
 
 const SUFFIX = '-ms';
 
@@ -10,15 +9,6 @@ export const FOREVER = 'forever';
 /** Returns the spelling with a unit, or undefined if `flag` takes no milliseconds. */
 export function durationFlagOf(flag: string): string | undefined {
   return flag.endsWith(SUFFIX) ? flag.slice(0, -SUFFIX.length) : undefined;
-}
-
-/** Adds the spelling with a unit after each flag that takes milliseconds. */
-export function withDurationFlags(options: readonly OptionSpec[]): readonly OptionSpec[] {
-  return options.flatMap((option) => {
-    const flag = durationFlagOf(option.flag);
-    if (flag === undefined || options.some((other) => other.flag === flag)) return [option];
-    return [option, { flag, value: 'DURATION', about: `--${option.flag} with a unit, such as 30s or 5m` }];
-  });
 }
 
 /** Returns `options` with each duration stored under its flag in milliseconds. Adds what is invalid to `problems`. */

@@ -44,9 +44,7 @@ describe('options', () => {
         'transport must be pipelined or unary, not "udp".',
     );
     for (const endpoints of [[], undefined, 'a:1', Array.from({ length: 101 }, (_, at) => `h:${at + 1}`)]) {
-      expect(() => clientSettings({ endpoints } as unknown as ConnectOptions)).toThrow(
-        'connect: endpoints must be a list of 1 to 100 addresses.',
-      );
+      expect(() => clientSettings({ endpoints })).toThrow('connect: endpoints must be a list of 1 to 100 addresses.');
     }
   });
 

@@ -65,6 +65,7 @@ describe('the server rejects', () => {
       coolDownMs: 600_001,
       slots: 1_001,
       seenRevision: -1n,
+      minHoldMs: 0,
     });
     expect(details.split('; ')).toEqual([
       'domain must be segments of [A-Za-z0-9._~:@+=-] separated by single slashes',

@@ -58,7 +58,7 @@ describe('acquireAll', () => {
     [['a'], { slots: 2 }, 'unknown option slots'],
   ])('sends nothing for %j with %j', async (domains, options, text) => {
     const { client, net } = clientWorld();
-    await expect(client.acquireAll(domains as string[], options as object)).rejects.toThrow(text);
+    await expect(client.acquireAll(domains as string[], options as never)).rejects.toThrow(text);
     expect(net.arrived).toEqual([]);
   });
 });

@@ -115,8 +115,7 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
     area: 'client',
     file: 'src/client/lease/renewer.ts',
     text: `      case 'released':
-        this.#forget(tracked);
-        return;`,
+        this.#forget(tracked);`,
     replacement: "      case 'released':\n        return;",
     rule: 'The client stops renewing a lease that it has released.',
     source: 'docs/client.md',
