@@ -100,20 +100,21 @@ it('only the leader compares, and it pauses between comparisons', async () => {
   expect(await round(leader)).toEqual({ ...once, equal: 4 });
 });
 
-it('members that lag under load are compared without an alarm', async () => {
+it('members that are never at the same index under load are compared without an alarm', async () => {
   const { cluster, leader, followers, round } = await monitored();
   cluster.latency = [3, 9];
   let calls = 0;
-  const lags: number[] = [];
+  const applied = (name: string) => cluster.replica(name).context.applied;
+  // The follower catches up for a moment now and then. The monitors run between turns, so no turn ends in such a moment.
   const load = async (): Promise<void> => {
-    for (let at = 0; at < 3; at++) cluster.call(leader, acquireOf(`load/${calls++}`, LONG));
-    await cluster.run(1);
-    lags.push(cluster.replica(leader).context.applied - cluster.replica(followers[0]).context.applied);
+    do {
+      for (let at = 0; at < 3; at++) cluster.call(leader, acquireOf(`load/${calls++}`, LONG));
+      await cluster.run(1);
+    } while (applied(followers[0]) >= applied(leader));
   };
   for (let turn = 0; turn < 50; turn++) await load();
   expect(await round(leader, 30_000, load)).toEqual({ equal: 2, different: 0, skipped: 0, mismatch: 0, alarms: 0 });
-  // Real time decides at which turn the round ends, and the follower catches up for a moment now and then.
-  expect(Math.max(...lags)).toBeGreaterThan(0);
+  expect(applied(followers[0])).toBeLessThan(applied(leader));
 });
 
 it('the alarm names the minority even if that is the leader, outlasts its leadership, and ends with the difference', async () => {
