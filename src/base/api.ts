@@ -6,6 +6,12 @@
  */
 import type { Domain, DirectoryId, Incarnation, NodeId, RequestId } from './ids.js';
 import type { Revision } from './revision.js';
+import type {
+  ChangeSemaphoreAnswer,
+  ChangeSemaphoreCall,
+  ListSemaphoresAnswer,
+  ListSemaphoresCall,
+} from './semaphores.js';
 import type { LimitsChange, SharedLimits } from './shared-limits.js';
 
 /** Identifies one lease. No other lease ever has the same domain and token. */
@@ -191,6 +197,8 @@ export type ForwardableCall =
   | ForceReleaseCall
   | TransferLeadershipCall
   | ChangeLimitsCall
+  | ChangeSemaphoreCall
+  | ListSemaphoresCall
   | ChangeMembersCall;
 /** Every call that a node accepts. */
 export type Call = ForwardableCall | GetStatusCall | GetStateHashCall;
@@ -374,6 +382,8 @@ export type Answer =
   | ListAnswer
   | ForceReleaseAnswer
   | ChangeLimitsAnswer
+  | ChangeSemaphoreAnswer
+  | ListSemaphoresAnswer
   | ChangeMembersAnswer
   | TransferLeadershipAnswer
   | GetStatusAnswer

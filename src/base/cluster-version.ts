@@ -9,5 +9,7 @@ export const FIRST_CLUSTER_VERSION = 1;
 export const ADVANCE_VERSION = 2;
 /** From this version on, a lease may have a minimum hold. */
 export const MIN_HOLD_VERSION = 3;
+/** From this version on, an operator may resize or delete a semaphore. */
+export const SEMAPHORE_CHANGE_VERSION = 3;
 /** The highest version that this build supports. */
 export const LATEST_CLUSTER_VERSION = 3;

@@ -66,7 +66,7 @@ export const MAX_LEASES_PER_PRINCIPAL = 1_000_000;
 /** The default limit on one principal's waiters. */
 export const MAX_WAITERS_PER_PRINCIPAL = 100_000;
 /**
- * The maximum number of semaphores. Their names are never forgotten, so one principal may create no more of them than
+ * The maximum number of semaphores. Only an operator deletes them, so one principal may create no more of them than
  * remain for the other principals.
  */
 export const MAX_SEMAPHORES = 10_000;

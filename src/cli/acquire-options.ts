@@ -19,7 +19,7 @@ export const ACQUIRE_OPTIONS: readonly OptionSpec[] = [
   {
     flag: 'slots',
     value: 'N',
-    about: 'use the domain as a semaphore and take one of N slots; the first acquire fixes N (default 1: exclusive)',
+    about: 'use the domain as a semaphore and take one of N slots; the first acquire sets N (default 1: exclusive)',
   },
   {
     flag: 'cool-down-ms',

@@ -56,6 +56,11 @@ export const COMMANDS: readonly Entry[] = [
     about: 'show or set the cluster-wide limits',
     load: () => import('./commands/limits.js'),
   },
+  {
+    name: 'semaphore',
+    about: 'list, grow, shrink or delete semaphores',
+    load: () => import('./commands/semaphore.js'),
+  },
   { name: 'snapshot', about: 'save, inspect or restore a backup', load: () => import('./commands/snapshot.js') },
   {
     name: 'recover',

@@ -20,7 +20,8 @@ export const NOT_GRANTED: Readonly<Record<NotGrantedReason, string>> = {
   wait_over: 'the domain did not become free within --wait-ms',
   queue_full: 'the queue for this domain is full',
   cool_down: 'the domain is in cool-down because its last lease expired or had a minimum hold',
-  slots_differ: 'the domain has a different number of slots, which cannot be changed; use another name',
+  slots_differ:
+    'the domain has a different number of slots; use that number or another name, or see fencepost semaphore',
   recovering: 'the cluster is holding back grants after its bootstrap (a restore, or --hold-ms); retry later',
 };
 

@@ -176,7 +176,7 @@ export class Client implements AsyncDisposable {
 
   /**
    * Returns a semaphore with `count` slots (1 to 1 000). Each slot has at most one lease at a time. The first acquire
-   * of `name` fixes the count permanently. This method sends no request.
+   * of `name` sets the count, and only an operator can change it. This method sends no request.
    */
   slots(name: string, count: number): Slots {
     return slotsOf(this, checkedSlots(name, count), count);

@@ -255,7 +255,7 @@ function why(reason: NotGrantedReason, current: LeaseInfo | undefined): string {
     case 'cool_down':
       return 'it is in cool-down because its last lease expired or had a minimum hold. Try again later, or set waitMs to wait for it';
     case 'slots_differ':
-      return 'the name is in use with a different number of slots, which cannot be changed. Use another name';
+      return 'the name is in use with a different number of slots. Use that number or another name, or let an operator change it with fencepost semaphore';
     case 'recovering':
       return 'the cluster grants no leases until the freeze after its bootstrap ends. Try again later, or set waitMs to wait for it';
   }

@@ -92,7 +92,7 @@ export interface AcquireOptions {
   /**
    * The number of concurrent holders, from 1 to 1 000. Default: 1. With n > 1 the name is a semaphore, and the lease's
    * domain is one of the slots `<name>#0` to `<name>#<n-1>`. Tokens are ordered per slot. The first acquire of a
-   * semaphore fixes n permanently.
+   * semaphore sets n, and only an operator can change it. After growth, the earlier n stays valid and may get any slot.
    */
   readonly slots?: number;
   /** Labels that operators see with the lease. Keys and values may total 4 096 bytes. Default: none. */

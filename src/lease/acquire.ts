@@ -64,13 +64,14 @@ export function differenceOf(
   command: Omit<AcquireCommand, 'type' | 'atUnixMs'>,
   found: FoundRequest,
 ): string | undefined {
+  const semaphore = state.slots.get(command.domain)?.semaphore;
   switch (found.type) {
     case 'live':
-      return differenceFrom(found.lease, termsOf(state, found.lease), command);
+      return differenceFrom(found.lease, termsOf(state, found.lease), command, semaphore);
     case 'waiting':
-      return differenceFrom(found.waiter, found.waiter, command);
+      return differenceFrom(found.waiter, found.waiter, command, semaphore);
     case 'finished':
-      return differenceFrom(found.request, found.request.asked, command);
+      return differenceFrom(found.request, found.request.asked, command, semaphore);
   }
 }
 

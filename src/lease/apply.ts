@@ -7,6 +7,7 @@ import { NO_ITEMS } from '../base/collections/short-list.js';
 import type { Revision } from '../base/revision.js';
 import { acquire } from './acquire.js';
 import { advance, raiseVersion } from './advance.js';
+import { changeSemaphore } from './change-semaphore.js';
 import { checkpoint, endCoolDown, endGrantFreeze, clearCheckpoints } from './checkpoint.js';
 import type { Command } from './commands.js';
 import { changeLimits } from './limits.js';
@@ -66,6 +67,8 @@ function dispatch(state: State, term: number, command: Command, effects: ApplyEf
       return forceRelease(state, command, effects);
     case 'limits':
       return changeLimits(state, command);
+    case 'changeSemaphore':
+      return changeSemaphore(state, command, effects);
     case 'expire':
       expire(state, command, term, effects);
       return undefined;

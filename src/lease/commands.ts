@@ -6,6 +6,7 @@
 import type { Metadata } from '../base/api.js';
 import type { Domain, RequestId } from '../base/ids.js';
 import type { Revision } from '../base/revision.js';
+import type { SemaphoreChange } from '../base/semaphores.js';
 import type { ChangeableLimits } from './types.js';
 
 /** Identifies a lease. */
@@ -81,6 +82,8 @@ export type Command =
   | ({ readonly type: 'forceRelease'; readonly note: string; readonly by: string } & LeaseKey & SkipList & Timestamped)
   /** Sets only the limits in `change`, so it does not undo a concurrent change of other limits. */
   | { readonly type: 'limits'; readonly change: Partial<ChangeableLimits>; readonly by: string }
+  /** Resizes or deletes a semaphore. Needs cluster version 3. */
+  | ({ readonly type: 'changeSemaphore'; readonly by: string } & SemaphoreChange & SkipList & Timestamped)
   /** Ends each lease whose version is unchanged, if the entry's term is `term`. */
   | ({ readonly type: 'expire'; readonly term: number; readonly leases: readonly LeaseEnd[] } & Timestamped)
   /** Removes waiters, and revokes grants made to them since the proposal, if the entry's term is `term`. */

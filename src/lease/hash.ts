@@ -7,7 +7,7 @@ import { FIRST_CLUSTER_VERSION } from '../base/cluster-version.js';
 import { addDigest, digestHex, digestValue } from '../base/digest.js';
 import { collectNext, createScan } from './hash-scan.js';
 import type { HashScan, State } from './state.js';
-import type { FinishedRequest, Lease, Waiter } from './types.js';
+import type { FinishedRequest, Lease, Semaphore, Waiter } from './types.js';
 
 /** The cost of hashing a record, and of each metadata pair and character in it, in about microseconds. */
 const RECORD_COST = 6;
@@ -43,9 +43,7 @@ function takeRecord(scan: HashScan): { readonly fields: readonly unknown[]; read
     return { fields: ['coolDown', coolDown.domain, coolDown.since, coolDown.ms], cost: RECORD_COST };
   }
   const semaphore = scan.semaphores.pop();
-  if (semaphore !== undefined) {
-    return { fields: ['counting', semaphore.name, semaphore.slots, semaphore.principal], cost: RECORD_COST };
-  }
+  if (semaphore !== undefined) return { fields: semaphoreFields(semaphore), cost: RECORD_COST };
   const request = scan.finished.pop();
   return request === undefined ? undefined : { fields: requestFields(request), cost: RECORD_COST };
 }
@@ -108,6 +106,11 @@ function waiterFields(waiter: Waiter): readonly unknown[] {
     principal,
     ...minHoldFields(waiter),
   ];
+}
+
+/** A semaphore that never grew must have the same hash as on a member of an older release. */
+function semaphoreFields({ name, slots, principal, minSlots }: Semaphore): readonly unknown[] {
+  return ['counting', name, slots, principal, ...(minSlots === undefined ? [] : [minSlots])];
 }
 
 function requestFields(request: FinishedRequest): readonly unknown[] {

@@ -4,13 +4,14 @@ import { StringMap } from '../base/collections/string-map.js';
 import { leasedDomainProblem, MAX_SLOTS, prefixProblem, slotOf } from '../base/domain.js';
 import type { History, Revision } from '../base/revision.js';
 import { createFifo, push } from '../base/collections/fifo.js';
+import { MIN_SLOTS } from '../base/semaphores.js';
 import { coolDownFootprint, requestFootprint, semaphoreFootprint } from './footprint.js';
 import { NameIndex } from './name-index.js';
 import { enqueue } from './queue.js';
 import { count, countSemaphore, createCounts } from './quotas.js';
 import { createRequests, isKnown, markHolding, markFinished, markWaiting } from './requests.js';
 import { recordBytes } from './size.js';
-import { createSlots, setTaken } from './slots.js';
+import { accepts, createSlots, setTaken } from './slots.js';
 import type { State } from './state.js';
 import type {
   CoolDown,
@@ -177,13 +178,20 @@ function* sort(state: State, records: Iterable<StateRecord>): Generator<number, 
 }
 
 function loadSemaphore(state: State, key: string, semaphore: Semaphore): void {
-  const { name, slots } = semaphore;
+  const { name, slots, minSlots } = semaphore;
   check(name === key, () => `the record of semaphore ${key} holds semaphore ${name}`);
   check(slotOf(name) === undefined, () => `semaphore ${name} has the name of a slot`);
   check(!state.slots.has(name), () => `there are two records of semaphore ${name}`);
-  check(Number.isInteger(slots) && slots >= 2 && slots <= MAX_SLOTS, () => `semaphore ${name} has ${slots} slots`);
+  check(
+    Number.isInteger(slots) && slots >= MIN_SLOTS && slots <= MAX_SLOTS,
+    () => `semaphore ${name} has ${slots} slots`,
+  );
+  check(
+    minSlots === undefined || (minSlots >= MIN_SLOTS && minSlots < slots),
+    () => `semaphore ${name} has ${slots} slots, and grew from ${minSlots ?? 0}`,
+  );
   state.slots.set(name, createSlots(semaphore));
-  countSemaphore(state, semaphore);
+  countSemaphore(state, semaphore, 1);
   state.footprint += semaphoreFootprint(semaphore);
 }
 
@@ -236,8 +244,9 @@ function* loadWaiters(state: State, waiters: Sorted['waiters'][number][]): Gener
     check(key !== waiters[position - 1]?.[0], () => `there are two waiters queued at ${key}`);
     checkRevision(state, queuedAt, () => `request ${requestId} was queued at ${queuedAt}`);
     check(!isKnown(state.requests, requestId), () => `waiting request ${requestId} appears twice`);
+    const semaphore = state.slots.get(domain)?.semaphore;
     check(
-      slotOf(domain) === undefined && slots === (state.slots.get(domain)?.semaphore.slots ?? 1),
+      slotOf(domain) === undefined && (semaphore === undefined ? slots === 1 : accepts(semaphore, slots)),
       () => `request ${requestId} waits for one of ${slots} slots of ${domain}, which has a different slot count`,
     );
     markWaiting(state.requests, waiter);

@@ -4,10 +4,11 @@ import { violation } from '../base/assert.js';
 import { nameOf } from '../base/domain.js';
 import type { Domain, RequestId } from '../base/ids.js';
 import { type Revision, ZERO_REVISION } from '../base/revision.js';
+import type { SemaphoreView } from '../base/semaphores.js';
 import type { LeaseKey } from './commands.js';
 import { namesFrom } from './names.js';
 import { indexOfWaiter, type Queue } from './queue.js';
-import { slotDomain } from './slots.js';
+import { semaphoreView, slotDomain } from './slots.js';
 import type { State } from './state.js';
 import type { AcquireTerms, CoolDown, FinishedRequest, Lease, Waiter } from './types.js';
 
@@ -101,6 +102,16 @@ export function queues(state: State): Iterable<readonly [Domain, Readonly<Queue>
  */
 export function listNames(state: State, prefix: string, after: string, limit: number): readonly Domain[] {
   return namesFrom(state.names.sorted(), prefix, after, limit);
+}
+
+/** Returns at most `limit` semaphores, in byte order, whose names start with `prefix` and sort after `after`. */
+export function listSemaphores(state: State, prefix: string, after: string, limit: number): SemaphoreView[] {
+  // A cluster has at most 10 000 semaphores and operators list them rarely, so they need no index.
+  return [...state.slots]
+    .filter(([name]) => name > after && name.startsWith(prefix))
+    .sort(([left], [right]) => (left < right ? -1 : 1))
+    .slice(0, limit)
+    .map(([, slots]) => semaphoreView(state, slots));
 }
 
 /** Returns the lease that blocks an Acquire of `name`. For a semaphore, that is the lease of the lowest held slot. */

@@ -12,8 +12,8 @@ import { dequeue, enqueue } from './queue.js';
 import { count, countSemaphore, recountPrefixes } from './quotas.js';
 import { evict, markHolding, markFinished, markWaiting } from './requests.js';
 import { recordBytes } from './size.js';
-import { createSlots, setTaken } from './slots.js';
-import type { State } from './state.js';
+import { createSlots, minSlotsOf, setTaken } from './slots.js';
+import type { Slots, State } from './state.js';
 import type { AcquireTerms, CoolDown, Semaphore, FinishedRequest, Lease, StateLimits, Waiter } from './types.js';
 
 /** Makes `lease` the live lease of its domain, at the revision that is being applied. */
@@ -163,14 +163,39 @@ export function open(state: State, coolDown: CoolDown): void {
   setTaken(state, domain, false);
 }
 
-/** Makes a name a semaphore. This is permanent. */
+/** Makes a name a semaphore. */
 export function createSemaphore(state: State, semaphore: Semaphore): void {
   const { name } = semaphore;
   if (state.slots.has(name)) throw violation`${name} is already a semaphore`;
   markDirty(state, state.changes.dirty.semaphore, name, false, recordBytes.semaphore(semaphore));
   state.slots.set(name, createSlots(semaphore));
   state.footprint += semaphoreFootprint(semaphore);
-  countSemaphore(state, semaphore);
+  countSemaphore(state, semaphore, 1);
+}
+
+/** Gives a semaphore another number of slots. A slot that is dropped must be free. */
+export function resizeSemaphore(state: State, { semaphore: old, taken, count: used }: Slots, slots: number): void {
+  const { name, principal } = old;
+  if (taken.includes(true, slots)) throw violation`${name} shrinks to ${slots} slots while a higher slot is taken`;
+  const minSlots = minSlotsOf(old);
+  const semaphore = minSlots < slots ? { name, slots, principal, minSlots } : { name, slots, principal };
+  markDirty(state, state.changes.dirty.semaphore, name, true, recordBytes.semaphore(semaphore));
+  state.slots.set(name, {
+    semaphore,
+    taken: Array.from({ length: slots }, (_, at) => taken[at] ?? false),
+    count: used,
+  });
+  state.footprint += semaphoreFootprint(semaphore) - semaphoreFootprint(old);
+}
+
+/** Deletes a semaphore that has no taken slot and no waiter. */
+export function deleteSemaphore(state: State, { semaphore, count: used }: Slots): void {
+  const { name } = semaphore;
+  if (used > 0 || state.queues.has(name)) throw violation`${name} is deleted while it is in use`;
+  markDirty(state, state.changes.dirty.semaphore, name, true, recordBytes.domainKey(name));
+  state.slots.delete(name);
+  state.footprint -= semaphoreFootprint(semaphore);
+  countSemaphore(state, semaphore, -1);
 }
 
 /** Ends the grant freeze. */

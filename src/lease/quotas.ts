@@ -37,9 +37,11 @@ export function count({ counts }: State, what: keyof Usage, { domain, principal 
   for (const [prefix, below] of counts.prefixes) if (domain.startsWith(prefix)) below[what] += by;
 }
 
-/** Counts a new semaphore against its creator. Semaphores are never removed. */
-export function countSemaphore({ counts: { names } }: State, { principal }: Semaphore): void {
-  names.set(principal, (names.get(principal) ?? 0) + 1);
+/** Adds (`by` = 1) or removes (`by` = −1) a semaphore in the count of its creator. */
+export function countSemaphore({ counts: { names } }: State, { principal }: Semaphore, by: 1 | -1): void {
+  const own = (names.get(principal) ?? 0) + by;
+  if (own === 0) names.delete(principal);
+  else names.set(principal, own);
 }
 
 /**

@@ -33,9 +33,10 @@ export function takeChanges(state: State): StateChanges {
     if (coolDown !== undefined) put.push({ type: 'coolDown', domain, coolDown });
     else if (stored) remove.push({ type: 'coolDown', domain });
   }
-  for (const [domain] of dirty.semaphore) {
+  for (const [domain, { stored }] of dirty.semaphore) {
     const semaphore = state.slots.get(domain)?.semaphore;
     if (semaphore !== undefined) put.push({ type: 'semaphore', domain, semaphore });
+    else if (stored) remove.push({ type: 'semaphore', domain });
   }
   for (const [waiter, { stored }] of dirty.waiter) {
     const { queuedAt } = waiter;

@@ -1,7 +1,8 @@
 /** Detects a request id or lease that is used by a different owner or with different terms. */
 import { nameOf } from '../base/domain.js';
 import type { Domain } from '../base/ids.js';
-import type { AcquireTerms } from './types.js';
+import { accepts } from './slots.js';
+import type { AcquireTerms, Semaphore } from './types.js';
 
 /** `owner` is the authenticated subject that a request id is bound to, or '' if it is unbound. */
 interface Bound {
@@ -17,12 +18,13 @@ export function hasOtherOwner(bound: Bound, caller: Bound): boolean {
  * Returns the first field in which an Acquire differs from the known request with its id, or undefined. Fields have
  * their API names: 'owner', 'domain', 'ttl_ms', 'holder', 'cool_down_ms' or 'slots'. The owner is compared first, so
  * another principal learns nothing about the other fields. `asked` is undefined if the id is known only from a
- * Withdraw.
+ * Withdraw. `semaphore` is the one that has the requested name now.
  */
 export function differenceFrom(
   known: Bound & { readonly domain: Domain },
   asked: AcquireTerms | undefined,
   command: Bound & AcquireTerms & { readonly domain: Domain },
+  semaphore: Semaphore | undefined,
 ): string | undefined {
   if (hasOtherOwner(known, command)) return 'owner';
   if (nameOf(known.domain) !== command.domain) return 'domain';
@@ -30,5 +32,14 @@ export function differenceFrom(
   if (asked.ttlMs !== command.ttlMs) return 'ttl_ms';
   if (asked.holder !== command.holder) return 'holder';
   if (asked.coolDownMs !== command.coolDownMs) return 'cool_down_ms';
-  return asked.slots === command.slots ? undefined : 'slots';
+  return mayHaveNamed(command.slots, asked.slots, semaphore) ? undefined : 'slots';
+}
+
+/**
+ * Whether a request may have named the slot count `named`. A lease does not store that count, so `recorded` is the size
+ * of its semaphore, which is higher if the semaphore has grown. A shrink or a deletion may have hidden the growth.
+ */
+function mayHaveNamed(named: number, recorded: number, semaphore: Semaphore | undefined): boolean {
+  if (named === recorded) return true;
+  return named > 1 && named < recorded && (semaphore?.slots !== recorded || accepts(semaphore, named));
 }

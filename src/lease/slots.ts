@@ -1,11 +1,12 @@
 /**
  * Semaphores. A semaphore has `n` slots, `name#0` to `name#(n-1)`, and one queue. Each slot is fenced as a domain of
- * its own. The first grant fixes `n` permanently: if it could shrink, stale holders of the dropped slots would never be
- * fenced. A name is never an exclusive domain and a semaphore at the same time.
+ * its own. The first grant sets `n`, and no client can change it: stale holders of dropped slots would never be fenced,
+ * so only an operator may take that risk. A name is never an exclusive domain and a semaphore at the same time.
  */
 import { violation } from '../base/assert.js';
 import { slotOf } from '../base/domain.js';
 import type { Domain } from '../base/ids.js';
+import type { SemaphoreView } from '../base/semaphores.js';
 import type { Slots, State } from './state.js';
 import type { Semaphore } from './types.js';
 
@@ -43,10 +44,26 @@ export function freeCount(state: State, name: Domain): number {
   return firstFree(state, name) === undefined ? 0 : 1;
 }
 
+/** Returns the lowest slot count that the semaphore ever had. */
+export function minSlotsOf({ slots, minSlots = slots }: Semaphore): number {
+  return minSlots;
+}
+
+/** Whether an Acquire may name this slot count. An earlier, smaller count stays valid, so growth breaks no program. */
+export function accepts(semaphore: Semaphore, slots: number): boolean {
+  return slots >= minSlotsOf(semaphore) && slots <= semaphore.slots;
+}
+
+/** Describes a semaphore for an operator. */
+export function semaphoreView({ queues }: State, { semaphore, count }: Slots): SemaphoreView {
+  const { name, slots } = semaphore;
+  return { name, slots, minSlots: minSlotsOf(semaphore), taken: count, queueLength: queues.get(name)?.length ?? 0 };
+}
+
 /** Whether an Acquire with this slot count conflicts with the current use of `name`. */
 export function slotsDiffer(state: State, name: Domain, slots: number): boolean {
   const semaphore = state.slots.get(name);
-  if (semaphore !== undefined) return semaphore.semaphore.slots !== slots;
+  if (semaphore !== undefined) return !accepts(semaphore.semaphore, slots);
   if (slots === 1) return false;
   // A name stays exclusive while it has a lease, a cool-down or a queue.
   return state.leases.has(name) || state.coolDowns.has(name) || state.queues.has(name);

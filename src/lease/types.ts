@@ -6,6 +6,7 @@
 import type { EndedView, Metadata } from '../base/api.js';
 import type { Domain, RequestId } from '../base/ids.js';
 import type { Revision } from '../base/revision.js';
+import type { SemaphoreOutcome, SemaphoreView } from '../base/semaphores.js';
 import type { PrefixQuota } from '../base/shared-limits.js';
 
 /** The grant of one domain, or of one slot of a semaphore, to one holder. It is identified by (domain, token). */
@@ -47,7 +48,7 @@ export interface Waiter {
   readonly ttlMs: number;
   readonly coolDownMs: number;
   readonly minHoldMs?: number;
-  /** 1 for an exclusive domain, or the semaphore's slot count. */
+  /** 1 for an exclusive domain, or the slot count that the request named. */
   readonly slots: number;
   /** The total time that it may wait. The leader counts from the queueing entry; a new leader restarts at its no-op. */
   readonly waitMs: number;
@@ -65,11 +66,13 @@ export interface CoolDown {
   readonly ms: number;
 }
 
-/** A name with several slots. Its first grant creates it, and it is never removed. */
+/** A name with several slots. Its first grant creates it, and only an operator resizes or deletes it. */
 export interface Semaphore {
   readonly name: Domain;
   /** 2–1 000. */
   readonly slots: number;
+  /** The lowest slot count that it ever had, if that is below `slots`. An acquire may still name that count. */
+  readonly minSlots?: number;
   /** The principal that created it. It counts against that principal's share of semaphores. */
   readonly principal: string;
 }
@@ -114,7 +117,7 @@ export interface StateLimits {
   /** The maximum number of waiters of one principal. */
   readonly waitersPerPrincipal: number;
   /**
-   * The maximum number of semaphores, which are never removed. A principal may create another one only while it has
+   * The maximum number of semaphores. A principal may create another one only while it has
    * fewer than remain available, so the first principal can take at most half.
    */
   readonly semaphores: number;
@@ -144,6 +147,12 @@ export type Result =
   | { readonly type: 'forceReleased'; readonly released: boolean; readonly currentToken: Revision }
   /** The limits before and after the entry. */
   | { readonly type: 'limitsChanged'; readonly before: StateLimits; readonly after: StateLimits }
+  /** `before` is undefined if the name is not a semaphore. */
+  | {
+      readonly type: 'semaphoreChanged';
+      readonly outcome: SemaphoreOutcome;
+      readonly before: SemaphoreView | undefined;
+    }
   /** The result of an internal command, a no-op or a configuration entry. No client waits for it. */
   | { readonly type: 'done' };
 

@@ -1,5 +1,5 @@
 /**
- * The audit log. Expiries, force-releases and limit changes are always logged; grants and releases are optional. The
+ * The audit log. Expiries, force-releases and changes of limits and semaphores are always logged; grants and releases are optional. The
  * leader that applies the entry writes the line. A request id is a bearer secret, so lines contain only its digest.
  */
 import { assert } from '../base/assert.js';
@@ -36,6 +36,7 @@ export function audit(context: Context, command: Command | undefined, applied: A
     }
   }
   if (command?.type === 'limits') auditLimitsChange(context, command, applied.result, revision);
+  if (command?.type === 'changeSemaphore') auditSemaphoreChange(context, command, applied.result, revision);
   if (!auditGrants) return;
   for (const lease of applied.granted) {
     const reason = command?.type === 'acquire' && command.requestId === lease.requestId ? 'acquired' : 'handoff';
@@ -53,6 +54,20 @@ function auditLimitsChange(context: Context, { by }: CommandOf<'limits'>, result
   });
   const fields = { ...Object.fromEntries(changes), by, revision };
   context.out.push({ type: 'log', level: 'audit', message: 'limits changed', fields, detail: false });
+}
+
+function auditSemaphoreChange(
+  context: Context,
+  { name, action, slots, by }: CommandOf<'changeSemaphore'>,
+  result: Result,
+  revision: Revision,
+): void {
+  assert(result.type === 'semaphoreChanged', () => `a change of a semaphore had the result ${result.type}`);
+  const { outcome, before } = result;
+  if (outcome !== 'done' || before === undefined || before.slots === slots) return;
+  const message = action === 'delete' ? 'semaphore deleted' : 'semaphore resized';
+  const fields = { domain: name, slots: `${before.slots} -> ${slots}`, by, revision };
+  context.out.push({ type: 'log', level: 'audit', message, fields, detail: false });
 }
 
 function auditLease(context: Context, message: string, lease: Lease, more: LogFields, detail = false): void {

@@ -104,6 +104,8 @@ export function createClientServer(
     TransferLeadership: handler,
     ForceRelease: handler,
     ChangeLimits: handler,
+    ChangeSemaphore: handler,
+    ListSemaphores: handler,
     ChangeMembers: handler,
     GetStateHash: handler,
   });

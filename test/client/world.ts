@@ -224,6 +224,8 @@ export function grantEverything(): (arrived: { readonly call: Call }) => Reply {
       case 'forceRelease':
       case 'transferLeadership':
       case 'changeLimits':
+      case 'changeSemaphore':
+      case 'listSemaphores':
       case 'changeMembers':
       case 'getStatus':
       case 'getStateHash':

@@ -63,6 +63,8 @@ export class Model {
         this.limits = { ...before, ...command.change };
         return { type: 'limitsChanged', before, after: this.limits };
       }
+      case 'changeSemaphore':
+        return this.changeSemaphore(command);
       case 'expire':
         this.expire(command);
         return DONE;
@@ -95,7 +97,7 @@ export class Model {
     const known = lease ?? waiter ?? over;
     if (known !== undefined) {
       const asked = lease !== undefined ? this.asked(lease) : (waiter ?? over?.asked);
-      const difference = differenceOf(known, asked, command);
+      const difference = differenceOf(known, asked, { ...command, slots: this.countToCompare(command, asked) });
       if (difference !== undefined) return { type: 'reused', difference };
     }
     if (lease !== undefined) return { type: 'granted', lease };
@@ -108,7 +110,8 @@ export class Model {
     if (command.seenRevision < this.forgotten) return { type: 'tooOld', forgotten: this.forgotten };
     const counts = this.slotsOf(name);
     const inUse = [...this.leases, ...this.coolDowns, ...this.waiters].some((one) => one.domain === name);
-    if (counts === undefined ? slots > 1 && inUse : counts !== slots) return this.refused(name, 'slots_differ');
+    if (counts === undefined ? slots > 1 && inUse : !this.accepts(name, slots))
+      return this.refused(name, 'slots_differ');
     if (place === undefined) return this.join(command);
     const begins = counts === undefined && slots > 1;
     const { semaphores: limit } = this.limits;
@@ -285,6 +288,35 @@ export class Model {
   /** The waiters of `name`, in order. */
   queue(name: Domain): Waiter[] {
     return this.waiters.filter((one) => one.domain === name);
+  }
+
+  private changeSemaphore(command: CommandOf<'changeSemaphore'>): Result {
+    const { name, action, slots } = command;
+    const type = 'semaphoreChanged';
+    const old = this.semaphore.find((one) => one.name === name);
+    if (old === undefined) return { type, outcome: 'not_found', before: undefined };
+    const { principal, minSlots = old.slots } = old;
+    const taken = old.slots - this.free(name, 1).length;
+    const before = { name, slots: old.slots, minSlots, taken, queueLength: this.queue(name).length };
+    if (action === 'grow' ? slots < old.slots : slots > old.slots) return { type, outcome: 'wrong_direction', before };
+    if (slots < old.slots && (taken + before.queueLength > 0 || this.holding))
+      return { type, outcome: 'in_use', before };
+    this.semaphore = this.semaphore.filter((one) => one !== old);
+    if (slots > 0) this.semaphore.push({ name, slots, principal, ...(minSlots < slots && { minSlots }) });
+    if (slots > old.slots) this.handOver([name], [command], command.atUnixMs);
+    return { type, outcome: 'done', before };
+  }
+
+  private accepts(name: Domain, slots: number): boolean {
+    return this.semaphore.some(
+      (one) => one.name === name && (one.minSlots ?? one.slots) <= slots && slots <= one.slots,
+    );
+  }
+
+  /** A retry may name fewer slots than were recorded, unless the semaphore still has that size and rejects the count. */
+  private countToCompare({ domain, slots }: CommandOf<'acquire'>, asked: AcquireTerms | undefined): number {
+    if (asked === undefined || slots === 1 || slots > asked.slots) return slots;
+    return this.slotsOf(domain) === asked.slots && !this.accepts(domain, slots) ? slots : asked.slots;
   }
 
   private slotsOf(name: Domain): number | undefined {

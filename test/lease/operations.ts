@@ -2,6 +2,7 @@
 import fc from 'fast-check';
 import type { Domain, RequestId } from '../../src/base/ids.js';
 import type { Revision } from '../../src/base/revision.js';
+import type { SemaphoreAction } from '../../src/base/semaphores.js';
 import type { Command } from '../../src/lease/commands.js';
 import type { ChangeableLimits, CoolDown, Lease, StateLimits } from '../../src/lease/types.js';
 import { domain, id, rev } from './kit.js';
@@ -64,6 +65,13 @@ export type Operation =
   | { readonly type: 'endCoolDown'; readonly picks: readonly LeasePick[]; readonly term: number }
   | { readonly type: 'endHold'; readonly term: number }
   | { readonly type: 'limits'; readonly change: Partial<ChangeableLimits> }
+  | {
+      readonly type: 'changeSemaphore';
+      readonly number: number;
+      readonly action: SemaphoreAction;
+      readonly slots: number;
+      readonly passed: number;
+    }
   | { readonly type: 'noop' };
 
 const REQUESTS = 32;
@@ -153,6 +161,16 @@ export const operation: fc.Arbitrary<Operation> = fc.oneof(
   { weight: 3, arbitrary: fc.record({ type: fc.constant('endCoolDown' as const), picks: leasePicks, term }) },
   { weight: 1, arbitrary: fc.record({ type: fc.constant('endHold' as const), term }) },
   { weight: 1, arbitrary: fc.record({ type: fc.constant('limits' as const), change: limitsChange }) },
+  {
+    weight: 3,
+    arbitrary: fc.record({
+      type: fc.constant('changeSemaphore' as const),
+      number: fc.constantFrom(1, 2, 2, 3, 3),
+      action: fc.constantFrom('grow', 'shrink', 'delete'),
+      slots: fc.integer({ min: 2, max: 5 }),
+      passed,
+    }),
+  },
   { weight: 1, arbitrary: fc.record({ type: fc.constant('noop' as const) }) },
 );
 
@@ -203,6 +221,12 @@ export function commandOf(operation: Operation, model: Model): Command | undefin
       return { type: 'clearCheckpoint', leases: operation.picks.map((one) => leaseOf(one, model)) };
     case 'limits':
       return { type: 'limits', change: operation.change, by: 'ann' };
+    case 'changeSemaphore': {
+      const { type, action } = operation;
+      const name = domain(`d/${operation.number}`);
+      const slots = action === 'delete' ? 0 : operation.slots;
+      return { type, name, action, slots, by: 'ann', detached: detachedOf(name, operation.passed, model), atUnixMs };
+    }
     case 'endHold':
       return { type: 'endHold', term: operation.term };
   }

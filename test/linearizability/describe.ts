@@ -51,6 +51,8 @@ function responseText(answer: Answer): string {
       return `${answer.released ? 'released' : 'not live'}, current ${answer.currentToken}`;
     case 'list':
     case 'changeLimits':
+    case 'changeSemaphore':
+    case 'listSemaphores':
     case 'changeMembers':
     case 'transferLeadership':
     case 'getStatus':

@@ -133,6 +133,8 @@ function read(call: CheckedCall, answer: Answer): ResponseFacts {
       return endedWith(call.token, 'force_released');
     case 'list':
     case 'changeLimits':
+    case 'changeSemaphore':
+    case 'listSemaphores':
     case 'changeMembers':
     case 'transferLeadership':
     case 'getStatus':

@@ -24,7 +24,15 @@ import {
 afterEach(endAll);
 
 /** These responses of the cluster service have no header. */
-const BARE = new Set<CallType>(['forceRelease', 'transferLeadership', 'changeLimits', 'changeMembers', 'getStateHash']);
+const BARE = new Set<CallType>([
+  'forceRelease',
+  'transferLeadership',
+  'changeLimits',
+  'changeSemaphore',
+  'listSemaphores',
+  'changeMembers',
+  'getStateHash',
+]);
 
 describe('a call', () => {
   it.each(Object.values(CALLS))('of type $type reaches the replica unchanged', async (call) => {

@@ -105,6 +105,8 @@ export const CALLS = {
   transferLeadership: { type: 'transferLeadership', to: 'n3' as NodeId },
   forceRelease: { type: 'forceRelease', domain: DOMAIN, token: TOKEN, note: 'hängt' },
   changeLimits: { type: 'changeLimits', change: { queueLimit: 0, prefixQuotas: [] } },
+  changeSemaphore: { type: 'changeSemaphore', name: DOMAIN, action: 'shrink', slots: 2 },
+  listSemaphores: { type: 'listSemaphores', prefix: 'orders/', after: 'orders/a' },
   changeMembers: {
     type: 'changeMembers',
     change: { type: 'replace', node: 'n3' as NodeId, peerAddress: undefined },
@@ -161,6 +163,12 @@ export const ANSWERS: readonly Answer[] = [
   { type: 'forceRelease', released: false, currentToken: TOKEN },
   { type: 'transferLeadership', leader: 'n3' as NodeId },
   { type: 'changeMembers', done: false, progress: 'n4 is catching up', members: [MEMBER] },
+  { type: 'changeSemaphore', outcome: 'not_found', before: undefined },
+  {
+    type: 'listSemaphores',
+    semaphores: [{ name: DOMAIN, slots: 4, minSlots: 2, taken: 3, queueLength: 1 }],
+    next: DOMAIN,
+  },
   { type: 'changeLimits', before: SHARED_LIMITS, after: { ...SHARED_LIMITS, queueLimit: 0, prefixQuotas: [] } },
   {
     type: 'getStatus',

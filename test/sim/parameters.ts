@@ -60,6 +60,8 @@ export interface ClientParameters {
   readonly window: number;
   /** The mean interval at which an operator changes the limits, or 0 for never. */
   readonly limitsEveryMs: number;
+  /** The mean interval at which an operator resizes, deletes or lists semaphores. Absent or 0 for never. */
+  readonly semaphoresEveryMs?: number;
   /** The mean interval at which an operator changes the membership, or 0 for never. */
   readonly membersEveryMs: number;
 }
@@ -153,6 +155,7 @@ export function drawParameters(seed: number): Parameters {
     clients: {
       ...clients,
       limitsEveryMs: drawLimitsEvery(stream(seed, 'limits operator'), clients.ttlMs[0]),
+      semaphoresEveryMs: drawSemaphoresEvery(stream(seed, 'semaphore operator'), clients.ttlMs[0]),
       membersEveryMs: 0,
     },
     limits: drawLimits(stream(seed, 'limits')),
@@ -344,6 +347,10 @@ function drawLimits(random: Random): StateLimits {
 /** In some runs an operator changes the limits, from a few times to a few dozen times. */
 function drawLimitsEvery(random: Random, leastTtlMs: number): number {
   return chance(random, 120) ? skewed(random, leastTtlMs / 20, leastTtlMs / 3) : 0;
+}
+
+function drawSemaphoresEvery(random: Random, leastTtlMs: number): number {
+  return chance(random, 300) ? skewed(random, leastTtlMs / 20, leastTtlMs / 3) : 0;
 }
 
 /** The wall clocks are usually close together, and sometimes too far apart for a bootstrap. */

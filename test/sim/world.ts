@@ -110,6 +110,8 @@ export class World {
       (command, state, outcome, incarnation) => {
         if (command !== undefined) {
           countWaiting(command, state, this.coverage);
+          if (outcome.type === 'changeSemaphore' && command.type === 'changeSemaphore')
+            this.coverage.count(`semaphore ${command.action}: ${outcome.outcome}`);
           countLimits(command, state, outcome, parameters.limits, this.coverage);
         }
         this.#watches.applied(incarnation, state);

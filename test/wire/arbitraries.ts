@@ -3,6 +3,7 @@ import fc from 'fast-check';
 import type { Metadata } from '../../src/base/api.js';
 import type { BootId, DirectoryId, Domain, Incarnation, NodeId, RequestId } from '../../src/base/ids.js';
 import type { Revision } from '../../src/base/revision.js';
+import type { SemaphoreChange } from '../../src/base/semaphores.js';
 import type { Command } from '../../src/lease/commands.js';
 import type {
   ChangeableLimits,
@@ -131,6 +132,11 @@ const asks = {
   owner: text,
   principal: name,
 };
+export const semaphoreChange: fc.Arbitrary<SemaphoreChange> = fc.oneof(
+  fc.record({ name: domain, action: fc.constantFrom('grow', 'shrink'), slots: fc.integer({ min: 2, max: 1_000 }) }),
+  fc.record({ name: domain, action: fc.constant('delete'), slots: fc.constant(0) }),
+);
+
 export const command: fc.Arbitrary<Command> = fc.oneof(
   fc.record({
     type: fc.constant('acquire' as const),
@@ -168,6 +174,9 @@ export const command: fc.Arbitrary<Command> = fc.oneof(
   fc.record({ type: fc.constant('endHold' as const), term: count }),
   fc.record({ type: fc.constant('raiseVersion' as const), version: fc.constant(2) }),
   fc.record({ type: fc.constant('advance' as const), to: revision }),
+  fc
+    .tuple(semaphoreChange, fc.record({ by: text, ...freeing }))
+    .map(([change, more]) => ({ type: 'changeSemaphore' as const, ...change, ...more })),
   fc.record({ type: fc.constant('limits' as const), change: limitsChange, by: text }),
 );
 
@@ -192,7 +201,10 @@ export const waiter: fc.Arbitrary<Waiter> = fc.record({
   queuedAtUnixMs: count,
 });
 export const coolDown: fc.Arbitrary<CoolDown> = fc.record({ domain: leasedDomain, since: token, ms: ttlMs });
-export const semaphore: fc.Arbitrary<Semaphore> = fc.record({ name: countingName, slots, principal: name });
+export const semaphore: fc.Arbitrary<Semaphore> = fc.record(
+  { name: countingName, slots, principal: name, minSlots: slots },
+  { requiredKeys: ['name', 'slots', 'principal'] },
+);
 export const finishedRequest: fc.Arbitrary<FinishedRequest> = fc.record({
   requestId,
   domain: leasedDomain,

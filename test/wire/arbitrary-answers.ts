@@ -20,6 +20,15 @@ import * as any from './arbitraries.js';
 
 export const LIMITS = { minTtlMs: 3_000, maxTtlMs: 86_400_000, defaultTtlMs: 15_000 };
 
+const slotCount = fc.nat({ max: MAX_SLOTS });
+const semaphoreView = fc.record({
+  name: any.domain,
+  slots: slotCount,
+  minSlots: slotCount,
+  taken: slotCount,
+  queueLength: slotCount,
+});
+
 const ref = fc.record({ domain: any.leasedDomain, token: any.token });
 const freshness = fc.constantFrom('linearizable' as const, 'local' as const);
 const note = any.name.filter((text) => utf8Length(text) <= 500);
@@ -94,6 +103,8 @@ export const call: fc.Arbitrary<Call> = fc.oneof(
     )
     .filter((change) => Object.keys(change).length > 0)
     .map((change) => ({ type: 'changeLimits' as const, change })),
+  any.semaphoreChange.map((change) => ({ type: 'changeSemaphore' as const, ...change })),
+  fc.record({ type: fc.constant('listSemaphores' as const), prefix: any.domain, after: any.domain }),
   fc.record({ type: fc.constant('changeMembers' as const), change: memberChange, force: fc.boolean() }),
   fc.record({ type: fc.constantFrom('getStatus' as const, 'getStateHash' as const) }),
 );
@@ -196,6 +207,16 @@ export const forwardableAnswer: fc.Arbitrary<Answer> = fc.oneof(
     done: fc.boolean(),
     progress: any.text,
     members: fc.array(memberView, { maxLength: 3 }),
+  }),
+  fc.record({
+    type: fc.constant('changeSemaphore' as const),
+    outcome: fc.constantFrom('done', 'not_found', 'in_use', 'wrong_direction'),
+    before: fc.option(semaphoreView, { nil: undefined }),
+  }),
+  fc.record({
+    type: fc.constant('listSemaphores' as const),
+    semaphores: fc.array(semaphoreView, { maxLength: 3 }),
+    next: any.domain,
   }),
   fc.record({ type: fc.constant('changeLimits' as const), before: sharedLimits, after: sharedLimits }),
 );

@@ -6,6 +6,7 @@ import { enumNumbers } from '../../src/wire/codec/schema.js';
 import { ENTRY_KINDS } from '../../src/wire/peer/entry.js';
 import { FAILURE_OUTCOMES, FORWARDED_METHODS } from '../../src/wire/peer/forward.js';
 import { METHOD_OF } from '../../src/wire/public/methods.js';
+import { SEMAPHORE_ACTIONS, SEMAPHORE_OUTCOMES } from '../../src/wire/public/semaphores.js';
 import { PROTO_DIRECTORY } from '../support/proto-path.js';
 import { END_REASONS, NOT_GRANTED_REASONS, ROLES } from '../../src/wire/public/response-encode.js';
 import type * as wire from '../../src/wire/public/types.js';
@@ -207,6 +208,27 @@ const MESSAGES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   TransferLeadershipResponse: { leaderId: 'string' } satisfies Kind<wire.WireTransferLeadershipResponse>,
   ChangeLimitsRequest: limitsChange,
   ChangeLimitsResponse: { before: 'Limits', after: 'Limits' } satisfies Kind<wire.WireChangeLimitsResponse>,
+  ChangeSemaphoreRequest: {
+    name: 'string',
+    action: 'SemaphoreAction',
+    slots: 'uint32',
+  } satisfies Kind<wire.WireChangeSemaphoreRequest>,
+  ChangeSemaphoreResponse: {
+    outcome: 'SemaphoreOutcome',
+    before: 'Semaphore',
+  } satisfies Kind<wire.WireChangeSemaphoreResponse>,
+  Semaphore: {
+    name: 'string',
+    slots: 'uint32',
+    minSlots: 'uint32',
+    taken: 'uint32',
+    queueLength: 'uint32',
+  } satisfies Kind<wire.WireSemaphore>,
+  ListSemaphoresRequest: { prefix: 'string', pageToken: 'string' } satisfies Kind<wire.WireListSemaphoresRequest>,
+  ListSemaphoresResponse: {
+    semaphores: 'Semaphore[]',
+    nextPageToken: 'string',
+  } satisfies Kind<wire.WireListSemaphoresResponse>,
   ChangeMembersRequest: {
     add: 'AddMember?',
     promote: 'PromoteMember?',
@@ -269,6 +291,8 @@ describe('the public types', () => {
     const values = (name: string): readonly string[] => Object.keys(root.lookupEnum(`fencepost.v1.${name}`).values);
     expect(values('EndReason')).toEqual(expect.arrayContaining(Object.values(END_REASONS)));
     expect(values('NotGrantedReason')).toEqual(expect.arrayContaining(Object.values(NOT_GRANTED_REASONS)));
+    expect(values('SemaphoreAction')).toEqual(expect.arrayContaining(Object.values(SEMAPHORE_ACTIONS)));
+    expect(values('SemaphoreOutcome')).toEqual(expect.arrayContaining(Object.values(SEMAPHORE_OUTCOMES)));
     expect(values('Role')).toEqual(expect.arrayContaining(Object.values(ROLES)));
     expect(values('Freshness')).toEqual(['FRESHNESS_UNSPECIFIED', 'FRESHNESS_LINEARIZABLE', 'FRESHNESS_LOCAL']);
   });

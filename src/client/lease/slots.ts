@@ -21,7 +21,7 @@ interface Acquirer {
 export interface Slots {
   /** The semaphore's name, without a slot number. */
   readonly name: string;
-  /** The number of slots, which is the maximum number of concurrent holders. */
+  /** The number of slots that acquires name. It limits the concurrent holders, unless an operator has grown it. */
   readonly count: number;
   /** Works like {@link Client.acquire}, for the first slot that is free. */
   acquire(options?: SlotOptions): Promise<Lease>;

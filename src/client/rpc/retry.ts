@@ -243,6 +243,7 @@ function isSafeToRetry(call: Call): boolean {
     case 'verify':
     case 'get':
     case 'list':
+    case 'listSemaphores':
     case 'getStatus':
     case 'getStateHash':
     case 'changeMembers':
@@ -251,6 +252,7 @@ function isSafeToRetry(call: Call): boolean {
     case 'forceRelease':
     case 'transferLeadership':
     case 'changeLimits':
+    case 'changeSemaphore':
       return false;
   }
 }

@@ -3,9 +3,7 @@
  * requests return to the nodes that accepted them, so a deposed leader never responds from its outdated view. A request
  * gets the result of an entry only if both the index and the term match its proposal.
  */
-import type { GetAnswer, ListAnswer } from '../../base/api.js';
 import { assert, violation } from '../../base/assert.js';
-import { MIN_HOLD_VERSION } from '../../base/cluster-version.js';
 import { nameOf } from '../../base/domain.js';
 import type { Domain } from '../../base/ids.js';
 import { differenceOf } from '../../lease/acquire.js';
@@ -20,18 +18,16 @@ import { overMemoryQuota } from '../health/memory.js';
 import { stateChange } from '../limits.js';
 import { changeMembers } from '../membership/change.js';
 import { transferTo } from '../membership/leader-transfer.js';
-import { nextEntryVersion } from '../revisions/cluster-version.js';
 import { hasSeenMore, rejectAhead } from '../revisions/seen-revision.js';
 import { type Context, type Leadership, type PendingEntry, type LeaderRequest } from '../state.js';
 import { startLongPoll } from '../waiters/queue.js';
-import { waitersToSkip } from '../waiters/skip.js';
-import { getResponse, listResponse } from './local-responses.js';
-import { bulkOf, callCost, charge, hasBudget, pace, type PacedQueue, readCost } from './pacing.js';
+import { freedByChange, waitersToSkip } from '../waiters/skip.js';
+import { getResponse, listResponse, semaphoresResponse } from './local-responses.js';
+import { tooNewToServe } from './needed-version.js';
+import { bulkOf, callCost, charge, hasBudget, pace, type PacedQueue, type ReadAnswer, readCost } from './pacing.js';
 import { acquireBytes, acquireCommand, ownerOf, type Proposal, tryPropose } from './propose.js';
 import { respond, respondGranted, respondToAcquire, respondWithResult, reject, rejectReuse } from './respond.js';
 import { belongsToOther, leaseState, leaseView, renewedState } from './views.js';
-
-const MIN_HOLD_TOO_NEW = `min_hold_ms needs cluster version ${MIN_HOLD_VERSION}; fencepost status names the members that hold it back`;
 
 /** Accepts a request. It gets exactly one result through `context.completed`, unless it is cancelled. */
 export function serve(context: Context, leadership: Leadership, request: LeaderRequest): void {
@@ -83,7 +79,7 @@ function queueFor(leadership: Leadership, { call }: LeaderRequest): PacedQueue {
  * Responds to a read whose ReadIndex round is confirmed. The response may be built in a later step: a newer state is
  * still linearizable, and a leader that steps down hands the call back.
  */
-function respondToRead(context: Context, request: LeaderRequest, build: () => GetAnswer | ListAnswer): void {
+function respondToRead(context: Context, request: LeaderRequest, build: () => ReadAnswer): void {
   pace(context.reads, request.arrivedAt, () => {
     if (request.done) return 1;
     const response = build();
@@ -94,6 +90,13 @@ function respondToRead(context: Context, request: LeaderRequest, build: () => Ge
 
 function startNow(context: Context, leadership: Leadership, request: LeaderRequest): void {
   const { call } = request;
+  const tooNew = tooNewToServe(context, call);
+  if (tooNew !== undefined) {
+    // A new leader raises the version before its first Advance, if all members allow that.
+    if (leadership.revisions.grantsBlocked) leadership.waiting.push(request);
+    else reject(context, request, 'INVALID_REQUEST', tooNew);
+    return;
+  }
   const owner = ownerOf(request);
   switch (call.type) {
     case 'acquire':
@@ -146,6 +149,17 @@ function startNow(context: Context, leadership: Leadership, request: LeaderReque
       propose(context, leadership, command, request);
       return;
     }
+    case 'changeSemaphore': {
+      const detached = waitersToSkip(context, leadership, call.name, freedByChange(call));
+      const command = { ...call, by: request.principal.name, detached, atUnixMs: context.time.unixMs };
+      propose(context, leadership, command, request);
+      return;
+    }
+    case 'listSemaphores':
+      afterRound(context, leadership, () => {
+        respondToRead(context, request, () => semaphoresResponse(context, call));
+      });
+      return;
     case 'verify':
       afterRound(context, leadership, () => {
         respond(context, request, { type: 'verify', outcome: leaseState(context.lease, call.lease) });
@@ -182,12 +196,6 @@ export function startAcquire(context: Context, leadership: Leadership, request: 
     rejectAhead(context, leadership, request, call, () => {
       startAcquire(context, leadership, request);
     });
-    return;
-  }
-  if (call.minHoldMs !== undefined && nextEntryVersion(context) < MIN_HOLD_VERSION) {
-    // A new leader raises the version before its first Advance, if all members allow that.
-    if (leadership.revisions.grantsBlocked) leadership.waiting.push(request);
-    else reject(context, request, 'INVALID_REQUEST', MIN_HOLD_TOO_NEW);
     return;
   }
   const known = findRequest(context.lease, call.requestId);

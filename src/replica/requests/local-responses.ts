@@ -11,7 +11,9 @@ import {
   SHOWN_WAITERS,
 } from '../../base/api.js';
 import type { Domain } from '../../base/ids.js';
-import { leaseOf, listNames, queueOf } from '../../lease/lookup.js';
+import { MAX_PAGE_SIZE } from '../../base/limits.js';
+import type { ListSemaphoresAnswer, ListSemaphoresCall } from '../../base/semaphores.js';
+import { leaseOf, listNames, listSemaphores, queueOf } from '../../lease/lookup.js';
 import { sameMember } from '../../raft/member.js';
 import { commitIndex, followers, isMember, lastIndex, leaderOf, roleName, stableIndex } from '../../raft/view.js';
 import { deadlineOf } from '../expiry/clock.js';
@@ -50,6 +52,8 @@ function localResponse(context: Context, call: Call): Answer | undefined {
     case 'forceRelease':
     case 'transferLeadership':
     case 'changeLimits':
+    case 'changeSemaphore':
+    case 'listSemaphores':
     case 'changeMembers':
       return undefined;
   }
@@ -73,6 +77,17 @@ export function listResponse(context: Context, { prefix, after, pageSize }: List
     domains.push(view);
   }
   return { type: 'list', domains, next: names.length > domains.length ? (domains.at(-1)?.domain ?? '') : '' };
+}
+
+/** A page of semaphores. */
+export function semaphoresResponse({ lease }: Context, { prefix, after }: ListSemaphoresCall): ListSemaphoresAnswer {
+  const found = listSemaphores(lease, prefix, after, MAX_PAGE_SIZE + 1);
+  const semaphores = found.slice(0, MAX_PAGE_SIZE);
+  return {
+    type: 'listSemaphores',
+    semaphores,
+    next: found.length > MAX_PAGE_SIZE ? (semaphores.at(-1)?.name ?? '') : '',
+  };
 }
 
 /**

@@ -5,10 +5,16 @@
  */
 import type { Call, GetAnswer, LeaseView, ListAnswer } from '../../base/api.js';
 import { at, createFifo, type Fifo, push, shift } from '../../base/collections/fifo.js';
+import type { ListSemaphoresAnswer } from '../../base/semaphores.js';
 
 /** A call is large when it has more leases or metadata pairs than this. */
 const BULK_LEASES = 20;
 const BULK_PAIRS = 200;
+/** The cost of sorting the maximum number of semaphores and encoding a page of them. */
+const SEMAPHORE_PAGE_COST = 10_000;
+
+/** A response whose size depends on the state. */
+export type ReadAnswer = GetAnswer | ListAnswer | ListSemaphoresAnswer;
 
 /** Does its work and returns the cost. */
 export type Task = () => number;
@@ -73,7 +79,8 @@ export function callCost(call: Call): number {
 }
 
 /** The cost of building and encoding the response to a read. */
-export function readCost(answer: GetAnswer | ListAnswer): number {
+export function readCost(answer: ReadAnswer): number {
+  if (answer.type === 'listSemaphores') return SEMAPHORE_PAGE_COST;
   const views = answer.type === 'get' ? [answer.lease, ...answer.waiters] : answer.domains.map(({ lease }) => lease);
   return views.reduce((sum, view) => sum + 15 + metadataCost(view?.metadata ?? []), 20);
 }

@@ -97,6 +97,9 @@ export function respondWithResult(
       respond(context, request, { type: 'changeLimits', before: sharedLimits(before), after: sharedLimits(after) });
       return;
     }
+    case 'semaphoreChanged':
+      respond(context, request, { type: 'changeSemaphore', outcome: result.outcome, before: result.before });
+      return;
     case 'done':
       assert(false, 'an internal command has no caller');
   }

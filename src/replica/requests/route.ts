@@ -19,6 +19,7 @@ import { serve } from './dispatch.js';
 import { headerOf } from './header.js';
 import { takeLocalRead } from './local-reads.js';
 import { localResult } from './local-responses.js';
+import { tooNewToForward } from './needed-version.js';
 import { abandon } from './respond.js';
 
 /** The delay before a call is forwarded again after `notLeader` or a lost forwarding stream, in milliseconds. */
@@ -27,7 +28,12 @@ const RETRY_FORWARD_MS = 20;
 const NEW = { type: 'new' } as const;
 
 /** Calls that a node never retries. After an unknown outcome, the operator should inspect the cluster first. */
-const OPERATOR_CALLS: ReadonlySet<Call['type']> = new Set(['forceRelease', 'transferLeadership', 'changeLimits']);
+const OPERATOR_CALLS: ReadonlySet<Call['type']> = new Set([
+  'forceRelease',
+  'transferLeadership',
+  'changeLimits',
+  'changeSemaphore',
+]);
 
 /** Accepts a client's call. Responds to it locally if possible, and otherwise routes it. */
 export function acceptCall(context: Context, event: Extract<Event, { type: 'call' }>): void {
@@ -134,6 +140,12 @@ function forwardOrPark(context: Context, clientRequest: ClientRequest): void {
   }
   const leader = leaderOf(context.raft);
   if (leader !== undefined && leader.node !== context.options.self.node && at.notBefore <= nowMs) {
+    const tooNew = tooNewToForward(context, clientRequest.call, leader.node);
+    if (tooNew !== undefined) {
+      finish(context, clientRequest);
+      fail(context, clientRequest.id, 'INVALID_REQUEST', tooNew, 'not-done');
+      return;
+    }
     context.parked--;
     clientRequest.at = { type: 'forwarded', to: leader.node };
     const { id, principal, call } = clientRequest;

@@ -13,6 +13,7 @@ import { NO_ITEMS } from '../../base/collections/short-list.js';
 import { nameOf } from '../../base/domain.js';
 import type { Domain, RequestId } from '../../base/ids.js';
 import { MAX_SKIPPED_WAITERS } from '../../base/limits.js';
+import type { SemaphoreChange } from '../../base/semaphores.js';
 import type { Command } from '../../lease/commands.js';
 import { queueOf } from '../../lease/lookup.js';
 import { freeCount } from '../../lease/slots.js';
@@ -58,9 +59,15 @@ export function maxFree({ lease }: Context, { waits }: Leadership, name: Domain)
   return freeCount(lease, name) + (waits.freeing.get(name) ?? 0);
 }
 
-/** Returns the name whose queue a client's command may advance, by freeing a domain or slot or removing a waiter. */
+/** Returns the maximum number of slots that a change adds. Entries in flight may shrink the semaphore first. */
+export function freedByChange({ action, slots }: SemaphoreChange): number {
+  return action === 'grow' ? slots : 0;
+}
+
+/** Returns the name whose queue a client's command may advance, once for each domain or slot that it may free. */
 export function freedBy(command: Command): readonly Domain[] {
   const { type } = command;
+  if (type === 'changeSemaphore') return new Array<Domain>(freedByChange(command)).fill(command.name);
   return type === 'release' || type === 'withdraw' || type === 'forceRelease' ? [nameOf(command.domain)] : NO_ITEMS;
 }
 

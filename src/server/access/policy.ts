@@ -69,6 +69,7 @@ export function missingRole(roles: Roles, action: Action): MissingRole | undefin
     case 'get':
       return missingReader(roles, action.domain);
     case 'list':
+    case 'listSemaphores':
     case 'watch':
       return missingReader(roles, action.prefix);
     case 'getStatus':
@@ -78,6 +79,7 @@ export function missingRole(roles: Roles, action: Action): MissingRole | undefin
     case 'forceRelease':
     case 'transferLeadership':
     case 'changeLimits':
+    case 'changeSemaphore':
     case 'changeMembers':
     case 'getStateHash':
     case 'saveSnapshot':

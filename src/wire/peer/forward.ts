@@ -46,6 +46,8 @@ export const FORWARDED_METHODS: Names<ForwardableCall['type']> = [
   'list',
   'changeLimits',
   'changeMembers',
+  'changeSemaphore',
+  'listSemaphores',
 ];
 /** In the order of their numbers on the wire. */
 export const FAILURE_OUTCOMES: Names<Outcome> = ['not-done', 'unknown'];

@@ -29,6 +29,8 @@ const METHODS = {
   transferLeadership: ['ClusterService', 'TransferLeadership'],
   forceRelease: ['ClusterService', 'ForceRelease'],
   changeLimits: ['ClusterService', 'ChangeLimits'],
+  changeSemaphore: ['ClusterService', 'ChangeSemaphore'],
+  listSemaphores: ['ClusterService', 'ListSemaphores'],
   changeMembers: ['ClusterService', 'ChangeMembers'],
   getStateHash: ['ClusterService', 'GetStateHash'],
 } as const satisfies Record<CallType, readonly [service: string, method: string]>;

@@ -46,6 +46,8 @@ export const CLUSTER_SERVICE = {
   TransferLeadership: method('transferLeadership'),
   ForceRelease: method('forceRelease'),
   ChangeLimits: method('changeLimits'),
+  ChangeSemaphore: method('changeSemaphore'),
+  ListSemaphores: method('listSemaphores'),
   ChangeMembers: method('changeMembers'),
   GetStateHash: method('getStateHash'),
 } as const;
@@ -63,6 +65,8 @@ export const METHOD_OF: Readonly<Record<CallType, PublicMethod>> = {
   transferLeadership: CLUSTER_SERVICE.TransferLeadership,
   forceRelease: CLUSTER_SERVICE.ForceRelease,
   changeLimits: CLUSTER_SERVICE.ChangeLimits,
+  changeSemaphore: CLUSTER_SERVICE.ChangeSemaphore,
+  listSemaphores: CLUSTER_SERVICE.ListSemaphores,
   changeMembers: CLUSTER_SERVICE.ChangeMembers,
   getStateHash: CLUSTER_SERVICE.GetStateHash,
 };

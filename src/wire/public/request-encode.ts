@@ -1,5 +1,6 @@
 import type { Call, LeaseRef, MemberChange } from '../../base/api.js';
 import { unreachable } from '../../base/assert.js';
+import { SEMAPHORE_ACTIONS } from './semaphores.js';
 import type { WireChangeMembersRequest, WireLeaseRef, WireRequest } from './types.js';
 
 /** Builds the request message of a call. Clients send it, and nodes forward it to the leader. */
@@ -44,6 +45,13 @@ export function requestOf(call: Call): WireRequest {
       const quotas = prefixQuotas === undefined ? null : { quotas: prefixQuotas };
       return { type: call.type, message: { ...numbers, prefixQuotas: quotas } };
     }
+    case 'changeSemaphore':
+      return {
+        type: call.type,
+        message: { name: call.name, action: SEMAPHORE_ACTIONS[call.action], slots: call.slots },
+      };
+    case 'listSemaphores':
+      return { type: call.type, message: { prefix: call.prefix, pageToken: call.after } };
     case 'changeMembers':
       return { type: call.type, message: { ...wireChange(call.change), force: call.force } };
     case 'getStatus':

@@ -31,6 +31,7 @@ import { withMinHold } from '../../base/min-hold.js';
 import { type Revision, ZERO_REVISION } from '../../base/revision.js';
 import { LIMIT_NAMES, LIMIT_RANGES, type LimitsChange, quotaProblems } from '../../base/shared-limits.js';
 import { utf8Length } from '../../base/utf8.js';
+import { parseSemaphoreChange } from './semaphores.js';
 import type {
   RequestMessages,
   WireAcquireRequest,
@@ -114,6 +115,12 @@ function callOf(request: ReadableRequest, limits: TtlLimits, problems: string[])
       return forceRelease(request.message, problems);
     case 'changeLimits':
       return { type: request.type, change: limitsChange(request.message, problems) };
+    case 'changeSemaphore': {
+      const name = domain('name', request.message.name, problems);
+      return { type: request.type, name, ...parseSemaphoreChange(request.message, problems) };
+    }
+    case 'listSemaphores':
+      return { type: request.type, ...page(request.message, problems) };
     case 'changeMembers': {
       const { force, ...changes } = request.message;
       return { type: request.type, change: parseMemberChange(changes, problems), force };
@@ -169,19 +176,28 @@ function leases(message: WireRenewRequest, problems: string[]): readonly LeaseRe
   return refs;
 }
 
-function list({ prefix, pageSize, pageToken, freshness: fresh }: WireListRequest, problems: string[]): ParsedCall {
-  if (!isCleanString(prefix)) problems.push('prefix is not well-formed UTF-8, or contains U+FFFD');
+function list(message: WireListRequest, problems: string[]): ParsedCall {
+  const { prefix, after } = page(message, problems);
+  const { pageSize } = message;
   if (pageSize > MAX_PAGE_SIZE) problems.push(`page_size is ${pageSize}; it must be from 0 to ${MAX_PAGE_SIZE}`);
-  if (pageToken !== '' && leasedDomainProblem(pageToken) !== undefined) {
-    problems.push('page_token is not valid; use the next_page_token of the previous page');
-  }
   return {
     type: 'list',
     prefix,
     pageSize: pageSize === 0 ? DEFAULT_PAGE_SIZE : pageSize,
-    after: pageToken,
-    freshness: freshness(fresh, problems),
+    after,
+    freshness: freshness(message.freshness, problems),
   };
+}
+
+function page(
+  { prefix, pageToken }: Pick<WireListRequest, 'prefix' | 'pageToken'>,
+  problems: string[],
+): { readonly prefix: string; readonly after: string } {
+  if (!isCleanString(prefix)) problems.push('prefix is not well-formed UTF-8, or contains U+FFFD');
+  if (pageToken !== '' && leasedDomainProblem(pageToken) !== undefined) {
+    problems.push('page_token is not valid; use the next_page_token of the previous page');
+  }
+  return { prefix, after: pageToken };
 }
 
 function forceRelease(message: WireForceReleaseRequest, problems: string[]): ParsedCall {

@@ -36,6 +36,7 @@ import { withMinHold } from '../../base/min-hold.js';
 import { type Revision, ZERO_REVISION } from '../../base/revision.js';
 import type { SharedLimits } from '../../base/shared-limits.js';
 import { END_REASONS, NOT_GRANTED_REASONS, type PublicResponse, ROLES } from './response-encode.js';
+import { readSemaphore, readSemaphoreChanged } from './semaphores.js';
 import type {
   WireAcquireResponse,
   WireDomain,
@@ -106,6 +107,12 @@ function readAnswer(response: Exclude<WireResponse, { readonly type: 'getStatus'
     case 'changeLimits': {
       const { before, after } = response.message;
       return { type: response.type, before: readLimits('before', before), after: readLimits('after', after) };
+    }
+    case 'changeSemaphore':
+      return readSemaphoreChanged(response.message);
+    case 'listSemaphores': {
+      const { semaphores, nextPageToken } = response.message;
+      return { type: response.type, semaphores: semaphores.map(readSemaphore), next: nextPageToken };
     }
     case 'changeMembers': {
       const { done, progress, members } = response.message;

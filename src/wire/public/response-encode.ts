@@ -14,6 +14,7 @@ import type {
 } from '../../base/api.js';
 import { unreachable } from '../../base/assert.js';
 import { wireRef } from './request-encode.js';
+import { SEMAPHORE_OUTCOMES } from './semaphores.js';
 import type {
   WireDomain,
   WireEnded,
@@ -118,6 +119,13 @@ export function responseOf({ header: of, answer, version }: PublicResponse): Wir
     }
     case 'changeLimits':
       return { type: answer.type, message: { before: answer.before, after: answer.after } };
+    case 'changeSemaphore':
+      return {
+        type: answer.type,
+        message: { outcome: SEMAPHORE_OUTCOMES[answer.outcome], before: answer.before ?? null },
+      };
+    case 'listSemaphores':
+      return { type: answer.type, message: { semaphores: answer.semaphores, nextPageToken: answer.next } };
     case 'changeMembers': {
       const { done, progress, members } = answer;
       return { type: answer.type, message: { done, progress, members: members.map(wireMember) } };

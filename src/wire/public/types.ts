@@ -105,6 +105,17 @@ export interface WireChangeMembersRequest {
   readonly setAddress?: WireMemberAddress;
   readonly force: boolean;
 }
+/** ChangeSemaphoreRequest. */
+export interface WireChangeSemaphoreRequest {
+  readonly name: string;
+  readonly action: WireEnum;
+  readonly slots: number;
+}
+/** ListSemaphoresRequest. */
+export interface WireListSemaphoresRequest {
+  readonly prefix: string;
+  readonly pageToken: string;
+}
 /** GetStatusRequest. */
 export interface WireGetStatusRequest {
   readonly allMembers: boolean;
@@ -124,6 +135,8 @@ export interface RequestMessages {
   readonly forceRelease: WireForceReleaseRequest;
   readonly transferLeadership: WireTransferLeadershipRequest;
   readonly changeLimits: WireChangeLimitsRequest;
+  readonly changeSemaphore: WireChangeSemaphoreRequest;
+  readonly listSemaphores: WireListSemaphoresRequest;
   readonly changeMembers: WireChangeMembersRequest;
   readonly getStatus: WireGetStatusRequest;
   readonly getStateHash: WireEmpty;
@@ -295,6 +308,24 @@ export interface WireChangeLimitsResponse {
   readonly before: WireLimits | null;
   readonly after: WireLimits | null;
 }
+/** Semaphore. */
+export interface WireSemaphore {
+  readonly name: string;
+  readonly slots: number;
+  readonly minSlots: number;
+  readonly taken: number;
+  readonly queueLength: number;
+}
+/** ChangeSemaphoreResponse. */
+export interface WireChangeSemaphoreResponse {
+  readonly outcome: WireEnum;
+  readonly before: WireSemaphore | null;
+}
+/** ListSemaphoresResponse. */
+export interface WireListSemaphoresResponse {
+  readonly semaphores: readonly WireSemaphore[];
+  readonly nextPageToken: string;
+}
 /** Member. */
 export interface WireMember {
   readonly nodeId: string;
@@ -357,6 +388,8 @@ export interface ResponseMessages {
   readonly forceRelease: WireForceReleaseResponse;
   readonly transferLeadership: WireTransferLeadershipResponse;
   readonly changeLimits: WireChangeLimitsResponse;
+  readonly changeSemaphore: WireChangeSemaphoreResponse;
+  readonly listSemaphores: WireListSemaphoresResponse;
   readonly changeMembers: WireChangeMembersResponse;
   readonly getStatus: WireGetStatusResponse;
   readonly getStateHash: WireGetStateHashResponse;

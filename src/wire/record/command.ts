@@ -1,6 +1,11 @@
 /** Encodes and decodes state machine commands as log entry payloads (Command in `record.proto`). */
 import { unreachable } from '../../base/assert.js';
-import { ADVANCE_VERSION, LATEST_CLUSTER_VERSION, MIN_HOLD_VERSION } from '../../base/cluster-version.js';
+import {
+  ADVANCE_VERSION,
+  LATEST_CLUSTER_VERSION,
+  MIN_HOLD_VERSION,
+  SEMAPHORE_CHANGE_VERSION,
+} from '../../base/cluster-version.js';
 import { withMinHold } from '../../base/min-hold.js';
 import type { Command, HeldFor, LeaseKey, SkipList, Timestamped } from '../../lease/commands.js';
 import type { EntryCodec } from '../../replica/ports.js';
@@ -32,6 +37,7 @@ import { scanCommand } from './command-scan.js';
 import { encodeConfiguration } from './configuration.js';
 import { limitsChangeFields, readLimitsChange } from './limits.js';
 import { readMetadata, writeMetadata } from './metadata.js';
+import { readSemaphoreChange, semaphoreChangeFields } from './semaphore-change.js';
 
 const COMMAND = messageType('Command');
 
@@ -51,6 +57,7 @@ export function encodeCommand(command: Command): Uint8Array {
 /** Returns the cluster version that a member must support to apply the command. */
 function formatOf(command: Command): number {
   if (command.type === 'raiseVersion') return command.version;
+  if (command.type === 'changeSemaphore') return SEMAPHORE_CHANGE_VERSION;
   if (usesMinHold(command)) return MIN_HOLD_VERSION;
   return command.type === 'advance' ? ADVANCE_VERSION : FORMAT;
 }
@@ -130,6 +137,8 @@ function readCommand(fields: Fields): Command {
         by: text(body, 'by', what),
         ...readHandoffFields(body, what),
       };
+    case 'changeSemaphore':
+      return { type, ...readSemaphoreChange(body, what), by: text(body, 'by', what), ...readHandoffFields(body, what) };
     case 'limits':
       return { type, change: readLimitsChange(part(body, 'change', what), what), by: text(body, 'by', what) };
     case 'expire':
@@ -244,6 +253,8 @@ function bodyOf(command: Exclude<Command, { readonly type: 'acquire' | 'release'
         by: wellFormed(command.by, 'by'),
         ...handoffFields(command),
       };
+    case 'changeSemaphore':
+      return { ...semaphoreChangeFields(command), by: wellFormed(command.by, 'by'), ...handoffFields(command) };
     case 'limits':
       return { change: limitsChangeFields(command.change), by: wellFormed(command.by, 'by') };
     case 'expire':

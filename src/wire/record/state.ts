@@ -3,7 +3,7 @@
  * revision, so the records of one kind are adjacent and sort bytewise.
  */
 import { assert } from '../../base/assert.js';
-import { MIN_HOLD_VERSION } from '../../base/cluster-version.js';
+import { MIN_HOLD_VERSION, SEMAPHORE_CHANGE_VERSION } from '../../base/cluster-version.js';
 import { domainProblem, leasedDomainProblem } from '../../base/domain.js';
 import type { Domain } from '../../base/ids.js';
 import { withMinHold } from '../../base/min-hold.js';
@@ -111,10 +111,12 @@ function encodeValue(record: StateRecord): Uint8Array {
     case 'semaphore': {
       const { domain: key, semaphore } = record;
       assert(key === semaphore.name, () => `record key ${key} does not match semaphore ${semaphore.name}`);
+      const { minSlots } = semaphore;
       return encodeFields(SEMAPHORE_RECORD, {
-        format: FORMAT,
+        format: minSlots === undefined ? FORMAT : SEMAPHORE_CHANGE_VERSION,
         slots: uint32(semaphore.slots, 'slots'),
         principal: wellFormed(semaphore.principal, 'principal'),
+        ...(minSlots !== undefined && { minSlots: uint32(minSlots, 'minSlots') }),
       });
     }
     case 'finished': {
@@ -159,7 +161,7 @@ export function decodeStateRecord(key: Uint8Array, value: Uint8Array): StateReco
     case 'semaphore': {
       const what = `record of semaphore ${named.domain}`;
       const fields = decodeFields(SEMAPHORE_RECORD, value, what);
-      checkFormat(fields, what);
+      checkFormat(fields, what, SEMAPHORE_CHANGE_VERSION);
       return {
         type: 'semaphore',
         domain: named.domain,
@@ -167,6 +169,7 @@ export function decodeStateRecord(key: Uint8Array, value: Uint8Array): StateReco
           name: named.domain,
           slots: slotCount(fields, 'slots', what),
           principal: name(fields, 'principal', what),
+          ...(has(fields, 'minSlots') && { minSlots: slotCount(fields, 'minSlots', what) }),
         },
       };
     }

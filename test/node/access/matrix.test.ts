@@ -50,6 +50,8 @@ const MATRIX: { readonly [T in Call['type']]: readonly [Extract<Call, { type: T 
   forceRelease: [{ type: 'forceRelease', ...lease, note: 'stuck' }, OPERATORS],
   transferLeadership: [{ type: 'transferLeadership', to: 'n1' as NodeId }, OPERATORS],
   changeLimits: [{ type: 'changeLimits', change: { queueLimit: 7 } }, OPERATORS],
+  changeSemaphore: [{ type: 'changeSemaphore', name: domain, action: 'grow', slots: 3 }, OPERATORS],
+  listSemaphores: [{ type: 'listSemaphores', prefix: 'orders/', after: '' }, READERS],
   changeMembers: [
     { type: 'changeMembers', change: { type: 'promote', node: 'n9' as NodeId }, force: false },
     OPERATORS,

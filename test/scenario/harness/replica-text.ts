@@ -52,6 +52,8 @@ export function outcomeText(result: CallResult, base: number): string {
     case 'forceRelease':
     case 'transferLeadership':
     case 'changeLimits':
+    case 'changeSemaphore':
+    case 'listSemaphores':
     case 'changeMembers':
     case 'getStatus':
     case 'getStateHash':

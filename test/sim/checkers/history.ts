@@ -111,6 +111,8 @@ function callToCheck(
     case 'list':
     case 'transferLeadership':
     case 'changeLimits':
+    case 'changeSemaphore':
+    case 'listSemaphores':
     case 'changeMembers':
     case 'getStatus':
     case 'getStateHash':

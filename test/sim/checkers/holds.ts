@@ -110,6 +110,8 @@ export class HolderChecker implements AttemptObserver {
       case 'list':
       case 'transferLeadership':
       case 'changeLimits':
+      case 'changeSemaphore':
+      case 'listSemaphores':
       case 'changeMembers':
       case 'getStatus':
       case 'getStateHash':

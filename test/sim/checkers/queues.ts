@@ -43,7 +43,7 @@ interface ProcessState {
  *
  * - FAIR: of two waiters for one domain that both kept a call open, the later one is granted first.
  * - FREE: a domain stays free while the leader holds a call for one of its waiters.
- * - SLOTS: a semaphore has a lease outside its slots, or its slot count changes.
+ * - SLOTS: a semaphore has a lease outside its slots.
  *
  * The checker uses the calls that a process received and its lease state. It does not rely on the leader's own record
  * of which waiters are connected.
@@ -52,8 +52,6 @@ export class QueueChecker implements Observer {
   readonly #report: Report;
   readonly #coverage: Coverage;
   readonly #seen = new Map<number, ProcessState>();
-  /** Slot counts by incarnation and semaphore name. */
-  readonly #slots = new Map<string, number>();
 
   constructor(report: Report, coverage: Coverage) {
     this.#report = report;
@@ -77,7 +75,7 @@ export class QueueChecker implements Observer {
     const { lease, leadership } = context;
     const changed = context.applied !== seen.applied;
     seen.applied = context.applied;
-    if (changed) this.#checkSlots(process, lease, at);
+    if (changed) this.#checkSlots(lease, at);
     const began = leadership?.ready !== undefined && leadership.term !== seen.term;
     for (const event of events) trackCall(seen, event, !began && leadership?.ready !== undefined);
     if (leadership?.ready === undefined) {
@@ -160,13 +158,8 @@ export class QueueChecker implements Observer {
     }
   }
 
-  #checkSlots({ genesis }: Process, lease: State, at: number): void {
-    for (const [name, { semaphore }] of lease.slots) {
-      const key = `${genesis.incarnation} ${name}`;
-      const known = this.#slots.get(key);
-      if (known === undefined) this.#slots.set(key, semaphore.slots);
-      else if (known !== semaphore.slots)
-        this.#violation('SLOTS', at, `the slot count of ${name} changed from ${known} to ${semaphore.slots}`);
+  #checkSlots(lease: State, at: number): void {
+    for (const name of lease.slots.keys()) {
       if (lease.leases.has(name))
         this.#violation('SLOTS', at, `${name} is a semaphore but is held as an exclusive lock`);
     }

@@ -17,10 +17,11 @@ import { between, chance, pick, skewed } from '../random.js';
 import { checkWrites, type Resource } from '../resource.js';
 import { Attempts, type RepliedAttempt } from './attempts.js';
 import type { ClientPorts, SimClient } from './client-ports.js';
-import { LimitsOperator } from './limits-operator.js';
 import { MembersOperator } from './members-operator.js';
 import { ClientLinks } from './network.js';
+import { drawLimitsCall, drawSemaphoreCall, MAX_ADDED_SLOTS } from './operator-calls.js';
 import { ClientPaths } from './paths.js';
+import { PeriodicOperator } from './periodic-operator.js';
 import { Probe } from './probe.js';
 import { RawClient } from './raw.js';
 import { Watcher } from './watcher.js';
@@ -96,8 +97,11 @@ export class Clients {
     this.#domains = Array.from({ length: parameters.domains }, (_, at) => `d${at + 1}` as Domain);
     const { slots } = parameters;
     this.#slots = new Map(this.#domains.map((domain, at) => [domain, slots[at % slots.length] ?? 1]));
-    // A raw client may ask for one slot more than the semaphore is meant to have.
-    const places = this.#domains.flatMap((domain) => [domain, ...slotsOf(domain, 1 + (this.#slots.get(domain) ?? 1))]);
+    // A raw client or an operator may give a semaphore more slots than it is meant to have.
+    const places = this.#domains.flatMap((domain) => [
+      domain,
+      ...slotsOf(domain, MAX_ADDED_SLOTS + (this.#slots.get(domain) ?? 1)),
+    ]);
     this.#holds = new HolderChecker(report, coverage, (at) => {
       scheduler.after(at - scheduler.now, () => {
         this.#pollClaims();
@@ -146,13 +150,31 @@ export class Clients {
     // The operators are created last, so the other clients get the same random streams with or without them.
     const { limitsEveryMs, membersEveryMs } = parameters;
     const operators =
-      limitsEveryMs === 0 ? [] : [this.#createHost('limits', (ports) => new LimitsOperator(ports, limitsEveryMs))];
+      limitsEveryMs === 0
+        ? []
+        : [this.#createHost('limits', (ports) => new PeriodicOperator(ports, limitsEveryMs, drawLimitsCall))];
     const membersOperators =
       membersEveryMs === 0 ? [] : [this.#createHost('members', (ports) => new MembersOperator(ports, membersEveryMs))];
     this.#membersOperator = membersOperators[0]?.client;
-    this.#callers = [...workerHosts, ...rawHosts, ...operators, ...membersOperators];
+    this.#callers = [
+      ...workerHosts,
+      ...rawHosts,
+      ...operators,
+      ...membersOperators,
+      ...this.#createSemaphoreOperator(),
+    ];
     this.#hosts = [...this.#callers, ...this.#watchers];
     this.#operator = rawHosts[0]?.client;
+  }
+
+  /** Returns one host, or none if the run has no such operator or no semaphore. */
+  #createSemaphoreOperator(): ClientHost<PeriodicOperator>[] {
+    const { semaphoresEveryMs = 0 } = this.#parameters;
+    const semaphores = [...this.#slots].filter(([, slots]) => slots > 1);
+    if (semaphoresEveryMs === 0 || semaphores.length === 0) return [];
+    const create = (ports: ClientPorts): PeriodicOperator =>
+      new PeriodicOperator(ports, semaphoresEveryMs, (random) => drawSemaphoreCall(random, semaphores));
+    return [this.#createHost('semaphores', create)];
   }
 
   /** The number of distinct grants that clients have received. */

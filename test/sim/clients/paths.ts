@@ -56,6 +56,8 @@ export class ClientPaths implements AttemptObserver {
         this.#coverage.count(`${call.type} ${call.freshness}`);
         return;
       case 'list':
+      case 'changeSemaphore':
+      case 'listSemaphores':
       case 'getStatus':
       case 'getStateHash':
         return;

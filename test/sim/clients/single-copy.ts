@@ -184,6 +184,9 @@ export class SingleCopy {
         const { before, after } = result;
         return this.#success({ type: 'changeLimits', before: sharedLimits(before), after: sharedLimits(after) });
       }
+      case 'changeSemaphore':
+      case 'listSemaphores':
+        return this.#failed();
       case 'changeMembers':
         return this.#success({ type: 'changeMembers', done: true, progress: '', members: [] });
       case 'transferLeadership':
@@ -245,6 +248,7 @@ export class SingleCopy {
       case 'withdrawn':
       case 'forceReleased':
       case 'limitsChanged':
+      case 'semaphoreChanged':
       case 'done':
         return this.#failed();
     }

@@ -8,6 +8,7 @@ import type { Mutant } from './mutant.js';
 import { RAFT_MUTANTS } from './raft.js';
 import { RESTORE_MUTANTS } from './restore.js';
 import { REVISION_MUTANTS } from './revisions.js';
+import { SEMAPHORE_MUTANTS } from './semaphores.js';
 import { STORAGE_MUTANTS } from './storage.js';
 import { WAITING_MUTANTS } from './waiting.js';
 import { WATCHING_MUTANTS } from './watching.js';
@@ -21,6 +22,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...REVISION_MUTANTS,
   ...WAITING_MUTANTS,
   ...LIMITS_MUTANTS,
+  ...SEMAPHORE_MUTANTS,
   ...WATCHING_MUTANTS,
   ...CLIENT_MUTANTS,
   ...STORAGE_MUTANTS,

@@ -67,6 +67,7 @@ export function members(random: Random, drawn: Parameters): Parameters {
       ...clients,
       workers: 1,
       rawSessions: nextInt(random, 1, 2),
+      semaphoresEveryMs: 0,
       limitsEveryMs: 0,
       membersEveryMs: skewed(random, 0.1, 1) * electionMaxMs,
     },

@@ -6,6 +6,7 @@
  * A response that confirms a lease must also wait for a pending Expire of that lease, and for a ClearCheckpoint if the
  * lease is checkpointed. Otherwise the lease could end before its holder's deadline.
  */
+import { isDeepStrictEqual } from 'node:util';
 import type { AcquireAnswer, AcquireCall } from '../../../src/base/api.js';
 import type { CallResult } from '../../../src/replica/types.js';
 import { type Calls, type Decided, type OpenCall, subjectOf } from './calls.js';
@@ -81,6 +82,7 @@ function checkResponse(context: ResponseContext, call: OpenCall, result: Success
     case 'verify':
     case 'get':
     case 'list':
+    case 'listSemaphores':
       requireRound(context, clock, call);
       return;
     case 'renew':
@@ -116,6 +118,9 @@ function checkResponse(context: ResponseContext, call: OpenCall, result: Success
         if (own.type !== 'limitsChanged') return false;
         return sameLimits(own.before, answer.before) && sameLimits(own.after, answer.after);
       });
+      return;
+    case 'changeSemaphore':
+      requireDecision(context, call, answer.outcome, (own) => isDeepStrictEqual(own, answer));
       return;
     case 'getStatus':
     case 'getStateHash':

@@ -68,6 +68,9 @@ export function subjectOf(call: Call | Command): string | undefined {
       const { queueLimit: queue, prefixQuotas: prefixes, ...same } = call.change;
       return limitsSubject({ queue, prefixes, ...same });
     }
+    case 'changeSemaphore':
+      return `${call.action} ${call.name} ${call.slots}`;
+    case 'listSemaphores':
     case 'renew':
     case 'verify':
     case 'get':

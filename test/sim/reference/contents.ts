@@ -1,4 +1,5 @@
 /** Checks that the contents of a response match the model's state at the response's revision. */
+import { isDeepStrictEqual } from 'node:util';
 import {
   type AcquireAnswer,
   type AcquireCall,
@@ -17,6 +18,7 @@ import { sameMetadata } from './lease-compare.js';
 import type { LeaseModel } from './lease-model.js';
 import type { Live } from './lease-state.js';
 import { sameLimits } from './limits.js';
+import { viewOf } from './semaphores.js';
 
 /** Checks a response against `model`, which must be at its revision. `authority.ts` checks the outcomes of entries. */
 export function checkContents(model: LeaseModel, call: Call, answer: Answer, fail: (text: string) => void): void {
@@ -45,6 +47,11 @@ export function checkContents(model: LeaseModel, call: Call, answer: Answer, fai
   }
   if (answer.type === 'getStatus' && (answer.limits === undefined || !sameLimits(model.limits, answer.limits))) {
     fail('shows limits that differ from the current ones');
+  }
+  if (answer.type === 'listSemaphores' && call.type === 'listSemaphores') {
+    const matching = [...model.semaphores.values()].filter(({ name }) => name.startsWith(call.prefix));
+    const views = matching.sort((left, right) => (left.name < right.name ? -1 : 1)).map((each) => viewOf(model, each));
+    if (!isDeepStrictEqual(answer.semaphores, views)) fail('shows the wrong semaphores');
   }
   if (answer.type === 'list' && call.type === 'list') checkList(model, call, answer, fail);
   if (answer.type === 'acquire' && call.type === 'acquire') checkAcquired(model, call, answer, fail);

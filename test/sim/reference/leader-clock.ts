@@ -205,6 +205,7 @@ export class LeaderClock {
       case 'endWait':
       case 'endCoolDown':
       case 'limits':
+      case 'changeSemaphore':
       case 'raiseVersion':
       case 'advance':
         return;

@@ -163,7 +163,8 @@ function sameRecord(model: LeaseModel, record: Exclude<StateRecord, { readonly t
 }
 
 function sameSemaphore(own: Semaphore | undefined, other: Semaphore | undefined): boolean {
-  return own?.name === other?.name && own?.slots === other?.slots && own?.principal === other?.principal;
+  const sameSize = own?.slots === other?.slots && own?.minSlots === other?.minSlots;
+  return own?.name === other?.name && sameSize && own?.principal === other?.principal;
 }
 
 function sameCoolDown(own: CoolDown | undefined, other: CoolDown | undefined): boolean {

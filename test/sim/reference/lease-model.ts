@@ -1,10 +1,12 @@
 /** An independent and deliberately naive implementation of the lease state machine (docs/internals/leases.md). */
 import type { EndedView } from '../../../src/base/api.js';
 import { ZERO_REVISION } from '../../../src/base/revision.js';
+import type { ChangeSemaphoreAnswer } from '../../../src/base/semaphores.js';
 import type { Command, SkipList } from '../../../src/lease/commands.js';
 import type { CoolDown, RejectReason, StateLimits, Waiter } from '../../../src/lease/types.js';
 import type { Loaded } from '../../../src/replica/types.js';
 import { LeaseState, type Live, nameOf, type Finished } from './lease-state.js';
+import { changeSemaphore } from './semaphores.js';
 
 /** The result of an entry for the call that requested it. */
 export type Outcome =
@@ -19,6 +21,7 @@ export type Outcome =
   | { readonly type: 'withdrawn' }
   | { readonly type: 'forceReleased'; readonly released: boolean; readonly currentToken: number }
   | { readonly type: 'limitsChanged'; readonly before: StateLimits; readonly after: StateLimits }
+  | ChangeSemaphoreAnswer
   | { readonly type: 'done' };
 
 type CommandOf<Type extends Command['type']> = Extract<Command, { readonly type: Type }>;
@@ -74,6 +77,13 @@ export class LeaseModel extends LeaseState {
         const before = this.limits;
         this.limits = { ...before, ...command.change };
         return { type: 'limitsChanged', before, after: this.limits };
+      }
+      case 'changeSemaphore': {
+        const { outcome, before } = changeSemaphore(this, command);
+        this.touchedNames.add(command.name);
+        if (outcome === 'done' && command.slots !== before?.slots)
+          this.#handOff([command.name], [command], command.atUnixMs);
+        return { type: 'changeSemaphore', outcome, before };
       }
       case 'expire':
         if (command.term === term) this.#expire(command);

@@ -191,10 +191,10 @@ export class LeaseState {
     return lease?.token === token ? lease : undefined;
   }
 
-  /** Whether `slots` conflicts with the use of `name`. A name is a lock or a semaphore, and a slot count is fixed. */
+  /** Whether `slots` conflicts with the use of `name`. A name is a lock or a semaphore, which accepts a range of counts. */
   hasSlotsConflict(name: string, slots: number): boolean {
     const known = this.semaphores.get(name);
-    if (known !== undefined) return known.slots !== slots;
+    if (known !== undefined) return slots < (known.minSlots ?? known.slots) || slots > known.slots;
     const exclusive = this.live.has(name) || this.closed.has(name) || this.queueOf(name).length > 0;
     return slots > 1 && exclusive;
   }
@@ -243,7 +243,10 @@ export class LeaseState {
     if (asked.holder !== command.holder) return 'holder';
     if (asked.coolDownMs !== command.coolDownMs) return 'cool_down_ms';
     const slots = 'slots' in asked ? asked.slots : this.slotsOf(known.domain);
-    return slots === command.slots ? undefined : 'slots';
+    if (slots === command.slots) return undefined;
+    // The request may have named a count from before a growth, unless the semaphore shows that there was none.
+    const neverHad = this.slotsOf(known.domain) === slots && this.hasSlotsConflict(command.domain, command.slots);
+    return command.slots === 1 || command.slots > slots || neverHad ? 'slots' : undefined;
   }
 
   slotsOf(domain: string): number {

@@ -164,6 +164,10 @@ export class Waits {
         this.#checkSkipped(command.detached, conditions, fail);
         this.#checkNotSkipped(command.domain, command.detached, leases, conditions, fail);
         return;
+      case 'changeSemaphore':
+        this.#checkSkipped(command.detached, conditions, fail);
+        if (command.action === 'grow') this.#checkNotSkipped(command.name, command.detached, leases, conditions, fail);
+        return;
       case 'expire':
       case 'endCoolDown': {
         const ends = command.type === 'expire' ? command.leases : command.domains;

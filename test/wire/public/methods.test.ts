@@ -256,8 +256,8 @@ describe('requests', () => {
       problems({ type: 'list', message: { prefix: '\ufffd', pageSize: 1_001, pageToken: '#', freshness: 9 } }),
     ).toEqual([
       'prefix is not well-formed UTF-8, or contains U+FFFD',
-      'page_size is 1001; it must be from 0 to 1000',
       'page_token is not valid; use the next_page_token of the previous page',
+      'page_size is 1001; it must be from 0 to 1000',
       'freshness 9 is not known to this version; use LINEARIZABLE or LOCAL',
     ]);
     expect(problems({ type: 'transferLeadership', message: { toNodeId: 'no/such' } })).toHaveLength(1);
@@ -288,7 +288,15 @@ describe('responses', () => {
             revision: given.appliedRevision,
           });
         } else if (
-          ['transferLeadership', 'forceRelease', 'changeLimits', 'changeMembers', 'getStateHash'].includes(given.type)
+          [
+            'transferLeadership',
+            'forceRelease',
+            'changeLimits',
+            'changeSemaphore',
+            'listSemaphores',
+            'changeMembers',
+            'getStateHash',
+          ].includes(given.type)
         ) {
           expect(got.header).toBeUndefined();
         } else expect(got.header).toEqual(around);
@@ -369,6 +377,8 @@ describe('methods', () => {
       '/fencepost.v1.ClusterService/TransferLeadership',
       '/fencepost.v1.ClusterService/ForceRelease',
       '/fencepost.v1.ClusterService/ChangeLimits',
+      '/fencepost.v1.ClusterService/ChangeSemaphore',
+      '/fencepost.v1.ClusterService/ListSemaphores',
       '/fencepost.v1.ClusterService/ChangeMembers',
       '/fencepost.v1.ClusterService/GetStateHash',
     ]);

@@ -80,6 +80,7 @@ export class PathCounter implements Observer {
       case 'endWait':
       case 'endCoolDown':
       case 'limits':
+      case 'changeSemaphore':
     }
   }
 

@@ -1,0 +1,56 @@
+import { expect, it } from 'vitest';
+import type { Call } from '../../src/base/api.js';
+import type { Domain } from '../../src/base/ids.js';
+import { MemoryCluster } from '../support/memory-cluster.js';
+import { acquireOf, expectEqualStates, failureOf, granted, others, responseOf } from './helpers.js';
+
+const GROW: Call = { type: 'changeSemaphore', name: 'gpu' as Domain, action: 'grow', slots: 3 };
+const LIST = { type: 'listSemaphores', prefix: '', after: '' } as const;
+
+async function started(options = {}) {
+  const cluster = new MemoryCluster({ options });
+  const leader = await cluster.untilLeader();
+  const [follower = ''] = others(cluster, leader);
+  await cluster.run(200);
+  return { cluster, leader, follower };
+}
+
+it('grants a new slot to a waiting call, and audits the change once', async () => {
+  const { cluster, leader, follower } = await started();
+  await granted(cluster, leader, acquireOf('gpu', { slots: 2 }));
+  await granted(cluster, leader, acquireOf('gpu', { slots: 2 }));
+  const waiting = cluster.call(follower, acquireOf('gpu', { slots: 2, waitMs: 9_000 }));
+  await cluster.run(100);
+  expect(responseOf(await cluster.answered(cluster.call(follower, GROW)))).toMatchObject({ outcome: 'done' });
+  expect(responseOf(await cluster.answered(waiting))).toMatchObject({ outcome: { lease: { domain: 'gpu#2' } } });
+  await cluster.answered(cluster.call(follower, GROW));
+  const audited = [...cluster.nodes.values()].flatMap(({ logs }) => logs.filter(({ level }) => level === 'audit'));
+  expect(audited).toMatchObject([{ message: 'semaphore resized', fields: { domain: 'gpu', slots: '2 -> 3' } }]);
+  await cluster.run(500);
+  await expectEqualStates(cluster);
+});
+
+it('lists semaphores in pages, in byte order', async () => {
+  const { cluster, leader, follower } = await started();
+  const names = Array.from({ length: 1_001 }, (_, at) => `s${at}`);
+  const calls = names.map((name) => cluster.call(leader, acquireOf(name, { slots: 2 })));
+  for (const call of calls) await cluster.answered(call);
+  const page = async (more: object) => {
+    const response = responseOf(await cluster.answered(cluster.call(follower, { ...LIST, ...more })));
+    if (response.type !== 'listSemaphores') throw new Error(response.type);
+    return { names: response.semaphores.map(({ name }) => name), next: response.next };
+  };
+  const first = await page({});
+  expect(first.names).toEqual(names.sort().slice(0, 1_000));
+  expect(await page({ after: first.next })).toEqual({ names: ['s999'], next: '' });
+  expect(await page({ prefix: 's100' })).toEqual({ names: ['s100', 's1000'], next: '' });
+});
+
+it.each([GROW, LIST])('rejects $type below cluster version 3, without forwarding it', async (call) => {
+  const { cluster, leader, follower } = await started({ maxClusterVersion: 2 });
+  const rejected = { reason: 'INVALID_REQUEST', message: expect.stringContaining('cluster version 3') as string };
+  expect(failureOf(await cluster.answered(cluster.call(leader, call)))).toMatchObject(rejected);
+  // A forwarded call would get no response before the next election.
+  cluster.pause(leader);
+  expect(failureOf(await cluster.answered(cluster.call(follower, call), 50))).toMatchObject(rejected);
+});
