@@ -1,4 +1,4 @@
-/** The flags that `acquire` and `run` share. */
+/** The flags that `acquire`, `run`, `lock` and `elect` share. */
 import { hostname, userInfo } from 'node:os';
 import type { Metadata } from '../base/api.js';
 import { MAX_SLOTS } from '../base/domain.js';

@@ -6,6 +6,8 @@ import type { Io } from './io.js';
 export interface OptionSpec {
   /** The name without the leading dashes. */
   readonly flag: string;
+  /** The letter of the short form, for a flag without a value. */
+  readonly short?: string;
   /** The placeholder for the value in `--help`, such as `MS`. Undefined for a flag without a value. */
   readonly value?: string;
   readonly about: string;

@@ -32,7 +32,7 @@ export function connect(
     { endpoints, callTimeoutMs: timeoutMs },
     systemRuntime(),
     (endpoint) => notice.watching(endpoint, new ReconnectingChannel(() => openGrpcChannel(endpoint, security))),
-    grpcWatches(security),
+    notice.watchingStreams(grpcWatches(security)),
     closed.signal,
   );
   return {

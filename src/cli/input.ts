@@ -12,6 +12,8 @@ import { durationFlagOf, inMilliseconds } from './durations.js';
 export interface RawArgs {
   /** Operands, and flags that the command does not know. */
   readonly rest: readonly string[];
+  /** Whether the command line has `--`. */
+  readonly dashes: boolean;
   /** How many items at the end of `rest` follow `--`. They are operands even if they look like flags. */
   readonly literal: number;
   /** The flag values, keyed by name without dashes. A flag that was given without a value is `true`. */
@@ -24,6 +26,8 @@ export interface RawArgs {
  * invalid argument yields a placeholder value.
  */
 export class Input {
+  /** Whether the command line has `--`, even with nothing after it. */
+  readonly hasDashes: boolean;
   readonly #operands: string[] = [];
   /** How many of the last operands follow `--`. */
   readonly #literal: number;
@@ -32,6 +36,7 @@ export class Input {
 
   constructor(words: RawArgs) {
     this.#options = inMilliseconds(words.options, this.#problems);
+    this.hasDashes = words.dashes;
     this.#literal = words.literal;
     const flags = words.rest.length - words.literal;
     words.rest.forEach((word, at) => {

@@ -4,13 +4,15 @@ import { normalised, runProgram } from './program.js';
 
 const words = await normalised(process.argv.slice(2));
 
-/** Commands that exit when their output pipe is closed, as in `fencepost watch | head`. */
-const ENDS_WITH_READER = ['watch', 'list', 'dev', 'start'];
+/** Whether the command exits when its output pipe is closed, as in `fencepost watch | head`. */
+const endsWithReader =
+  ['watch', 'list', 'dev', 'start'].includes(words[0] ?? '') ||
+  (words[0] === 'elect' && words.some((word) => word === '--listen' || word === '-l'));
 
 // Every other command finishes its work, so that its exit code is meaningful even if its output is not read.
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   if (error.code !== 'EPIPE') throw error;
-  if (ENDS_WITH_READER.includes(words[0] ?? '')) process.exit(EXIT.ok);
+  if (endsWithReader) process.exit(EXIT.ok);
 });
 // A failure of standard error cannot be reported anywhere, and must not replace the exit code. Nor may it end `run`,
 // which would leave its command without renewals.

@@ -30,6 +30,8 @@ export const COMMANDS: readonly Entry[] = [
   { name: 'health', about: 'fail if a member is down or has an alarm', load: () => import('./commands/health.js') },
   { name: 'acquire', about: 'acquire a lease and its fencing token', load: () => import('./commands/acquire.js') },
   { name: 'run', about: 'run a command while holding a lease', load: () => import('./commands/run.js') },
+  { name: 'lock', about: 'wait for a lease; hold it or run a command', load: () => import('./commands/lock.js') },
+  { name: 'elect', about: 'campaign in a leader election, or follow it', load: () => import('./commands/elect.js') },
   { name: 'renew', about: 'renew a lease', load: () => import('./commands/renew.js') },
   { name: 'release', about: 'release a lease that you hold', load: () => import('./commands/release.js') },
   { name: 'verify', about: 'check whether a token is current', load: () => import('./commands/verify.js') },
@@ -117,10 +119,11 @@ export async function runProgram(typed: readonly string[], given: Io): Promise<n
   }
 }
 
-/** Returns the arguments with the command's name first, and with `--` before the command that `run` starts. */
+/** Returns the arguments with the command's name first, and with `--` before the command that `run` or `lock` starts. */
 export async function normalised(typed: readonly string[]): Promise<readonly string[]> {
   const args = await withCommandFirst(typed, loadOptions);
-  return args[0] === 'run' ? withDashes(args, (await loadOptions('run')) ?? []) : args;
+  const [name] = args;
+  return name === 'run' || name === 'lock' ? withDashes(args, (await loadOptions(name)) ?? []) : args;
 }
 
 async function loadOptions(word: string): Promise<readonly OptionSpec[] | undefined> {
@@ -161,7 +164,7 @@ async function parse(args: readonly string[], io: Io): Promise<number> {
     .version(ownVersion(), '-V, --version', 'print the version')
     .addHelpText(
       'after',
-      `\n${EXIT_CODES}\nSome commands, such as run and start, have other exit codes.\n\nSee fencepost <command> --help for details. In scripts, add --json: the result is JSON, with tokens as strings.\nlist and watch print one JSON document per line.`,
+      `\n${EXIT_CODES}\nSome commands, such as run and start, have other exit codes.\n\nSee fencepost <command> --help for details. In scripts, add --json: the result is JSON, with tokens as strings.\nlist, watch and elect print one JSON document per line. run has no --json, because its command owns the output.`,
     );
   let run: (() => Promise<number>) | undefined;
   for (const entry of COMMANDS) {
@@ -216,7 +219,8 @@ function forHelp(spec: CommandSpec, args: readonly string[]): CommandSpec {
 }
 
 function addOption(command: Command, option: OptionSpec): void {
-  if (option.value === undefined) command.option(`--${option.flag}`, option.about);
+  const short = option.short === undefined ? '' : `-${option.short}, `;
+  if (option.value === undefined) command.option(`${short}--${option.flag}`, option.about);
   else if (option.repeatable === true)
     command.option(`--${option.flag} [${option.value}]`, option.about, (text, before: string[] | undefined) => [
       ...(before ?? []),
@@ -233,5 +237,5 @@ function inputOf(command: Command, args: readonly string[]): Input {
   const rest = dashes && command.args[at] === '--' ? command.args.toSpliced(at, 1) : command.args;
   const values: Record<string, unknown> = {};
   for (const option of command.options) values[option.name()] = command.getOptionValue(option.attributeName());
-  return new Input({ rest, literal, options: values });
+  return new Input({ rest, dashes, literal, options: values });
 }

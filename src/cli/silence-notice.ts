@@ -1,5 +1,6 @@
 /** Tells the user early that no endpoint responds, while the command keeps trying until its timeout. */
 import type { Channel } from '../client/rpc/channel.js';
+import type { OpenWatch, WatchListener } from '../client/watch/channel.js';
 import { printable } from './printable.js';
 
 /** A little longer than the first attempt of a call, in milliseconds. */
@@ -22,7 +23,7 @@ export class SilenceNotice {
   watching(endpoint: string, channel: Channel): Channel {
     return {
       send: (call, timeoutMs, done) => {
-        this.#timer ??= setTimeout(this.#print, NOTICE_MS).unref();
+        this.#start();
         return channel.send(call, timeoutMs, (reply) => {
           if (reply.type === 'noResponse') this.#reasons.set(endpoint, reply.why);
           else this.close();
@@ -36,8 +37,31 @@ export class SilenceNotice {
     };
   }
 
+  /** Returns `open`, and notes the events of its watches. */
+  watchingStreams(open: OpenWatch): OpenWatch {
+    return (endpoint, call, listener, closed) => {
+      this.#start();
+      const noting: WatchListener = {
+        message: (message) => {
+          this.close();
+          listener.message(message);
+        },
+        end: (end) => {
+          if (end.type === 'noResponse') this.#reasons.set(endpoint, end.why);
+          else this.close();
+          listener.end(end);
+        },
+      };
+      return open(endpoint, call, noting, closed);
+    };
+  }
+
   /** Cancels the notice. */
   close(): void {
     clearTimeout(this.#timer);
+  }
+
+  #start(): void {
+    this.#timer ??= setTimeout(this.#print, NOTICE_MS).unref();
   }
 }

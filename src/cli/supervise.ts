@@ -97,7 +97,7 @@ export async function supervise(lease: Pick<Lease, 'signal' | 'leftMs'>, options
     lease.leftMs();
     if (isStopped()) return { type: 'lost' };
     if (watchdog?.hasExpired() !== true) return end;
-    say('The lease was nearly lost while run was suspended. The command got SIGKILL.');
+    say('The lease was nearly lost while this process was suspended. The command got SIGKILL.');
     return { type: 'lost' };
   } finally {
     // Nothing is left to kill, unless an error ended the supervision.

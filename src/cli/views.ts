@@ -1,5 +1,8 @@
 /** Formats live and ended leases as text and as JSON. */
 import type { EndedView, LeaseView, NotGrantedReason, WaiterView } from '../base/api.js';
+import type { Domain } from '../base/ids.js';
+import type { Revision } from '../base/revision.js';
+import type { LeaseInfo } from '../client/views.js';
 import type { Cell } from './table.js';
 
 /** The description of each `EndedView.reason`. */
@@ -23,6 +26,18 @@ export const NOT_GRANTED: Readonly<Record<NotGrantedReason, string>> = {
   slots_differ: 'the domain has a different number of slots, which cannot be changed; use another name',
   recovering: 'the cluster is holding back grants after its bootstrap (a restore, or --hold-ms); retry later',
 };
+
+/** Converts a lease of the library's client to the type that this module formats. */
+export function viewOf({ domain, token, holder, metadata, ttlMs, grantedAt }: LeaseInfo): LeaseView {
+  return {
+    domain: domain as Domain,
+    token: Number(token) as Revision,
+    holder,
+    metadata: Object.entries(metadata),
+    ttlMs,
+    grantedAtUnixMs: grantedAt.getTime(),
+  };
+}
 
 /** Describes a lease as rows for `pairs`. */
 export function leaseRows(lease: LeaseView): (readonly [string, Cell])[] {

@@ -27,10 +27,10 @@ it('bash completes commands, subcommands and flags, but nothing after --', async
   ]);
 });
 
-it('an endpoint that refuses connections is reported while the command still tries', async () => {
+it.each(['get a', 'watch', 'run a true', 'elect a'])('%s reports an unreachable endpoint early', async (line) => {
   const server = await startTestServer();
   await server.stop();
-  const child = start('get', 'a', '--timeout', '10m', '--endpoints', server.endpoints.join(','));
+  const child = start('--timeout', '10m', '--endpoints', server.endpoints.join(','), ...line.split(' '));
   expect(String(await once(child.stderr, 'data'))).toMatch(/cannot reach 127\.0\.0\.1:\d+ .*still trying/);
 });
 

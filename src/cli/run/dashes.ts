@@ -1,9 +1,9 @@
-/** Accepts `run <domain> <command>` without `--`, as `flock` and `etcdctl lock` do. */
+/** Accepts `run <domain> <command>` and the same for `lock` without `--`, as `flock` and `etcdctl lock` do. */
 import type { OptionSpec } from '../command.js';
 
 /**
- * Inserts `--` before the second operand of `run`, so that all later flags belong to the command. `args` starts with
- * `run`. The arguments stay as they are if they contain `--`, or if an unknown flag hides where the command starts.
+ * Inserts `--` before the second operand, so that all later flags belong to the command. `args` starts with `run` or
+ * `lock`. The arguments stay as they are if they contain `--`, or if an unknown flag hides where the command starts.
  */
 export function withDashes(args: readonly string[], options: readonly OptionSpec[]): readonly string[] {
   if (args.includes('--')) return args;

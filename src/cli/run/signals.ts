@@ -5,12 +5,17 @@ import { Witness } from './witness.js';
 /** The signals that are forwarded to the command. Many programs treat SIGUSR1 and SIGUSR2 as "reload". */
 export const FORWARDED = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT', 'SIGUSR1', 'SIGUSR2'] as const;
 
+/** The forwarded signals that ask a program to stop. */
+const STOPPING: readonly NodeJS.Signals[] = ['SIGINT', 'SIGTERM', 'SIGQUIT'];
+
 type Handler = (signal: NodeJS.Signals) => void;
 
 /** Routes the signals of this process to the current phase: the wait for the lease, the command, or the release. */
 export class Signals {
   /** The last signal that was routed. */
   last: NodeJS.Signals = 'SIGTERM';
+  /** Whether a signal has asked this process to stop, even one that was not routed because the command got it too. */
+  askedToStop = false;
   readonly #terminal: Terminal;
   readonly #witness = new Witness(FORWARDED);
   #interrupt: Handler | undefined;
@@ -29,16 +34,11 @@ export class Signals {
     this.#send = send;
   }
 
-  /** Stops forwarding, and passes signals to `handler` from now on. */
-  interrupt(handler: Handler): void {
-    this.#send = undefined;
-    this.#interrupt = handler;
-  }
-
   /** Stops forwarding, and resolves with the next signal. */
   next(): Promise<NodeJS.Signals> {
     return new Promise((resolve) => {
-      this.interrupt(resolve);
+      this.#send = undefined;
+      this.#interrupt = resolve;
     });
   }
 
@@ -49,6 +49,7 @@ export class Signals {
   }
 
   readonly #listener = (signal: NodeJS.Signals): void => {
+    this.askedToStop ||= STOPPING.includes(signal);
     const { sharesGroup, redirected } = this.#terminal;
     // A signal for the group, such as Ctrl-C, has reached a command in that group. A second one often means "abort".
     const mayBeDelivered = sharesGroup && this.#send !== undefined;

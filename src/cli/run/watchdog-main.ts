@@ -47,7 +47,8 @@ try {
 if (orders !== undefined && !members.isGone()) {
   members.signal(orders.stopSignal);
   const grace = setTimeout(kill, orders.killAfterMs);
-  const text = `fencepost run: The lease is no longer renewed, because run has died. The command gets ${orders.stopSignal}.\n`;
+  const [, , name = ''] = process.argv;
+  const text = `fencepost ${name}: The lease is no longer renewed, because ${name} has died. The command gets ${orders.stopSignal}.\n`;
   write(3, text, () => undefined);
   await members.untilGone();
   clearTimeout(grace);

@@ -9,12 +9,15 @@ const MAIN = fileURLToPath(new URL('watchdog-main.js', import.meta.url));
 export class Watchdog {
   /** Resolves with undefined when the watchdog runs, or with the reason why it did not start. */
   started: Promise<string | undefined>;
+  readonly #name: string;
   #child: ChildProcess | undefined;
   #orders: Orders | undefined;
   #expired = false;
   #closed = false;
 
-  constructor() {
+  /** `name` is the `fencepost` command that the watchdog names in its message. */
+  constructor(name: string) {
+    this.#name = name;
     this.started = this.#start();
   }
 
@@ -38,7 +41,7 @@ export class Watchdog {
   }
 
   #start(): Promise<string | undefined> {
-    const child = spawn(process.execPath, [MAIN], {
+    const child = spawn(process.execPath, [MAIN, this.#name], {
       detached: true,
       cwd: '/',
       stdio: ['pipe', 'pipe', 'ignore', 2],

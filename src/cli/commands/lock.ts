@@ -1,0 +1,49 @@
+import { ACQUIRE_OPTIONS, readAcquireArgs } from '../acquire-options.js';
+import type { CommandSpec } from '../command.js';
+import { FOREVER } from '../durations.js';
+import { CLUSTER_OPTIONS, readEndpoints } from '../endpoints.js';
+import { EXIT } from '../io.js';
+import { print } from '../print.js';
+import { RUN_EXIT } from '../run/exit-codes.js';
+import { JOB_OPTIONS, readOptionalJob, TTL_OPTION } from '../run/job.js';
+import { Session } from '../run/session.js';
+import { withLease } from '../run/with-lease.js';
+import { leaseJson, leaseRows, viewOf } from '../views.js';
+
+/** `fencepost lock <domain> [command [argument…]]`, which works like `etcdctl lock`. */
+export const spec: CommandSpec = {
+  operands: '<domain> [command [argument…]]',
+  options: [
+    TTL_OPTION,
+    { flag: 'wait-ms', value: 'MS', about: `how long to wait for the domain (default ${FOREVER})` },
+    ...ACQUIRE_OPTIONS.filter(({ flag }) => flag !== 'wait-ms'),
+    ...JOB_OPTIONS,
+    ...CLUSTER_OPTIONS,
+  ],
+  notes: `Waits for the lease, prints it with its fencing token, renews it until interrupted, and then releases it.
+With a command, this is fencepost run --wait ${FOREVER}; see fencepost run --help. --json is then not available.`,
+  exitCodes: `Exit codes: ${EXIT.ok} released after a signal; ${EXIT.usage} usage error; ${RUN_EXIT.notGranted} not granted; ${RUN_EXIT.lost} the lease was lost;
+${RUN_EXIT.failed} the cluster was unreachable or returned an error; ${RUN_EXIT.signalled}+N signal N ended the wait. With a command: those of run.`,
+  async run(input, io) {
+    const command = input.afterDashes();
+    const args = { ...readAcquireArgs(input), ...(input.has('wait-ms') ? {} : { waitMs: Infinity }) };
+    const job = readOptionalJob(input, command, args.ttlMs);
+    const connection = readEndpoints(input, io);
+    input.finish('lock');
+    const json = input.has('json');
+    return await Session.use({ name: 'lock', connection, holder: args.holder, json }, io, async (session) => {
+      if (job !== undefined) {
+        const run = await session.prepare(job);
+        return typeof run === 'number' ? run : await withLease(session, args, run);
+      }
+      return await withLease(session, args, (lease) => {
+        const view = viewOf(lease);
+        print(io, json, { outcome: 'granted', lease: leaseJson(view) }, [
+          ['granted', { text: 'yes', tone: 'good' }],
+          ...leaseRows(view),
+        ]);
+        return session.hold(lease);
+      });
+    });
+  },
+};

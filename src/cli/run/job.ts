@@ -1,0 +1,63 @@
+/** The command that `run`, `lock` or `elect` supervises, and the flags that say how to stop it. */
+import { constants } from 'node:os';
+import { DEFAULT_TTL_MS, MAX_TTL_MS } from '../../base/limits.js';
+import type { OptionSpec } from '../command.js';
+import type { Input } from '../input.js';
+
+/** The default of `--kill-after-ms`, as a fraction of the TTL. */
+const DEFAULT_KILL_AFTER_FRACTION = 1 / 5;
+/** The maximum fraction. A renewal is sent after a third of the TTL and needs time for retries. */
+const MAX_KILL_AFTER_FRACTION = 1 / 3;
+
+/** The TTL of a lease that this process renews. */
+export const TTL_OPTION: OptionSpec = {
+  flag: 'ttl-ms',
+  value: 'MS',
+  about: `how long the lease lasts without a renewal (default ${DEFAULT_TTL_MS}); it is renewed automatically`,
+};
+
+/** The flags that need a command. */
+export const JOB_OPTIONS: readonly OptionSpec[] = [
+  { flag: 'signal', value: 'NAME', about: 'signal sent to the command when the lease is lost (default SIGTERM)' },
+  {
+    flag: 'kill-after-ms',
+    value: 'MS',
+    about: 'delay between that signal and SIGKILL; at most a third of the TTL (default: a fifth of the TTL)',
+  },
+];
+
+/** A command and the way to stop it. */
+export interface Job {
+  readonly command: readonly string[];
+  readonly stopSignal: NodeJS.Signals;
+  readonly killAfterMs: number;
+}
+
+/** Reads {@link JOB_OPTIONS} for `command`, which runs under a lease of `ttlMs`. */
+export function readJob(input: Input, command: readonly string[], ttlMs = DEFAULT_TTL_MS): Job {
+  if (command[0] === '') input.addProblem('the command must not be empty');
+  if (process.platform === 'win32')
+    input.addProblem('running a command needs process groups, which Windows does not have');
+  const name = input.text('signal') ?? 'SIGTERM';
+  if (!Object.hasOwn(constants.signals, name))
+    input.addProblem(`--signal must be a signal name such as SIGTERM, not ${JSON.stringify(name)}`);
+  const killAfterMs = input.integer('kill-after-ms', 0, MAX_TTL_MS) ?? Math.floor(ttlMs * DEFAULT_KILL_AFTER_FRACTION);
+  const most = Math.floor(ttlMs * MAX_KILL_AFTER_FRACTION);
+  if (killAfterMs > most)
+    input.addProblem(
+      `--kill-after-ms must be at most a third of the TTL (${most}), not ${killAfterMs}; lower it or raise --ttl-ms`,
+    );
+  return { command, stopSignal: name as NodeJS.Signals, killAfterMs };
+}
+
+/** Works like {@link readJob}, but returns undefined if `command` is empty. */
+export function readOptionalJob(input: Input, command: readonly string[], ttlMs?: number): Job | undefined {
+  if (command.length > 0) {
+    if (input.has('json')) input.addProblem('--json cannot be combined with a command, which owns standard output');
+    return readJob(input, command, ttlMs);
+  }
+  // An empty variable in `-- $command` must not turn a job into a lease that is held for ever.
+  if (input.hasDashes) input.addProblem('the command after -- is missing');
+  else for (const { flag } of JOB_OPTIONS) if (input.has(flag)) input.addProblem(`--${flag} applies only to a command`);
+  return undefined;
+}

@@ -1,0 +1,196 @@
+/** The client, the signals and the watchdog of a process that holds leases: `run`, `lock` or `elect`. */
+import { once } from 'node:events';
+import { constants } from 'node:os';
+import { isatty } from 'node:tty';
+import type { Client } from '../../client/client.js';
+import { FencepostError, type LeaseLostError, NotGrantedError } from '../../client/errors.js';
+import { type Lease, renewalDenialOf } from '../../client/lease/lease.js';
+import { connectClient } from '../connect-client.js';
+import type { ConnectionSettings } from '../endpoints.js';
+import { printFailure } from '../failure.js';
+import { EXIT, type Io } from '../io.js';
+import { printable } from '../printable.js';
+import { type Outcome, supervise } from '../supervise.js';
+import { NOT_GRANTED } from '../views.js';
+import { inheritedDescriptors } from './descriptors.js';
+import { RUN_EXIT } from './exit-codes.js';
+import type { Job } from './job.js';
+import { Signals } from './signals.js';
+import { readTerminal } from './terminal.js';
+import { showWaiting } from './waiting.js';
+import { Watchdog } from './watchdog.js';
+
+/** The settings of a session. */
+export interface SessionOptions {
+  /** The name of the `fencepost` command, for messages. */
+  readonly name: string;
+  readonly connection: ConnectionSettings;
+  readonly holder: string;
+  readonly json: boolean;
+}
+
+/** How the work under one lease ended. */
+export interface Ending {
+  /** The exit code that reports it. */
+  readonly code: number;
+  /** Whether the lease was lost. `code` cannot tell, because a command may exit with any code. */
+  readonly lost: boolean;
+}
+
+/** One process's use of a cluster. It holds one lease at a time. */
+export class Session {
+  readonly client: Client;
+  // This field comes first, because a connection or a child process would add descriptors.
+  readonly #descriptors = inheritedDescriptors();
+  readonly #terminal = readTerminal();
+  readonly #interrupted = new AbortController();
+  readonly #options: SessionOptions;
+  readonly #io: Io;
+  readonly #signals: Signals;
+  #watchdog: Watchdog | undefined;
+
+  /** Calls `work`, prints the cluster's errors, and releases all resources. Returns the exit code. */
+  static async use(options: SessionOptions, io: Io, work: (session: Session) => Promise<number>): Promise<number> {
+    const session = new Session(options, io);
+    try {
+      return await work(session);
+    } catch (error) {
+      if (!(error instanceof FencepostError)) throw error;
+      return session.#report(error);
+    } finally {
+      session.#watchdog?.close();
+      await session.client.close();
+      session.#signals.close();
+    }
+  }
+
+  private constructor(options: SessionOptions, io: Io) {
+    this.#options = options;
+    this.#io = io;
+    this.client = connectClient(options.connection, options.holder, (text) => {
+      io.err(text);
+    });
+    this.#signals = new Signals(this.#terminal);
+    void this.nextSignal();
+  }
+
+  /** Aborts at the first signal that arrives while no command runs. */
+  get interrupted(): AbortSignal {
+    return this.#interrupted.signal;
+  }
+
+  /** The exit code after a signal has ended the wait for a lease. */
+  get interruptedCode(): number {
+    return RUN_EXIT.signalled + constants.signals[this.#signals.last];
+  }
+
+  /** Whether this process was interrupted, or got a signal that asks it to stop while a command ran. */
+  get askedToStop(): boolean {
+    return this.interrupted.aborted || this.#signals.askedToStop;
+  }
+
+  /** Prints a line on standard error. */
+  readonly say = (text: string): void => {
+    this.#io.err(`fencepost ${this.#options.name}: ${printable(text)}`);
+  };
+
+  /** Stops forwarding signals, and resolves with the next one. Only the promise of the latest call resolves. */
+  async nextSignal(): Promise<void> {
+    await this.#signals.next();
+    this.#interrupted.abort();
+  }
+
+  /** Shows the holder and the queue position on a terminal, until `signal` aborts. */
+  showQueue(domain: string, signal: AbortSignal): void {
+    if (!isatty(2)) return;
+    showWaiting(this.client, { domain, holder: this.#options.holder }, this.say, signal).catch((error: unknown) => {
+      this.say(`The queue cannot be shown: ${String(error)}`);
+    });
+  }
+
+  /**
+   * Prepares one run of `job`, before the lease is requested. Returns the function that runs it under that lease, or an
+   * exit code if the watchdog did not start. Each run has its own watchdog, because a watchdog keeps its last orders.
+   */
+  async prepare(job: Job): Promise<((lease: Lease) => Promise<Ending>) | number> {
+    const watchdog = new Watchdog(this.#options.name);
+    this.#watchdog = watchdog;
+    const problem = await watchdog.started;
+    if (this.interrupted.aborted) return this.interruptedCode;
+    if (problem === undefined) return (lease) => this.#run(lease, job, watchdog);
+    this.say(`The watchdog process did not start (${problem}), so the command was not run.`);
+    return RUN_EXIT.failed;
+  }
+
+  /** Waits for a signal or for the loss of `lease`, and reports a loss. */
+  async hold(lease: Lease): Promise<Ending> {
+    const ends = [lease.signal, this.interrupted];
+    if (!ends.some(({ aborted }) => aborted)) await Promise.race(ends.map((signal) => once(signal, 'abort')));
+    // Reading the state detects a deadline that passed while this process was suspended.
+    if (lease.state !== 'lost') return { code: EXIT.ok, lost: false };
+    printFailure(this.#io, this.#options.json, this.#options.name, lease.signal.reason as LeaseLostError);
+    return { code: RUN_EXIT.lost, lost: true };
+  }
+
+  async #run(lease: Lease, job: Job, watchdog: Watchdog): Promise<Ending> {
+    const outcome = await supervise(lease, {
+      ...job,
+      environment: environmentOf(lease, this.#io),
+      descriptors: this.#descriptors,
+      sharesGroup: this.#terminal.sharesGroup,
+      watchdog,
+      say: this.say,
+      forward: (send) => {
+        this.#signals.forward(send);
+      },
+    });
+    watchdog.close();
+    const lost = outcome.type === 'lost';
+    const denial = lost ? renewalDenialOf(lease) : undefined;
+    if (denial !== undefined) printFailure(this.#io, false, this.#options.name, denial);
+    return { code: this.#exitCodeOf(outcome, job), lost };
+  }
+
+  #exitCodeOf(outcome: Outcome, { command }: Job): number {
+    switch (outcome.type) {
+      case 'exited':
+        return outcome.code;
+      case 'signalled':
+        return RUN_EXIT.signalled + constants.signals[outcome.signal];
+      case 'lost':
+        return RUN_EXIT.lost;
+      case 'notStarted': {
+        const missing = outcome.error.code === 'ENOENT';
+        this.say(`${command[0] ?? ''} ${missing ? 'was not found' : `cannot be executed: ${outcome.error.message}`}`);
+        return missing ? RUN_EXIT.notFound : RUN_EXIT.notExecutable;
+      }
+    }
+  }
+
+  #report(error: FencepostError): number {
+    const { json, name } = this.#options;
+    if (!(error instanceof NotGrantedError))
+      return printFailure(this.#io, json, name, error) === EXIT.usage ? EXIT.usage : RUN_EXIT.failed;
+    if (json) printFailure(this.#io, json, name, error);
+    else {
+      const { domain, reason, current } = error;
+      this.say(`${domain} was not granted: ${NOT_GRANTED[reason]}`);
+      if (current !== undefined)
+        this.#io.err(
+          `held by ${printable(current.holder)}, token ${current.token}, since ${current.grantedAt.toISOString()}`,
+        );
+    }
+    return RUN_EXIT.notGranted;
+  }
+}
+
+function environmentOf(lease: Lease, io: Io): NodeJS.ProcessEnv {
+  return {
+    ...io.environment,
+    FENCING_DOMAIN: lease.domain,
+    FENCING_TOKEN: String(lease.token),
+    FENCING_CLUSTER: lease.cluster,
+    FENCING_ISSUER: lease.issuer,
+    FENCING_INCARNATION: lease.incarnation,
+  };
+}

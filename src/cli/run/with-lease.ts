@@ -1,0 +1,36 @@
+/** Acquires one lease, works under it, and releases it. `run` and `lock` do this. */
+import { DEFAULT_TTL_MS } from '../../base/limits.js';
+import type { Lease } from '../../client/lease/lease.js';
+import type { AcquireArgs } from '../acquire-options.js';
+import type { Ending, Session } from './session.js';
+
+/** Returns the exit code of `work`, or that of the signal that ended the wait. Throws if the lease is not granted. */
+export async function withLease(
+  session: Session,
+  args: AcquireArgs,
+  work: (lease: Lease) => Promise<Ending>,
+): Promise<number> {
+  const lease = await acquire(session, args);
+  if (lease === undefined) return session.interruptedCode;
+  const { code } = await work(lease);
+  // A signal lets the user skip the wait for the release.
+  await Promise.race([lease.release(), session.nextSignal()]);
+  return code;
+}
+
+/** Returns undefined if a signal ended the wait. */
+async function acquire(session: Session, args: AcquireArgs): Promise<Lease | undefined> {
+  const { domain, ttlMs = DEFAULT_TTL_MS, waitMs, slots, coolDownMs, minHoldMs = 0 } = args;
+  const metadata = Object.fromEntries(args.metadata);
+  const signal = session.interrupted;
+  const waiting = new AbortController();
+  if (waitMs > 0) session.showQueue(domain, waiting.signal);
+  try {
+    return await session.client.acquire(domain, { ttlMs, waitMs, slots, coolDownMs, minHoldMs, metadata, signal });
+  } catch (error) {
+    if (signal.aborted) return undefined;
+    throw error;
+  } finally {
+    waiting.abort();
+  }
+}
