@@ -23,7 +23,7 @@ export const CLUSTER_OPTIONS: readonly OptionSpec[] = [
     value: 'HOST:PORT,…',
     about: `client addresses of the nodes (default ${ENDPOINTS_VARIABLE}, else ${DEFAULT_ENDPOINTS.join(',')})`,
   },
-  { flag: 'timeout-ms', value: 'MS', about: `give up after this long (default ${DEFAULT_TIMEOUT_MS})` },
+  { flag: 'timeout-ms', value: 'MS', about: `give up on a call after this long (default ${DEFAULT_TIMEOUT_MS})` },
   ...TLS_OPTIONS,
   BEARER_OPTION,
   JSON_OPTION,

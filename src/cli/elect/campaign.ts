@@ -38,7 +38,7 @@ export function leadOnce(
         elected.abort();
         const ending = await lead(lease);
         // A signal lets the user skip the wait for the release.
-        void session.nextSignal().then(() => {
+        session.onSignal(() => {
           resolve(ending);
         });
         return ending;

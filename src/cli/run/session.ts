@@ -71,7 +71,7 @@ export class Session {
       io.err(text);
     });
     this.#signals = new Signals(this.#terminal);
-    void this.nextSignal();
+    this.onSignal();
   }
 
   /** Aborts at the first signal that arrives while no command runs. */
@@ -94,10 +94,12 @@ export class Session {
     this.#io.err(`fencepost ${this.#options.name}: ${printable(text)}`);
   };
 
-  /** Stops forwarding signals, and resolves with the next one. Only the promise of the latest call resolves. */
-  async nextSignal(): Promise<void> {
-    await this.#signals.next();
-    this.#interrupted.abort();
+  /** Stops forwarding signals. From now on, a signal interrupts the session and calls `handler`. */
+  onSignal(handler?: () => void): void {
+    this.#signals.interrupt(() => {
+      this.#interrupted.abort();
+      handler?.();
+    });
   }
 
   /** Shows the holder and the queue position on a terminal, until `signal` aborts. */

@@ -34,12 +34,10 @@ export class Signals {
     this.#send = send;
   }
 
-  /** Stops forwarding, and resolves with the next signal. */
-  next(): Promise<NodeJS.Signals> {
-    return new Promise((resolve) => {
-      this.#send = undefined;
-      this.#interrupt = resolve;
-    });
+  /** Stops forwarding, and passes signals to `handler` from now on. */
+  interrupt(handler: Handler): void {
+    this.#send = undefined;
+    this.#interrupt = handler;
   }
 
   close(): void {

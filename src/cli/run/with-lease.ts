@@ -14,7 +14,10 @@ export async function withLease(
   if (lease === undefined) return session.interruptedCode;
   const { code } = await work(lease);
   // A signal lets the user skip the wait for the release.
-  await Promise.race([lease.release(), session.nextSignal()]);
+  const skipped = new Promise<void>((resolve) => {
+    session.onSignal(resolve);
+  });
+  await Promise.race([lease.release(), skipped]);
   return code;
 }
 
