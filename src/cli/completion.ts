@@ -71,14 +71,25 @@ function zsh(commands: readonly Completable[]): string {
   return `autoload -U +X bashcompinit && bashcompinit\n${bash(commands)}`;
 }
 
+/** The script has its own condition, because fish's helpers take a flag's value or a domain for the command. */
 function fish(commands: readonly Completable[]): string {
-  const lines = commands.flatMap(({ name, subcommands, options }) => {
-    const within = `-n '__fish_seen_subcommand_from ${name}'`;
-    return [
-      `-n __fish_use_subcommand -f -a ${name}`,
-      ...subcommands.map((each) => `${within} -a ${each}`),
-      ...options.map(({ flag, value }) => `${within} -l ${flag}${value === undefined ? '' : ' -r'}`),
-    ];
-  });
-  return lines.map((line) => `complete -c fencepost ${line}`).join('\n');
+  const lines = commands.flatMap(({ name, subcommands, options }) => [
+    `-n '__fencepost_in none' -f -a ${name}`,
+    ...subcommands.map((each) => `-n '__fencepost_in ${name} next' -f -a ${each}`),
+    ...options.map(({ flag, value }) => `-n '__fencepost_in ${name}' -l ${flag}${value === undefined ? '' : ' -r'}`),
+  ]);
+  return `function __fencepost_in -a name position
+  set -l words (commandline -opc)
+  contains -- -- $words; and return 1
+  while set -q words[2]
+    set -e words[1]
+    if contains -- $words[1] ${commands.map(({ name }) => name).join(' ')}
+      test "$position" = next; and set -q words[2]; and return 1
+      test $words[1] = $name
+      return
+    end
+  end
+  test $name = none
+end
+${lines.map((line) => `complete -c fencepost ${line}`).join('\n')}`;
 }
