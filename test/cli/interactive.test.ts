@@ -1,10 +1,12 @@
 /** What a person at a shell sees: completion, an early notice, and Ctrl-C. These tests run the built command. */
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { text } from 'node:stream/consumers';
 import { expect, it, onTestFinished } from 'vitest';
 import { connect } from '../../src/client/index.js';
 import { startTestServer } from '../../src/testing/index.js';
 import { until } from '../process/cluster.js';
+import { freePort } from '../support/ports.js';
 import { run } from './kit.js';
 
 function start(...args: string[]) {
@@ -44,4 +46,12 @@ it('Ctrl-C withdraws a waiting acquire before the command ends', async () => {
   child.kill('SIGINT');
   expect(await once(child, 'exit')).toEqual([null, 'SIGINT']);
   expect((await client.get('a')).queueLength).toBe(0);
+});
+
+it('member add gives up on an address without a node after --timeout', async () => {
+  const server = await startTestServer();
+  onTestFinished(() => server.stop());
+  const address = `127.0.0.1:${await freePort()}`;
+  const child = start('member', 'add', 'n4', address, '--timeout', '2s', '--endpoints', server.endpoints.join(','));
+  expect(await text(child.stderr)).toContain('TIMED_OUT: member: n4 did not respond within 2000 ms');
 });

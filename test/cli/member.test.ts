@@ -1,8 +1,8 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import type { Answer, Call, ChangeMembersAnswer, MemberView } from '../../src/base/api.js';
 import type { DirectoryId, NodeId } from '../../src/base/ids.js';
 import { errorWith, type FencepostError } from '../../src/client/errors.js';
-import { run } from './kit.js';
+import { type Run, run } from './kit.js';
 
 const MEMBER: MemberView = {
   node: 'n3' as NodeId,
@@ -17,10 +17,13 @@ function answer(done: boolean, progress: string): ChangeMembersAnswer {
   return { type: 'changeMembers', done, progress, members: [MEMBER] };
 }
 
-/** Returns the replies in order, one for each call. */
+/** Returns the replies in order, one for each call of a change. A status request fails. */
 function inTurn(...replies: (Answer | FencepostError)[]) {
-  return () => replies.shift() ?? errorWith('INTERNAL', 'one call too many');
+  return ({ type }: Call) =>
+    (type === 'changeMembers' ? replies.shift() : undefined) ?? errorWith('INTERNAL', 'no reply is left');
 }
+
+const changesOf = ({ calls }: Run) => calls.filter((call) => call.type === 'changeMembers');
 
 describe('member', () => {
   it.each<[string, Extract<Call, { readonly type: 'changeMembers' }>['change']]>([
@@ -31,9 +34,9 @@ describe('member', () => {
     ['replace n4 d:7201', { type: 'replace', node: 'n4' as NodeId, peerAddress: 'd:7201' }],
     ['set-address n4 d:7201', { type: 'setAddress', node: 'n4' as NodeId, peerAddress: 'd:7201' }],
   ])('%s', async (words, change) => {
-    const result = await run(`member ${words}`, () => answer(true, 'n4 is well'));
+    const result = await run(`member ${words}`, inTurn(answer(true, 'n4 is well')));
     expect(result).toMatchObject({ code: 0, err: '', closed: 1 });
-    expect(result.calls).toEqual([{ type: 'changeMembers', change, force: false }]);
+    expect(changesOf(result)).toEqual([{ type: 'changeMembers', change, force: false }]);
     expect(result.out).toBe(
       `n4 is well
 
@@ -60,10 +63,10 @@ n3      c:7201        voter  yes          2  ${'b'.repeat(32)}`,
     expect(plain.err).toContain('WOULD_LOSE_QUORUM: member: n2 is silent');
     const forced = await run('member remove n3 --force', inTurn(refused, answer(true, 'n3 is gone')));
     expect(forced.code).toBe(0);
-    expect(forced.calls.map((call) => call.type === 'changeMembers' && call.force)).toEqual([false, true]);
+    expect(changesOf(forced).map((call) => call.force)).toEqual([false, true]);
     expect(forced.err).toContain('n2 is silent. Forced: the cluster may be unavailable');
     const needless = await run('member remove n3 --force', inTurn(answer(true, 'n3 is gone')));
-    expect(needless.calls).toMatchObject([{ force: false }]);
+    expect(changesOf(needless)).toMatchObject([{ force: false }]);
     // --force does not override MEMBER_REFUSED, except in set-address: a member that moves need not respond yet.
     const stranger = errorWith('MEMBER_REFUSED', 'it is n5');
     expect(await run('member add n4 d:1 --force', inTurn(stranger))).toMatchObject({ code: 3 });
@@ -72,6 +75,25 @@ n3      c:7201        voter  yes          2  ${'b'.repeat(32)}`,
     });
     const hopeless = await run('member remove n3 --force', inTurn(refused, refused));
     expect(hopeless.code).toBe(3);
+  });
+
+  it('remove says that nothing was removed only if the node was not a member', async () => {
+    const status = { type: 'getStatus', role: 'leader', term: 1, alarms: [], members: [MEMBER] } as unknown as Answer;
+    const replies = ({ type }: Call) => (type === 'getStatus' ? status : answer(true, 'not a member'));
+    expect((await run('member remove n3', replies)).out).toMatch(/^not a member/);
+    const typo = await run('member remove n9 --json', replies);
+    expect([typo.code, JSON.parse(typo.out)]).toEqual([
+      0,
+      { progress: 'nothing was removed: not a member', members: [MEMBER] },
+    ]);
+  });
+
+  it('--timeout-ms does not limit a node that is catching up', async () => {
+    using now = vi.spyOn(performance, 'now');
+    let nowMs = 0;
+    now.mockImplementation(() => (nowMs += 1_000));
+    const waits = answer(false, 'n3 is catching up');
+    expect((await run('member replace n3 --timeout-ms 1', inTurn(waits, waits, answer(true, 'ok')))).code).toBe(0);
   });
 
   it('list shows the members as the leader sees them', async () => {

@@ -1,6 +1,7 @@
 import { parseAddress } from '../../base/address.js';
 import type { ChangeMembersAnswer, MemberChange } from '../../base/api.js';
-import { FencepostError } from '../../client/errors.js';
+import type { NodeId } from '../../base/ids.js';
+import { ClusterError, FencepostError } from '../../client/errors.js';
 import type { Cluster } from '../cluster.js';
 import type { CommandSpec } from '../command.js';
 import { CLUSTER_OPTIONS, readEndpoints, withCluster } from '../endpoints.js';
@@ -13,6 +14,9 @@ import { queryStatus, membersOf } from './status.js';
 
 const ACTIONS = ['list', 'add', 'promote', 'remove', 'replace', 'set-address'] as const;
 
+/** The progress messages with which the leader waits for the process at a new address. No field tells that state. */
+const AWAITS_NODE = /^(no response from|identifying the process at) /;
+
 /** `fencepost member list`, `add`, `promote`, `remove`, `replace`, `set-address`. */
 export const spec: CommandSpec = {
   operands:
@@ -23,7 +27,11 @@ export const spec: CommandSpec = {
       about: 'apply the change even if the cluster may lose quorum; prints the reason first',
     },
     ...CLUSTER_OPTIONS.filter(({ flag }) => flag !== 'timeout-ms'),
-    { flag: 'timeout-ms', value: 'MS', about: 'give up if the cluster does not respond for this long (default 10000)' },
+    {
+      flag: 'timeout-ms',
+      value: 'MS',
+      about: 'give up if the cluster (default 10000) or a new node (default: no limit) does not respond for this long',
+    },
   ],
   subcommands: [
     {
@@ -69,10 +77,14 @@ It is safe to interrupt: run the same command again to resume.`,
     const json = input.has('json');
     return await withCluster(io, where, async (cluster) => {
       if (change === undefined) return await list(cluster, io, json);
-      const { progress, members } = await applyChange(cluster, change, force, io);
-      const known = { fromLeader: true, members };
+      // The cluster's response is the same after a removal as for a name that was never a member.
+      const unknown = change.type === 'remove' && (await isUnknown(cluster, change.node));
+      const nodeWaitMs = input.has('timeout-ms') ? where.timeoutMs : Infinity;
+      const answer = await applyChange(cluster, change, { force, nodeWaitMs }, io);
+      const progress = unknown ? `nothing was removed: ${answer.progress}` : answer.progress;
+      const known = { fromLeader: true, members: answer.members };
       if (json) io.out(printableJson({ progress, members: membersAsJson(known) }));
-      else io.out(`${toned(progress, 'good', io.colour)}\n\n${memberTable(known, io.colour)}`);
+      else io.out(`${toned(progress, unknown ? 'strong' : 'good', io.colour)}\n\n${memberTable(known, io.colour)}`);
       return EXIT.ok;
     });
   },
@@ -87,21 +99,41 @@ async function list(cluster: Cluster, io: Io, json: boolean): Promise<number> {
   return known.members.length > 0 ? EXIT.ok : EXIT.failed;
 }
 
-/** Repeats the call until the change is complete. The cluster long-polls each call while the change is pending. */
+/** Whether the cluster reports its members, and `node` is not among them. */
+async function isUnknown(cluster: Cluster, node: NodeId): Promise<boolean> {
+  // The leader's response ends the wait, because the member that is to be removed often does not respond.
+  const queries = cluster.endpoints.map((endpoint) => queryStatus(cluster, endpoint));
+  const all = Promise.all(queries).then(membersOf);
+  const { members } = await Promise.race([
+    all,
+    ...queries.map(async (query) => {
+      const known = membersOf([await query]);
+      return known.fromLeader ? known : await all;
+    }),
+  ]);
+  return members.length > 0 && !members.some((member) => member.node === node);
+}
+
+/**
+ * Repeats the call until the change is complete. The cluster long-polls each call while the change is pending. Throws
+ * once the new node has not responded for `nodeWaitMs`. A node that is catching up may take any time.
+ */
 async function applyChange(
   cluster: Cluster,
   change: MemberChange,
-  force: boolean,
+  { force, nodeWaitMs }: { readonly force: boolean; readonly nodeWaitMs: number },
   io: Io,
 ): Promise<ChangeMembersAnswer> {
   let forced = false;
   let lastProgress = '';
-  for (;;) {
+  let respondedAtMs = performance.now();
+  while (performance.now() - respondedAtMs < nodeWaitMs || !AWAITS_NODE.test(lastProgress)) {
     try {
       const { answer } = await cluster.call({ type: 'changeMembers', change, force: forced });
       if (answer.done) return answer;
       if (answer.progress !== lastProgress) io.err(printable(answer.progress));
       lastProgress = answer.progress;
+      if (!AWAITS_NODE.test(lastProgress)) respondedAtMs = performance.now();
     } catch (error) {
       // Force the change only after a rejection that `--force` can override, and print the reason first.
       if (!(error instanceof FencepostError) || !force || forced) throw error;
@@ -110,6 +142,8 @@ async function applyChange(
       forced = true;
     }
   }
+  const text = `${change.node} did not respond within ${nodeWaitMs} ms. Start it or correct its address, and run the command again.`;
+  throw new ClusterError('TIMED_OUT', text);
 }
 
 function readChange(input: Input): MemberChange | undefined {
