@@ -66,7 +66,7 @@ export function readAcquireArgs(input: Input): AcquireArgs {
       domain,
       holder,
       metadata: [...metadata].sort(([a], [b]) => (a < b ? -1 : 1)),
-      ttlMs: input.integer('ttl-ms', 1, MAX_TTL_MS),
+      ttlMs: input.integer('ttl-ms', 1, MAX_TTL_MS, "the cluster's minimum (3000 ms by default)"),
       waitMs: input.value('wait-ms') === FOREVER ? Infinity : (input.integer('wait-ms', 0, MAX_WAIT_MS) ?? 0),
       slots: input.integer('slots', 1, MAX_SLOTS) ?? 1,
       coolDownMs: input.integer('cool-down-ms', 0, MAX_COOL_DOWN_MS) ?? 0,

@@ -140,8 +140,8 @@ export class Input {
     return Array.isArray(value) ? value.filter((one) => typeof one === 'string') : [];
   }
 
-  /** The value of a flag as a whole number from `low` to `high`. */
-  integer(flag: string, low: number, high: number): number | undefined {
+  /** The value of a flag as a whole number from `low` to `high`. `lowText` describes a minimum that the cluster sets. */
+  integer(flag: string, low: number, high: number, lowText?: string): number | undefined {
     const text = this.text(flag);
     if (text === undefined) return undefined;
     const value = /^\d{1,15}$/.test(text) ? Number(text) : NaN;
@@ -150,8 +150,8 @@ export class Input {
     const duration = short === undefined ? undefined : this.value(short);
     this.#problems.push(
       duration === undefined
-        ? `--${flag} must be a whole number from ${low} to ${high}, not ${JSON.stringify(text)}`
-        : `--${short ?? flag} must be from ${low} ms to ${high} ms, not ${JSON.stringify(duration)}`,
+        ? `--${flag} must be a whole number from ${lowText ?? low} to ${high}, not ${JSON.stringify(text)}`
+        : `--${short ?? flag} must be from ${lowText ?? `${low} ms`} to ${high} ms, not ${JSON.stringify(duration)}`,
     );
     return undefined;
   }

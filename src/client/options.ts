@@ -216,7 +216,9 @@ export function acquireSettings(domain: string, options: AcquireOptions): Acquir
   for (const name of Object.keys(options))
     if (!Object.hasOwn(ACQUIRE_OPTIONS, name)) problems.push(`unknown option ${name}`);
   if (!isInteger(ttlMs, 1, MAX_TTL_MS))
-    problems.push(`ttlMs must be an integer from 1 to ${MAX_TTL_MS}, not ${show(ttlMs)}`);
+    problems.push(
+      `ttlMs must be an integer from the cluster's minimum (3000 by default) to ${MAX_TTL_MS}, not ${show(ttlMs)}`,
+    );
   if (!isInteger(waitMs, 0, MAX_WAIT_MS) && waitMs !== Infinity)
     problems.push(`waitMs must be an integer from 0 to ${MAX_WAIT_MS} or Infinity, not ${show(waitMs)}`);
   if (!isInteger(coolDownMs, 0, MAX_COOL_DOWN_MS))

@@ -22,7 +22,7 @@ describe('durations', () => {
   it.each([
     ['--ttl 30', '--ttl must be a number with a unit'],
     ['--ttl', '--ttl needs a value'],
-    ['--ttl 2d', '--ttl must be from 1 ms to 86400000 ms, not "2d"'],
+    ['--ttl 2d', `--ttl must be from the cluster's minimum (3000 ms by default) to 86400000 ms, not "2d"`],
     ['--ttl forever', 'not "forever"'],
     ['--ttl 5s --ttl-ms 5000', 'either --ttl or --ttl-ms'],
     [`--wait forever --request-id ${REQUEST}`, 'a day at most'],

@@ -19,7 +19,7 @@ describe('usage', () => {
       '--holder needs a value',
       '--meta must be KEY=VALUE, not "x"',
       '--request-id must be a UUID, not "7"',
-      '--ttl-ms must be a whole number from 1 to 86400000, not "0"',
+      `--ttl-ms must be a whole number from the cluster's minimum (3000 ms by default) to 86400000, not "0"`,
       '--endpoints: "nowhere:0" must be host:port',
     ])
       expect(result.err).toContain(`  - ${text}`);

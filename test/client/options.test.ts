@@ -53,7 +53,8 @@ describe('options', () => {
     expect(() => acquireSettings('a b', options as unknown as AcquireOptions)).toThrow(
       'acquire: domain "a b" must be segments of [A-Za-z0-9._~:@+=-] separated by single slashes ' +
         '(encodeDomain(text), or --encode on the command line, makes a domain of any text); ' +
-        'ttlMs must be an integer from 1 to 86400000, not 0; waitMs must be an integer from 0 to 86400000 or Infinity, not -1; ' +
+        "ttlMs must be an integer from the cluster's minimum (3000 by default) to 86400000, not 0; " +
+        'waitMs must be an integer from 0 to 86400000 or Infinity, not -1; ' +
         'coolDownMs must be an integer from 0 to 600000, not 600001; slots must be an integer from 1 to 1000, not 1001; ' +
         'signal must be an AbortSignal; metadata must be an object with string values, not null.',
     );
@@ -106,7 +107,9 @@ describe('nothing is sent', () => {
     const { client, net } = clientWorld();
     const call = client.elect('d', { ttlMs: -1, signal: 'now' as never }, () => 1);
     await expect(call).rejects.toMatchObject(
-      wrong('acquire: ttlMs must be an integer from 1 to 86400000, not -1; signal must be an AbortSignal.'),
+      wrong(
+        "acquire: ttlMs must be an integer from the cluster's minimum (3000 by default) to 86400000, not -1; signal must be an AbortSignal.",
+      ),
     );
     await expect(client.elect('d', { onRetry: 5 as never }, () => 1)).rejects.toMatchObject(
       wrong('elect: onRetry must be a function.'),
