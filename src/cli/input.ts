@@ -12,6 +12,8 @@ import { durationFlagOf, inMilliseconds } from './durations.js';
 export interface RawArgs {
   /** Operands, and flags that the command does not know. */
   readonly rest: readonly string[];
+  /** Whether the command line has `--`. */
+  readonly dashes: boolean;
   /** How many items at the end of `rest` follow `--`. They are operands even if they look like flags. */
   readonly literal: number;
   /** The flag values, keyed by name without dashes. A flag that was given without a value is `true`. */
@@ -24,6 +26,8 @@ export interface RawArgs {
  * invalid argument yields a placeholder value.
  */
 export class Input {
+  /** Whether the command line has `--`, even with nothing after it. */
+  readonly hasDashes: boolean;
   readonly #operands: string[] = [];
   /** How many of the last operands follow `--`. */
   readonly #literal: number;
@@ -32,6 +36,7 @@ export class Input {
 
   constructor(words: RawArgs) {
     this.#options = inMilliseconds(words.options, this.#problems);
+    this.hasDashes = words.dashes;
     this.#literal = words.literal;
     const flags = words.rest.length - words.literal;
     words.rest.forEach((word, at) => {
@@ -135,8 +140,8 @@ export class Input {
     return Array.isArray(value) ? value.filter((one) => typeof one === 'string') : [];
   }
 
-  /** The value of a flag as a whole number from `low` to `high`. */
-  integer(flag: string, low: number, high: number): number | undefined {
+  /** The value of a flag as a whole number from `low` to `high`. `lowText` describes a minimum that the cluster sets. */
+  integer(flag: string, low: number, high: number, lowText?: string): number | undefined {
     const text = this.text(flag);
     if (text === undefined) return undefined;
     const value = /^\d{1,15}$/.test(text) ? Number(text) : NaN;
@@ -145,8 +150,8 @@ export class Input {
     const duration = short === undefined ? undefined : this.value(short);
     this.#problems.push(
       duration === undefined
-        ? `--${flag} must be a whole number from ${low} to ${high}, not ${JSON.stringify(text)}`
-        : `--${short ?? flag} must be from ${low} ms to ${high} ms, not ${JSON.stringify(duration)}`,
+        ? `--${flag} must be a whole number from ${lowText ?? low} to ${high}, not ${JSON.stringify(text)}`
+        : `--${short ?? flag} must be from ${lowText ?? `${low} ms`} to ${high} ms, not ${JSON.stringify(duration)}`,
     );
     return undefined;
   }
