@@ -50,6 +50,9 @@ export interface ClientParameters {
   /** The probability that an acquire asks for a cool-down. `coolDownMs` gives its length. */
   readonly coolDowns: number;
   readonly coolDownMs: readonly [number, number];
+  /** The probability that an acquire asks for a minimum hold. `minHoldMs` gives its length. */
+  readonly minHolds: number;
+  readonly minHoldMs: readonly [number, number];
   /** The number of slots of each domain. A domain with 1 slot is an exclusive lock, any other is a semaphore. */
   readonly slots: readonly number[];
   /** The number of processes that watch with the production client. It is small, because each receives every change. */
@@ -152,6 +155,7 @@ export function drawParameters(seed: number): Parameters {
     },
     clients: {
       ...clients,
+      ...drawMinHolds(stream(seed, 'hold times'), clients.ttlMs[0]),
       limitsEveryMs: drawLimitsEvery(stream(seed, 'limits operator'), clients.ttlMs[0]),
       membersEveryMs: 0,
     },
@@ -274,7 +278,7 @@ function drawNetwork(
 function drawClients(
   random: Random,
   { electionMaxMs }: Pick<ReplicaParameters, 'electionMaxMs'>,
-): Omit<ClientParameters, keyof Watchers | 'limitsEveryMs' | 'membersEveryMs'> {
+): Omit<ClientParameters, keyof Watchers | keyof MinHolds | 'limitsEveryMs' | 'membersEveryMs'> {
   const least = 3 * electionMaxMs;
   const domains = weighted(random, [
     [1, 1],
@@ -297,6 +301,17 @@ function drawClients(
     coolDowns: chance(random, 400) ? skewedInt(random, 50, 600) : 0,
     coolDownMs: [1, least],
     slots: Array.from({ length: domains }, () => (chance(random, counts) ? nextInt(random, 2, 4) : 1)),
+  };
+}
+
+/** The client parameters that concern minimum holds. */
+type MinHolds = Pick<ClientParameters, 'minHolds' | 'minHoldMs'>;
+
+/** Few runs have minimum holds, because a closed domain is not granted. The longest holds outlast an unrenewed lease. */
+function drawMinHolds(random: Random, leastTtlMs: number): MinHolds {
+  return {
+    minHolds: chance(random, 120) ? skewedInt(random, 150, 700) : 0,
+    minHoldMs: [leastTtlMs / 10, 3 * leastTtlMs],
   };
 }
 

@@ -92,7 +92,7 @@ class Run {
     world.trace.record('heal');
     const ttl = clients.ttlMs[1];
     const bound = LIVE_ELECTIONS * replica.electionMaxMs + LIVE_TTLS * ttl;
-    const lastMs = 3 * ttl + clients.waitMs[1] + clients.coolDownMs[1] + bound;
+    const lastMs = 3 * ttl + clients.waitMs[1] + Math.max(clients.coolDownMs[1], clients.minHoldMs[1]) + bound;
     await this.#expectNewLeader(bound);
     await this.#expectWithin('a leader serves', bound, () => world.leader() !== undefined);
     // The load of all clients may exceed the capacity of this cluster, so liveness is required for one client only.

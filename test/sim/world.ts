@@ -320,6 +320,7 @@ export class World {
         this.#paths,
         this.#memberPaths,
         this.clients.observer,
+        this.clients.minHolds,
         this.effectTriggers,
       ]);
     return {

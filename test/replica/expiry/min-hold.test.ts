@@ -69,6 +69,20 @@ it('a withdrawn grant starts no hold, because its job has not run', async () => 
   expect((await granted(cluster, leader, acquireOf('d'))).token).toBeGreaterThan(lease.token);
 });
 
+it.each([
+  ['frees the domain of a live lease at once', false],
+  ['does not end the hold of a released lease', true],
+])('a force-release %s', async (_, released) => {
+  const { cluster, leader } = await scene();
+  const from = cluster.now;
+  const lease = await granted(cluster, leader, acquireOf('d', WITH_HOLD));
+  if (released) await release(cluster, lease);
+  const { domain, token } = lease;
+  const result = await cluster.answered(cluster.call(leader, { type: 'forceRelease', domain, token, note: 'stuck' }));
+  expect(result).toMatchObject({ answer: { released: !released } });
+  expect((await nextGrantAt(cluster)) - from >= HOLD_MS).toBe(released);
+});
+
 it('a waiter keeps its hold through the handoff', async () => {
   const { cluster, leader } = await scene();
   const first = await granted(cluster, leader, acquireOf('d'));

@@ -205,9 +205,7 @@ function sendOne(
  */
 function withRequestMetadata(call: Call): Call {
   if (call.type !== 'acquire') return call;
-  const { type, domain, requestId, holder, ttlMs, waitMs, coolDownMs, slots, seenRevision } = call;
-  const metadata = [['request', requestId]] as const;
-  return { type, domain, requestId, holder, ttlMs, waitMs, metadata, coolDownMs, slots, seenRevision };
+  return { ...call, metadata: [['request', call.requestId]] };
 }
 
 /** Returns the principal that the production server assigns to an unauthenticated client. */

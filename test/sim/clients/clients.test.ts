@@ -39,6 +39,8 @@ async function run(seed: number, wrong: InjectedBug, codecs: boolean): Promise<R
     waitMs: [20, 2_000],
     coolDowns: 200,
     coolDownMs: [1, 600],
+    minHolds: 0,
+    minHoldMs: [1, 600],
     slots: [1, 3],
     watchers: 0,
     readPauses: 0,

@@ -5,6 +5,7 @@ import type { Loaded } from '../../../src/replica/types.js';
 import { historyOf, checkHistory, withoutRestored } from '../checkers/history.js';
 import { HolderChecker } from '../checkers/holds.js';
 import { LibraryChecker } from '../checkers/library.js';
+import { MinHoldChecker } from '../checkers/min-hold.js';
 import { TakeoverChecker } from '../checkers/takeover.js';
 import { TokenChecker } from '../checkers/tokens.js';
 import { WaitChecker } from '../checkers/waits.js';
@@ -51,6 +52,8 @@ interface ClientHost<C extends SimClient = SimClient> {
 export class Clients {
   /** Observes the members on behalf of the checkers. */
   readonly observer: Observer;
+  /** Compares the holds that clients request with the members' grants. The world must report to it as to `observer`. */
+  readonly minHolds: MinHoldChecker;
   readonly #takeover: TakeoverChecker;
   readonly attempts: Attempts;
   readonly #runtime: SimRuntime;
@@ -105,6 +108,7 @@ export class Clients {
     });
     this.#tokens = new TokenChecker(report, coverage, (client) => rawHosts.some(({ name }) => name === client));
     this.#waits = new WaitChecker(report, coverage);
+    this.minHolds = new MinHoldChecker(report, coverage);
     this.#paths = new ClientPaths(coverage);
     this.#takeover = new TakeoverChecker(
       report,
@@ -126,7 +130,8 @@ export class Clients {
       },
     };
     this.#library = new LibraryChecker(report, coverage, (client) => workerHosts.some(({ name }) => name === client));
-    this.attempts = new Attempts([this.#paths, this.#holds, this.#tokens, this.#waits, this.#library, claimPoller]);
+    const checkers = [this.#holds, this.#tokens, this.#waits, this.minHolds, this.#library];
+    this.attempts = new Attempts([this.#paths, ...checkers, claimPoller]);
     resource.onWrite = ({ domain, token, incarnation, accepted, fence, at }) => {
       if (accepted || incarnation !== this.#incarnations.at(-1)) return;
       if (this.#holds.holds(incarnation, domain, token, at)) {

@@ -1,5 +1,6 @@
 import type { Call, LeaseRef } from '../../../src/base/api.js';
 import type { Domain, NodeId } from '../../../src/base/ids.js';
+import { withMinHold } from '../../../src/base/min-hold.js';
 import { nextInt, type Random } from '../../../src/base/random.js';
 import { type Revision, ZERO_REVISION } from '../../../src/base/revision.js';
 import type { Channel, Reply } from '../../../src/client/rpc/channel.js';
@@ -10,6 +11,7 @@ import type { ClientPorts, SimClient } from './client-ports.js';
 import { planExpiryRace } from './expiry-races.js';
 import { Holdings } from './holdings.js';
 import { ClientProcess } from './process.js';
+import { drawMinHoldMs } from './min-hold.js';
 import { Queueing } from './queueing.js';
 import { requestId } from './runtime.js';
 
@@ -176,6 +178,7 @@ export class RawClient implements SimClient {
       waitMs: waits ? skewedInt(this.#random, ...parameters.waitMs) : 0,
       metadata: [],
       coolDownMs: cools ? skewedInt(this.#random, ...parameters.coolDownMs) : 0,
+      ...withMinHold({}, drawMinHoldMs(this.#random, parameters)),
       slots: this.#slotsOf(domain),
       seenRevision,
     };

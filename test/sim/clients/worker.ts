@@ -7,6 +7,7 @@ import { type Claim, safeHoldMs } from '../checkers/holds.js';
 import { between, chance, pick, skewed, skewedInt, weighted } from '../random.js';
 import { endpointOf, simChannels } from './channel.js';
 import type { ClientPorts, SimClient } from './client-ports.js';
+import { drawMinHoldMs } from './min-hold.js';
 import { ClientProcess } from './process.js';
 import { createClientRuntime, type ClientRuntime, UPTIME_SLACK_MS } from './runtime.js';
 import { simWatches } from './watching.js';
@@ -191,7 +192,8 @@ export class Worker implements SimClient {
         abort.abort();
       });
     }
-    const options = { ttlMs, waitMs, coolDownMs, slots, signal: abort.signal };
+    const minHoldMs = drawMinHoldMs(this.#random, parameters);
+    const options = { ttlMs, waitMs, coolDownMs, minHoldMs, slots, signal: abort.signal };
     const method = weighted(this.#random, [
       ['acquire', 4],
       ['try', 2],

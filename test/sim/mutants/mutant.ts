@@ -25,6 +25,7 @@ export interface Mutant extends Patch {
     | 'FREE'
     | 'WAIT'
     | 'COOL'
+    | 'MINHOLD'
     | 'REPLAY'
     | 'ORPHAN'
     | 'MEMBER'

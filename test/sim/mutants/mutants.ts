@@ -4,6 +4,7 @@ import { GRANT_MUTANTS } from './grants.js';
 import { LEASE_MUTANTS } from './lease.js';
 import { LIMITS_MUTANTS } from './limits.js';
 import { MEMBERS_MUTANTS } from './members.js';
+import { MIN_HOLD_MUTANTS } from './min-hold.js';
 import type { Mutant } from './mutant.js';
 import { RAFT_MUTANTS } from './raft.js';
 import { RESTORE_MUTANTS } from './restore.js';
@@ -20,6 +21,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...GRANT_MUTANTS,
   ...REVISION_MUTANTS,
   ...WAITING_MUTANTS,
+  ...MIN_HOLD_MUTANTS,
   ...LIMITS_MUTANTS,
   ...WATCHING_MUTANTS,
   ...CLIENT_MUTANTS,

@@ -10,6 +10,7 @@ import { hardOnDisks } from './disks.js';
 import { elections } from './elections.js';
 import { endings } from './endings.js';
 import { members } from './members.js';
+import { minHolds } from './min-holds.js';
 import { scripted } from './scripted.js';
 import { snapshots } from './snapshots.js';
 import { takeover } from './takeover.js';
@@ -30,6 +31,8 @@ const PROFILES = [
 const MEMBERS = 90;
 /** Seeds per thousand that use long leases. */
 const TAKEOVER = 4;
+/** Of a thousand seeds that have minimum holds, this many focus on them. */
+const MIN_HOLDS = 250;
 /**
  * Of the remaining seeds, the multiples of this number run the scripted scenarios in turn. A random choice could miss a
  * scenario for a thousand seeds.
@@ -45,6 +48,7 @@ export function parametersOf(seed: number): Parameters {
   const scenario = seed % SCENARIO_EVERY === 0 ? SCENARIOS[(seed / SCENARIO_EVERY) % SCENARIOS.length] : undefined;
   if (scenario !== undefined) return scripted(stream(seed, 'plotted'), drawn, scenario);
   const random = stream(seed, 'profile');
+  if (drawn.clients.minHolds > 0 && chance(random, MIN_HOLDS)) return minHolds(random, drawn);
   switch (weighted(random, PROFILES)) {
     case 'everything':
       return drawn;

@@ -37,6 +37,7 @@ export function scripted(random: Random, drawn: Parameters, scenario: Scenario):
       pauseMs: [1, 120],
       latencyMs,
       loss: 0,
+      minHolds: 0,
       limitsEveryMs: 0,
     },
     limits: STATE_LIMITS,

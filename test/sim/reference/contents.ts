@@ -167,6 +167,7 @@ function sameView(live: Live | undefined, view: LeaseView | undefined): boolean 
     live.token === view.token &&
     live.holder === view.holder &&
     live.ttlMs === view.ttlMs &&
+    live.minHoldMs === view.minHoldMs &&
     live.grantedAtUnixMs === view.grantedAtUnixMs &&
     sameMetadata(live.metadata, view.metadata)
   );

@@ -27,7 +27,7 @@ export class CoolDowns {
   readonly #starts: ReadonlyMap<number, number>;
   readonly #closed = new Map<string, CoolDownTimer>();
 
-  /** `starts` has the time at which this process applied each expiry, by its revision. */
+  /** `starts` has the time at which this process applied each expiry and release, by its revision. */
   constructor(term: number, leases: LeaseModel, nowMs: number, starts: ReadonlyMap<number, number>) {
     this.#term = term;
     this.#starts = starts;

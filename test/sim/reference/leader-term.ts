@@ -7,6 +7,7 @@ import { CoolDowns } from './cool-downs.js';
 import { LeaderClock } from './leader-clock.js';
 import type { LeaseModel, Outcome } from './lease-model.js';
 import { asksFor } from './matching.js';
+import type { MinHolds } from './min-holds.js';
 import { type StepConditions, Waits } from './waits.js';
 
 /** When a leader began to serve, and the member's settings that the model needs. */
@@ -24,6 +25,7 @@ export class LeaderTerm {
   readonly clock: LeaderClock;
   readonly waits: Waits;
   readonly coolDowns: CoolDowns;
+  readonly #minHolds: MinHolds;
   readonly #calls: Calls;
   readonly #fail: (text: string) => void;
 
@@ -35,6 +37,7 @@ export class LeaderTerm {
     fail: (text: string) => void,
   ) {
     this.term = term;
+    this.#minHolds = deadlines.minHolds;
     this.#calls = calls;
     this.#fail = fail;
     this.clock = new LeaderClock(term, leases, nowMs, timersPerTick, (lease) => deadlines.of(lease));
@@ -70,6 +73,7 @@ export class LeaderTerm {
     const subject = subjectOf(command);
     const { step, nowMs } = moment;
     this.waits.proposed(command, index, leases, moment, this.#fail);
+    this.#minHolds.proposed(command, leases, nowMs, this.#fail);
     if (command.type === 'endCoolDown') this.coolDowns.proposed(command, index, nowMs, this.#fail);
     if (subject === undefined) {
       this.clock.proposed(command, index, step, leases, nowMs, holdMs, this.#fail);

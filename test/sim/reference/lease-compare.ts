@@ -196,6 +196,7 @@ function sameRequest(own: Waiter | Live, other: Waiter | Lease): boolean {
     own.holder === other.holder &&
     own.ttlMs === other.ttlMs &&
     own.coolDownMs === other.coolDownMs &&
+    own.minHoldMs === other.minHoldMs &&
     own.owner === other.owner &&
     own.principal === other.principal &&
     sameMetadata(own.metadata, other.metadata)

@@ -155,7 +155,7 @@ export class LeaseModel extends LeaseState {
     const { holder, ttlMs, coolDownMs, slots, metadata, owner, principal, atUnixMs: queuedAtUnixMs } = command;
     const queuedAt = this.revision as Waiter['queuedAt'];
     const asked = { domain, requestId, holder, ttlMs, waitMs, coolDownMs, slots, metadata, owner, principal };
-    const waiter: Waiter = { queuedAt, queuedAtUnixMs, ...asked };
+    const waiter: Waiter = { queuedAt, queuedAtUnixMs, ...asked, ...minHoldOf(command) };
     this.waiting.push(waiter);
     this.ids.set(requestId, waiter);
     this.touchedNames.add(domain);
@@ -172,11 +172,7 @@ export class LeaseModel extends LeaseState {
     return { type: 'notGranted', reason, token: this.blockingLease(name)?.token ?? 0 };
   }
 
-  #grant(
-    slot: string,
-    asked: Pick<Waiter, 'requestId' | 'holder' | 'metadata' | 'ttlMs' | 'coolDownMs' | 'owner' | 'principal'>,
-    grantedAtUnixMs: number,
-  ): Outcome {
+  #grant(slot: string, asked: Waiter | CommandOf<'acquire'>, grantedAtUnixMs: number): Outcome {
     const { requestId, holder, metadata, ttlMs, coolDownMs, owner, principal } = asked;
     const token = this.revision as Live['token'];
     const lease: Live = {
@@ -187,6 +183,7 @@ export class LeaseModel extends LeaseState {
       metadata,
       ttlMs,
       coolDownMs,
+      ...minHoldOf(asked),
       grantedAtUnixMs,
       owner,
       principal,
@@ -234,11 +231,15 @@ export class LeaseModel extends LeaseState {
       const lease = this.find(key);
       if (lease?.version !== key.version) continue;
       this.#end(lease, 'expired');
-      const { domain, coolDownMs: ms } = lease;
-      if (ms > 0) this.closed.set(domain, { domain, since: this.revision as CoolDown['since'], ms });
-      else freed.push(domain);
+      const ms = Math.max(lease.coolDownMs, (lease.minHoldMs ?? 0) - (key.heldMs ?? 0));
+      if (ms > 0) this.#close(lease, ms);
+      else freed.push(lease.domain);
     }
     this.#handOff(freed, command.leases, command.atUnixMs);
+  }
+
+  #close({ domain }: Live, ms: number): void {
+    this.closed.set(domain, { domain, since: this.revision as CoolDown['since'], ms });
   }
 
   #endWait(command: CommandOf<'endWait'>): void {
@@ -285,6 +286,8 @@ export class LeaseModel extends LeaseState {
     if (owner !== '' && owner !== command.owner) return { type: 'reused', field: 'owner' };
     if (lease !== undefined) {
       this.#end(lease, 'released');
+      const holdLeftMs = (lease.minHoldMs ?? 0) - (command.heldMs ?? 0);
+      if (holdLeftMs > 0) this.#close(lease, holdLeftMs);
       this.#handOff([command.domain], [command], command.atUnixMs);
     } else if (finished?.reason !== 'released')
       return { type: 'released', released: false, ended: this.endOf(command) };
@@ -336,6 +339,10 @@ export class LeaseModel extends LeaseState {
     this.touched.add(domain);
     this.touchedIds.add(requestId);
   }
+}
+
+function minHoldOf({ minHoldMs }: Pick<Waiter, 'minHoldMs'>): Pick<Waiter, 'minHoldMs'> {
+  return minHoldMs === undefined ? {} : { minHoldMs };
 }
 
 /** Builds the model from the state that a process loaded from its disk. */

@@ -32,6 +32,7 @@ export function asksFor({ call, principal, seen }: OpenCall, command: Command, s
     command.ttlMs === call.ttlMs &&
     command.waitMs === call.waitMs &&
     command.coolDownMs === call.coolDownMs &&
+    command.minHoldMs === call.minHoldMs &&
     command.slots === call.slots &&
     command.principal === principal.name &&
     command.seenRevision === seen
