@@ -210,7 +210,7 @@ export class NotGrantedError extends FencepostError {
    * - `held`: the lease in `current` holds the domain.
    * - `wait_over`: the domain was still unavailable after `waitMs`.
    * - `queue_full`: the domain's queue has reached its limit.
-   * - `cool_down`: the previous lease expired, and its cool-down has not ended.
+   * - `cool_down`: the previous lease's cool-down or minimum hold has not ended.
    * - `slots_differ`: the name is in use with a different number of slots.
    * - `recovering`: the cluster was bootstrapped with a grant freeze (`--hold-ms`) that has not ended.
    */
