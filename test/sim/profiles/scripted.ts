@@ -38,6 +38,7 @@ export function scripted(random: Random, drawn: Parameters, scenario: Scenario):
       latencyMs,
       loss: 0,
       semaphoresEveryMs: 0,
+      minHolds: 0,
       limitsEveryMs: 0,
     },
     limits: STATE_LIMITS,
