@@ -13,10 +13,10 @@ export interface WithLeaseOptions extends AcquireOptions {
 }
 
 /** The options of {@link Client.acquireAll}. They apply to each lease, but `waitMs` covers all of them together. */
-export type AcquireAllOptions = Omit<AcquireOptions, 'slots'>;
+export type AcquireAllOptions = Omit<AcquireOptions, 'slots' | 'minHoldMs'>;
 
 /** The options of {@link Client.withLeases}. */
-export type WithLeasesOptions = Omit<WithLeaseOptions, 'slots'>;
+export type WithLeasesOptions = Omit<WithLeaseOptions, 'slots' | 'minHoldMs'>;
 
 /** The dependencies of {@link acquireAll}. */
 export interface SeveralPorts {
@@ -34,6 +34,8 @@ export async function acquireAll(
   throwIfInvalid('acquireAll', [
     ...(Array.isArray(domains) ? [] : ['the domains must be an array of strings']),
     ...('slots' in options ? ['unknown option slots'] : []),
+    // After a failure, the hold would keep the earlier domains closed although no work ran.
+    ...('minHoldMs' in options ? ['minHoldMs needs a single domain; use withLease around this call'] : []),
   ]);
   const asked = [...domains];
   for (const domain of asked) acquireSettings(domain, options);

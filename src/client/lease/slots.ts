@@ -1,7 +1,7 @@
 /** Semaphores: names with a fixed number of slots. */
 import type { AcquireOptions } from '../options.js';
 import type { Lease } from './lease.js';
-import type { WithLeaseOptions, WithLeasesOptions } from './several.js';
+import type { WithLeaseOptions } from './several.js';
 
 /** The options for acquiring one of the {@link Slots}. The semaphore supplies the number of slots. */
 export type SlotOptions = Omit<AcquireOptions, 'slots'>;
@@ -28,7 +28,7 @@ export interface Slots {
   /** Works like {@link Client.tryAcquire}, for the first slot that is free. */
   tryAcquire(options?: SlotOptions): Promise<Lease | undefined>;
   /** Works like {@link Client.withLease}, for the first slot that is free. */
-  withLease<T>(options: WithLeasesOptions, work: (lease: Lease) => Promise<T> | T): Promise<T>;
+  withLease<T>(options: Omit<WithLeaseOptions, 'slots'>, work: (lease: Lease) => Promise<T> | T): Promise<T>;
 }
 
 /** Creates a semaphore. The caller has validated `name` and `count`. */

@@ -56,6 +56,7 @@ describe('acquireAll', () => {
     [['a', 'z z'], {}, 'encodeDomain'],
     ['ab', {}, 'must be an array'],
     [['a'], { slots: 2 }, 'unknown option slots'],
+    [['a', 'b'], { minHoldMs: 9 }, 'minHoldMs needs a single domain'],
   ])('sends nothing for %j with %j', async (domains, options, text) => {
     const { client, net } = clientWorld();
     await expect(client.acquireAll(domains as string[], options as never)).rejects.toThrow(text);
