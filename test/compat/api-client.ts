@@ -33,6 +33,7 @@ export interface AcquireRequest {
   readonly ttlMs?: number;
   readonly waitMs?: number;
   readonly coolDownMs?: number;
+  readonly minHoldMs?: number;
   readonly slots?: number;
   readonly metadata?: Readonly<Record<string, string>>;
 }
@@ -79,6 +80,8 @@ interface Responses {
   TransferLeadership: object;
   ForceRelease: { readonly released: boolean };
   ChangeLimits: object;
+  ChangeSemaphore: { readonly outcome: string };
+  ListSemaphores: { readonly semaphores: readonly object[] };
   ChangeMembers: { readonly done: boolean };
 }
 

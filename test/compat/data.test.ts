@@ -43,6 +43,10 @@ for (const fixture of readFixtures()) {
         expect(await cluster.state(name), name).toMatchObject(stored.tail.state);
       }
       await checkRequests(cluster, stored);
+      if (stored.semaphores !== undefined) {
+        const { semaphores } = await cluster.available(() => cluster.api('n1').call('ListSemaphores'));
+        expect(semaphores).toMatchObject(stored.semaphores);
+      }
       await checkCoolDownsAndSemaphore(cluster, stored);
 
       let highest = BigInt(stored.tail.revision);

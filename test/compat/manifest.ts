@@ -28,6 +28,8 @@ export interface ClusterManifest {
   readonly coolingDown: readonly string[];
   /** A semaphore with exactly one free slot. */
   readonly semaphore: { readonly name: string; readonly slots: number; readonly freeSlot: string };
+  /** From format 4 on: all semaphores after the tail. Some were resized, and others deleted. */
+  readonly semaphores?: readonly object[];
 }
 
 /** A fence that every guard has stored, and the value that was written under it. */

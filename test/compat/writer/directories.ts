@@ -35,7 +35,15 @@ class Requests {
   /** Joins the queue and stays in it until the nodes are killed. */
   async wait(holder: string): Promise<void> {
     const metadata = { reason: `${holder} is next` };
-    const request = { domain: QUEUE, holder, requestId: randomUUID(), ttlMs: DAY_MS / 2, waitMs: DAY_MS, metadata };
+    const request = {
+      domain: QUEUE,
+      holder,
+      requestId: randomUUID(),
+      ttlMs: DAY_MS / 2,
+      waitMs: DAY_MS,
+      metadata,
+      minHoldMs: 1,
+    };
     this.waiting.push(request);
     // The call fails when the nodes are killed. An earlier failure shows as a waiter that never arrives.
     this.#cluster.acquire(request).catch(() => undefined);
@@ -58,6 +66,32 @@ class Requests {
         api.call('ForceRelease', { ...forced.lease, note: 'the holder hangs' }),
         api.call('Withdraw', withdrawn.request),
       ]);
+  }
+
+  /** Takes a lease with a minimum hold. The returned function releases it, which closes the domain. */
+  async takeWithMinHold(domain: string): Promise<() => Promise<unknown>> {
+    const { request, lease } = await this.#acquire({ domain, minHoldMs: DAY_MS });
+    this.ended.push(request);
+    return () => this.#cluster.api('n1').call('Release', { lease });
+  }
+
+  /** Creates three idle semaphores. The returned function grows, shrinks and deletes one each. */
+  async createSemaphores(prefix: string): Promise<() => Promise<unknown>> {
+    const api = this.#cluster.api('n1');
+    const changes = Object.entries({ GROW: 5, SHRINK: 2, DELETE: 0 }).map(([action, slots]) => ({
+      name: `${prefix}/${action.toLowerCase()}`,
+      action: `SEMAPHORE_ACTION_${action}`,
+      slots,
+    }));
+    for (const { name } of changes) {
+      const { request, lease } = await this.#acquire({ domain: name, slots: 3 });
+      await api.call('Release', { lease });
+      this.ended.push(request);
+    }
+    const change = async (request: object): Promise<void> => {
+      assert.equal((await api.call('ChangeSemaphore', request)).outcome, 'SEMAPHORE_OUTCOME_DONE');
+    };
+    return () => Promise.all(changes.map(change));
   }
 
   /** Lets a lease expire into a cool-down. */
@@ -103,13 +137,14 @@ export async function writeDirectories(build: Build, folder: string): Promise<Cl
       return { request, ended: response.ended };
     }),
   );
+  const { semaphores } = await api.call('ListSemaphores');
   await cluster.kill();
 
   const snapshot = await readSnapshot(build, folder, lastRevision);
   const { granted, waiting } = requests;
-  const coolingDown = ['snapshot/expired', 'tail/expired'];
+  const coolingDown = ['snapshot/expired', 'tail/expired', 'snapshot/min-hold', 'tail/min-hold'];
   const tail = { revision: lastRevision, state };
-  return { snapshot, tail, term, granted, waiting, ended, coolingDown, semaphore: SEMAPHORE };
+  return { snapshot, tail, term, granted, waiting, ended, coolingDown, semaphore: SEMAPHORE, semaphores };
 }
 
 async function writeSnapshotPart(cluster: FixtureCluster, requests: Requests): Promise<void> {
@@ -124,6 +159,11 @@ async function writeSnapshotPart(cluster: FixtureCluster, requests: Requests): P
   await requests.hold({ domain: SEMAPHORE.name, slots: SEMAPHORE.slots });
   const endThree = await requests.takeThree('snapshot');
   await endThree();
+  await requests.hold({ domain: 'snapshot/live-min-hold', minHoldMs: DAY_MS });
+  const release = await requests.takeWithMinHold('snapshot/min-hold');
+  await release();
+  const changeSemaphores = await requests.createSemaphores('snapshot');
+  await changeSemaphores();
   await requests.expire('snapshot/expired', 3_000);
 
   // LevelDB turns its write-ahead log into a table file when it reopens, so the fixture gets both kinds of file.
@@ -135,6 +175,8 @@ async function writeSnapshotPart(cluster: FixtureCluster, requests: Requests): P
 
 async function writeTail(cluster: FixtureCluster, requests: Requests): Promise<void> {
   const endThree = await requests.takeThree('tail');
+  const release = await requests.takeWithMinHold('tail/min-hold');
+  const changeSemaphores = await requests.createSemaphores('tail');
   // A node saves a snapshot one second after a change, and no command forces one. This lease is checkpointed after
   // three seconds, so the last snapshot is a quiet two seconds old when the expiry begins the tail.
   await requests.expire('tail/expired', 6_000);
@@ -144,6 +186,8 @@ async function writeTail(cluster: FixtureCluster, requests: Requests): Promise<v
     requests.hold({ domain: SEMAPHORE.name, slots: SEMAPHORE.slots }),
     requests.wait('second waiter'),
     endThree(),
+    release(),
+    changeSemaphores(),
     cluster.api('n1').call('ChangeLimits', { queueLimit: 9, waitersPerPrincipal: 60 }),
     changeMembers(cluster, { remove: { nodeId: 'n4' } }),
   ]);
