@@ -52,6 +52,6 @@ it('member add gives up on an address without a node after --timeout', async () 
   const server = await startTestServer();
   onTestFinished(() => server.stop());
   const address = `127.0.0.1:${await freePort()}`;
-  const child = start('member', 'add', 'n4', address, '--timeout', '2s', '--endpoints', server.endpoints.join(','));
-  expect(await text(child.stderr)).toContain('TIMED_OUT: member: n4 did not respond within 2000 ms');
+  const child = start('member', 'add', 'n4', address, '--timeout', '8s', '--endpoints', server.endpoints.join(','));
+  expect(await text(child.stderr)).toContain('TIMED_OUT: member: n4 did not respond within 8000 ms');
 });

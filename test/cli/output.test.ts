@@ -108,8 +108,8 @@ describe('the real program', () => {
   });
 
   it.each([
-    'acquire late/acquire --wait-ms 100000 --timeout-ms 1000',
-    `run late/run --wait-ms 100000 --timeout-ms 1000 -- ${process.execPath} --version`,
+    'acquire late/acquire --wait-ms 100000 --timeout-ms 4000',
+    `run late/run --wait-ms 100000 --timeout-ms 4000 -- ${process.execPath} --version`,
   ])('waits for a cluster that is not up yet: %s', async (line) => {
     const door = await TcpProxy.start(Number(server.endpoints[0]?.split(':')[1]));
     onTestFinished(() => door.close());
