@@ -20,6 +20,14 @@ export interface RawArgs {
   readonly options: Readonly<Record<string, unknown>>;
 }
 
+/** The short flags of flock and etcdctl, each with our flag for the same purpose and a hint. */
+const HABITS: Readonly<Record<string, readonly [flag: string, hint: string]>> = {
+  '-n': ['wait-ms', 'to fail at once, use --wait 0s'],
+  '-w': ['wait-ms', 'to limit the wait, use --wait 30s; for JSON, use --json'],
+  '-c': ['kill-after-ms', "to run a shell command, use -- sh -c '…'"],
+  '-q': ['token-only', 'to print only the token, use --token-only'],
+};
+
 /**
  * Reads a command's arguments and collects every problem, where the argument parser would stop at the first. A command
  * reads its operands and flags in turn and then calls `finish`, which throws if there was a problem. Until then, an
@@ -194,7 +202,8 @@ export class Input {
   #unknownFlag(word: string): string {
     const suggestion = this.#suggestion(word);
     const name = word.startsWith('--') || suggestion !== '' ? word.replace(/=.*/s, '') : word.slice(0, 2);
-    return `there is no flag ${name}${suggestion}`;
+    const [flag = '', hint = ''] = HABITS[name] ?? [];
+    return `there is no flag ${name}${flag in this.#options ? `; ${hint}` : suggestion}`;
   }
 
   /** Suggests a flag that is at most two edits away. */

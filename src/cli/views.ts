@@ -24,7 +24,7 @@ export const NOT_GRANTED: Readonly<Record<NotGrantedReason, string>> = {
   queue_full: 'the queue for this domain is full',
   cool_down: 'the domain is in cool-down because its last lease expired or had a minimum hold',
   slots_differ:
-    'the domain has a different number of slots; use that number or another name, or see fencepost semaphore',
+    'the domain has a different number of slots; fencepost semaphore list shows it, and a name not listed is exclusive',
   recovering: 'the cluster is holding back grants after its bootstrap (a restore, or --hold-ms); retry later',
 };
 

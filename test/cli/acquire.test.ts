@@ -121,7 +121,7 @@ describe('acquire --slots --cool-down-ms', () => {
 
 it.each<[NotGrantedReason, string]>([
   ['queue_full', 'the queue for this domain is full'],
-  ['slots_differ', 'a different number of slots, which cannot be changed'],
+  ['slots_differ', 'a different number of slots; fencepost semaphore list shows it'],
   ['recovering', 'the cluster is holding back grants after its bootstrap'],
 ])('an acquire that is rejected with %s says why', async (reason, why) => {
   const result = await run('acquire orders/eu --wait-ms 1000 --slots 2', answers(notGranted(reason)));

@@ -89,3 +89,12 @@ it.each(['snapshot restore --help', 'help snapshot restore', '--json snapshot re
     expect(out).not.toMatch(/--endpoints|inspect:/);
   },
 );
+
+it.each([
+  ['acquire a -n', 'use --wait 0s'],
+  ['acquire a -w 30', 'use --wait 30s'],
+  ['acquire a -q', 'use --token-only'],
+  ['lock a -c date', 'use -- sh -c'],
+])('names our flag for %s', async (line, hint) => {
+  expect(await run(line)).toMatchObject({ code: 2, err: expect.stringContaining(hint) as string });
+});

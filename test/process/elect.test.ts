@@ -135,6 +135,11 @@ describe('lock', () => {
     expect([await holder.code, await waiter.code, waiter.out, await tokenOf('h')]).toEqual([0, 7, 'h\n', 0n]);
   });
 
+  it('does not wait with a minimum hold, so a scheduled job runs once', async () => {
+    expect(await start('lock cron --min-hold 1h true').code).toBe(0);
+    expect(await start('lock cron --min-hold 1h true').code).toBe(123);
+  });
+
   it('gives up after --wait', async () => {
     await client.acquire('i');
     const late = start('lock i --wait 0s --json');

@@ -60,7 +60,9 @@ export const spec: CommandSpec = {
     const word = input.optionalOperand() ?? 'list';
     const action = ACTIONS.find((each) => each === word);
     if (action === undefined && word !== 'list')
-      input.addProblem(`the subcommand must be list, grow, shrink or delete, not ${JSON.stringify(word)}`);
+      input.addProblem(
+        `the subcommand must be list, grow, shrink or delete, not ${JSON.stringify(word)}; an acquire with --slots creates a semaphore`,
+      );
     const change = action === undefined ? undefined : readChange(input, action);
     const prefix = change === undefined ? (input.optionalOperand() ?? '') : '';
     const where = readEndpoints(input, io);

@@ -324,7 +324,10 @@ test.each<[NotGrantedReason, RegExp]>([
     'cool_down',
     /^d was not granted: it is in cool-down because its last lease expired or had a minimum hold\. .*set waitMs to wait for it\.$/,
   ],
-  ['slots_differ', /^d was not granted: the name is in use with a different number of slots.* Use another name\.$/],
+  [
+    'slots_differ',
+    /^d was not granted: the name is in use with a different number of slots\. Use that number or another name/,
+  ],
   ['recovering', /^d was not granted: the cluster grants no leases until the freeze after its bootstrap ends\./],
 ])('a rejection with %s says what to do', async (reason, text) => {
   const world = setUp();
