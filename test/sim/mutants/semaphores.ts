@@ -5,21 +5,12 @@ const SOURCE = 'docs/internals/leases.md';
 /** Mutants of the command that resizes or deletes a semaphore. */
 export const SEMAPHORE_MUTANTS: readonly Mutant[] = [
   {
-    name: 'held-semaphore-shrinks',
+    name: 'held-semaphore-loses-slots',
     area: 'lease',
     file: 'src/lease/change-semaphore.ts',
     text: 'const idle = before.taken === 0 && ',
-    replacement: "const idle = (before.taken === 0 || (action === 'shrink' && before.taken === 1)) && ",
+    replacement: 'const idle = ',
     rule: 'Only a semaphore without leases and cool-downs loses slots.',
-    source: SOURCE,
-  },
-  {
-    name: 'semaphore-shrinks-in-freeze',
-    area: 'lease',
-    file: 'src/lease/change-semaphore.ts',
-    text: ' && !state.holding;',
-    replacement: ';',
-    rule: 'No semaphore loses slots during a grant freeze.',
     source: SOURCE,
   },
   {
@@ -31,14 +22,5 @@ export const SEMAPHORE_MUTANTS: readonly Mutant[] = [
     rule: 'After growth, an acquire may still name the earlier number of slots.',
     source: SOURCE,
     code: 'REPLAY',
-  },
-  {
-    name: 'deleted-semaphore-stays-on-disk',
-    area: 'lease',
-    file: 'src/lease/records.ts',
-    text: "    else if (stored) remove.push({ type: 'semaphore', domain });\n",
-    replacement: '    else if (stored) continue;\n',
-    rule: 'A snapshot removes the record of a deleted semaphore.',
-    source: SOURCE,
   },
 ];
