@@ -1,15 +1,15 @@
 /** What the client and the command line see when the access file of a running cluster changes. */
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { connect as connectCli } from '../../../src/cli/connect.js';
 import { type Client, connect, type ConnectOptions } from '../../../src/client/index.js';
 import { withBearer } from '../../../src/client/rpc/bearer.js';
 import { PLAIN } from '../../../src/client/rpc/tls.js';
 import { openGrpcChannel } from '../../../src/client/rpc/unary-channel.js';
 import { newBearerToken } from '../../../src/node/access/new-token.js';
-import { run } from '../../cli/kit.js';
 import { acquireOf } from '../../server/pipeline/kit.js';
 import { until } from '../../support/until.js';
 import { type AccessCluster, type AccessNode, ADMIN, startCluster } from './kit.js';
@@ -62,11 +62,17 @@ const onBothTransports = (node: AccessNode, options: Partial<ConnectOptions> = {
   clientAt(node, { ...options, transport: 'unary' }),
 ];
 
-const cli = (line: string, environment: Record<string, string>) =>
-  run(line, undefined, {
-    connect: connectCli,
-    environment: { FENCEPOST_ENDPOINTS: cluster.leader.address, ...environment },
+/** Runs the built program, because `run` starts its watchdog from a built file. */
+async function cli(line: string, environment: Record<string, string>) {
+  const env = { PATH: process.env['PATH'], FENCEPOST_ENDPOINTS: cluster.leader.address, ...environment };
+  const child = spawn(process.execPath, ['dist/cli/main.js', ...line.split(' ')], {
+    env,
+    stdio: ['ignore', 'ignore', 'pipe'],
   });
+  onTestFinished(() => void child.kill());
+  const [err] = await Promise.all([text(child.stderr), once(child, 'exit')]);
+  return { code: child.exitCode, err };
+}
 
 describe('a change of the access file', () => {
   it('that removes a principal ends its waits and watches, and it gets no grant', async () => {
@@ -171,7 +177,10 @@ describe('the command line', () => {
     const denied = await cli('acquire a/cli --wait-ms 600000', environment);
     expect(denied.code).toBe(3);
     expect(denied.err).toMatch(/^PERMISSION_DENIED: acquire: token:app lacks the reader or holder role for "a\/cli"/);
-    expect(await cli('run a/run --wait-ms 600000 -- true', environment)).toMatchObject({ code: 125 });
+    expect(await cli('run a/run --wait-ms 600000 -- true', environment)).toMatchObject({
+      code: 125,
+      err: expect.stringContaining('PERMISSION_DENIED') as string,
+    });
   });
 
   it.each(['status', 'limits', 'member list', 'watch b/'])('%s says how to give a token', async (line) => {
