@@ -29,11 +29,12 @@ export interface Io {
   /** The working directory. Relative paths and database drivers are resolved from it. */
   readonly folder: string;
   readonly environment: Readonly<Record<string, string | undefined>>;
-  /** Opens a connection to the cluster. The caller must close it. */
+  /** Opens a connection to the cluster. The caller must close it. `notice` replaces `err` for unreachable endpoints. */
   connect(
     endpoints: readonly string[],
     timeoutMs: number,
     tls?: TlsOptions,
     bearer?: BearerOptions,
+    notice?: (text: string) => void,
   ): Cluster | Promise<Cluster>;
 }

@@ -153,7 +153,8 @@ async function announce(
   cancelled: AbortSignal,
 ): Promise<void> {
   const endpoints = running.map((one) => one.node.config.clientAddress);
-  const cluster = await io.connect(endpoints, STATUS_TIMEOUT_MS);
+  // The nodes are still starting, so a notice that they are unreachable would be a false alarm.
+  const cluster = await io.connect(endpoints, STATUS_TIMEOUT_MS, undefined, undefined, () => undefined);
   try {
     const until = performance.now() + LEADER_MS;
     for (;;) {

@@ -41,6 +41,6 @@ process.exitCode = await runProgram(words, {
   folder: process.cwd(),
   environment: process.env,
   // The client loads on demand, so that `--help`, `--version` and usage errors do not wait for it.
-  connect: async (endpoints, timeoutMs, tls, bearer) =>
-    (await import('./connect.js')).connect(endpoints, timeoutMs, tls, bearer, err),
+  connect: async (endpoints, timeoutMs, tls, bearer, notice = err) =>
+    (await import('./connect.js')).connect(endpoints, timeoutMs, tls, bearer, notice),
 });
