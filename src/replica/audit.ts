@@ -1,5 +1,5 @@
 /**
- * The audit log. Expiries, force-releases and changes of limits and semaphores are always logged; grants and releases are optional. The
+ * The audit log. Expiries and operators' changes are always logged; grants and releases are optional. The
  * leader that applies the entry writes the line. A request id is a bearer secret, so lines contain only its digest.
  */
 import { assert } from '../base/assert.js';

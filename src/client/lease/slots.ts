@@ -1,4 +1,4 @@
-/** Semaphores: names with a fixed number of slots. */
+/** Semaphores: names with several slots. */
 import type { AcquireOptions } from '../options.js';
 import type { Lease } from './lease.js';
 import type { WithLeaseOptions } from './several.js';

@@ -35,13 +35,13 @@ import {
 import { withMinHold } from '../../base/min-hold.js';
 import { type Revision, ZERO_REVISION } from '../../base/revision.js';
 import type { SharedLimits } from '../../base/shared-limits.js';
+import { known } from './enums.js';
 import { END_REASONS, NOT_GRANTED_REASONS, type PublicResponse, ROLES } from './response-encode.js';
 import { readSemaphore, readSemaphoreChanged } from './semaphores.js';
 import type {
   WireAcquireResponse,
   WireDomain,
   WireEnded,
-  WireEnum,
   WireGetStatusResponse,
   WireHeader,
   WireInt64,
@@ -309,10 +309,4 @@ export function domain(field: string, value: string): Domain {
   const problem = leasedDomainProblem(value);
   if (problem !== undefined) throw new UnexpectedResponse(field, problem);
   return value as Domain;
-}
-
-/** The key under which `names` has `value`. */
-function known<T extends string>(names: Readonly<Record<T, string>>, value: WireEnum): T | undefined {
-  for (const name in names) if (names[name] === value) return name;
-  return undefined;
 }

@@ -9,7 +9,8 @@ import {
   type SemaphoreOutcome,
   type SemaphoreView,
 } from '../../base/semaphores.js';
-import type { WireChangeSemaphoreRequest, WireChangeSemaphoreResponse, WireEnum, WireSemaphore } from './types.js';
+import { known } from './enums.js';
+import type { WireChangeSemaphoreRequest, WireChangeSemaphoreResponse, WireSemaphore } from './types.js';
 import { UnexpectedResponse } from './unexpected-response.js';
 
 /** The proto name of each action. */
@@ -33,7 +34,7 @@ export function parseSemaphoreChange(
   problems: string[],
 ): Omit<SemaphoreChange, 'name'> {
   const { slots } = message;
-  const action = keyOf(SEMAPHORE_ACTIONS, message.action);
+  const action = known(SEMAPHORE_ACTIONS, message.action);
   if (action === undefined)
     problems.push(`action is ${message.action}; it must be one of ${Object.values(SEMAPHORE_ACTIONS).join(', ')}`);
   else if (action === 'delete') {
@@ -45,7 +46,7 @@ export function parseSemaphoreChange(
 
 /** Validates a ChangeSemaphoreResponse. Throws {@link UnexpectedResponse}. */
 export function readSemaphoreChanged(message: WireChangeSemaphoreResponse): ChangeSemaphoreAnswer {
-  const outcome = keyOf(SEMAPHORE_OUTCOMES, message.outcome);
+  const outcome = known(SEMAPHORE_OUTCOMES, message.outcome);
   if (outcome === undefined) throw new UnexpectedResponse('outcome', `is ${message.outcome}, which is not known`);
   const before = message.before === null ? undefined : readSemaphore(message.before);
   return { type: 'changeSemaphore', outcome, before };
@@ -56,8 +57,4 @@ export function readSemaphore({ name, slots, minSlots, taken, queueLength }: Wir
   const problem = domainProblem(name);
   if (problem !== undefined) throw new UnexpectedResponse('name', problem);
   return { name: name as Domain, slots, minSlots, taken, queueLength };
-}
-
-function keyOf<Key extends string>(names: Readonly<Record<Key, string>>, value: WireEnum): Key | undefined {
-  return (Object.keys(names) as Key[]).find((key) => names[key] === value);
 }
