@@ -26,7 +26,7 @@ ENV FENCEPOST_DATA_DIR=/var/lib/fencepost \
 ENV RES_OPTIONS="timeout:1 attempts:1"
 USER 65532:65532
 VOLUME /var/lib/fencepost
-EXPOSE 7101 7201 7301
+EXPOSE 7101 7201 7301 7401
 # Not /readyz: a supervisor that restarts unhealthy containers must not restart the survivors of a lost majority.
 HEALTHCHECK --interval=10s --timeout=5s --start-period=60s CMD ["fencepost-probe", "/livez"]
 ENTRYPOINT ["fencepost"]

@@ -9,6 +9,7 @@ x-settings: &settings
   # Does nothing once the cluster exists.
   FENCEPOST_FORM: 'true'
   FENCEPOST_INSECURE: 'true'
+  FENCEPOST_API_ADDRESS: 0.0.0.0:7401
   # For commands in a container: docker compose exec n1 fencepost status
   FENCEPOST_ENDPOINTS: n1:7101,n2:7101,n3:7101
 
@@ -39,6 +40,7 @@ services:
     ports:
       - 127.0.0.1:${N1_CLIENT_PORT:-7101}:7101
       - 127.0.0.1:${N1_HTTP_PORT:-7301}:7301
+      - 127.0.0.1:${N1_API_PORT:-7401}:7401
     volumes:
       - n1:/var/lib/fencepost
   n2:
@@ -49,6 +51,7 @@ services:
     ports:
       - 127.0.0.1:${N2_CLIENT_PORT:-7102}:7101
       - 127.0.0.1:${N2_HTTP_PORT:-7302}:7301
+      - 127.0.0.1:${N2_API_PORT:-7402}:7401
     volumes:
       - n2:/var/lib/fencepost
   n3:
@@ -59,6 +62,7 @@ services:
     ports:
       - 127.0.0.1:${N3_CLIENT_PORT:-7103}:7101
       - 127.0.0.1:${N3_HTTP_PORT:-7303}:7301
+      - 127.0.0.1:${N3_API_PORT:-7403}:7401
     volumes:
       - n3:/var/lib/fencepost
 

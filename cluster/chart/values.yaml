@@ -12,6 +12,8 @@ replicas: 3
 form: true
 # Listens on IPv6 as well as IPv4.
 ipv6: false
+# Serves the JSON API and the dashboard on port 7401, with the TLS and access rules of the client port.
+api: true
 # Further settings as environment variables, such as FENCEPOST_LOG_LEVEL: debug. Do not repeat a variable that the
 # chart sets, such as NODE_OPTIONS.
 env: {}

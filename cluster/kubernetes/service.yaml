@@ -14,3 +14,4 @@ spec:
     - { name: client, port: 7101, targetPort: client }
     - { name: peer, port: 7201, targetPort: peer }
     - { name: http, port: 7301, targetPort: http }
+    - { name: api, port: 7401, targetPort: api }

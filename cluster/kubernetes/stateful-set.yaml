@@ -72,6 +72,7 @@ spec:
             - { name: FENCEPOST_CLIENT_ADDRESS, value: '0.0.0.0:7101' }
             - { name: FENCEPOST_PEER_ADDRESS, value: '0.0.0.0:7201' }
             - { name: FENCEPOST_HTTP_ADDRESS, value: '0.0.0.0:7301' }
+            - { name: FENCEPOST_API_ADDRESS, value: '0.0.0.0:7401' }
             - { name: FENCEPOST_CLIENT_CA_FILE, value: /etc/fencepost/$(FENCEPOST_NODE_ID)/ca.pem }
             - { name: FENCEPOST_CLIENT_CERT_FILE, value: /etc/fencepost/$(FENCEPOST_NODE_ID)/server.pem }
             - { name: FENCEPOST_CLIENT_KEY_FILE, value: /etc/fencepost/$(FENCEPOST_NODE_ID)/server-key.pem }
@@ -84,6 +85,7 @@ spec:
             - { name: client, containerPort: 7101 }
             - { name: peer, containerPort: 7201 }
             - { name: http, containerPort: 7301 }
+            - { name: api, containerPort: 7401 }
           startupProbe:
             httpGet: { path: /livez, port: http }
             periodSeconds: 2

@@ -74,17 +74,17 @@ export async function runLocalCluster(
 
 /** Checks the ports before any node starts, so that one error lists every conflict. */
 async function checkPortsFree(nodes: readonly LocalNode[]): Promise<void> {
-  const wanted = nodes.flatMap(({ file, config }) => [
-    { file, address: config.clientAddress },
-    { file, address: config.peerAddress },
-    ...(config.httpAddress === NO_HTTP ? [] : [{ file, address: config.httpAddress }]),
-  ]);
+  const wanted = nodes.flatMap(({ file, config }) =>
+    [config.clientAddress, config.peerAddress, config.httpAddress, config.apiAddress]
+      .filter((address) => address !== NO_HTTP)
+      .map((address) => ({ file, address })),
+  );
   const twice = wanted.flatMap(({ file, address }) => {
     const first = wanted.find((other) => other.address === address)?.file ?? file;
     return first === file ? [] : [`${address} appears in both ${first} and ${file}`];
   });
   if (twice.length > 0)
-    throw new UsageError('Each node needs its own clientAddress, peerAddress and httpAddress', twice);
+    throw new UsageError('Each node needs its own clientAddress, peerAddress, httpAddress and apiAddress', twice);
   const taken = await Promise.all(
     wanted.map(async ({ file, address }) => ((await isFree(address)) ? [] : [`${address} is in use (${file})`])),
   );
@@ -191,6 +191,9 @@ function nextSteps(
 ): string {
   const endpoints = running.map((one) => one.node.config.clientAddress).join(',');
   const usual = endpoints === DEFAULT_ENDPOINTS.join(',');
+  const apiUrls = running.flatMap(({ node: { config } }) =>
+    config.apiAddress === NO_HTTP ? [] : [`${config.clientCertFile === '' ? 'http' : 'https'}://${config.apiAddress}`],
+  );
   const about = pairs(
     [
       ...running.map(({ node, process }, at): readonly [string, Cell] => {
@@ -203,6 +206,7 @@ function nextSteps(
         ];
       }),
       ['clients', endpoints],
+      ...(apiUrls.length === 0 ? [] : [['dashboard, JSON API', apiUrls.join(' ')] as const]),
       ...running.map(({ node }) => [`data of ${node.config.nodeId}`, node.config.dataDir] as const),
     ],
     io.colour,

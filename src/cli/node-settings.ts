@@ -18,6 +18,7 @@ const VALUES: Readonly<Record<Kind, string | undefined>> = {
   size: 'SIZE',
   members: 'ID=HOST:PORT,…',
   quotas: 'PREFIX=LEASES/WAITERS,…',
+  hosts: 'NAME,…',
   boolean: undefined,
 };
 

@@ -143,6 +143,8 @@ function configOf(cluster: string): NodeConfig {
     clientAddress: '127.0.0.1:0',
     peerAddress,
     httpAddress: NO_HTTP,
+    apiAddress: NO_HTTP,
+    apiHosts: [],
     drainMs: 0,
     members: [{ nodeId: NODE, peerAddress }],
     form: true,

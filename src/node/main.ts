@@ -59,6 +59,7 @@ export async function runNode(config: NodeConfig, warnings: readonly string[]): 
   const node = new Node(config, ownVersion(), log, end);
   log.info('starting', {
     ...config,
+    apiHosts: config.apiHosts.join(','),
     members: config.members.map(({ nodeId, peerAddress }) => `${nodeId}=${peerAddress}`).join(','),
     prefixQuotas: config.prefixQuotas.map((each) => `${each.prefix}=${each.leases}/${each.waiters}`).join(','),
   });

@@ -22,6 +22,7 @@ import type { Transport } from '../transport/transport.js';
 import { entryCodec } from '../wire/record/command.js';
 import { checkForwarded } from './access/forwarded.js';
 import { loadAccess } from './access/node-access.js';
+import { serveApi } from './api.js';
 import { backupSource } from './backup/source.js';
 import { BootstrapDriver } from './bootstrap.js';
 import { addressesOf, limitsOf, replicaOptions } from './config/replica-options.js';
@@ -65,6 +66,7 @@ export class Node {
   readonly #calls = new CallTable();
   readonly #watches = new WatchTable();
   readonly #server: ClientServer;
+  readonly #api: ReturnType<typeof serveApi>;
   readonly #transport: Transport;
   readonly #monitor: Monitor;
   #directory: DirectoryId | undefined;
@@ -138,6 +140,7 @@ export class Node {
       tls.client,
     );
     this.#server.serveBackups(backupSource(log, () => ({ store: this.#store, context: this.#replica?.context })));
+    this.#api = serveApi(this.#server, config);
     addCertificateGauges(this.#monitor.registry, tls.certificates);
     addConnectionMetrics(this.#monitor.registry, connections, this.#server.backlog);
     this.#timers.push(tls.watch(), access.start(this.#monitor.registry));
@@ -215,7 +218,8 @@ export class Node {
   }
 
   async #listen(): Promise<void> {
-    const results = await Promise.allSettled([this.#server.listen(), this.#transport.listen(), this.#monitor.listen()]);
+    const others = [this.#transport.listen(), this.#monitor.listen(), this.#api?.listen()];
+    const results = await Promise.allSettled([this.#server.listen(), ...others]);
     const [clients] = results;
     if (clients.status === 'fulfilled') this.#clientPort = clients.value;
     const problems = results.flatMap((result) => (result.status === 'rejected' ? [errorMessage(result.reason)] : []));

@@ -10,7 +10,7 @@ import type { Revision } from '../base/revision.js';
 import type { CallResult, Principal } from '../replica/types.js';
 import type { BackupPiece, BackupRequest } from '../wire/public/backup.js';
 import { type HandlerContext, notFormed } from './handler.js';
-import { callStatusOf } from './status.js';
+import { callStatusOf, UNEXPECTED } from './status.js';
 
 /** The order for one backup. */
 export interface BackupOrder {
@@ -86,7 +86,7 @@ export function createBackupHandler(
         if (error instanceof BackupFailed) end(error.failure);
         else if (!signal.aborted) {
           report(error);
-          end(failure('INTERNAL', "an unexpected error occurred; see this node's log"));
+          end(UNEXPECTED);
         }
       });
   };

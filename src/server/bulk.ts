@@ -1,6 +1,6 @@
 import type { Answer } from '../base/api.js';
 import type { Failure } from '../base/errors.js';
-import type { CallAccount } from './call-account.js';
+import type { ResponseAccount } from './call-account.js';
 
 /** A Renew response with more ended leases than this is large. Each takes up to 1.3 KiB; a live one, a few bytes. */
 const FEW_ENDED_LEASES = 16;
@@ -10,7 +10,7 @@ const FEW_ENDED_LEASES = 16;
  * response decides, not its size, because encoding a page only to discard it would take milliseconds. Grants and
  * releases are never replaced. A Renew response is replaced only if it reports many ended leases.
  */
-export function bulkOverload(answer: Answer, account: CallAccount | undefined): Failure | undefined {
+export function bulkOverload(answer: Answer, account: ResponseAccount | undefined): Failure | undefined {
   if (!isBulk(answer)) return undefined;
   return account?.overload(answer.type === 'list' || answer.type === 'get' ? 'not-done' : 'unknown');
 }

@@ -1,4 +1,5 @@
 import type { ServerHttp2Stream } from 'node:http2';
+import type { Metadata } from '@grpc/grpc-js';
 import { failure, type Failure, type Outcome } from '../base/errors.js';
 import type { Backlog, Direction, ConnectionAccount } from './backlog.js';
 import { MessageFrames } from './message-frames.js';
@@ -12,6 +13,19 @@ const LARGE_REQUEST_BYTES = 32 * 1024;
 const MESSAGE_OVERHEAD_BYTES = 256;
 
 type WriteCallback = (error?: Error | null) => void;
+
+/** The part of a call's account that the handlers use, on either port. */
+export type ResponseAccount = Pick<CallAccount, 'overload'>;
+
+/** Finds the account of a call. The result is undefined if the call has ended. */
+export type AccountOf = (call: { readonly metadata: Metadata }) => ResponseAccount | undefined;
+
+/** Returns the error that replaces a large response if the connection has too many unread ones; otherwise undefined. */
+export function responseOverload(backlog: Backlog, holding: ConnectionAccount, outcome: Outcome): Failure | undefined {
+  if (backlog.hasRoom(holding, 'responses')) return undefined;
+  const text = `${holding.responses} bytes of responses on this connection are unread; read them, then retry`;
+  return failure('OVERLOADED', text, { outcome });
+}
 
 /** Charges the bytes that one call holds to its connection, and frees them when its HTTP/2 stream closes. */
 export class CallAccount {
@@ -71,9 +85,7 @@ export class CallAccount {
 
   /** Returns the error that replaces a large response if too many responses are unread; otherwise undefined. */
   overload(outcome: Outcome): Failure | undefined {
-    if (this.#backlog.hasRoom(this.#holding, 'responses')) return undefined;
-    const text = `${this.#holding.responses} bytes of responses on this connection are unread; read them, then retry`;
-    return failure('OVERLOADED', text, { outcome });
+    return responseOverload(this.#backlog, this.#holding, outcome);
   }
 
   /** Frees all bytes of the call. Called when its stream has closed. */

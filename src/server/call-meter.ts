@@ -6,6 +6,7 @@ import { performance } from 'node:perf_hooks';
 import type { EventEmitter } from 'node:events';
 import type {
   handleUnaryCall,
+  MethodDefinition,
   Server,
   ServerErrorResponse,
   ServiceDefinition,
@@ -13,6 +14,7 @@ import type {
   UntypedHandleCall,
   UntypedServiceImplementation,
 } from '@grpc/grpc-js';
+import { assert } from '../base/assert.js';
 import { ERRORS, type Reason } from '../base/errors.js';
 import type { PipelineCall } from '../wire/public/pipeline-messages.js';
 import { TRAILER_REASON } from '../wire/public/status.js';
@@ -48,20 +50,29 @@ export interface CallMeter {
 /** The part of a server's response stream that shows how it ended. */
 type ResponseStream = EventEmitter & { readonly writableEnded: boolean };
 
-/** Adds a service to `server` like `addService`, and reports each of its calls to `meter`. */
+/** A method with its handler. */
+export interface ServedMethod {
+  readonly definition: MethodDefinition<unknown, unknown>;
+  readonly handler: UntypedHandleCall;
+}
+
+/** Adds a service to `server` like `addService`, and reports each of its calls to `meter`. Returns its methods. */
 export function addMeteredService(
   server: Server,
   meter: CallMeter | undefined,
   service: ServiceDefinition,
   handlers: UntypedServiceImplementation,
-): void {
-  const metered = Object.entries(handlers).map(([name, handler]): [string, UntypedHandleCall] => {
-    if (meter === undefined) return [name, handler];
-    return service[name]?.responseStream === true
-      ? [name, meteredStream(meter.method(name, 'stream'), handler as (stream: ResponseStream) => void)]
-      : [name, meteredUnary(meter.method(name, 'unary'), handler as handleUnaryCall<unknown, unknown>)];
+): ServedMethod[] {
+  return Object.entries(service).map(([name, definition]) => {
+    let handler = handlers[name];
+    assert(handler !== undefined, () => `the method ${name} has no handler`);
+    if (meter !== undefined)
+      handler = definition.responseStream
+        ? meteredStream(meter.method(name, 'stream'), handler as (stream: ResponseStream) => void)
+        : meteredUnary(meter.method(name, 'unary'), handler as handleUnaryCall<unknown, unknown>);
+    server.addService({ [name]: definition }, { [name]: handler });
+    return { definition, handler };
   });
-  server.addService(service, Object.fromEntries(metered));
 }
 
 function meteredUnary(

@@ -1,19 +1,21 @@
-/** The gRPC server for clients: leases, cluster, health, reflection. */
+/** The server for clients: leases, cluster, health and reflection over gRPC, and optionally the API port. */
 import type { Socket } from 'node:net';
-import { Server } from '@grpc/grpc-js';
+import { Server, ServerCredentials } from '@grpc/grpc-js';
 import type { ConnectionPool } from '../base/connection-pool.js';
 import { SAVE_SNAPSHOT_METHOD } from '../wire/public/backup.js';
 import { CLUSTER_SERVICE, LEASE_SERVICE } from '../wire/public/methods.js';
 import { PIPELINE_METHOD } from '../wire/public/pipeline.js';
+import { ApiCall } from './api/call.js';
+import { type ApiOptions, ApiServer } from './api/server.js';
 import { Backlog, BACKLOG_LIMITS, type BacklogBytes, type BacklogLimits } from './backlog.js';
 import { type BackupSource, createBackupHandler } from './backup-handler.js';
-import { MAX_REQUEST_BYTES } from './call-account.js';
+import { type AccountOf, MAX_REQUEST_BYTES } from './call-account.js';
 import { CallAccounts } from './call-accounts.js';
 import { addMeteredService } from './call-meter.js';
 import { createHandler, type HandlerContext } from './handler.js';
 import { addHealth } from './health.js';
 import { Intake } from './intake.js';
-import { Listener } from './listener.js';
+import { Listener, type ListenerOptions } from './listener.js';
 import { pacedMethod } from './paced-method.js';
 import { Pipelines } from './pipeline/service.js';
 import type { Caller } from './principal.js';
@@ -35,6 +37,8 @@ export interface ClientServer {
   readonly backlog: BacklogBytes;
   /** Adds the backup service. Call it once, before `listen`. */
   serveBackups(source: BackupSource): void;
+  /** Adds the API port, and returns it for the caller to `listen` on. `close` closes it too. Call it once. */
+  serveApi(options: ApiOptions): Pick<ApiServer, 'listen'>;
   /** Binds and resolves with the port. Rejects with an error that names the address. */
   listen(): Promise<number>;
   /** Sets the status that `grpc.health.v1` reports for the node and the lease service. */
@@ -43,12 +47,12 @@ export interface ClientServer {
   close(graceMs: number): Promise<void>;
 }
 
-/** The TLS configuration of the client port. */
+/** The TLS configuration of the client port and the API port. */
 export interface ClientTls {
   /** Whether every client must present a certificate. */
   readonly authenticates: boolean;
   /** Returns the handler for accepted sockets. It passes a socket to `secured` after a successful handshake. */
-  readonly acceptor: (secured: (socket: Socket) => void) => (socket: Socket) => void;
+  readonly acceptor: (secured: (socket: Socket) => void, protocol: 'h2' | 'http/1.1') => (socket: Socket) => void;
 }
 
 /** Creates a server for `address` (`host:port`). Without `tls` it uses plaintext. */
@@ -70,14 +74,23 @@ export function createClientServer(
   });
   const backlog = new Backlog(limits);
   const accounts = new CallAccounts(pool, backlog);
-  const listener = new Listener(server, pool, accounts, tls?.acceptor, report);
+  const accountOf: AccountOf = (call) => (call instanceof ApiCall ? call.exchange : accounts.of(call));
+  const injector = server.createConnectionInjector(ServerCredentials.createInsecure());
+  const connected = (socket: Socket, tcp: Socket): void => {
+    accounts.meter(server, tcp, () => {
+      injector.injectConnection(socket);
+    });
+  };
+  const acceptorOf = (protocol: 'h2' | 'http/1.1'): ListenerOptions['acceptor'] =>
+    tls && ((secured) => tls.acceptor(secured, protocol));
+  const listener = new Listener({ port: 'client', pool, acceptor: acceptorOf('h2'), connected, report });
   // The certificate is unavailable once the connection has closed. Such a call must not be served as unauthenticated.
   const identified =
     <C extends Caller, A extends unknown[]>(handle: (call: C, ...rest: A) => void) =>
     (call: C, ...rest: A): void => {
       if (tls?.authenticates !== true || call.getAuthContext().sslPeerCertificate !== undefined) handle(call, ...rest);
     };
-  const handler = identified(createHandler(context, accounts, report));
+  const handler = identified(createHandler(context, accountOf, report));
   const intake = new Intake();
   const acquire = pacedMethod(intake, LEASE_SERVICE.Acquire, handler);
   const renew = pacedMethod(intake, LEASE_SERVICE.Renew, handler);
@@ -88,7 +101,7 @@ export function createClientServer(
     Renew: renew.definition,
     Pipeline: PIPELINE_METHOD,
   };
-  addMeteredService(server, context.meter, leaseService, {
+  const leaseMethods = addMeteredService(server, context.meter, leaseService, {
     Pipeline: identified(pipelines.handler),
     Acquire: acquire.handler,
     Renew: renew.handler,
@@ -97,9 +110,9 @@ export function createClientServer(
     Verify: handler,
     Get: handler,
     List: handler,
-    Watch: identified(createWatchHandler(context, accounts, report)),
+    Watch: identified(createWatchHandler(context, accountOf, report)),
   });
-  addMeteredService(server, context.meter, CLUSTER_SERVICE, {
+  const clusterMethods = addMeteredService(server, context.meter, CLUSTER_SERVICE, {
     GetStatus: handler,
     TransferLeadership: handler,
     ForceRelease: handler,
@@ -109,13 +122,14 @@ export function createClientServer(
     ChangeMembers: handler,
     GetStateHash: handler,
   });
-  const setHealth = addHealth(server);
+  const { setHealth, unaryMethods: healthMethods } = addHealth(server);
   setHealth(ALWAYS, true);
   const setServing = (serving: boolean): void => {
     for (const name of NEEDS_LEADER) setHealth(name, serving);
   };
   setServing(false);
   addReflection(server, accounts);
+  let api: ApiServer | undefined;
   return {
     backlog,
     setServing,
@@ -123,10 +137,22 @@ export function createClientServer(
       const SaveSnapshot = identified(createBackupHandler(context, source, report));
       addMeteredService(server, context.meter, { SaveSnapshot: SAVE_SNAPSHOT_METHOD }, { SaveSnapshot });
     },
+    serveApi: (options) => {
+      // HTTP/1.1 cannot carry a request stream.
+      const methods = [...leaseMethods, ...clusterMethods, ...healthMethods].filter(
+        ({ definition }) => !definition.requestStream,
+      );
+      const acceptor = acceptorOf('http/1.1');
+      api = new ApiServer(options, { methods, pool, backlog, intake, access: context.access, acceptor, report });
+      return api;
+    },
     listen: () => listener.listen(address),
-    close: (graceMs) =>
-      listener.close(graceMs, () => {
+    close: async (graceMs) => {
+      const draining = (): void => {
+        server.tryShutdown(() => undefined);
         pipelines.close();
-      }),
+      };
+      await Promise.all([listener.close(graceMs, draining), api?.close(graceMs)]);
+    },
   };
 }

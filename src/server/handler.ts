@@ -13,11 +13,10 @@ import type { PublicResponse } from '../wire/public/response-encode.js';
 import type { WireRequest } from '../wire/public/types.js';
 import { type Gate, isLongPoll } from './access/gate.js';
 import { bulkOverload } from './bulk.js';
-import type { CallAccount } from './call-account.js';
-import type { CallAccounts } from './call-accounts.js';
+import type { AccountOf, ResponseAccount } from './call-account.js';
 import type { CallMeter } from './call-meter.js';
 import type { CallTable } from './call-table.js';
-import { callStatusOf } from './status.js';
+import { callStatusOf, UNEXPECTED } from './status.js';
 import type { WatchTable } from './watch-table.js';
 
 /** The parts of the node that the handlers use. */
@@ -41,7 +40,7 @@ type Respond = sendUnaryData<PublicResponse>;
 /** Creates the handler of all unary methods. It never throws: unexpected errors go to `report` and become INTERNAL. */
 export function createHandler(
   context: HandlerContext,
-  accounts: CallAccounts,
+  accountOf: AccountOf,
   report: (error: unknown) => void,
 ): (call: ServerUnaryCall<WireRequest, PublicResponse>, respond: Respond) => void {
   return (call, respond) => {
@@ -50,18 +49,18 @@ export function createHandler(
         work();
       } catch (error) {
         report(error);
-        fail(respond, failure('INTERNAL', "an unexpected error occurred; see this node's log"));
+        fail(respond, UNEXPECTED);
       }
     };
     guarded(() => {
-      handle(context, accounts.of(call), call, respond, guarded);
+      handle(context, accountOf(call), call, respond, guarded);
     });
   };
 }
 
 function handle(
   context: HandlerContext,
-  account: CallAccount | undefined,
+  account: ResponseAccount | undefined,
   incoming: ServerUnaryCall<WireRequest, PublicResponse>,
   respond: Respond,
   guarded: (work: () => void) => void,

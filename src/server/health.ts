@@ -10,6 +10,7 @@ import {
   status,
 } from '@grpc/grpc-js';
 import protobuf from 'protobufjs';
+import { addMeteredService, type ServedMethod } from './call-meter.js';
 
 const { root } = protobuf.parse(`
   syntax = "proto3";
@@ -54,11 +55,18 @@ const SERVICE = {
   List: method('List', 'List', false),
 };
 
-/** Registers the health service. Returns a function that sets the status of a service and sends it to its watchers. */
-export function addHealth(server: Server): (service: string, serving: boolean) => void {
+/** The health service of one server. */
+export interface Health {
+  /** Sets the status of a service, and sends it to its watchers. */
+  readonly setHealth: (service: string, serving: boolean) => void;
+  readonly unaryMethods: readonly ServedMethod[];
+}
+
+/** Registers the health service. */
+export function addHealth(server: Server): Health {
   const statuses = new Map<string, CheckResponse>();
   const watches = new Set<Watch>();
-  server.addService(SERVICE, {
+  const methods = addMeteredService(server, undefined, SERVICE, {
     Check: ({ request: { service } }: { request: CheckRequest }, respond: sendUnaryData<CheckResponse>) => {
       const known = statuses.get(service);
       if (known !== undefined) respond(null, known);
@@ -73,9 +81,10 @@ export function addHealth(server: Server): (service: string, serving: boolean) =
       respond(null, { statuses: Object.fromEntries(statuses) });
     },
   });
-  return (service, serving) => {
+  const setHealth: Health['setHealth'] = (service, serving) => {
     const response = { status: serving ? SERVING : NOT_SERVING };
     statuses.set(service, response);
     for (const watch of watches) if (watch.request.service === service) watch.write(response);
   };
+  return { setHealth, unaryMethods: methods.filter(({ definition }) => !definition.responseStream) };
 }

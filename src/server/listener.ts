@@ -1,44 +1,39 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
-import { type Server, ServerCredentials } from '@grpc/grpc-js';
 import { parseAddress } from '../base/address.js';
 import type { ConnectionPool } from '../base/connection-pool.js';
-import type { CallAccounts } from './call-accounts.js';
 
 type SocketHandler = (socket: Socket) => void;
 
-/** The client port. It accepts TCP connections itself and injects them into gRPC, so that TLS can sit in between. */
+/** The parts of a {@link Listener}. */
+export interface ListenerOptions {
+  /** Names the port and its setting in errors. */
+  readonly port: 'client' | 'API';
+  readonly pool: ConnectionPool;
+  /** Terminates TLS; undefined for plaintext. */
+  readonly acceptor: ((secured: SocketHandler) => SocketHandler) | undefined;
+  /** Receives each connection after its handshake. Without TLS, `socket` and `tcp` are the same. */
+  readonly connected: (socket: Socket, tcp: Socket) => void;
+  /** Receives the errors of accepting a connection, for example when file descriptors run out. */
+  readonly report: (error: unknown) => void;
+}
+
+/** A port for clients. It accepts TCP connections itself, so that the pool and TLS come before the protocol. */
 export class Listener {
-  readonly #server: Server;
-  readonly #report: (error: unknown) => void;
+  readonly #options: ListenerOptions;
   readonly #listener = createServer({ noDelay: true });
-  readonly #pool: ConnectionPool;
   #bound: Promise<unknown> | undefined;
 
-  /** `report` receives the errors of accepting a connection, for example when file descriptors run out. */
-  constructor(
-    server: Server,
-    pool: ConnectionPool,
-    accounts: CallAccounts,
-    acceptor: ((secured: SocketHandler) => SocketHandler) | undefined,
-    report: (error: unknown) => void,
-  ) {
-    this.#pool = pool;
-    this.#server = server;
-    this.#report = report;
-    const injector = server.createConnectionInjector(ServerCredentials.createInsecure());
+  constructor(options: ListenerOptions) {
+    this.#options = options;
+    const { pool, acceptor, connected } = options;
     // TLS wraps the TCP socket in a new socket. Their addresses identify the TCP socket that the pool tracks.
     const accepted = new Map<string, Socket>();
     const inject: SocketHandler = (socket) => {
       const tcp = accepted.get(addressesOf(socket));
       // A handshake may complete after the port was closed.
-      if (!this.#listener.listening || tcp === undefined) {
-        socket.destroy();
-        return;
-      }
-      accounts.meter(server, tcp, () => {
-        injector.injectConnection(socket);
-      });
+      if (!this.#listener.listening || tcp === undefined) socket.destroy();
+      else connected(socket, tcp);
     };
     const accept = acceptor?.(inject) ?? inject;
     this.#listener.on('connection', (socket) => {
@@ -54,6 +49,7 @@ export class Listener {
 
   /** Binds `host:port` and resolves with the port. Rejects with an error that names the address. */
   async listen(address: string): Promise<number> {
+    const { port, report } = this.#options;
     try {
       const hostPort = parseAddress(address, 0);
       if (hostPort === undefined) throw new Error('it is not host:port');
@@ -63,24 +59,23 @@ export class Listener {
       const { code, message } = cause as NodeJS.ErrnoException;
       const what =
         code === 'EADDRINUSE'
-          ? 'is in use; stop the process that uses it, or change clientAddress'
+          ? `is in use; stop the process that uses it, or change ${port.toLowerCase()}Address`
           : `cannot be bound: ${message}`;
-      throw new Error(`client listener: ${address} ${what}`, { cause });
+      throw new Error(`${port} listener: ${address} ${what}`, { cause });
     }
-    this.#listener.on('error', this.#report);
+    this.#listener.on('error', report);
     // After listen() on TCP the address is an AddressInfo.
     return (this.#listener.address() as AddressInfo).port;
   }
 
-  /** Stops accepting connections and calls, then calls `draining`. Destroys the connections left after `graceMs`. */
+  /** Stops accepting connections, then calls `draining`. Destroys the pool's connections that are left after `graceMs`. */
   async close(graceMs: number, draining: () => void): Promise<void> {
     await Promise.allSettled([this.#bound]);
     // The callback runs when the last connection has closed, or at once with an error if the server never listened.
     const closed = new Promise((resolve) => this.#listener.close(resolve));
-    this.#server.tryShutdown(() => undefined);
     draining();
     const force = setTimeout(() => {
-      this.#pool.destroyAll();
+      this.#options.pool.destroyAll();
     }, graceMs);
     await closed;
     clearTimeout(force);

@@ -1,6 +1,6 @@
 /**
- * gRPC server reflection (v1 and v1alpha, which have the same messages) for the public services. It serves the
- * descriptor set that `buf build` generates from `proto/fencepost/v1`. The stock implementation is not used because
+ * gRPC server reflection (v1 and v1alpha, which have the same messages). It serves the descriptor sets that `buf build`
+ * generates from `proto/fencepost/v1` and `proto/standard`. The stock implementation is not used because
  * protobufjs writes descriptors with relative type names, which strict clients reject (grpc-node #3018).
  */
 import type { Server, ServerDuplexStream } from '@grpc/grpc-js';
@@ -8,7 +8,7 @@ import protobuf from 'protobufjs';
 import descriptor from 'protobufjs/ext/descriptor/index.js';
 import { elementsProblem } from '../wire/public/elements.js';
 import type { CallAccounts } from './call-accounts.js';
-import { DESCRIPTOR_SET_BASE64 } from './descriptor-set.js';
+import { servedDescriptors } from './schema.js';
 
 const NOT_FOUND = 5;
 const UNIMPLEMENTED = 12;
@@ -62,7 +62,7 @@ interface Index {
 
 /** Registers both versions of the reflection service. */
 export function addReflection(server: Server, accounts: Pick<CallAccounts, 'of'>): void {
-  const index = readIndex(Buffer.from(DESCRIPTOR_SET_BASE64, 'base64'));
+  const index = readIndex(servedDescriptors());
   for (const version of ['v1', 'v1alpha']) {
     server.addService(
       {

@@ -1,6 +1,9 @@
 import { Metadata } from '@grpc/grpc-js';
-import type { Failure } from '../base/errors.js';
+import { failure, type Failure } from '../base/errors.js';
 import { failureToStatus } from '../wire/public/status.js';
+
+/** The error of a call whose handler threw. The cause goes to the log, and never to the client. */
+export const UNEXPECTED = failure('INTERNAL', "an unexpected error occurred; see this node's log");
 
 /** The status with which grpc-js ends a call. */
 export interface CallStatus {

@@ -7,16 +7,16 @@ import { failure, type Failure } from '../base/errors.js';
 import type { WatchId } from '../replica/types.js';
 import { parseWatch, type UnvalidatedWatchRequest, type WatchMessage } from '../wire/public/watch.js';
 import type { Action } from './access/policy.js';
-import type { CallAccounts } from './call-accounts.js';
+import type { AccountOf } from './call-account.js';
 import { type HandlerContext, notFormed } from './handler.js';
-import { callStatusOf } from './status.js';
+import { callStatusOf, UNEXPECTED } from './status.js';
 
 type Stream = ServerWritableStream<UnvalidatedWatchRequest, WatchMessage>;
 
 /** Creates the handler of `Watch`. It never throws: unexpected errors go to `report` and end the stream as INTERNAL. */
 export function createWatchHandler(
   context: HandlerContext,
-  accounts: CallAccounts,
+  accountOf: AccountOf,
   report: (error: unknown) => void,
 ): (stream: Stream) => void {
   return (stream) => {
@@ -48,7 +48,7 @@ export function createWatchHandler(
       id = context.watches.open(principal, parsed.ok, {
         send: (message, sent) => {
           // The watch ends if its connection has too many unread responses.
-          const overload = message.update.type === 'events' ? accounts.of(stream)?.overload('not-done') : undefined;
+          const overload = message.update.type === 'events' ? accountOf(stream)?.overload('not-done') : undefined;
           if (overload !== undefined) {
             end(overload);
             return;
@@ -63,7 +63,7 @@ export function createWatchHandler(
       stream.once('cancelled', close);
     } catch (error) {
       report(error);
-      end(failure('INTERNAL', "an unexpected error occurred; see this node's log"));
+      end(UNEXPECTED);
     }
   };
 }

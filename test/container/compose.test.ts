@@ -36,7 +36,7 @@ function leaseIn(json: string): { readonly token: string; readonly holder: strin
 /** Prepares a compose project from `compose.yaml` and the files in `more`, without starting it. */
 async function project({ program, words }: NonNullable<typeof COMPOSE>, more: string[] = [], variables = {}) {
   const ports = await freePorts(6);
-  const names = ['CLIENT', 'HTTP'].flatMap((kind) => NODES.map((node) => `${node.toUpperCase()}_${kind}_PORT`));
+  const names = ['CLIENT', 'HTTP', 'API'].flatMap((kind) => NODES.map((node) => `${node.toUpperCase()}_${kind}_PORT`));
   const environment = {
     ...Object.fromEntries(names.map((name, at) => [name, String(ports[at])])),
     FENCEPOST_IMAGE: IMAGE,

@@ -73,6 +73,7 @@ it('gives a node settings that it accepts, and a heap within the memory limit', 
     clientAddress: '[::]:7101',
     peerAddress: '[::]:7201',
     httpAddress: '[::]:7301',
+    apiAddress: '[::]:7401',
     clientCaFile: '',
     accessFile: '/etc/fencepost/access/access.json',
     diskFloorBytes: 2_000_000_000,
@@ -82,6 +83,12 @@ it('gives a node settings that it accepts, and a heap within the memory limit', 
   expect(config.members.at(-1)).toEqual({ nodeId: 'locks-4', peerAddress: 'locks-4.locks:7201' });
   expect(environment['NODE_OPTIONS']).toBe('--max-old-space-size=5734');
   expect(one('StatefulSet')).toHaveProperty('spec.template.spec.containers.0.resources.limits.memory', '8192Mi');
+});
+
+it('can turn the API port off', () => {
+  const { all, one } = render({ api: false });
+  expect(environmentOf(one('StatefulSet'))['FENCEPOST_API_ADDRESS']).toBe('none');
+  expect(JSON.stringify(all)).not.toContain('7401');
 });
 
 it('asks cert-manager for a certificate for each secret that a pod mounts', () => {

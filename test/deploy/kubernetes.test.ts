@@ -112,6 +112,7 @@ describe.each(PODS)('the node of %s', (name) => {
       client: config.clientAddress,
       peer: config.peerAddress,
       http: config.httpAddress,
+      api: config.apiAddress,
     });
     expect(config.members).toEqual(
       PODS.map((nodeId) => ({

@@ -29,6 +29,7 @@ const ADDRESS = '.+:[0-9]{1,5}';
 /** A YAML file may leave a name such as 1 unquoted. */
 const NAME = { anyOf: [matching('[A-Za-z0-9._-]{1,63}'), { type: 'number' }] };
 const COUNT = { anyOf: [{ type: 'integer', minimum: 0, maximum: MAX_QUOTA }, DIGITS] };
+const HOST = '(\\*\\.)?[A-Za-z0-9_.-]+';
 const MEMBER = matching(`.+=${ADDRESS},?`);
 const QUOTA = matching('.*=[0-9]+/[0-9]+,?');
 
@@ -68,6 +69,8 @@ function formsOf(key: string, name: keyof NodeConfig): readonly Schema[] {
       const items = { anyOf: [object({ nodeId: NAME, peerAddress: matching(ADDRESS) }), MEMBER] };
       return [{ type: 'array', minItems: 1, maxItems: MAX_MEMBERS, items }, MEMBER];
     }
+    case 'hosts':
+      return [{ type: 'array', items: matching(HOST) }, matching(`${HOST}(,\\s*${HOST})*,?`)];
     case 'quotas': {
       const items = { anyOf: [object({ prefix: { type: 'string' }, leases: COUNT, waiters: COUNT }), QUOTA] };
       return [{ type: 'array', maxItems: MAX_PREFIX_QUOTAS, items }, QUOTA, matching(anyCase('none'))];

@@ -121,7 +121,8 @@ describe('with a bad data directory', () => {
     if (one === undefined) throw new Error('nodes expected');
     await cluster.kill(one);
     const [clientAddress = '', peerAddress = ''] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
-    const clone = { ...one, dataDir: `${one.dataDir}-copy`, clientAddress, peerAddress, httpAddress: 'none' };
+    const unused = { httpAddress: 'none', apiAddress: 'none' };
+    const clone = { ...one, dataDir: `${one.dataDir}-copy`, clientAddress, peerAddress, ...unused };
     await cp(one.dataDir, clone.dataDir, { recursive: true });
     cluster.start(one);
     await cluster.untilAllServe();

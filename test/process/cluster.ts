@@ -24,6 +24,8 @@ export interface ProcessNode {
   readonly clientAddress: string;
   readonly peerAddress: string;
   readonly httpAddress: string;
+  /** The address of the JSON API. A node of another {@link package} does not listen here. */
+  readonly apiAddress: string;
   readonly dataDir: string;
   /** The root of the package that the node runs. A change takes effect at the next start. */
   package: string;
@@ -73,7 +75,7 @@ export class ProcessCluster implements AsyncDisposable {
   static async create(settings: ProcessSettings = {}): Promise<ProcessCluster> {
     const home = await mkdtemp(join(tmpdir(), 'fencepost-'));
     const count = settings.nodes ?? 3;
-    const ports = await freePorts(3 * count);
+    const ports = await freePorts(4 * count);
     const nodes = Array.from({ length: count }, (_, at): ProcessNode => {
       const name = `n${at + 1}`;
       return {
@@ -81,6 +83,7 @@ export class ProcessCluster implements AsyncDisposable {
         clientAddress: `127.0.0.1:${ports[2 * at] ?? 0}`,
         peerAddress: `127.0.0.1:${ports[2 * at + 1] ?? 0}`,
         httpAddress: `127.0.0.1:${ports[2 * count + at] ?? 0}`,
+        apiAddress: `127.0.0.1:${ports[3 * count + at] ?? 0}`,
         dataDir: join(home, name),
         package: settings.package ?? ROOT,
         child: undefined,
@@ -132,7 +135,12 @@ export class ProcessCluster implements AsyncDisposable {
     if (openFiles !== undefined) words.unshift('-c', `ulimit -n ${openFiles} && exec "$0" "$@"`, process.execPath);
     const child = spawn(openFiles === undefined ? process.execPath : 'sh', words, {
       stdio: ['ignore', 'ignore', 'pipe'],
-      env: { ...ENVIRONMENT, ...this.#settings.environment?.[node.name] },
+      env: {
+        ...ENVIRONMENT,
+        // A release without this setting would reject it in the file.
+        ...(node.package === ROOT && { FENCEPOST_API_ADDRESS: node.apiAddress }),
+        ...this.#settings.environment?.[node.name],
+      },
     });
     node.child = child;
     node.log = '';

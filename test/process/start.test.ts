@@ -150,7 +150,7 @@ describe('fencepost dev', () => {
       );
     const { code, err } = await fencepost(['dev', '--config-dir', configs]);
     expect(err).toMatch(
-      /its own clientAddress, peerAddress and httpAddress.*7301 appears in both \S+node1.json and \S+node2.json/s,
+      /its own clientAddress, peerAddress, httpAddress and apiAddress.*7301 appears in both \S+node1.json and \S+node2.json/s,
     );
     expect(code).toBe(2);
   });

@@ -26,6 +26,7 @@ describe('buf curl', () => {
       'fencepost.v1.BackupService',
       'fencepost.v1.ClusterService',
       'fencepost.v1.LeaseService',
+      'grpc.health.v1.Health',
     ]);
     const methods = (await curl(address, '', '--list-methods')).stdout.trim().split('\n');
     expect(methods).toContain('fencepost.v1.LeaseService/Acquire');
@@ -79,6 +80,11 @@ describe('buf curl', () => {
       { reason: 'NO_LEADER', domain: 'fencepost', metadata: { outcome: 'not-done', remedy: ERRORS.NO_LEADER.remedy } },
       { retryDelay: { seconds: 0, nanos: 200_000_000 } },
     ]);
+  });
+
+  it('calls the health service', async () => {
+    const { address } = await serve(ANSWERING);
+    expect(await curlCall(address, 'grpc.health.v1.Health/Check', {})).toEqual({ status: 'NOT_SERVING' });
   });
 
   it('reports a method that does not exist', async () => {

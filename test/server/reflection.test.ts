@@ -48,6 +48,7 @@ describe.each(['v1', 'v1alpha'] as const)('reflection %s', (version) => {
       'fencepost.v1.BackupService',
       'fencepost.v1.ClusterService',
       'fencepost.v1.LeaseService',
+      'grpc.health.v1.Health',
     ]);
     expect(originalRequest).toEqual({ host: 'h', listServices: '*' });
     expect(await reflection.end()).toBe(0);
@@ -82,6 +83,15 @@ describe.each(['v1', 'v1alpha'] as const)('reflection %s', (version) => {
     ]);
   });
 
+  it.each([
+    ['grpc.health.v1.Health.Check', ['grpc/health/v1/health.proto']],
+    ['google.rpc.RetryInfo', ['google/rpc/error_details.proto', 'google/protobuf/duration.proto']],
+    ['google.rpc.Status', ['google/rpc/status.proto', 'google/protobuf/any.proto']],
+  ])('returns the standard file of %s with its imports', async (symbol, files) => {
+    const reply = await (await open(version)).ask({ fileContainingSymbol: symbol });
+    expect(filesOf(reply).map(({ name }) => name)).toEqual(files);
+  });
+
   it('responds to every request of a stream in order, also after an error', async () => {
     const reflection = await open(version);
     const replies = await Promise.all([
@@ -107,7 +117,7 @@ describe.each(['v1', 'v1alpha'] as const)('reflection %s', (version) => {
       undefined,
     ]);
     expect(replies[0].errorResponse?.errorMessage).toBe('symbol fencepost.v1.Nothing is not served here');
-    expect(replies[8].listServicesResponse?.service).toHaveLength(3);
+    expect(replies[8].listServicesResponse?.service).toHaveLength(4);
     expect(await reflection.end()).toBe(0);
   });
 });

@@ -30,6 +30,7 @@ export async function writeNodeConfigs(configDir: string, dataDir: string, count
       dataDir: join(dataDir, member.nodeId),
       clientAddress: await address(),
       httpAddress: await address(),
+      apiAddress: await address(),
       members,
       form: true,
     };

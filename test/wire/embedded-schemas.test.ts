@@ -1,4 +1,5 @@
 /** The server's schemas are source files, so that a bundle of `fencepost/testing` needs no other files. */
+import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import protobuf from 'protobufjs';
@@ -25,13 +26,21 @@ ${lines.join('\n')}
 `).toMatchFileSnapshot('../../src/wire/codec/internal-types.ts');
   });
 
-  it('matches the descriptor set', async () => {
-    const lines = readFileSync(join(PROTO_DIRECTORY, 'fencepost-v1.binpb'), 'base64').replace(/.{120}/g, '$&\n');
-    await expect(`// Generated from proto/fencepost-v1.binpb ${by}
+  it('matches the descriptor sets', async () => {
+    const lines = (set: Buffer): string => set.toString('base64').replace(/.{120}/g, '$&\n');
+    const buf = join(PROTO_DIRECTORY, '../node_modules/.bin/buf');
+    const standard = execFileSync(buf, ['build', '--exclude-source-info', '--as-file-descriptor-set', '-o', '-'], {
+      cwd: join(PROTO_DIRECTORY, 'standard'),
+    });
+    await expect(`// Generated from proto/fencepost-v1.binpb and proto/standard ${by}
 
 /** The descriptor set of the public API, in base64. */
 export const DESCRIPTOR_SET_BASE64 = \`
-${lines}\`;
+${lines(readFileSync(join(PROTO_DIRECTORY, 'fencepost-v1.binpb')))}\`;
+
+/** The descriptor set of the health service and the error details, in base64. */
+export const STANDARD_SET_BASE64 = \`
+${lines(standard)}\`;
 `).toMatchFileSnapshot('../../src/server/descriptor-set.ts');
   });
 });

@@ -16,3 +16,6 @@ spec:
     - { name: client, port: 7101, targetPort: client }
     - { name: peer, port: 7201, targetPort: peer }
     - { name: http, port: 7301, targetPort: http }
+    {{- if .Values.api }}
+    - { name: api, port: 7401, targetPort: api }
+    {{- end }}

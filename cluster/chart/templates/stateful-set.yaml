@@ -63,6 +63,7 @@ spec:
             - { name: FENCEPOST_CLIENT_ADDRESS, value: '{{ $host }}:7101' }
             - { name: FENCEPOST_PEER_ADDRESS, value: '{{ $host }}:7201' }
             - { name: FENCEPOST_HTTP_ADDRESS, value: '{{ $host }}:7301' }
+            - { name: FENCEPOST_API_ADDRESS, value: {{ ternary "none" (printf "'%s:7401'" $host) (not .Values.api) }} }
             {{- if .Values.tls.requireClientCertificates }}
             - { name: FENCEPOST_CLIENT_CA_FILE, value: /etc/fencepost/$(FENCEPOST_NODE_ID)/ca.pem }
             {{- end }}
@@ -84,6 +85,9 @@ spec:
             - { name: client, containerPort: 7101 }
             - { name: peer, containerPort: 7201 }
             - { name: http, containerPort: 7301 }
+            {{- if .Values.api }}
+            - { name: api, containerPort: 7401 }
+            {{- end }}
           startupProbe:
             httpGet: { path: /livez, port: http }
             periodSeconds: 2

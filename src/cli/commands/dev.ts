@@ -12,6 +12,7 @@ import { isFree, type LocalNode, runLocalCluster } from '../local-cluster.js';
 const FIRST_CLIENT_PORT = 7101;
 const FIRST_PEER_PORT = 7201;
 const FIRST_HTTP_PORT = 7301;
+const FIRST_API_PORT = 7401;
 
 /** `fencepost dev`. */
 export const spec: CommandSpec = {
@@ -26,7 +27,7 @@ export const spec: CommandSpec = {
     { flag: 'config-dir', value: 'DIR', about: 'instead, run one node for each JSON configuration file in DIR' },
   ],
   notes:
-    'Uses the default ports (7101–7103, 7201–7203, 7301–7303) if they are free, otherwise any free ports.\nCtrl-C stops the nodes.',
+    'Uses the default ports (7101–7103, 7201–7203, 7301–7303, 7401–7403) if they are free, otherwise any free ports.\nCtrl-C stops the nodes.',
   exitCodes:
     'Exit codes: 0 stopped by a signal; 2 usage error, invalid configuration or a port in use. If all nodes exit by\nthemselves, the highest of their exit codes (see fencepost start --help).',
   async run(input, io) {
@@ -106,16 +107,17 @@ async function loadOrCreateNodes(directory: string, count: number): Promise<Loca
       ]);
     return nodes;
   }
-  const members: { nodeId: string; peerAddress: string; clientAddress: string; httpAddress: string }[] = [];
+  const members: Record<'nodeId' | 'peerAddress' | 'clientAddress' | 'httpAddress' | 'apiAddress', string>[] = [];
   for (let at = 0; at < count; at++)
     members.push({
       nodeId: `n${at + 1}`,
       peerAddress: await freeAddress(FIRST_PEER_PORT + at),
       clientAddress: await freeAddress(FIRST_CLIENT_PORT + at),
       httpAddress: await freeAddress(FIRST_HTTP_PORT + at),
+      apiAddress: await freeAddress(FIRST_API_PORT + at),
     });
   mkdirSync(configs, { recursive: true });
-  for (const { nodeId, peerAddress, clientAddress, httpAddress } of members)
+  for (const { nodeId, peerAddress, clientAddress, httpAddress, apiAddress } of members)
     writeFileSync(
       join(configs, `${nodeId}.json`),
       `${JSON.stringify(
@@ -126,6 +128,7 @@ async function loadOrCreateNodes(directory: string, count: number): Promise<Loca
           clientAddress,
           peerAddress,
           httpAddress,
+          apiAddress,
           members: members.map((member) => ({ nodeId: member.nodeId, peerAddress: member.peerAddress })),
           form: true,
         },

@@ -51,6 +51,12 @@ const nodeId = z.custom<NodeId>((value) => typeof value === 'string' && isNodeId
 const address = z.custom<string>((value) => typeof value === 'string' && parseAddress(value) !== undefined, {
   error: 'must be host:port with a port from 1 to 65535 (put an IPv6 host in brackets)',
 });
+const optionalAddress = z.custom<string>((value) => value === NO_HTTP || address.safeParse(value).success, {
+  error: `must be host:port with a port from 1 to 65535, or ${NO_HTTP}`,
+});
+const hostName = z.custom<string>((value) => typeof value === 'string' && /^(\*\.)?[\w-]+(\.[\w-]+)*$/.test(value), {
+  error: 'must be a host name without scheme or port, such as locks.example.com or *.example.com',
+});
 const revision = z
   .custom<string>(
     (value) => typeof value === 'string' && /^[1-9]\d{0,15}$/.test(value) && Number.isSafeInteger(Number(value)),
@@ -120,11 +126,22 @@ export const FIELDS: { readonly [K in keyof NodeConfig]: Field<NodeConfig[K]> } 
   },
   httpAddress: {
     kind: 'optionalAddress',
-    schema: z.custom<string>((value) => value === NO_HTTP || address.safeParse(value).success, {
-      error: `must be host:port with a port from 1 to 65535, or ${NO_HTTP}`,
-    }),
+    schema: optionalAddress,
     fallback: '127.0.0.1:7301',
     about: 'listen address for /livez, /readyz and /metrics (plain HTTP); none disables it',
+  },
+  apiAddress: {
+    kind: 'optionalAddress',
+    schema: optionalAddress,
+    fallback: NO_HTTP,
+    about:
+      'listen address for the JSON API and the dashboard, with the TLS and access rules of clients; none disables it',
+  },
+  apiHosts: {
+    kind: 'hosts',
+    schema: z.array(hostName, { error: 'must be a list of host names' }),
+    fallback: [],
+    about: "host names that API requests may use besides IP addresses, localhost and the node's own names, as NAME,…",
   },
   drainMs: {
     kind: 'duration',

@@ -1,7 +1,7 @@
 /** The rules that involve several settings. */
 import { isLoopback, parseAddress } from '../../base/address.js';
 import { repeatedPrefixes } from '../../base/shared-limits.js';
-import type { NodeConfig } from './types.js';
+import { NO_HTTP, type NodeConfig } from './types.js';
 
 /** The settings that are individually valid. */
 export type Valid = { -readonly [K in keyof NodeConfig]?: NodeConfig[K] };
@@ -33,9 +33,6 @@ export function checkRelations(valid: Valid, report: Report): void {
       ['defaultTtlMs', 'electionMaxMs'],
       `defaultTtlMs (${defaultTtlMs}) must be at least three times electionMaxMs (${electionMaxMs}), or leases are lost during a leader change`,
     );
-  for (const name of ['clientAddress', 'peerAddress'] as const)
-    if (valid.httpAddress !== undefined && valid[name] === valid.httpAddress)
-      report([name, 'httpAddress'], `${name} and httpAddress are both ${valid.httpAddress}: give each its own port`);
   checkMembers(valid, report);
   checkListeners(valid, report);
   checkTls(valid, report);
@@ -58,20 +55,27 @@ function checkMembers({ members, nodeId }: Valid, report: Report): void {
 }
 
 function checkListeners(valid: Valid, report: Report): void {
-  const { clientAddress, peerAddress, insecure } = valid;
-  if (clientAddress !== undefined && clientAddress === peerAddress)
-    report(
-      ['clientAddress', 'peerAddress'],
-      `clientAddress and peerAddress are both ${clientAddress}: give each its own port`,
-    );
-  if (insecure !== false) return;
-  for (const port of ['client', 'peer'] as const) {
-    const text = valid[`${port}Address`] ?? '';
+  const names = ['clientAddress', 'peerAddress', 'httpAddress', 'apiAddress'] as const;
+  for (const [at, name] of names.entries()) {
+    const address = valid[name];
+    if (address === undefined || address === NO_HTTP) continue;
+    for (const other of names.slice(at + 1))
+      if (valid[other] === address)
+        report([name, other], `${name} and ${other} are both ${address}: give each its own port`);
+  }
+  if (valid.insecure !== false) return;
+  const certificates = {
+    clientAddress: 'clientCertFile',
+    peerAddress: 'peerCertFile',
+    apiAddress: 'clientCertFile',
+  } as const;
+  for (const name of ['clientAddress', 'peerAddress', 'apiAddress'] as const) {
+    const text = valid[name] ?? '';
     const address = parseAddress(text);
-    if (address !== undefined && !isLoopback(address) && valid[`${port}CertFile`] === '')
+    if (address !== undefined && !isLoopback(address) && valid[certificates[name]] === '')
       report(
-        [`${port}Address`],
-        `${port}Address (${text}) can be reached from other machines without TLS: set ${port}CertFile, set insecure to true if the network is trusted, or listen on 127.0.0.1`,
+        [name],
+        `${name} (${text}) can be reached from other machines without TLS: set ${certificates[name]}, set insecure to true if the network is trusted, or listen on 127.0.0.1`,
       );
   }
 }

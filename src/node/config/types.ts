@@ -4,7 +4,7 @@ import type { Revision } from '../../base/revision.js';
 import type { PrefixQuota } from '../../base/shared-limits.js';
 import type { LogLevel } from '../log.js';
 
-/** The `httpAddress` of a node without an HTTP port. */
+/** The `httpAddress` or `apiAddress` of a node without that port. */
 export const NO_HTTP = 'none';
 
 /** An entry of the `members` setting. */
@@ -28,6 +28,10 @@ export interface NodeConfig {
   readonly peerAddress: string;
   /** `host:port` of `/livez`, `/readyz` and `/metrics`, in plain HTTP, or {@link NO_HTTP}. Default 127.0.0.1:7301. */
   readonly httpAddress: string;
+  /** `host:port` of the JSON API and the dashboard, with the TLS of the client port. Default {@link NO_HTTP}, off. */
+  readonly apiAddress: string;
+  /** Further host names under which the API port is called, in lower case. `*.name` matches subdomains. Default none. */
+  readonly apiHosts: readonly string[];
   /** Milliseconds that a stopping node keeps serving while it reports not ready, 0–600 000. Default 0. */
   readonly drainMs: number;
   /**
@@ -41,7 +45,7 @@ export interface NodeConfig {
   readonly floor: Revision;
   /** At bootstrap: the length of the grant freeze in milliseconds, 0–86 400 000. Default 0. */
   readonly holdMs: number;
-  /** The cluster version does not rise above this while this node is a member, 1–2. Default 2, the latest. */
+  /** The cluster version does not rise above this while this node is a member. Default: the latest version. */
   readonly maxClusterVersion: number;
   /** PEM file with the server certificate. Enables TLS on the client port. Default '', none. */
   readonly clientCertFile: string;

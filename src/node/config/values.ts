@@ -4,7 +4,17 @@ import { NO_HTTP } from './types.js';
 
 /** Selects how a string is converted. A `choice` is one of a few words, in any letter case. */
 export type Kind =
-  'text' | 'path' | 'choice' | 'optionalAddress' | 'integer' | 'duration' | 'size' | 'boolean' | 'members' | 'quotas';
+  | 'text'
+  | 'path'
+  | 'choice'
+  | 'optionalAddress'
+  | 'integer'
+  | 'duration'
+  | 'size'
+  | 'boolean'
+  | 'members'
+  | 'quotas'
+  | 'hosts';
 
 /** The parser of the kinds that have a unit, and their description for error messages. */
 export const UNITS: Partial<
@@ -24,6 +34,7 @@ export const BOOLEANS: ReadonlyMap<string, boolean> = new Map([
 export function parseSetting(kind: Kind, value: unknown): unknown {
   if (kind === 'members') return listOf(value, member);
   if (kind === 'quotas') return typeof value === 'string' && wordOf(value) === 'none' ? [] : listOf(value, quota);
+  if (kind === 'hosts') return typeof value === 'string' && wordOf(value) === 'none' ? [] : listOf(value, host);
   if (typeof value !== 'string') return value;
   switch (kind) {
     case 'text':
@@ -49,6 +60,10 @@ function wordOf(text: string): string {
 function listOf(value: unknown, convert: (item: unknown) => unknown): unknown {
   const items = typeof value === 'string' ? value.trim().replace(/,$/, '').split(',') : value;
   return Array.isArray(items) ? items.map(convert) : items;
+}
+
+function host(item: unknown): unknown {
+  return typeof item === 'string' ? wordOf(item).replace(/\.$/, '') : item;
 }
 
 function member(item: unknown): unknown {

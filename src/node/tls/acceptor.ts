@@ -27,13 +27,14 @@ export function createAcceptor(
   problemOf: (certificate: PeerCertificate) => string | undefined,
   secured: (socket: Socket) => void,
   log: Log,
+  protocol: 'h2' | 'http/1.1' = 'h2',
 ): (socket: Socket) => void {
   const requestCert = certificates.material.authorities.length > 0;
   const report = reporter(certificates.port, log);
   const server = createServer({
     requestCert,
     rejectUnauthorized: true,
-    ALPNProtocols: ['h2'],
+    ALPNProtocols: [protocol],
     handshakeTimeout: HANDSHAKE_MS,
   });
   const hosts = new WeakMap<Socket, string | undefined>();
@@ -51,7 +52,8 @@ export function createAcceptor(
     // HTTP/2 notices the close. An error without a listener would crash the process (nodejs/node #35824).
     socket.on('error', () => undefined);
     socket.disableRenegotiation();
-    closeWhenDead(socket);
+    // HTTP/1.1 has no pings, so a client that reads a watch sends nothing.
+    if (protocol === 'h2') closeWhenDead(socket);
     const certificate = socket.getPeerCertificate(true);
     // grpc-js reads the certificate on every call, and Node.js would parse and hash it each time.
     socket.getPeerCertificate = () => certificate;

@@ -30,7 +30,7 @@ export function loadTls(config: NodeConfig, log: Log): NodeTls {
   return {
     client: client && {
       authenticates: config.clientCaFile !== '',
-      acceptor: (secured) => createAcceptor(client, subjectProblem, secured, log),
+      acceptor: (secured, protocol) => createAcceptor(client, subjectProblem, secured, log, protocol),
     },
     peer: peer && {
       get context() {

@@ -1,5 +1,4 @@
 /** Finds out who sent a call, from its bearer token or its certificate. */
-import type { Metadata } from '@grpc/grpc-js';
 import { isLoopback } from '../../base/address.js';
 import type { Principal } from '../../replica/types.js';
 import { addressOf, type Caller, callerOf, principalOf } from '../principal.js';
@@ -8,8 +7,10 @@ import { hashOfToken, type Policy } from './policy.js';
 /** RFC 6750, section 2.1. The name of the scheme is case-insensitive. */
 const BEARER = /^Bearer +(\S+)$/i;
 
-/** A call of any kind, as grpc-js passes it to a handler. */
-export type IncomingCall = Caller & { readonly metadata: Metadata };
+/** A call of any kind, from the gRPC port or the API port. */
+export interface IncomingCall extends Caller {
+  readonly metadata: { get(key: string): readonly (string | Buffer)[] };
+}
 
 /** The sender of a call. It is fixed when the call arrives, whereas its roles are looked up at each check. */
 export interface Identity {

@@ -17,7 +17,7 @@ import type { CallAccount } from '../call-account.js';
 import type { CallAccounts } from '../call-accounts.js';
 import { type HandlerContext, notFormed, defaultHeader } from '../handler.js';
 import type { Intake } from '../intake.js';
-import { callStatusOf } from '../status.js';
+import { callStatusOf, UNEXPECTED } from '../status.js';
 import { StreamScheduler } from './scheduler.js';
 import { type PipelineDuplex, PipelineStream, type StreamPorts } from './stream.js';
 
@@ -98,7 +98,7 @@ export class Pipelines {
           return;
         }
         this.#report(error);
-        reject(failure('INTERNAL', "an unexpected error occurred; see this node's log"));
+        reject(UNEXPECTED);
       }
     };
     raw.on('data', (bytes: Buffer) => {

@@ -112,6 +112,7 @@ export async function startCluster(
         ...(tls && (await settingsOf('peer', nodeId, asMember(nodeId)))),
         members,
         httpAddress: await address(),
+        apiAddress: await address(),
         accessFile: listed === undefined ? '' : join(folder, `${nodeId}.json`),
         // A stall of the test's process must not change the leader.
         electionMinMs: 1_300,

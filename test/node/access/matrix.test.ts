@@ -1,5 +1,7 @@
 /** Every RPC, for every role, on every path, with bearer tokens and with certificates. */
 import { randomUUID } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { ConnectError } from '@connectrpc/connect';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Call } from '../../../src/base/api.js';
 import type { Domain, NodeId, RequestId } from '../../../src/base/ids.js';
@@ -15,6 +17,8 @@ import { grpcWatches } from '../../../src/client/watch/grpc.js';
 import { newBearerToken } from '../../../src/node/access/new-token.js';
 import { FORWARDED_METHODS } from '../../../src/wire/peer/forward.js';
 import { PIPELINE_CALLS } from '../../../src/wire/public/pipeline-messages.js';
+import { connectCall, type ConnectOptions, connectWatch, JSON_TYPE, post, STATUS } from '../../server/api/kit.js';
+import { TEST_CA } from '../../support/certificates.js';
 import { CALLS } from '../../server/kit.js';
 import { type AccessCluster, startCluster } from './kit.js';
 
@@ -179,6 +183,45 @@ describe.each(['tokens', 'certificates'])('with %s', (kind) => {
       },
     );
   });
+
+  it.each([...NAMES, undefined])('%s has the same roles on the API port', async (name) => {
+    const url = `${tls ? 'https' : 'http'}://${cluster.follower.config.apiAddress}`;
+    const files = tls ? await cluster.certificate(name ?? 'operator') : undefined;
+    const token = name === undefined ? BAD_TOKEN : tls ? undefined : TOKENS.get(name)?.token;
+    const options: ConnectOptions = {
+      headers: token === undefined ? {} : { authorization: `Bearer ${token}` },
+      ...(files && {
+        tls: { ca: readFileSync(files.caFile), cert: readFileSync(files.certFile), key: readFileSync(files.keyFile) },
+      }),
+    };
+    const denial = name === undefined || (name === 'unlisted' && !tls) ? 'UNAUTHENTICATED' : 'PERMISSION_DENIED';
+    const reasonOf = (result: Promise<unknown>): Promise<string | null> =>
+      result.then(
+        () => 'allowed',
+        (error: unknown) => ConnectError.from(error).metadata.get('fencepost-reason'),
+      );
+    const expected = (who: readonly (Name | undefined)[], ok = 'allowed'): string => (who.includes(name) ? ok : denial);
+    for (const [call, who, ok] of ROWS) {
+      const fresh = 'requestId' in call ? { ...call, requestId: randomUUID() as RequestId } : call;
+      expect(await reasonOf(connectCall(url, fresh, options)), call.type).toBe(expected(who, ok));
+    }
+    const stop = new AbortController();
+    const messages = connectWatch(
+      url,
+      { prefix: 'orders/', startRevision: ZERO_REVISION },
+      { ...options, signal: stop.signal },
+    );
+    expect(await reasonOf(messages.next())).toBe(expected(READERS));
+    stop.abort();
+  });
+
+  if (tls)
+    it('the API port admits no client without a certificate', async () => {
+      const url = `https://${cluster.follower.config.apiAddress}${STATUS}`;
+      await expect(post(url, {}, JSON_TYPE, { ca: TEST_CA.cert })).rejects.toThrow(
+        /certificate required|ECONNRESET|hang up|EPIPE/,
+      );
+    });
 
   it('the denials are audited and counted, and no line has a token', async () => {
     const { leader, follower, other } = cluster;

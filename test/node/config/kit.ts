@@ -11,6 +11,8 @@ export function configOf(nodeId: NodeId, dataDir: string, peerAddress: string, c
     clientAddress,
     peerAddress,
     httpAddress: 'none',
+    apiAddress: 'none',
+    apiHosts: [],
     drainMs: 0,
     members: [{ nodeId, peerAddress }],
     form: true,

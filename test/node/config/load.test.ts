@@ -49,6 +49,8 @@ describe('a valid configuration', () => {
       clientAddress: '127.0.0.1:7101',
       peerAddress: '127.0.0.1:7201',
       httpAddress: '127.0.0.1:7301',
+      apiAddress: 'none',
+      apiHosts: [],
       drainMs: 0,
       form: false,
       floor: 0,

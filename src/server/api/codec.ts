@@ -1,0 +1,70 @@
+/** Converts between protobuf's canonical JSON and its binary form, which is the only form that the handlers know. */
+import {
+  createFileRegistry,
+  type DescMessage,
+  type FileRegistry,
+  fromBinary,
+  fromJson,
+  type JsonValue,
+  toBinary,
+  toJsonString,
+} from '@bufbuild/protobuf';
+import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt';
+import { errorMessage } from '../../base/error-message.js';
+import { MAX_METADATA_BYTES, MAX_RENEW_LEASES } from '../../base/limits.js';
+import { servedDescriptors } from '../schema.js';
+
+/** No valid request has this many JSON values. Converting the 300 000 that fit into a request would stall the node. */
+const MAX_VALUES = 8_192;
+
+/** Rejects invalid UTF-8, and drops a byte order mark. */
+const UTF8 = new TextDecoder('utf-8', { fatal: true });
+
+let registry: FileRegistry | undefined;
+
+/** Returns the types and services that a node serves. They are loaded at the first use. */
+export function schema(): FileRegistry {
+  return (registry ??= createFileRegistry(fromBinary(FileDescriptorSetSchema, servedDescriptors())));
+}
+
+/**
+ * Converts a JSON request to a message of `type`, or returns what is wrong with it. An empty body is an empty message.
+ * An unknown field is an error, because ignoring a misspelt `minHoldMs` or `slots` would give up a protection.
+ */
+export function requestFromJson(type: DescMessage, body: Buffer): Buffer | { readonly problem: string } {
+  let json: JsonValue;
+  try {
+    json = JSON.parse(UTF8.decode(body).trim() || '{}') as JsonValue;
+  } catch (error) {
+    return { problem: `the body is not JSON in UTF-8: ${errorMessage(error)}` };
+  }
+  if (!isSmall(json)) {
+    const limits = `${MAX_RENEW_LEASES} leases or ${MAX_METADATA_BYTES} bytes of metadata`;
+    return { problem: `the body has more than ${MAX_VALUES} JSON values; a request takes at most ${limits}` };
+  }
+  try {
+    const { buffer, byteOffset, byteLength } = toBinary(type, fromJson(type, json));
+    return Buffer.from(buffer, byteOffset, byteLength);
+  } catch (error) {
+    const fields = type.fields.map(({ jsonName }) => jsonName).join(', ');
+    const expected = fields === '' ? 'without fields' : `with the fields ${fields}`;
+    return { problem: `${errorMessage(error)}; ${type.name} is an object ${expected}` };
+  }
+}
+
+/** Converts a message of `type` to JSON. Fields with default values are included, so that scripts need no fallbacks. */
+export function responseToJson(type: DescMessage, message: Uint8Array): Buffer {
+  return Buffer.from(toJsonString(type, fromBinary(type, message), { alwaysEmitImplicit: true }));
+}
+
+function isSmall(json: JsonValue): boolean {
+  const values = [json];
+  // The loop also visits the values that it appends.
+  for (const value of values) {
+    if (typeof value !== 'object' || value === null) continue;
+    const inner = Array.isArray(value) ? value : Object.values(value);
+    if (values.length + inner.length > MAX_VALUES) return false;
+    values.push(...inner);
+  }
+  return true;
+}

@@ -1,0 +1,138 @@
+/** One HTTP request with its response. It charges the same accounts as a call on the gRPC port. */
+import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http';
+import type { Socket } from 'node:net';
+import type { ConnectionPool } from '../../base/connection-pool.js';
+import { failure, type Failure, type Outcome } from '../../base/errors.js';
+import type { Backlog, ConnectionAccount, Direction } from '../backlog.js';
+import { responseOverload } from '../call-account.js';
+import { callStatusOf } from '../status.js';
+import { connectError, type ErrorStatus } from './errors.js';
+
+/** The limits and accounts of the connection that carries an exchange. */
+export interface ApiConnection {
+  /** The TCP socket, also with TLS. */
+  readonly tcp: Socket;
+  /** The remote address and port, as grpc-js formats them. */
+  readonly peer: string;
+  readonly pool: ConnectionPool;
+  readonly backlog: Backlog;
+  readonly holding: ConnectionAccount;
+}
+
+/** An open request. */
+export class Exchange {
+  readonly request: IncomingMessage;
+  readonly response: ServerResponse;
+  readonly #connection: ApiConnection;
+  readonly #held: Record<Direction, number> = { requests: 0, responses: 0 };
+  readonly #listeners: (() => void)[] = [];
+  #closed = false;
+
+  constructor(request: IncomingMessage, response: ServerResponse, connection: ApiConnection) {
+    this.request = request;
+    this.response = response;
+    this.#connection = connection;
+    connection.pool.callOpened(connection.tcp);
+    connection.backlog.addCall(connection.holding, 1);
+  }
+
+  /** See {@link ApiConnection.peer}. */
+  get peer(): string {
+    return this.#connection.peer;
+  }
+
+  /** Whether the response has been sent, or the connection has gone. */
+  get closed(): boolean {
+    return this.#closed;
+  }
+
+  /** Calls `listener` once, when the exchange closes. */
+  onClose(listener: () => void): void {
+    this.#listeners.push(listener);
+  }
+
+  /** Frees everything that the exchange holds. Safe to repeat. */
+  close(): void {
+    if (this.#closed) return;
+    this.#add('requests', -this.#held.requests);
+    this.#add('responses', -this.#held.responses);
+    this.#closed = true;
+    const { pool, tcp, backlog, holding } = this.#connection;
+    backlog.addCall(holding, -1);
+    pool.callClosed(tcp);
+    for (const listener of this.#listeners) listener();
+  }
+
+  /** Passes the whole body to `received`, or rejects the request if the body has more than `maxBytes`. */
+  readBody(maxBytes: number, received: (body: Buffer) => void): void {
+    const chunks: Buffer[] = [];
+    let length = 0;
+    this.request.on('data', (chunk: Buffer) => {
+      length += chunk.length;
+      if (length <= maxBytes) {
+        chunks.push(chunk);
+        this.#add('requests', chunk.length);
+        return;
+      }
+      // The rest is read and dropped. Closing the connection instead could discard the response.
+      chunks.length = 0;
+      this.reject(413, `the body has more than ${maxBytes} bytes; send fewer leases at a time`);
+    });
+    this.request.once('end', () => {
+      if (length > maxBytes || this.#closed) return;
+      // The idle timeout must not end a long poll. Node.js sets it again after the response.
+      this.request.socket.setTimeout(0);
+      this.#connection.pool.active(this.#connection.tcp);
+      received(Buffer.concat(chunks.splice(0)));
+    });
+  }
+
+  /** Frees the body's bytes. A decoded request is small, and may stay open for long. */
+  requestTaken(): void {
+    this.#add('requests', -this.#held.requests);
+  }
+
+  /** Returns the error that replaces a large response if too many responses are unread; otherwise undefined. */
+  overload(outcome: Outcome): Failure | undefined {
+    return responseOverload(this.#connection.backlog, this.#connection.holding, outcome);
+  }
+
+  /** Sends a whole response, unless one has begun. */
+  send(status: number, headers: OutgoingHttpHeaders, body: Buffer): void {
+    if (this.#closed || this.response.headersSent) return;
+    this.response.writeHead(status, { ...headers, 'content-length': body.length }).end(body);
+    this.#add('responses', body.length);
+  }
+
+  /** Sends a part of a streamed response, and calls `sent` once it has left this process. */
+  write(bytes: Buffer, sent: (error?: Error | null) => void): void {
+    this.response.write(bytes, (error) => {
+      this.#add('responses', -bytes.length);
+      this.#connection.pool.active(this.#connection.tcp);
+      sent(error);
+    });
+    this.#add('responses', bytes.length);
+  }
+
+  /** Sends an error in the form of a unary call. `httpStatus` replaces the status that belongs to its code. */
+  fail(status: ErrorStatus, httpStatus?: number): void {
+    const error = connectError(status);
+    const headers = {
+      ...error.headers,
+      ...(error.httpStatus === 401 && { 'www-authenticate': 'Bearer' }),
+      'content-type': 'application/json',
+    };
+    this.send(httpStatus ?? error.httpStatus, headers, Buffer.from(JSON.stringify(error.body)));
+  }
+
+  /** Rejects a request that is not a well-formed call. */
+  reject(httpStatus: number, problem: string): void {
+    this.fail(callStatusOf(failure('INVALID_REQUEST', problem)), httpStatus);
+  }
+
+  #add(direction: Direction, bytes: number): void {
+    if (this.#closed) return;
+    this.#held[direction] += bytes;
+    this.#connection.backlog.addBytes(this.#connection.holding, direction, bytes);
+  }
+}

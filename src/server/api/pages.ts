@@ -1,0 +1,51 @@
+/** The pages that the API port serves for GET and HEAD. */
+import type { Gate } from '../access/gate.js';
+import { callStatusOf, UNEXPECTED } from '../status.js';
+import { ApiCall } from './call.js';
+import type { Exchange } from './exchange.js';
+
+/** A page may load only this port's own files, and no other site may embed it. */
+const SECURITY_HEADERS = {
+  'content-security-policy': [
+    "default-src 'none'",
+    "script-src 'self'",
+    "style-src 'self'",
+    "img-src 'self'",
+    "connect-src 'self'",
+    "base-uri 'none'",
+    "form-action 'none'",
+    "frame-ancestors 'none'",
+    "require-trusted-types-for 'script'",
+  ].join('; '),
+  'cross-origin-opener-policy': 'same-origin',
+  'cross-origin-resource-policy': 'same-origin',
+  // With `no-referrer`, some browsers would send `Origin: null` in the page's own calls.
+  'referrer-policy': 'same-origin',
+};
+
+/** A page of the API port. */
+export interface ApiPage {
+  readonly contentType: string;
+  /** Whether the page needs the same access as GetStatus. */
+  readonly restricted: boolean;
+  readonly body: () => string | Buffer | Promise<string | Buffer>;
+}
+
+/** Responds with `page`. If its body throws, the error goes to `report` and the response is INTERNAL. */
+export async function servePage(
+  exchange: Exchange,
+  page: ApiPage,
+  access: Gate,
+  report: (error: unknown) => void,
+): Promise<void> {
+  try {
+    const denial = page.restricted
+      ? access.check(access.identify(new ApiCall(exchange)), { type: 'getStatus' })
+      : undefined;
+    if (denial !== undefined) exchange.fail(callStatusOf(denial));
+    else exchange.send(200, { ...SECURITY_HEADERS, 'content-type': page.contentType }, Buffer.from(await page.body()));
+  } catch (error) {
+    report(error);
+    exchange.fail(callStatusOf(UNEXPECTED));
+  }
+}

@@ -1,0 +1,76 @@
+/** The limits and the shutdown of the API port. */
+import { once } from 'node:events';
+import { connect, type Socket } from 'node:net';
+import { afterEach, expect, it } from 'vitest';
+import { BACKLOG_LIMITS } from '../../../src/server/backlog.js';
+import { poolOf } from '../../support/pools.js';
+import { until } from '../../support/until.js';
+import { ANSWERING, answerTo, atEnd, CALLS, endAll, HEADER, serve, SILENT, takenPort } from '../kit.js';
+import { ACQUIRE, JSON_TYPE, post, STATUS, withApi } from './kit.js';
+
+afterEach(endAll);
+
+const head = (length: number): string =>
+  `POST ${STATUS} HTTP/1.1\r\nhost: localhost\r\ncontent-type: application/json\r\ncontent-length: ${length}\r\n\r\n`;
+
+async function socketTo(port: number): Promise<Socket> {
+  const socket = connect(port, '127.0.0.1').on('error', () => undefined);
+  atEnd(() => void socket.destroy());
+  await once(socket, 'connect');
+  return socket.resume();
+}
+
+it.each([{}, { 'transfer-encoding': 'chunked' }])('rejects a body of more than 1 MiB (%j)', async (headers) => {
+  const { url, events, server } = await withApi(await serve(ANSWERING));
+  const { status, json } = await post(url + ACQUIRE, ' '.repeat(2 ** 20 + 1), { ...JSON_TYPE, ...headers });
+  expect([status, json?.['message'], events]).toEqual([413, expect.stringContaining('1048576 bytes'), []]);
+  await until('the bytes to be freed', () => server.backlog.requests === 0);
+});
+
+it("charges unfinished requests to the node's backlog, and closes a connection at its limit", async () => {
+  const limits = { ...BACKLOG_LIMITS, nodeHard: 150_000 };
+  const { apiPort, server } = await withApi(await serve(ANSWERING, undefined, undefined, undefined, { limits }));
+  const [first, second] = [await socketTo(apiPort), await socketTo(apiPort)];
+  first.write(head(200_000) + ' '.repeat(100_000));
+  await until('the first request', () => server.backlog.requests === 100_000);
+  second.write(head(200_000) + ' '.repeat(90_000));
+  await until('the older connection to close', () => first.closed && server.backlog.requests === 90_000);
+  second.destroy();
+  await until('the bytes to be freed', () => server.backlog.requests === 0);
+});
+
+it('closes a connection with too many pipelined requests, and cancels each of them', async () => {
+  const { apiPort, calls } = await withApi(await serve(SILENT));
+  const socket = await socketTo(apiPort);
+  socket.write(head(0).repeat(16));
+  await until('the calls', () => calls.size === 16);
+  socket.write(head(0));
+  await until('the cancellations', () => socket.closed && calls.size === 0);
+});
+
+it('shares the connection limit of the client port', async () => {
+  const pool = poolOf('client', 1, () => 0);
+  const { apiPort, port, calls } = await withApi(await serve(SILENT, undefined, undefined, undefined, { pool }));
+  (await socketTo(apiPort)).write(head(0));
+  await until('the call', () => calls.size === 1);
+  const rejected = await socketTo(port);
+  await until('the rejection', () => rejected.closed);
+  expect(calls.size).toBe(1);
+});
+
+it('lets an open call finish at shutdown, and waits for no idle connection', async () => {
+  const { apiPort, url, calls, close } = await withApi(await serve(SILENT));
+  const idle = await socketTo(apiPort);
+  const reply = post(url + STATUS, {}, { ...JSON_TYPE, connection: 'keep-alive' });
+  await until('the call', () => calls.size === 1);
+  const closed = close(3_600_000);
+  await until('the idle connection to close', () => idle.closed);
+  calls.answer(1, HEADER, { type: 'answer', answer: answerTo(CALLS.getStatus), revision: HEADER.revision });
+  expect((await reply).status).toBe(200);
+  await closed;
+});
+
+it('names the setting if its port is in use', async () => {
+  const address = `127.0.0.1:${await takenPort()}`;
+  await expect(withApi(await serve(), { address })).rejects.toThrow(/API listener: \S+ is in use.*change apiAddress/);
+});
