@@ -135,8 +135,9 @@ describe('the client port', () => {
   it('closes a silent connection, but not one that keeps sending data', async () => {
     vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
     atEnd(() => void vi.useRealTimers());
-    const accept = tlsOf('client', writeCertificateFiles(NODE)).client?.acceptor((socket) =>
-      listener.emit('secured', socket),
+    const accept = tlsOf('client', writeCertificateFiles(NODE)).client?.acceptor(
+      (socket) => listener.emit('secured', socket),
+      'h2',
     );
     const listener: Server = createServer(accept).listen(0, '127.0.0.1');
     atEnd(() => void listener.close());

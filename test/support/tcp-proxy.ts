@@ -10,6 +10,8 @@ export type Target = number | (() => TcpNetConnectOpts);
 interface DirectionState {
   blocked: boolean;
   delayMs: number;
+  /** A chunk with this text starts a block. */
+  blockAt?: string | undefined;
 }
 
 /** Forwards connections to one target, and injects faults on request. */
@@ -66,6 +68,16 @@ export class TcpProxy {
     this.#directions[direction].blocked = true;
   }
 
+  /** Blocks a direction when one of its chunks contains `text`, starting with that chunk. */
+  blockAt(direction: Direction, text: string): void {
+    this.#directions[direction].blockAt = text;
+  }
+
+  /** Whether a block is holding back a delivery. */
+  get holdsBytes(): boolean {
+    return [...this.#pumps].some((pump) => pump.holding);
+  }
+
   /** Accepts new connections but never forwards them. Open connections are not affected. */
   silence(): void {
     this.#silent = true;
@@ -81,10 +93,9 @@ export class TcpProxy {
     return [...this.#pumps].filter((pump) => pump.carried >= this.#chokeBytes).length;
   }
 
-  /** Delays everything by `ms`, in both directions. */
-  delay(ms: number): void {
-    this.#directions.toTarget.delayMs = ms;
-    this.#directions.toClient.delayMs = ms;
+  /** Delays everything by `ms`, by default in both directions. */
+  delay(ms: number, directions: readonly Direction[] = ['toTarget', 'toClient']): void {
+    for (const direction of directions) this.#directions[direction].delayMs = ms;
   }
 
   /** Ends all blocking, choking, silence and delay. Connections that were accepted during silence stay silent. */
@@ -92,7 +103,10 @@ export class TcpProxy {
     this.#silent = false;
     this.#chokeBytes = Infinity;
     this.delay(0);
-    for (const state of Object.values(this.#directions)) state.blocked = false;
+    for (const state of Object.values(this.#directions)) {
+      state.blocked = false;
+      state.blockAt = undefined;
+    }
     for (const pump of this.#pumps) {
       pump.flush();
       if (pump.ended) this.#pumps.delete(pump);
@@ -158,6 +172,9 @@ export class TcpProxy {
   }
 
   #pipe(from: Socket, to: Socket, state: DirectionState): void {
+    from.on('data', (bytes: Buffer) => {
+      if (state.blockAt !== undefined && bytes.includes(state.blockAt)) state.blocked = true;
+    });
     const pump: Pump = new Pump(
       from,
       to,
@@ -204,6 +221,11 @@ class Pump {
     from.on('error', () => {
       this.#pass(() => to.resetAndDestroy());
     });
+  }
+
+  /** Whether a delivery is held back. */
+  get holding(): boolean {
+    return this.#waiting.length > 0;
   }
 
   /** True if the sender's socket is closed and no delivery is held back. */

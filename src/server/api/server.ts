@@ -139,6 +139,6 @@ export class ApiServer {
       response.setHeader('allow', allowed.join(', '));
       exchange.reject(405, `${path} needs the HTTP method ${allowed.join(' or ')}, not ${request.method ?? 'none'}`);
     } else if (target instanceof Rpc) target.serve(exchange);
-    else void servePage(exchange, target, this.#shared.access, this.#shared.report);
+    else servePage(exchange, target, this.#shared.access, this.#shared.report).catch(this.#shared.report);
   }
 }

@@ -1,0 +1,82 @@
+/** The setting of one scenario: an adapter, a proxy in front of each node, and a direct client that observes. */
+import { randomUUID } from 'node:crypto';
+import { expect } from 'vitest';
+import { type Client, connect } from '../../../src/client/index.js';
+import { TcpProxy } from '../../support/tcp-proxy.js';
+import { type ProcessCluster, until } from '../cluster.js';
+import { Adapter, type HeldLease } from './adapter.js';
+
+/** A client under test. */
+export interface Subject {
+  /** The program and arguments of its adapter. */
+  readonly command: readonly string[];
+  /** The port that it calls. */
+  readonly port: 'clientAddress' | 'apiAddress';
+}
+
+export class Stage implements AsyncDisposable {
+  /** A domain that no other scenario uses. */
+  readonly domain = `conformance/${randomUUID()}`;
+  readonly adapter: Adapter;
+  /** The client's links to the nodes. */
+  readonly links: readonly TcpProxy[];
+  /** It reaches the nodes without a proxy. */
+  readonly observer: Client;
+  readonly #balancer: TcpProxy | undefined;
+
+  private constructor(cluster: ProcessCluster, adapter: Adapter, links: readonly TcpProxy[], balancer?: TcpProxy) {
+    this.adapter = adapter;
+    this.links = links;
+    this.#balancer = balancer;
+    this.observer = connect({ endpoints: cluster.nodes.map(({ clientAddress }) => clientAddress) });
+  }
+
+  /** With `balanced`, the client knows one address, which sends each new connection to the next node. */
+  static async start(cluster: ProcessCluster, { command, port }: Subject, balanced = false): Promise<Stage> {
+    const links = await Promise.all(cluster.nodes.map((node) => TcpProxy.start(Number(node[port].split(':')[1]))));
+    let turn = 0;
+    const next = () => ({ host: '127.0.0.1', port: links[turn++ % links.length]?.port ?? 0 });
+    const balancer = balanced ? await TcpProxy.start(next) : undefined;
+    const endpoints = (balancer === undefined ? links : [balancer]).map(({ address }) => address);
+    return new Stage(cluster, await Adapter.start(command, endpoints), links, balancer);
+  }
+
+  /** Lets the client make its first calls, so that a fault hits the call that it is meant for. */
+  async warmUp(): Promise<void> {
+    await this.adapter.release(await this.adapter.hold(`warm-up/${randomUUID()}`, 60_000));
+  }
+
+  /** Returns the token of the domain's lease, as the cluster has it. */
+  async token(domain = this.domain): Promise<bigint | undefined> {
+    return (await this.observer.get(domain)).lease?.token;
+  }
+
+  async untilFree(): Promise<void> {
+    await until('the domain to be free', async () => (await this.token()) === undefined);
+  }
+
+  async untilQueued(domain = this.domain): Promise<void> {
+    await until('the client to queue', async () => (await this.observer.get(domain)).queueLength === 1);
+  }
+
+  /**
+   * Waits until the safe deadline is more than a TTL from now, which takes a renewal that is sent from now on. Fails if
+   * the lease is lost first. `checked` sees each remaining time.
+   */
+  async untilRenewed(lease: HeldLease, ttlMs: number, checked?: (remainingMs: number) => void): Promise<void> {
+    const beyond = performance.now() + ttlMs;
+    await until('a renewal', async () => {
+      const askedAt = performance.now();
+      const { remainingMs = 0 } = await this.adapter.check(lease);
+      expect(remainingMs, 'the client must keep its lease').toBeGreaterThan(0);
+      checked?.(remainingMs);
+      return askedAt + remainingMs > beyond;
+    });
+    expect([this.adapter.reportedLoss(lease), await this.token()]).toEqual([false, lease.token]);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.adapter[Symbol.asyncDispose]();
+    await Promise.all([this.observer.close(), this.#balancer?.close(), ...this.links.map((link) => link.close())]);
+  }
+}
