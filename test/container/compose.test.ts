@@ -4,6 +4,7 @@ import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { until } from '../process/cluster.js';
+import { post } from '../server/api/kit.js';
 import { freePorts } from '../support/ports.js';
 import { buildImage, docker, ENGINE_MISSING, IMAGE, inspect, output, RUN, works } from './engine.js';
 import { sweep } from './sweep.js';
@@ -35,7 +36,7 @@ function leaseIn(json: string): { readonly token: string; readonly holder: strin
 
 /** Prepares a compose project from `compose.yaml` and the files in `more`, without starting it. */
 async function project({ program, words }: NonNullable<typeof COMPOSE>, more: string[] = [], variables = {}) {
-  const ports = await freePorts(6);
+  const ports = await freePorts(9);
   const names = ['CLIENT', 'HTTP', 'API'].flatMap((kind) => NODES.map((node) => `${node.toUpperCase()}_${kind}_PORT`));
   const environment = {
     ...Object.fromEntries(names.map((name, at) => [name, String(ports[at])])),
@@ -61,7 +62,7 @@ async function project({ program, words }: NonNullable<typeof COMPOSE>, more: st
     }
     return containers;
   };
-  return { compose, up, clients: addresses.slice(0, 3), http: addresses.slice(3) };
+  return { compose, up, clients: addresses.slice(0, 3), http: addresses.slice(3, 6), api: addresses.slice(6) };
 }
 
 it('the image requires TLS or --insecure, and a node without a majority is healthy but not ready', async () => {
@@ -75,11 +76,16 @@ it('the image requires TLS or --insecure, and a node without a majority is healt
 });
 
 it('compose.yaml runs three non-root nodes that stop on SIGTERM and keep a lease across down and up', async (context) => {
-  const { compose, up, clients, http } = await project(COMPOSE ?? context.skip(COMPOSE_MISSING));
+  const { compose, up, clients, http, api } = await project(COMPOSE ?? context.skip(COMPOSE_MISSING));
   const containers = await up();
   for (const address of http) expect((await fetch(`http://${address}/livez`)).status).toBe(200);
   const lease = leaseIn(await compose('exec', '-T', 'n1', 'fencepost', 'acquire', 'a', '--ttl-ms', '300000', '--json'));
   expect(lease.holder).toMatch(/^65532@/);
+  for (const address of api) {
+    const { json } = await post(`http://${address}/fencepost.v1.LeaseService/Get`, { domain: 'a' });
+    expect(json).toHaveProperty('domain.lease.token', lease.token);
+    expect((await fetch(`http://${address}/`)).headers.get('content-type')).toContain('text/html');
+  }
   await compose('stop');
   const logs = await compose('logs', '--tail', '12');
   for (const id of containers) expect(await inspect(id, '.State.ExitCode'), logs).toBe('0');

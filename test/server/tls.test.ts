@@ -158,6 +158,28 @@ describe('the client port', () => {
     expect(vi.getTimerCount()).toBe(0);
   });
 
+  it('keeps a silent HTTP/1.1 connection, whose client may be reading a watch', async () => {
+    vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+    atEnd(() => void vi.useRealTimers());
+    const { client } = tlsOf('client', writeCertificateFiles(NODE));
+    const accept = client?.acceptor((socket) => listener.emit('secured', socket), 'http/1.1');
+    const listener: Server = createServer(accept).listen(0, '127.0.0.1');
+    atEnd(() => void listener.close());
+    await once(listener, 'listening');
+    const { port } = listener.address() as AddressInfo;
+    const caller = connectTls({
+      host: '127.0.0.1',
+      port,
+      ...ALICE,
+      ca: TEST_CA.cert,
+      ALPNProtocols: ['h2', 'http/1.1'],
+    });
+    atEnd(() => void caller.destroy());
+    const [socket] = (await once(listener, 'secured')) as [Socket];
+    vi.advanceTimersByTime(600_000);
+    expect(socket).toMatchObject({ destroyed: false, alpnProtocol: 'http/1.1' });
+  });
+
   it('closes even if a handshake never finishes', async () => {
     const { address, port, close } = await secured();
     const socket = connectTcp(port, '127.0.0.1').resume();
