@@ -1,0 +1,263 @@
+package fencepost
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"maps"
+	"strings"
+	"time"
+)
+
+const (
+	// acquirePause is the longest pause before a retry or a new request id.
+	acquirePause = 200 * time.Millisecond
+	// longPoll is the timeout of the call that follows a "queued" response. It is shorter than the 5 s for which a
+	// disconnected waiter keeps its position, so there is time to try another node if this one is silent.
+	longPoll        = 4 * time.Second
+	withdrawTimeout = 30 * time.Second
+)
+
+// Acquire requests a lease on domain, and waits in the domain's queue for up to [Options.Wait]. The client renews the
+// lease until [Lease.Release]. Leases are not re-entrant: a second acquire waits for the first, even in one client.
+//
+// The context governs only the acquire, not the lease. If it ends first, the client withdraws the request, and any
+// grant with it.
+//
+// The error is a [NotGrantedError], an [Error], [ErrClosed] or the context's error.
+func (c *Client) Acquire(ctx context.Context, domain string, options Options) (*Lease, error) {
+	if err := options.validate(domain); err != nil {
+		return nil, err
+	}
+	ctx, finish, err := c.begin(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer finish()
+	options.Metadata = maps.Clone(options.Metadata)
+	return (&acquisition{Client: c, domain: domain, options: options, started: time.Now()}).run(ctx)
+}
+
+// acquisition is one call of [Client.Acquire].
+type acquisition struct {
+	*Client
+	domain  string
+	options Options
+	started time.Time
+	// seen is the revision that REQUEST_TOO_OLD gave for the next request id.
+	seen int64
+}
+
+// waitLeft is negative once the wait has ended.
+func (a *acquisition) waitLeft() time.Duration { return a.options.Wait - time.Since(a.started) }
+
+// timeLeft returns the limit for the next call. All calls end within the wait plus one call timeout.
+func (a *acquisition) timeLeft() time.Duration {
+	return min(a.waitLeft(), longPoll) + a.transport.callTimeout
+}
+
+func (a *acquisition) timing() timing {
+	return timing{total: a.timeLeft(), attempt: a.transport.attemptTimeout(cmp.Or(a.options.TTL, defaultTTL))}
+}
+
+// waitsAfter reports whether the wait outlasts the error. If so, it has paused.
+func (a *acquisition) waitsAfter(ctx context.Context, err error) bool {
+	if !callError(err).Retryable || a.waitLeft() <= 0 {
+		return false
+	}
+	a.options.retrying(err)
+	pause(ctx, acquirePause)
+	return true
+}
+
+func (a *acquisition) run(ctx context.Context) (*Lease, error) {
+	if err := a.readRevision(ctx); err != nil {
+		return nil, err
+	}
+	for ctx.Err() == nil {
+		lease, again, err := a.request(ctx)
+		if !again || a.timeLeft() <= acquirePause {
+			return lease, err
+		}
+		pause(ctx, acquirePause)
+	}
+	return nil, contextError(ctx)
+}
+
+// readRevision makes sure that even the client's first request has a seen revision. The cluster needs it to reject a
+// delayed copy of a request that it has forgotten, which it would otherwise grant a second time.
+func (a *acquisition) readRevision(ctx context.Context) error {
+	for a.transport.endpoints.seenRevision() == 0 {
+		_, err := call[getResponse](ctx, a.transport, "Get", getRequest{a.domain, "FRESHNESS_LOCAL"}, a.timing())
+		if err == nil {
+			break
+		}
+		if !a.waitsAfter(ctx, err) {
+			// No Acquire call has been sent.
+			callError(err).OutcomeUnknown = false
+			return err
+		}
+	}
+	return nil
+}
+
+// request repeats the Acquire call with one new request id until that id is granted, is rejected or has ended. A grant
+// is either returned or withdrawn. The result "again" means that only another id can still succeed.
+func (a *acquisition) request(ctx context.Context) (lease *Lease, again bool, err error) {
+	request := acquireRequest{
+		Domain:       a.domain,
+		RequestID:    newRequestID(),
+		Holder:       a.transport.holder,
+		TTL:          toMillis(a.options.TTL),
+		Wait:         toMillis(min(max(a.waitLeft(), 0), day)),
+		Metadata:     a.options.Metadata,
+		CoolDown:     toMillis(a.options.CoolDown),
+		Slots:        a.options.Slots,
+		SeenRevision: max(a.seen, a.transport.endpoints.seenRevision()),
+		MinHold:      toMillis(a.options.MinHold),
+	}
+	// live is true while the id may hold a lease or a queue position, or a delayed copy of the call may still get one.
+	live := false
+	// The withdrawal is deferred so that it also follows a panic in OnRetry.
+	defer func() {
+		if live && lease == nil {
+			a.withdraw(request)
+		}
+	}()
+	var poll time.Duration
+	for {
+		limits := a.timing()
+		limits.longPoll, poll = poll, 0
+		got, err := call[acquireResponse](ctx, a.transport, "Acquire", request, limits)
+		if err != nil {
+			failure := callError(err)
+			live = live || failure.OutcomeUnknown
+			// A queue position survives a failover, so the same id is retried until the wait ends.
+			if a.waitsAfter(ctx, err) {
+				continue
+			}
+			a.seen = max(a.seen, failure.revision)
+			return nil, failure.Code == codeRequestTooOld, err
+		}
+		switch body := got.body; {
+		case body.Granted != nil:
+			live = true
+			return a.accept(ctx, request, got)
+		case body.Queued != nil:
+			live, poll = true, longPoll
+			// The cluster ends the wait with wait_over, unless a failover has extended it.
+			if a.waitLeft() <= 0 {
+				return nil, false, &NotGrantedError{Domain: a.domain, Reason: "wait_over", Current: body.Queued.Current.info(body.Header)}
+			}
+		case body.NotGranted != nil:
+			rejection := a.rejection(body)
+			// After wait_over the cluster has recorded the id as ended, so no copy of the call can be granted.
+			waitOver := body.NotGranted.Reason.reason() == "wait_over"
+			live = !waitOver && (live || got.earlierUnknown)
+			// The cluster limits the wait of one id to a day.
+			return nil, waitOver && request.Wait == toMillis(day) && a.waitLeft() > 0, rejection
+		case body.Ended != nil:
+			live = false
+			return nil, true, a.timedOut("the request ended (" + body.Ended.Reason.reason() + ") before its grant arrived")
+		default:
+			live = true
+			return nil, false, unexpected("the acquire of %s has an outcome that this client does not know", a.domain)
+		}
+	}
+}
+
+func (a *acquisition) rejection(body acquireResponse) *NotGrantedError {
+	reason := body.NotGranted.Reason.reason()
+	// If the wait ran out between two request ids, the last one did not queue.
+	if a.options.Wait > 0 && a.waitLeft() <= 0 && (reason == "held" || reason == "cool_down") {
+		reason = "wait_over"
+	}
+	return &NotGrantedError{
+		Domain:       a.domain,
+		Reason:       reason,
+		Current:      body.NotGranted.Current.info(body.Header),
+		CoolDownLeft: body.NotGranted.CoolDownLeft.duration(),
+	}
+}
+
+// accept checks a grant and turns it into a lease. Its results are those of request.
+func (a *acquisition) accept(ctx context.Context, request acquireRequest, got reply[acquireResponse]) (*Lease, bool, error) {
+	grant := got.body.Granted
+	name := grant.Domain
+	if request.Slots > 1 {
+		name, _, _ = strings.Cut(name, "#")
+	}
+	if got.body.RequestID != request.RequestID || name != a.domain || grant.Token <= 0 {
+		return nil, false, unexpected("the response to the acquire of %s belongs to another call", a.domain)
+	}
+	if grant.MinHold != request.MinHold {
+		return nil, false, unexpected("a node ignored the minimum hold of %s, so the grant was withdrawn: "+
+			"upgrade all members first", a.domain)
+	}
+	sentAt, hasEnded, err := a.confirm(ctx, grant, got.sentAt)
+	if ctx.Err() != nil {
+		return nil, false, contextError(ctx)
+	}
+	if err != nil {
+		return nil, hasEnded || a.waitsAfter(ctx, err), err
+	}
+	lease, err := a.hold(*grant.info(got.body.Header), sentAt, request.CoolDown > 0)
+	return lease, false, err
+}
+
+// confirm returns the time from which the grant's safe deadline counts. If the granting call took more than a third of
+// the TTL, as a long poll may, confirm renews the lease first.
+func (a *acquisition) confirm(
+	ctx context.Context, grant *wireLease, sentAt time.Duration,
+) (confirmedAt time.Duration, hasEnded bool, err error) {
+	ttl := grant.TTL.duration()
+	safeLeft := func() time.Duration { return safeTime(ttl) - (a.transport.now() - sentAt) }
+	for a.transport.now()-sentAt > ttl/3 || safeLeft() <= 0 {
+		limits := timing{total: min(a.timeLeft(), safeLeft()), attempt: a.transport.attemptTimeout(ttl)}
+		if limits.total <= 0 {
+			return 0, false, a.timedOut("the grant arrived too late to be used, and was withdrawn")
+		}
+		got, err := call[renewResponse](ctx, a.transport, "Renew", renewRequest{[]leaseRef{grant.leaseRef}}, limits)
+		if err != nil {
+			return 0, false, err
+		}
+		if len(got.body.Results) != 1 || got.body.Results[0].Live == nil {
+			return 0, true, a.timedOut("the lease ended before it could be used")
+		}
+		// A response after the safe deadline does not extend it.
+		if safeLeft() > 0 {
+			sentAt = got.sentAt
+		}
+	}
+	return sentAt, false, nil
+}
+
+func (a *acquisition) timedOut(why string) *Error {
+	return &Error{Code: codeTimedOut, Message: a.domain + ": " + why, Retryable: true}
+}
+
+// withdraw ends the request's lease or wait in the background, and prevents a later grant.
+func (a *acquisition) withdraw(request acquireRequest) {
+	a.pending.Add(1)
+	go func() {
+		defer a.pending.Done()
+		// If the withdrawal fails, the lease expires or the waiter leaves the queue by itself.
+		_, _ = cleanUp[withHeader](a.Client, "Withdraw", withdrawRequest{request.Domain, request.RequestID},
+			timing{total: withdrawTimeout, attempt: firstAttempt})
+	}()
+}
+
+// pause sleeps for at least half of most. The jitter spreads out the clients that failed together.
+func pause(ctx context.Context, most time.Duration) { sleep(ctx, most-jitter(most/2)) }
+
+// newRequestID returns a UUID of version 4.
+func newRequestID() string {
+	var id [16]byte
+	if _, err := rand.Read(id[:]); err != nil {
+		panic("fencepost: the system has no source of randomness: " + err.Error())
+	}
+	id[6] = id[6]&0x0f | 0x40
+	id[8] = id[8]&0x3f | 0x80
+	return fmt.Sprintf("%x-%x-%x-%x-%x", id[:4], id[4:6], id[6:8], id[8:10], id[10:])
+}

@@ -1,0 +1,111 @@
+package fencepost
+
+import (
+	"context"
+	"os"
+	"sync"
+	"time"
+)
+
+const (
+	// closeTimeout is how long Close waits for releases and withdrawals.
+	closeTimeout = 2 * time.Second
+	// maxCleanUps limits the concurrent releases and withdrawals, because each needs its own connection.
+	maxCleanUps = 64
+)
+
+// Client acquires and renews leases. It is safe for concurrent use, and a program needs only one for each cluster.
+type Client struct {
+	transport *transport
+	renewer   *renewer
+	// open ends when Close starts, and connected when Close stops waiting.
+	open, connected context.Context
+	refuseCalls     context.CancelCauseFunc
+	disconnect      context.CancelCauseFunc
+	cleanUps        chan struct{}
+	closeOnce       sync.Once
+
+	// mu orders the start of calls and Close, so that pending never rises from 0 while Close waits for it.
+	mu sync.Mutex
+	// pending counts the calls, the withdrawals, and the leases that have not settled.
+	pending sync.WaitGroup
+}
+
+// NewClient returns a client. It opens no connection until the first call. For an invalid configuration it returns an
+// [Error] that lists every problem.
+func NewClient(config Config) (*Client, error) {
+	resolved, err := config.resolve(os.LookupEnv)
+	if err != nil {
+		return nil, err
+	}
+	return newClient(resolved, systemClock()), nil
+}
+
+func newClient(s settings, now clock) *Client {
+	t := &transport{settings: s, now: now, endpoints: newEndpoints(s), minTimeout: 400 * time.Millisecond}
+	c := &Client{transport: t, renewer: newRenewer(t), cleanUps: make(chan struct{}, maxCleanUps)}
+	c.open, c.refuseCalls = context.WithCancelCause(context.Background())
+	c.connected, c.disconnect = context.WithCancelCause(context.Background())
+	go c.renewer.run(c.open)
+	return c
+}
+
+// Close ends all calls with [ErrClosed], releases all leases, and waits up to 2 s for the releases and withdrawals.
+// Call it after the work under those leases has stopped. Its error is always nil, because a lease whose release fails
+// expires by itself.
+func (c *Client) Close() error {
+	c.closeOnce.Do(func() {
+		c.mu.Lock()
+		c.refuseCalls(ErrClosed)
+		c.mu.Unlock()
+		for _, lease := range c.renewer.stop() {
+			lease.end(ErrClosed)
+		}
+		go func() {
+			c.pending.Wait()
+			c.disconnect(ErrClosed)
+		}()
+		sleep(c.connected, closeTimeout)
+		c.disconnect(ErrClosed)
+		for _, each := range c.transport.endpoints.all {
+			each.pool.Load().CloseIdleConnections()
+		}
+	})
+	return nil
+}
+
+// untilClosed returns a context that also ends when the client is closed.
+func (c *Client) untilClosed(ctx context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	stop := context.AfterFunc(c.open, func() { cancel(ErrClosed) })
+	return ctx, func() {
+		stop()
+		cancel(nil)
+	}
+}
+
+// begin registers a call, which Close ends and waits for. The caller must call finish unless there is an error.
+func (c *Client) begin(parent context.Context) (ctx context.Context, finish func(), err error) {
+	ctx, cancel := c.untilClosed(parent)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.open.Err() != nil {
+		cancel()
+		return nil, nil, ErrClosed
+	}
+	c.pending.Add(1)
+	return ctx, func() {
+		cancel()
+		c.pending.Done()
+	}, nil
+}
+
+// cleanUp makes a Release or Withdraw call. It outlives the caller's context, because the next holder is blocked
+// until it succeeds.
+func cleanUp[R response](c *Client, method string, request any, limits timing) (reply[R], error) {
+	queuedAt := time.Now()
+	c.cleanUps <- struct{}{}
+	defer func() { <-c.cleanUps }()
+	limits.total -= time.Since(queuedAt)
+	return call[R](c.connected, c.transport, method, request, limits)
+}

@@ -1,0 +1,40 @@
+package fencepost
+
+import (
+	"sync"
+	"time"
+)
+
+// A clock returns the time since an arbitrary start. It never goes back, and it keeps running while the machine is
+// suspended. Go's monotonic clock does not, so that one serves only for timeouts and pauses.
+type clock func() time.Duration
+
+// wallNoise is the largest difference between two clocks that resolution and rate correction explain.
+const wallNoise = 5 * time.Millisecond
+
+// portableClock is the clock for systems without CLOCK_BOOTTIME.
+func portableClock() clock {
+	start := time.Now()
+	return withForwardSteps(func() (monotonic, wall time.Duration) {
+		now := time.Now()
+		return now.Sub(start), now.Round(0).Sub(start.Round(0))
+	})
+}
+
+// withForwardSteps adds every forward step of the wall clock to the monotonic clock, because such a step may be a
+// suspend. It ignores backward steps, so that they cannot hide a later suspend.
+func withForwardSteps(read func() (monotonic, wall time.Duration)) clock {
+	var mu sync.Mutex
+	var lastOffset, steps time.Duration
+	return func() time.Duration {
+		mu.Lock()
+		defer mu.Unlock()
+		monotonic, wall := read()
+		offset := wall - monotonic
+		if step := offset - lastOffset; step > wallNoise {
+			steps += step
+		}
+		lastOffset = offset
+		return monotonic + steps
+	}
+}

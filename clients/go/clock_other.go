@@ -1,0 +1,5 @@
+//go:build !linux
+
+package fencepost
+
+func systemClock() clock { return portableClock() }

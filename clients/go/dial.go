@@ -1,0 +1,149 @@
+package fencepost
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"strings"
+	"syscall"
+	"time"
+)
+
+const (
+	dialTimeout = 10 * time.Second
+	// idleTimeout is below the 30 s after which a node closes an idle connection.
+	idleTimeout = 20 * time.Second
+	maxIdle     = 64
+)
+
+// A mismatch means that the endpoint speaks another protocol than the client.
+type mismatch string
+
+func (m mismatch) Error() string { return string(m) }
+
+const (
+	errGRPCPort      mismatch = "this is a gRPC port: use the node's apiAddress (port 7401 by default)"
+	errTLSPort       mismatch = "this port needs TLS: use an https:// endpoint, or set CAFile or FENCEPOST_CA_FILE"
+	errPlaintextPort mismatch = "this port does not use TLS: remove https:// and the TLS settings, or enable TLS on the node"
+)
+
+// newPool returns an empty pool of HTTP/1.1 connections. It ignores HTTP_PROXY and its relatives, as the other clients
+// do. They are usually meant for traffic to the internet, and would put one more point of failure before every node.
+func newPool(s settings) *http.Transport {
+	return &http.Transport{
+		DialContext:         s.dial,
+		DialTLSContext:      s.dial,
+		IdleConnTimeout:     idleTimeout,
+		MaxIdleConnsPerHost: maxIdle,
+		DisableCompression:  true,
+	}
+}
+
+func (s settings) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	dialer := &net.Dialer{Timeout: dialTimeout}
+	var conn net.Conn
+	var err error
+	if s.tls != nil {
+		conn, err = (&tls.Dialer{NetDialer: dialer, Config: s.tls.current()}).DialContext(ctx, network, address)
+	} else {
+		if s.bearer != nil {
+			dialer.Control = requireLoopback
+		}
+		conn, err = dialer.DialContext(ctx, network, address)
+	}
+	if err != nil {
+		return nil, explainHandshake(err)
+	}
+	return &sniffingConn{Conn: conn}, nil
+}
+
+// requireLoopback checks the resolved address, because a name such as localhost can resolve to any address.
+func requireLoopback(_, address string, _ syscall.RawConn) error {
+	if !isLoopback(address) {
+		return errPlaintextBearer
+	}
+	return nil
+}
+
+func explainHandshake(err error) error {
+	var record tls.RecordHeaderError
+	switch {
+	case errors.As(err, &record) && record.RecordHeader[0] == firstByteOfHTTP2:
+		return errGRPCPort
+	case errors.As(err, &record):
+		return errPlaintextPort
+	case isTLSAlert(err) && strings.Contains(err.Error(), "no application protocol"):
+		return errGRPCPort
+	}
+	return err
+}
+
+// isTLSAlert reports whether the peer rejected the handshake. Package crypto/tls exports no type for that.
+func isTLSAlert(err error) bool {
+	var op *net.OpError
+	return errors.As(err, &op) && op.Op == "remote error"
+}
+
+const (
+	// firstByteOfHTTP2 is the high byte of the length of the SETTINGS frame with which an HTTP/2 server starts.
+	firstByteOfHTTP2 = 0x00
+	firstByteOfAlert = 0x15
+)
+
+// errClosedAtOnce means that a new connection ended before its first byte.
+var errClosedAtOnce = errors.New("the connection was closed without a response")
+
+// sniffingConn recognises other protocols by their first byte. Package net/http would report only a malformed response.
+type sniffingConn struct {
+	net.Conn
+	started bool
+}
+
+func (c *sniffingConn) Read(buffer []byte) (int, error) {
+	n, err := c.Conn.Read(buffer)
+	switch {
+	case c.started:
+	case n > 0 && buffer[0] == firstByteOfHTTP2:
+		return 0, errGRPCPort
+	case n > 0 && buffer[0] == firstByteOfAlert:
+		return 0, errTLSPort
+	case n > 0:
+		c.started = true
+	case err != nil:
+		return 0, fmt.Errorf("%w: %w", errClosedAtOnce, err)
+	}
+	return n, err
+}
+
+// diagnose returns the mistake in the settings that explains a network error, or nil if a retry may help.
+func (s settings) diagnose(ctx context.Context, address string, err error) error {
+	var wrongPort mismatch
+	var untrusted *tls.CertificateVerificationError
+	switch {
+	case errors.As(err, &wrongPort):
+		return wrongPort
+	case errors.Is(err, errPlaintextBearer):
+		return errPlaintextBearer
+	case errors.As(err, &untrusted):
+		return fmt.Errorf("%w: check CAFile, and the names in the node's certificate", err)
+	case isTLSAlert(err):
+		return fmt.Errorf("%w: check CertFile and KeyFile", err)
+	case s.tls == nil && errors.Is(err, errClosedAtOnce) && speaksTLS(ctx, address):
+		return errTLSPort
+	}
+	return nil
+}
+
+// speaksTLS starts a handshake. A TLS server may close a plaintext connection without a word, but so does a load
+// balancer that has no node.
+func speaksTLS(ctx context.Context, address string) bool {
+	conn, err := (&tls.Dialer{}).DialContext(ctx, "tcp", address)
+	if err == nil {
+		conn.Close()
+	}
+	var untrusted *tls.CertificateVerificationError
+	return err == nil || errors.As(err, &untrusted) || isTLSAlert(err)
+}

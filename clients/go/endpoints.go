@@ -1,0 +1,127 @@
+package fencepost
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	// avoidSilent is how long an endpoint without a response is avoided. Each further failure doubles the time.
+	avoidSilent    = 500 * time.Millisecond
+	maxAvoidSilent = 10 * time.Second
+	// avoidUnavailable is how long an endpoint is avoided that responds but cannot serve calls now.
+	avoidUnavailable = 100 * time.Millisecond
+	// avoidOld is how long an endpoint of an older incarnation is avoided.
+	avoidOld = time.Minute
+)
+
+type endpoint struct {
+	address string
+	pool    atomic.Pointer[http.Transport]
+
+	// The mutex of [endpoints] guards the other fields.
+	node       string
+	avoidUntil time.Time
+	failures   int
+}
+
+// endpoints chooses the endpoint for each attempt, from what the responses have revealed about the cluster.
+type endpoints struct {
+	all []*endpoint
+
+	mu          sync.Mutex
+	preferred   int
+	leader      string
+	incarnation string
+	revision    int64
+}
+
+func newEndpoints(s settings) *endpoints {
+	// A random start spreads the clients over the nodes.
+	set := &endpoints{preferred: rand.IntN(len(s.addresses))}
+	for _, address := range s.addresses {
+		each := &endpoint{address: address}
+		each.pool.Store(newPool(s))
+		set.all = append(set.all, each)
+	}
+	return set
+}
+
+// choose prefers the leader, then an endpoint that may be the leader, then the one that was used last. If all are being
+// avoided, it returns the one whose time ends first.
+func (s *endpoints) choose() *endpoint {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now := time.Now()
+	leaderKnown := s.leader == ""
+	for _, each := range s.all {
+		leaderKnown = leaderKnown || each.node == s.leader
+	}
+	rank := func(each *endpoint) time.Duration {
+		switch {
+		case each.avoidUntil.After(now):
+			return each.avoidUntil.Sub(now)
+		case s.leader != "" && each.node == s.leader, !leaderKnown && each.node == "":
+			return -1
+		}
+		return 0
+	}
+	best := s.preferred
+	for offset := range s.all {
+		if at := (s.preferred + offset) % len(s.all); rank(s.all[at]) < rank(s.all[best]) {
+			best = at
+		}
+	}
+	s.preferred = best
+	return s.all[best]
+}
+
+// seenRevision returns the highest revision in any header, or 0 before the first header.
+func (s *endpoints) seenRevision() int64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.revision
+}
+
+// succeeded records the header of a response. A header with another incarnation and a lower revision comes from a
+// superseded cluster, whose tokens are stale. The result is then an error, and the response must be ignored.
+func (s *endpoints) succeeded(at *endpoint, h header) *Error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if h.Incarnation != "" {
+		if h.Incarnation != s.incarnation && h.Revision < s.revision {
+			at.avoidUntil = time.Now().Add(avoidOld)
+			return &Error{Code: CodeOldCluster, OutcomeUnknown: true, Message: fmt.Sprintf(
+				"%s (node %s) belongs to incarnation %s, which is older than incarnation %s: "+
+					"stop that node, or remove it from the endpoints", at.address, h.NodeID, h.Incarnation, s.incarnation)}
+		}
+		s.incarnation, s.revision = h.Incarnation, max(s.revision, h.Revision)
+	}
+	s.leader = h.LeaderID
+	at.node, at.failures, at.avoidUntil = h.NodeID, 0, time.Time{}
+	return nil
+}
+
+// failed avoids the endpoint if another node might do better.
+func (s *endpoints) failed(at *endpoint, code string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch code {
+	case CodeUnreachable, CodeUnexpectedAnswer, codeTimedOut:
+		at.avoidUntil = time.Now().Add(min(avoidSilent<<min(at.failures, 10), maxAvoidSilent))
+		at.failures++
+	case "OVERLOADED", "QUOTA_EXCEEDED", "DISK_FULL", "INVALID_REQUEST", "REQUEST_ID_REUSED", codeRequestTooOld:
+		// Another node would forward the call to the same leader.
+		return
+	default:
+		s.leader = ""
+		at.avoidUntil = time.Now().Add(avoidUnavailable)
+	}
+	if s.all[s.preferred] == at {
+		s.preferred = (s.preferred + 1) % len(s.all)
+	}
+}

@@ -1,0 +1,284 @@
+package fencepost
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"path"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+)
+
+// patience limits every wait. Even on a very busy machine, only a broken run reaches it.
+const patience = time.Minute
+
+// testTTL passes only on the manual clock, so a slow machine cannot lose a lease.
+const testTTL = time.Minute
+
+type object = map[string]any
+
+// received is a call that reached a [fakeNode].
+type received struct {
+	acquireRequest
+	Leases        []leaseRef `json:"leases"`
+	Lease         leaseRef   `json:"lease"`
+	StartRevision int64      `json:"-"`
+
+	method  string
+	request *http.Request
+	writer  http.ResponseWriter
+}
+
+// A script responds to a call. It returns the fields of the response, or nil if it has used the writer itself.
+type script func(call *received) object
+
+// fakeNode grants, renews and releases everything, unless a script replaces a method.
+type fakeNode struct {
+	*httptest.Server
+
+	mu      sync.Mutex
+	scripts map[string]script
+	calls   []*received
+}
+
+func newFakeNode(t *testing.T) *fakeNode {
+	node := &fakeNode{scripts: map[string]script{"Acquire": grant, "Renew": renewAll}}
+	node.Server = httptest.NewServer(node)
+	t.Cleanup(node.Close)
+	return node
+}
+
+func (n *fakeNode) ServeHTTP(writer http.ResponseWriter, request *http.Request) {
+	call := &received{method: path.Base(request.URL.Path), request: request, writer: writer}
+	data, _ := io.ReadAll(request.Body)
+	var watch watchRequest
+	if call.method == "Watch" && len(data) > 5 && json.Unmarshal(data[5:], &watch) == nil {
+		call.StartRevision = watch.StartRevision
+	} else if json.Unmarshal(data, call) != nil {
+		return
+	}
+	n.mu.Lock()
+	n.calls = append(n.calls, call)
+	respond := n.scripts[call.method]
+	n.mu.Unlock()
+	body := object{}
+	if respond != nil {
+		body = respond(call)
+	}
+	if body != nil {
+		writer.Write(encode(withDefaultHeader(body)))
+	}
+}
+
+func withDefaultHeader(body object) object {
+	if body["header"] == nil {
+		body["header"] = header{Cluster: "test", Incarnation: "first", Revision: 100, NodeID: "n1", LeaderID: "n1"}
+	}
+	return body
+}
+
+// on makes the scripts respond to successive calls of the method. The last one responds to all further calls.
+func (n *fakeNode) on(method string, scripts ...script) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	var count atomic.Int64
+	n.scripts[method] = func(call *received) object { return scripts[min(int(count.Add(1)), len(scripts))-1](call) }
+}
+
+func (n *fakeNode) received(method string) []*received {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(n.calls), func(call *received) bool { return call.method != method })
+}
+
+// await returns the first call of the method.
+func (n *fakeNode) await(t *testing.T, method string) *received {
+	t.Helper()
+	until(t, "a call of "+method, func() bool { return len(n.received(method)) > 0 })
+	return n.received(method)[0]
+}
+
+func leaseOf(domain string, token int64) *wireLease {
+	return &wireLease{leaseRef: leaseRef{domain, token}, TTL: toMillis(testTTL)}
+}
+
+func grant(call *received) object {
+	return object{"requestId": call.RequestID, "granted": leaseOf(call.Domain, 101)}
+}
+
+func renewAll(call *received) object {
+	return object{"results": slices.Repeat([]object{{"live": object{}}}, len(call.Leases))}
+}
+
+func forceReleased(*received) object {
+	return object{"results": []object{{"ended": object{"reason": "END_REASON_FORCE_RELEASED", "by": "ops", "note": "stuck"}}}}
+}
+
+func respondWith(text string) script {
+	return func(*received) (body object) {
+		if err := json.Unmarshal([]byte(text), &body); err != nil {
+			panic(err)
+		}
+		return body
+	}
+}
+
+// hang never responds.
+func hang(call *received) object {
+	<-call.request.Context().Done()
+	return nil
+}
+
+// drop closes the connection, as if the response had been lost.
+func drop(*received) object { panic(http.ErrAbortHandler) }
+
+// failWith responds with an error. The other headers follow as names and values.
+func failWith(reason, outcome string, more ...string) script {
+	return func(call *received) object {
+		call.writer.Header().Set("fencepost-reason", reason)
+		call.writer.Header().Set("fencepost-outcome", outcome)
+		for pair := range slices.Chunk(more, 2) {
+			call.writer.Header().Set(pair[0], pair[1])
+		}
+		call.writer.WriteHeader(http.StatusServiceUnavailable)
+		call.writer.Write(encode(wireError{"unavailable", "the node's message"}))
+		return nil
+	}
+}
+
+var noLeader = failWith("NO_LEADER", "not-done", "retry-delay-ms", "1")
+
+// testClient is a client whose clock moves only when the test says so.
+type testClient struct {
+	*Client
+	clock atomic.Int64
+}
+
+// connect returns a client whose attempts never time out, so each script gets exactly the call that it is meant for.
+func connect(t *testing.T, config Config, nodes ...*fakeNode) *testClient {
+	t.Helper()
+	client := connectWithTimeouts(t, config, nodes...)
+	client.transport.minTimeout = patience
+	return client
+}
+
+func connectWithTimeouts(t *testing.T, config Config, nodes ...*fakeNode) *testClient {
+	t.Helper()
+	for _, node := range nodes {
+		config.Endpoints = append(config.Endpoints, node.URL)
+	}
+	resolved, err := config.resolve(environment())
+	must(t, err)
+	client := &testClient{}
+	client.Client = newClient(resolved, func() time.Duration { return time.Duration(client.clock.Load()) })
+	client.transport.endpoints.preferred = 0
+	t.Cleanup(func() { client.Close() })
+	return client
+}
+
+// jump moves the clock as a pause does: no timer notices.
+func (c *testClient) jump(d time.Duration) { c.clock.Add(int64(d)) }
+
+// advance moves the clock and runs the renewer.
+func (c *testClient) advance(d time.Duration) {
+	c.jump(d)
+	c.renewer.mu.Lock()
+	defer c.renewer.mu.Unlock()
+	c.renewer.wakeBy(-1)
+}
+
+// drain closes the client and waits for all its releases and withdrawals, which Close alone does only for 2 s.
+func (c *testClient) drain() {
+	c.pending.Wait()
+	c.Close()
+}
+
+func (c *testClient) mustAcquire(t *testing.T, domain string, options Options) *Lease {
+	t.Helper()
+	lease, err := c.Acquire(testContext(t), domain, options)
+	must(t, err)
+	return lease
+}
+
+func environment(pairs ...string) func(string) (string, bool) {
+	return func(name string) (string, bool) {
+		for pair := range slices.Chunk(pairs, 2) {
+			if pair[0] == name {
+				return pair[1], true
+			}
+		}
+		return "", false
+	}
+}
+
+func until(t *testing.T, what string, condition func() bool) {
+	t.Helper()
+	for deadline := time.Now().Add(patience); !condition(); time.Sleep(2 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Fatalf("timed out waiting for %s", what)
+		}
+	}
+}
+
+func testContext(t *testing.T) context.Context {
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	t.Cleanup(cancel)
+	return ctx
+}
+
+func receive[T any](t *testing.T, from <-chan T) (value T) {
+	t.Helper()
+	select {
+	case value = <-from:
+	case <-time.After(patience):
+		t.Fatal("timed out waiting for a channel")
+	}
+	return value
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func equal[T comparable](t *testing.T, got, want T) {
+	t.Helper()
+	if got != want {
+		t.Fatalf("got %v, want %v", got, want)
+	}
+}
+
+func is(t *testing.T, err, want error) {
+	t.Helper()
+	if !errors.Is(err, want) {
+		t.Fatalf("got %v, want %v", err, want)
+	}
+}
+
+func as[E error](t *testing.T, err error) (found E) {
+	t.Helper()
+	if !errors.As(err, &found) {
+		t.Fatalf("got %v, want a %T", err, found)
+	}
+	return found
+}
+
+// fails checks the code of an [Error], and parts of its message.
+func fails(t *testing.T, err error, code string, parts ...string) *Error {
+	t.Helper()
+	failure := as[*Error](t, err)
+	missing := slices.ContainsFunc(parts, func(part string) bool { return !strings.Contains(failure.Message, part) })
+	if failure.Code != code || missing {
+		t.Fatalf("got %v, want %s with %q", err, code, parts)
+	}
+	return failure
+}

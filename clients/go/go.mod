@@ -1,0 +1,3 @@
+module fencepost.invalid/fencepost
+
+go 1.23

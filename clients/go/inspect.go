@@ -1,0 +1,66 @@
+package fencepost
+
+import (
+	"context"
+	"time"
+)
+
+// DomainInfo is the state of one domain.
+type DomainInfo struct {
+	// Lease is the current lease, or nil if there is none.
+	Lease *LeaseInfo
+	// Left is the time until that lease expires without a renewal.
+	Left time.Duration
+	// CoolDownLeft is the rest of the domain's cool-down, or 0.
+	CoolDownLeft time.Duration
+	// QueueLength is the number of waiters.
+	QueueLength int
+	// Waiters holds the first 100 waiters, in queue order.
+	Waiters []Waiter
+}
+
+// Waiter is a request in a domain's queue.
+type Waiter struct {
+	// Holder is the name that the client chose for itself. It is not verified.
+	Holder string
+	// Metadata holds the labels that the client attached. They are not verified.
+	Metadata map[string]string
+	// QueuedAt is the leader's wall clock time when the request joined the queue.
+	QueuedAt time.Time
+}
+
+// Get returns the state of a domain, a semaphore or a slot. The read is linearizable. An unused domain has the zero
+// state, which is not an error.
+func (c *Client) Get(ctx context.Context, domain string) (DomainInfo, error) {
+	got, err := read[getResponse](ctx, c, "Get", getRequest{Domain: domain})
+	if err != nil {
+		return DomainInfo{}, err
+	}
+	info := DomainInfo{
+		Lease:        got.Domain.Lease.info(got.Header),
+		Left:         got.Domain.Left.duration(),
+		CoolDownLeft: got.Domain.CoolDownLeft.duration(),
+		QueueLength:  got.Domain.QueueLength,
+	}
+	for _, each := range got.Domain.Waiters {
+		info.Waiters = append(info.Waiters, Waiter{each.Holder, each.Metadata, time.UnixMilli(each.QueuedAt)})
+	}
+	return info, nil
+}
+
+// Verify reports whether token belongs to the domain's current lease. The read is linearizable, but it does not replace
+// a guard, because the result may be out of date by the time the caller acts on it.
+func (c *Client) Verify(ctx context.Context, domain string, token int64) (bool, error) {
+	got, err := read[verifyResponse](ctx, c, "Verify", leaseRequest{leaseRef{domain, token}})
+	return err == nil && got.Current != nil, err
+}
+
+func read[R response](ctx context.Context, c *Client, method string, request any) (body R, err error) {
+	ctx, finish, err := c.begin(ctx)
+	if err != nil {
+		return body, err
+	}
+	defer finish()
+	got, err := call[R](ctx, c.transport, method, request, timing{total: c.transport.callTimeout, attempt: firstAttempt})
+	return got.body, err
+}

@@ -1,0 +1,185 @@
+package fencepost
+
+import (
+	"context"
+	"sync"
+	"time"
+)
+
+// LeaseInfo describes a lease as the cluster granted it.
+type LeaseInfo struct {
+	// Domain is the leased domain. For a semaphore it is the granted slot, such as "gpu#2".
+	Domain string
+	// Token is the fencing token. It is higher than the token of every earlier lease on the domain.
+	Token int64
+	// Issuer is the source of the token as guards store it: "fencepost:" followed by the cluster's name.
+	Issuer string
+	// Incarnation is the cluster's id, which is new at each bootstrap.
+	Incarnation string
+	// Holder is the name that the holder chose for itself. It is not verified.
+	Holder string
+	// Metadata holds the labels that the holder attached. They are not verified.
+	Metadata map[string]string
+	// TTL is how long the lease lasts after its last renewal.
+	TTL time.Duration
+	// GrantedAt is the leader's wall clock time at the grant. It is for display only.
+	GrantedAt time.Time
+}
+
+// Info returns the description itself. The method lets a guard accept both a [Lease] and a LeaseInfo.
+func (i LeaseInfo) Info() LeaseInfo { return i }
+
+// Lease is a lease that this client acquired. The client renews it until it is released or lost. A lost lease stays
+// lost. All methods are safe for concurrent use.
+//
+// Send the token with every protected operation, and let the resource check it. [Lease.Context] and [Lease.Err] only
+// avoid wasted work, because the process may be paused right after a check.
+type Lease struct {
+	LeaseInfo
+
+	client *Client
+	// ref and ttl are copies, because a caller can change the exported fields.
+	ref         leaseRef
+	ttl         time.Duration
+	hasCoolDown bool
+	ctx         *leaseContext
+	// settled is closed when the lease has ended and its Release call, if any, has returned with releaseErr.
+	settled    chan struct{}
+	releaseErr error
+
+	mu sync.Mutex
+	// deadline is the safe deadline on the client's clock.
+	deadline time.Duration
+	// renewalErr is the error of the last renewal, or nil if that succeeded.
+	renewalErr error
+	// cause says why the lease has ended. It is set once.
+	cause error
+}
+
+// safeTime returns how long a confirmed call keeps a lease safe, counted from just before its send. It leaves 1 % for
+// the rates of the clocks, and a margin for the time between the holder's check and its action.
+func safeTime(ttl time.Duration) time.Duration {
+	return ttl - ttl/100 - max(50*time.Millisecond, ttl/50)
+}
+
+// hold starts to renew a lease whose last confirmed call was sent at sentAt.
+func (c *Client) hold(info LeaseInfo, sentAt time.Duration, hasCoolDown bool) (*Lease, error) {
+	lease := &Lease{
+		LeaseInfo:   info,
+		client:      c,
+		ref:         leaseRef{info.Domain, info.Token},
+		ttl:         info.TTL,
+		hasCoolDown: hasCoolDown,
+		settled:     make(chan struct{}),
+		deadline:    sentAt + safeTime(info.TTL),
+	}
+	lease.ctx = newLeaseContext(context.Background(), lease)
+	c.pending.Add(1)
+	if !c.renewer.add(lease, sentAt) {
+		c.pending.Done()
+		return nil, ErrClosed
+	}
+	return lease, nil
+}
+
+// Context returns a context that is cancelled when the lease ends. [context.Cause] then returns the same as [Lease.Err].
+//
+// Its Err and Done methods read the clock, so they are correct immediately after a process pause. A context that is
+// derived from it, and a Done channel that was obtained earlier, follow as soon as the client's timer runs.
+func (l *Lease) Context() context.Context { return l.ctx }
+
+// Err reads the clock and returns nil if the lease is held. Otherwise it returns a [LostError], [ErrReleased] or
+// [ErrClosed].
+func (l *Lease) Err() error {
+	_, cause := l.update(nil)
+	return cause
+}
+
+// Remaining reads the clock and returns the time until the safe deadline, or 0 if the lease has ended. Each renewal
+// moves that deadline.
+func (l *Lease) Remaining() time.Duration {
+	left, _ := l.update(nil)
+	return left
+}
+
+// Release ends the lease, so that the next waiter gets the domain at once. Call it after the work has finished. It
+// cancels the lease's context first, and may be called again.
+//
+// Release returns a [LostError] if the lease had been lost. It waits for the cluster until ctx ends, and at most for
+// [Config.CallTimeout]. The client keeps trying in the background for one TTL, after which the lease has expired anyway.
+func (l *Lease) Release(ctx context.Context) error {
+	if lost, ok := l.end(ErrReleased).(*LostError); ok {
+		return lost
+	}
+	select {
+	case <-l.settled:
+		return l.releaseErr
+	case <-ctx.Done():
+		return contextError(ctx)
+	case <-time.After(l.client.transport.callTimeout):
+		const message = " is not confirmed yet, and continues in the background"
+		return &Error{Code: CodeUnreachable, Message: "the release of " + l.ref.Domain + message, Retryable: true, OutcomeUnknown: true}
+	}
+}
+
+// update is the only way to the lease's state. It ends the lease if the safe deadline has passed, and otherwise calls
+// change under the lock. So a response after the deadline cannot revive the lease, even if no timer has run yet.
+func (l *Lease) update(change func()) (left time.Duration, cause error) {
+	l.mu.Lock()
+	wasHeld := l.cause == nil
+	if wasHeld {
+		now := l.client.transport.now()
+		if now >= l.deadline {
+			l.cause = &LostError{Domain: l.ref.Domain, Token: l.ref.Token, Reason: "deadline", RenewalErr: l.renewalErr}
+		} else if change != nil {
+			change()
+		}
+		left = l.deadline - now
+	}
+	cause = l.cause
+	l.mu.Unlock()
+	if cause == nil {
+		return left, nil
+	}
+	// Every caller cancels, so that none sees an ended lease with a live context.
+	l.ctx.cancel(cause)
+	if wasHeld {
+		go l.settle(cause)
+	}
+	return 0, cause
+}
+
+// end ends the lease unless it has already ended, and returns the cause that counts.
+func (l *Lease) end(cause error) error {
+	_, cause = l.update(func() { l.cause = cause })
+	return cause
+}
+
+func (l *Lease) renewed(sentAt time.Duration) {
+	l.update(func() { l.deadline, l.renewalErr = max(l.deadline, sentAt+safeTime(l.ttl)), nil })
+}
+
+func (l *Lease) renewalFailed(err error) {
+	l.update(func() { l.renewalErr = err })
+}
+
+// settle tells the cluster that the lease has ended.
+func (l *Lease) settle(cause error) {
+	defer l.client.pending.Done()
+	defer close(l.settled)
+	// After the safe deadline the cluster may still have the lease, and a release spares the next holder the wait. A
+	// lease with a cool-down must expire instead, because only an expiry starts the cool-down.
+	if lost, ok := cause.(*LostError); ok && (lost.Reason != "deadline" || l.hasCoolDown) {
+		return
+	}
+	limits := timing{total: l.ttl, attempt: l.client.transport.attemptTimeout(l.ttl)}
+	got, err := cleanUp[releaseResponse](l.client, "Release", leaseRequest{l.ref}, limits)
+	l.releaseErr = err
+	if err != nil || got.body.Ended == nil {
+		return
+	}
+	// The holder stopped before its safe deadline, so an expiry came after the work and is no loss.
+	if lost := got.body.Ended.loss(l.ref); lost.Reason != "expired" && lost.Reason != "unspecified" {
+		l.releaseErr = lost
+	}
+}

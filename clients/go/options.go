@@ -1,0 +1,76 @@
+package fencepost
+
+import (
+	"fmt"
+	"math"
+	"time"
+	"unicode/utf8"
+)
+
+// Forever is the value of [Options.Wait] for a wait that only the context ends.
+const Forever time.Duration = math.MaxInt64
+
+// Options configures one acquire. The zero value requests an exclusive lease for 15 s, without waiting.
+type Options struct {
+	// TTL is how long the lease lasts after its last renewal, from the cluster's minimum (3 s by default) to 24 h. The
+	// default is 15 s.
+	TTL time.Duration
+	// Wait is how long to wait in the domain's queue, or [Forever]. An acquire takes at most Wait plus
+	// [Config.CallTimeout]. A longer wait than 24 h joins the end of the queue again once a day.
+	Wait time.Duration
+	// CoolDown is how long the domain stays unavailable if this lease expires, up to 10 min.
+	CoolDown time.Duration
+	// MinHold is how long after the grant the domain stays unavailable even if the lease has ended, up to 24 h.
+	MinHold time.Duration
+	// Slots makes the domain a semaphore with this many holders, up to 1000. The lease is then on one slot, such as
+	// "gpu#2". Both 0 and 1 request an exclusive lease.
+	Slots int
+	// Metadata holds labels for operators. Keys and values may total 4096 bytes.
+	Metadata map[string]string
+	// OnRetry is called with each error after which a wait or an election continues, such as an unreachable cluster.
+	// It runs in the caller's goroutine.
+	OnRetry func(error)
+}
+
+const (
+	defaultTTL       = 15 * time.Second
+	day              = 24 * time.Hour
+	maxSlots         = 1000
+	maxMetadataBytes = 4096
+)
+
+func (o Options) validate(domain string) error {
+	maxBytes := maxDomainBytes
+	if o.Slots > 1 {
+		maxBytes = maxSemaphoreBytes
+	}
+	problems := domainProblems(domain, maxBytes)
+	// The lower bounds catch a number without a unit, which counts nanoseconds.
+	problems = append(problems, rangeProblems("TTL", o.TTL, time.Millisecond, day)...)
+	problems = append(problems, rangeProblems("CoolDown", o.CoolDown, time.Millisecond, 10*time.Minute)...)
+	problems = append(problems, rangeProblems("MinHold", o.MinHold, time.Millisecond, day)...)
+	if o.Wait < 0 {
+		problems = append(problems, fmt.Sprintf("Wait is %v, but must not be negative (Forever waits without end)", o.Wait))
+	}
+	if o.Slots < 0 || o.Slots > maxSlots {
+		problems = append(problems, fmt.Sprintf("Slots is %d, but must be from 0 to %d", o.Slots, maxSlots))
+	}
+	size := 0
+	for key, value := range o.Metadata {
+		size += len(key) + len(value)
+		// Package encoding/json would silently replace invalid bytes.
+		if !utf8.ValidString(key) || !utf8.ValidString(value) {
+			problems = append(problems, fmt.Sprintf("the entry %.50q of Metadata must be valid UTF-8", key))
+		}
+	}
+	if size > maxMetadataBytes {
+		problems = append(problems, fmt.Sprintf("Metadata has %d bytes, but at most %d are allowed", size, maxMetadataBytes))
+	}
+	return invalid("Acquire", problems...)
+}
+
+func (o Options) retrying(err error) {
+	if o.OnRetry != nil {
+		o.OnRetry(err)
+	}
+}

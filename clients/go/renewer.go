@@ -1,0 +1,202 @@
+package fencepost
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+	"time"
+)
+
+const (
+	maxRenewLeases = 1000
+	// maxCheckInterval bounds the time in which the loop notices a suspend, during which Go's timers stop.
+	maxCheckInterval = time.Second
+	// renewBackoff is the delay after the second failure in a row. It then doubles. The first is retried at once.
+	renewBackoff    = 50 * time.Millisecond
+	maxRenewBackoff = time.Second
+	// maxSplitAgain is the number of denied leases up to which each retry splits them again, because the role for some
+	// of them may have returned.
+	maxSplitAgain = 32
+)
+
+// renewal is the schedule of one lease. The mutex of [renewer] guards it.
+type renewal struct {
+	lease *Lease
+	// due is the time of the next call. The lease may join a call from earliest on.
+	earliest, due time.Duration
+	inFlight      bool
+	failures      int
+	// denied reports whether a node has denied the lease since its last renewal.
+	denied bool
+}
+
+// renewer renews all leases of a client in batches, and ends those whose safe deadline passes. Each call has its own
+// goroutine, so a call that hangs delays neither the report of a loss nor other calls.
+type renewer struct {
+	transport *transport
+	// wakeUp makes the loop run before wakeAt.
+	wakeUp chan struct{}
+
+	mu       sync.Mutex
+	renewals []*renewal
+	wakeAt   time.Duration
+	stopped  bool
+}
+
+func newRenewer(t *transport) *renewer {
+	return &renewer{transport: t, wakeUp: make(chan struct{}, 1), wakeAt: Forever}
+}
+
+// add starts to renew a lease. It returns false after stop.
+func (r *renewer) add(lease *Lease, sentAt time.Duration) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.stopped {
+		return false
+	}
+	added := &renewal{lease: lease}
+	added.confirmed(sentAt)
+	r.renewals = append(r.renewals, added)
+	r.wakeBy(min(added.due, r.transport.now()+maxCheckInterval))
+	return true
+}
+
+// stop rejects further leases, and returns the current ones.
+func (r *renewer) stop() (leases []*Lease) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.stopped = true
+	for _, each := range r.renewals {
+		leases = append(leases, each.lease)
+	}
+	return leases
+}
+
+// wakeBy wakes the loop only if it would sleep too long, because each step visits all leases.
+func (r *renewer) wakeBy(at time.Duration) {
+	if at >= r.wakeAt {
+		return
+	}
+	r.wakeAt = at
+	select {
+	case r.wakeUp <- struct{}{}:
+	default:
+	}
+}
+
+func (r *renewer) run(ctx context.Context) {
+	for ctx.Err() == nil {
+		select {
+		case <-time.After(r.step(ctx)):
+		case <-r.wakeUp:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// step checks every lease, starts the calls that are due, and returns the time until the next step.
+func (r *renewer) step(ctx context.Context) time.Duration {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	now, delay := r.transport.now(), maxCheckInterval
+	var allowed, denied []*renewal
+	r.renewals = slices.DeleteFunc(r.renewals, func(each *renewal) bool {
+		left := each.lease.Remaining()
+		if left == 0 {
+			return true
+		}
+		delay = min(delay, left)
+		switch {
+		case each.inFlight:
+		case each.earliest > now:
+			delay = min(delay, each.due-now)
+		case each.denied:
+			// A node denies a whole call for one lease, so these never share a call with the others.
+			denied = append(denied, each)
+		default:
+			allowed = append(allowed, each)
+		}
+		return false
+	})
+	for _, group := range [][]*renewal{allowed, denied} {
+		for batch := range slices.Chunk(group, maxRenewLeases) {
+			for _, each := range batch {
+				each.inFlight = true
+			}
+			go r.renew(ctx, batch)
+		}
+	}
+	if len(r.renewals) == 0 {
+		r.wakeAt = Forever
+		return Forever
+	}
+	r.wakeAt = now + delay
+	return delay
+}
+
+// renew makes one attempt for the batch. The next step retries a failure, usually at another endpoint.
+func (r *renewer) renew(ctx context.Context, batch []*renewal) {
+	var request renewRequest
+	shortest := day
+	for _, each := range batch {
+		request.Leases = append(request.Leases, each.lease.ref)
+		shortest = min(shortest, each.lease.ttl)
+	}
+	t := r.transport
+	got, failure := attempt[renewResponse](ctx, t, t.endpoints.choose(), "Renew", request, t.attemptTimeout(shortest))
+	if failure == nil && len(got.body.Results) != len(batch) {
+		failure = unexpected("the renewal of %d leases has %d results", len(batch), len(got.body.Results))
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if failure != nil && failure.Code == codePermissionDenied && isWorthSplitting(batch) {
+		// Repeated halving finds the denied leases. Roles go by prefix, so sorting keeps those together.
+		slices.SortFunc(batch, func(a, b *renewal) int { return cmp.Compare(a.lease.ref.Domain, b.lease.ref.Domain) })
+		go r.renew(ctx, batch[:len(batch)/2])
+		go r.renew(ctx, batch[len(batch)/2:])
+		return
+	}
+	now := t.now()
+	for at, each := range batch {
+		each.inFlight = false
+		switch {
+		case failure != nil:
+			each.failed(failure, now)
+		case got.body.Results[at].Live != nil:
+			each.lease.renewed(got.sentAt)
+			each.confirmed(got.sentAt)
+		case got.body.Results[at].Ended != nil:
+			each.lease.end(got.body.Results[at].Ended.loss(each.lease.ref))
+		default:
+			each.failed(unexpected("the renewal has a result that this client does not know"), now)
+		}
+		r.wakeBy(each.due)
+	}
+}
+
+func isWorthSplitting(batch []*renewal) bool {
+	newlyDenied := slices.ContainsFunc(batch, func(each *renewal) bool { return !each.denied })
+	return len(batch) > 1 && (newlyDenied || len(batch) <= maxSplitAgain)
+}
+
+// confirmed schedules the next renewal up to 15 % before a third of the TTL, so that clients do not renew in step.
+func (e *renewal) confirmed(sentAt time.Duration) {
+	ttl := e.lease.ttl
+	e.failures, e.denied = 0, false
+	e.due = sentAt + ttl/3 - jitter(ttl/20)
+	// The window covers the jitter, so leases that shared one call also share the next.
+	e.earliest = e.due - ttl/20
+}
+
+func (e *renewal) failed(failure *Error, now time.Duration) {
+	e.lease.renewalFailed(failure)
+	e.denied = e.denied || failure.Code == codePermissionDenied
+	e.failures++
+	var backoff time.Duration
+	if e.failures > 1 {
+		backoff = min(renewBackoff<<min(e.failures-2, 10), maxRenewBackoff)
+	}
+	e.earliest = now + backoff/2
+	e.due = e.earliest + jitter(backoff/2)
+}

@@ -1,0 +1,134 @@
+package fencepost
+
+import (
+	"cmp"
+	"context"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+)
+
+const (
+	// firstAttempt is the timeout of the first attempt of a call that has no TTL to go by.
+	firstAttempt = time.Second
+	maxAttempt   = 8 * time.Second
+	// minAttempt is the least time in which a retry starts. With less, its timeout would hide the real error.
+	minAttempt = 150 * time.Millisecond
+	// roundPause is the pause after every endpoint has failed.
+	roundPause = 100 * time.Millisecond
+)
+
+// timing holds the time limits of one call.
+type timing struct {
+	// total limits the call with all its attempts.
+	total time.Duration
+	// attempt is the initial timeout of an attempt. It doubles after each round in which the attempts were slow.
+	attempt time.Duration
+	// longPoll replaces the timeout of the first attempt, unless it is 0.
+	longPoll time.Duration
+}
+
+// call sends a request until it succeeds, a retry cannot help, or the time is up. Every attempt sends the same bytes,
+// so the request must be safe to repeat. The error is an [Error], unless ctx has ended.
+func call[R response](ctx context.Context, t *transport, method string, request any, limits timing) (reply[R], error) {
+	deadline := time.Now().Add(limits.total)
+	failures := failedAttempts{latest: map[*endpoint]*Error{}}
+	for count := 1; ctx.Err() == nil; count++ {
+		to, timeout, started := t.endpoints.choose(), max(limits.attempt, t.minTimeout), time.Now()
+		if count == 1 {
+			timeout = cmp.Or(limits.longPoll, timeout)
+		}
+		result, failure := attempt[R](ctx, t, to, method, request, max(min(timeout, time.Until(deadline)), time.Millisecond))
+		if failure == nil {
+			result.earlierUnknown = failures.unknown
+			return result, nil
+		}
+		if ctx.Err() != nil {
+			break
+		}
+		failures.add(to, failure)
+		if !failure.Retryable && !isWrongEndpoint(failure) {
+			return result, failures.withOutcome(failure)
+		}
+		// Longer timeouts keep the retries from adding load to a cluster that is already slow.
+		if timeout == limits.attempt && time.Since(started) >= timeout/2 {
+			limits.attempt = min(2*timeout, maxAttempt)
+		}
+		// A node's retry delay applies to that node, so it is capped until each endpoint could have been tried.
+		delay := min(failure.retryDelay, roundPause)
+		if count >= len(t.endpoints.all) {
+			delay = max(failure.retryDelay, roundPause)
+		}
+		if failures.wrongEndpoints() == len(t.endpoints.all) || time.Until(deadline) < delay+minAttempt {
+			return result, failures.summary()
+		}
+		sleep(ctx, delay*3/4+jitter(delay/2))
+	}
+	return reply[R]{}, contextError(ctx)
+}
+
+// isWrongEndpoint reports whether the error rules out one endpoint, but not the others.
+func isWrongEndpoint(failure *Error) bool {
+	return failure.Code == CodeUnexpectedAnswer || failure.Code == CodeOldCluster
+}
+
+// failedAttempts collects the failures of one call.
+type failedAttempts struct {
+	latest map[*endpoint]*Error
+	// fromNode is the last error that a node itself reported.
+	fromNode *Error
+	unknown  bool
+}
+
+func (f *failedAttempts) add(at *endpoint, failure *Error) {
+	f.latest[at] = failure
+	f.unknown = f.unknown || failure.OutcomeUnknown
+	if failure.Code != CodeUnreachable && !isWrongEndpoint(failure) {
+		f.fromNode = failure
+	}
+}
+
+func (f *failedAttempts) wrongEndpoints() (count int) {
+	for _, failure := range f.latest {
+		if isWrongEndpoint(failure) {
+			count++
+		}
+	}
+	return count
+}
+
+// summary returns a node's own error if there was one, because it says more than a timeout. Otherwise it lists the
+// failures of all endpoints, and is retryable if one of them is.
+func (f *failedAttempts) summary() *Error {
+	if f.fromNode != nil {
+		return f.withOutcome(f.fromNode)
+	}
+	var chosen *Error
+	var messages []string
+	for _, failure := range f.latest {
+		messages = append(messages, failure.Message)
+		if chosen == nil || failure.Retryable {
+			chosen = failure
+		}
+	}
+	slices.Sort(messages)
+	chosen.Message = strings.Join(messages, "; ")
+	return f.withOutcome(chosen)
+}
+
+func (f *failedAttempts) withOutcome(failure *Error) *Error {
+	failure.OutcomeUnknown = f.unknown
+	return failure
+}
+
+// jitter returns a random time from 0 to most.
+func jitter(most time.Duration) time.Duration { return rand.N(most + 1) }
+
+// sleep returns early if ctx ends.
+func sleep(ctx context.Context, d time.Duration) {
+	select {
+	case <-time.After(d):
+	case <-ctx.Done():
+	}
+}
