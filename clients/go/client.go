@@ -106,6 +106,9 @@ func cleanUp[R response](c *Client, method string, request any, limits timing) (
 	queuedAt := time.Now()
 	c.cleanUps <- struct{}{}
 	defer func() { <-c.cleanUps }()
-	limits.total -= time.Since(queuedAt)
+	// An attempt without time to succeed would mark a healthy endpoint as silent.
+	if limits.total -= time.Since(queuedAt); limits.total < minAttempt {
+		return reply[R]{}, &Error{Code: CodeUnreachable, Message: method + " timed out behind earlier calls", Retryable: true}
+	}
 	return call[R](c.connected, c.transport, method, request, limits)
 }

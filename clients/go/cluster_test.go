@@ -15,7 +15,7 @@ import (
 
 // realNodes describes the nodes that test/process/go/client.test.ts starts.
 type realNodes struct {
-	// Plain, TLS and Mutual are the API addresses of one cluster's three nodes. The second requires a bearer token,
+	// Plain, TLS and Mutual are the API addresses of three clusters. The second requires a bearer token,
 	// and the third a client certificate.
 	Plain, TLS, Mutual string
 	// PlainGRPC and TLSGRPC are gRPC addresses.

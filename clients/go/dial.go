@@ -119,7 +119,7 @@ func (c *sniffingConn) Read(buffer []byte) (int, error) {
 }
 
 // diagnose returns the mistake in the settings that explains a network error, or nil if a retry may help.
-func (s settings) diagnose(ctx context.Context, address string, err error) error {
+func (t *transport) diagnose(ctx context.Context, address string, err error) error {
 	var wrongPort mismatch
 	var untrusted *tls.CertificateVerificationError
 	switch {
@@ -131,7 +131,7 @@ func (s settings) diagnose(ctx context.Context, address string, err error) error
 		return fmt.Errorf("%w: check CAFile, and the names in the node's certificate", err)
 	case isTLSAlert(err):
 		return fmt.Errorf("%w: check CertFile and KeyFile", err)
-	case s.tls == nil && errors.Is(err, errClosedAtOnce) && speaksTLS(ctx, address):
+	case t.tls == nil && errors.Is(err, errClosedAtOnce) && t.endpoints.seenRevision() == 0 && speaksTLS(ctx, address):
 		return errTLSPort
 	}
 	return nil

@@ -2,6 +2,7 @@ package fencepost
 
 import (
 	"context"
+	"fmt"
 	"sync"
 	"time"
 )
@@ -28,6 +29,9 @@ type LeaseInfo struct {
 
 // Info returns the description itself. The method lets a guard accept both a [Lease] and a LeaseInfo.
 func (i LeaseInfo) Info() LeaseInfo { return i }
+
+// String returns the domain and the token.
+func (i LeaseInfo) String() string { return fmt.Sprintf("%s (token %d)", i.Domain, i.Token) }
 
 // Lease is a lease that this client acquired. The client renews it until it is released or lost. A lost lease stays
 // lost. All methods are safe for concurrent use.

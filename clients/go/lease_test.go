@@ -169,6 +169,7 @@ func TestReleaseOutlivesItsContext(t *testing.T) {
 	must(t, err)
 	cancel()
 	must(t, lease.Context().Err())
+	equal(t, fmt.Sprint(lease), "a (token 101)")
 	lease.Release(ctx)
 	equal(t, context.Cause(lease.Context()), ErrReleased)
 	must(t, lease.Release(testContext(t)))

@@ -138,7 +138,10 @@ func (g *Guard) attempt(parent context.Context, request request, work Work) erro
 	late := time.Since(started) >= open.workLimit-timerSkew
 	if !timer.Stop() || err != nil && late {
 		timedOut := fmt.Errorf("%w: it had %v of a Limit of %v", ErrWorkTimeout, open.workLimit, request.limit)
-		return withCause(parent, errors.Join(timedOut, err))
+		if err != nil {
+			timedOut = fmt.Errorf("%w; the work returned: %w", timedOut, err)
+		}
+		return withCause(parent, timedOut)
 	}
 	// Asking the parent makes the context of a lease read the clock.
 	if err = cmp.Or(err, parent.Err()); err == nil {

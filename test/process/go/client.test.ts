@@ -1,0 +1,142 @@
+/** Checks the Go client, and runs its tests and its manual's examples against real nodes and databases. */
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { MARIADB_AND_MYSQL, MariadbServer } from '../../servers/mariadb.js';
+import { POSTGRES, PostgresServer } from '../../servers/postgres.js';
+import { commandOf, ProcessCluster, type ProcessNode, until } from '../cluster.js';
+import { buildProgram, goMissing, goTest, manualBlocks, MODULE, run } from './toolchain.js';
+
+const FENCEPOST = [process.execPath, commandOf(resolve(import.meta.dirname, '../../..'))];
+const DRIVER_TESTS = join(MODULE, 'sqlfence/drivertest');
+const LEDGER = 'create table ledger (domain varchar(255), entry varchar(255))';
+
+let home: string;
+let plain: ProcessNode;
+const started: AsyncDisposable[] = [];
+
+const fencepost = (line: string): Promise<string> => run([...FENCEPOST, ...line.split(' ')], home);
+
+/** Starts a cluster of one node. */
+async function startNode(config: Record<string, unknown> = {}): Promise<ProcessNode> {
+  const cluster = await ProcessCluster.create({ nodes: 1, config });
+  started.push(cluster);
+  const [node] = cluster.nodes;
+  if (node === undefined) throw new Error('no node');
+  cluster.start(node);
+  await until(
+    'the node to serve',
+    () => node.log.includes('"serving"'),
+    undefined,
+    () => cluster.logs(),
+  );
+  return node;
+}
+
+/** Starts PostgreSQL, and sets it up for the role `app` as the manual says. */
+async function startPostgres(kind: (typeof POSTGRES)[number]) {
+  const server = await PostgresServer.start(kind);
+  started.push(server);
+  const urlOf = (user: string): string => `postgres://${user}@127.0.0.1:${server.connection.port}/postgres`;
+  const pool = server.pool();
+  await pool.query(`create role app login; create role stranger login; ${LEDGER}; grant all on ledger to app`);
+  await fencepost(`fence migrate --grant app --at ${urlOf('postgres')}`);
+  return { pool, app: `${urlOf('app')}?sslmode=disable`, stranger: `${urlOf('stranger')}?sslmode=disable` };
+}
+
+/** Does the same for MariaDB or MySQL. */
+async function startMysql(kind: (typeof MARIADB_AND_MYSQL)[number]) {
+  const server = await MariadbServer.start(kind);
+  started.push(server);
+  const address = `127.0.0.1:${server.connection.port}`;
+  const accounts = ['app', 'stranger'].map(
+    (user) => `create user ${user}@localhost; grant all on ledger to ${user}@localhost`,
+  );
+  server.apply([LEDGER, ...accounts].join(';'));
+  await fencepost(`fence migrate --grant app@localhost --at mysql://root@${address}/app`);
+  return { app: `app@tcp(${address})/app`, stranger: `stranger@tcp(${address})/app` };
+}
+
+beforeAll(async () => {
+  home = await mkdtemp(join(tmpdir(), 'fencepost-go-'));
+  if (goMissing === undefined) plain = await startNode();
+});
+
+beforeEach((context) => {
+  if (goMissing !== undefined) context.skip(goMissing);
+});
+
+afterAll(async () => {
+  await Promise.all(started.map(async (each) => each[Symbol.asyncDispose]()));
+  await rm(home, { recursive: true, force: true });
+});
+
+describe('the Go client', () => {
+  it('passes go test -race, with plaintext, TLS, bearer tokens and mutual TLS', async () => {
+    await fencepost('cert --dir . --node n1=127.0.0.1 --client alice');
+    const created = await fencepost('token create billing --holder billing/ --out billing.token');
+    const billing = { name: 'billing', tokenHashes: [/sha256:\w+/.exec(created)?.[0]], holder: ['billing/'] };
+    await writeFile(join(home, 'access.json'), JSON.stringify({ principals: [billing] }));
+    const pem = (name: string): string => join(home, `${name}.pem`);
+    const tls = { clientCertFile: pem('n1/server'), clientKeyFile: pem('n1/server-key') };
+    const peer = { peerCertFile: pem('n1/peer'), peerKeyFile: pem('n1/peer-key'), peerCaFile: pem('n1/peer-ca') };
+    const secure = await startNode({ ...tls, accessFile: join(home, 'access.json') });
+    const mutual = await startNode({ ...tls, ...peer, clientCaFile: pem('n1/ca') });
+    const nodes = {
+      plain: plain.apiAddress,
+      tls: secure.apiAddress,
+      mutual: mutual.apiAddress,
+      plainGrpc: plain.clientAddress,
+      tlsGrpc: secure.clientAddress,
+      caFile: pem('alice/ca'),
+      certFile: pem('alice/client'),
+      keyFile: pem('alice/client-key'),
+      bearerTokenFile: join(home, 'billing.token'),
+    };
+    const passed = await goTest(MODULE, { FENCEPOST_TEST_NODES: JSON.stringify(nodes) });
+    expect(passed).toContain('TestClusterChecksBearerTokensOverTLS');
+  });
+
+  it('passes gofmt and go vet, and requires no other module', async () => {
+    expect(await run(['gofmt', '-l', '.'])).toBe('');
+    for (const folder of [MODULE, DRIVER_TESTS]) expect(await run(['go', 'vet', '-race', './...'], folder)).toBe('');
+    expect(await run(['go', 'list', '-m', 'all'])).toBe('fencepost.invalid/fencepost\n');
+  });
+
+  it('fails the run if a Go test is skipped', async () => {
+    await expect(goTest(DRIVER_TESTS, {})).rejects.toThrow('needs real databases');
+  });
+
+  it('fences transactions on PostgreSQL, MariaDB and MySQL', async (context) => {
+    const missing = [...POSTGRES, ...MARIADB_AND_MYSQL].find(({ name }) => name.includes('missing'));
+    if (missing !== undefined) context.skip(missing.name);
+    const databases = [];
+    for (const [at, kind] of POSTGRES.entries()) {
+      const { app, stranger } = await startPostgres(kind);
+      databases.push({ name: `PostgreSQL${at}`, driver: 'postgres', app, stranger });
+    }
+    for (const kind of MARIADB_AND_MYSQL)
+      databases.push({ name: kind.product, driver: 'mysql', ...(await startMysql(kind)) });
+    const passed = await goTest(DRIVER_TESTS, { FENCEPOST_TEST_DATABASES: JSON.stringify(databases) });
+    expect(passed.filter((name) => name.startsWith('TestAStaleTokenWritesNothing/'))).toHaveLength(4);
+  });
+
+  it("runs the manual's examples, installed by the manual's commands", async (context) => {
+    const kind = POSTGRES.find(({ bin }) => bin !== undefined) ?? context.skip('apt-get install postgresql');
+    const { pool, app } = await startPostgres(kind);
+    await pool.query("create table stock as select 'a' as sku, 5 as qty; grant all on stock to app");
+    const outputs = [];
+    for (const source of manualBlocks('go')) {
+      await using program = await buildProgram(source);
+      outputs.push(await run([program.path], home, { FENCEPOST_API_ENDPOINTS: plain.apiAddress, DATABASE_URL: app }));
+    }
+    expect(outputs).toEqual([
+      expect.stringMatching(/working under token \d{16}\n$/),
+      '',
+      expect.stringMatching(/job 2 under token \d{16}\n.*the election ended: <nil>\n/s),
+    ]);
+    const { rows } = await pool.query('select qty, domain from stock, fencing.fence');
+    expect(rows).toEqual([{ qty: 4, domain: 'stock' }]);
+  });
+});

@@ -1,0 +1,126 @@
+/** Runs the Go toolchain in `FENCEPOST_GO_BIN`, or the one on the path. It never downloads anything. */
+import { execFile, spawnSync } from 'node:child_process';
+import { existsSync, readFileSync } from 'node:fs';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { delimiter, join, resolve } from 'node:path';
+
+/** The folder of the client's module. */
+export const MODULE = resolve(import.meta.dirname, '../../../clients/go');
+
+const DEBIAN_SOURCES = '/usr/share/gocode/src';
+const POSTGRES_DRIVER = 'github.com/lib/pq';
+const MYSQL_DRIVER = 'github.com/go-sql-driver/mysql';
+
+type Variables = Readonly<Record<string, string>>;
+type Temporary = { readonly path: string } & AsyncDisposable;
+
+/** The environment of every command. It omits the `FENCEPOST_` variables, which could name another cluster. */
+const ENVIRONMENT = {
+  ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('FENCEPOST_'))),
+  PATH: [process.env['FENCEPOST_GO_BIN'], process.env['PATH']].filter(Boolean).join(delimiter),
+  GOTOOLCHAIN: 'local',
+  GOPROXY: 'off',
+  GOWORK: 'off',
+  GOFLAGS: '-buildvcs=false',
+  // The race detector needs a C compiler. The default of conda-forge's Go is not on the path.
+  CC: 'gcc',
+};
+
+/** Why the tests that need Go must be skipped, or undefined if they can run. */
+export const goMissing: string | undefined = findMissing();
+
+function findMissing(): string | undefined {
+  const runs = (program: string, word: string): boolean =>
+    spawnSync(program, [word], { env: ENVIRONMENT }).status === 0;
+  if (!runs('go', 'version')) return 'no Go: put Go 1.23 or later on the path, or name its folder in FENCEPOST_GO_BIN';
+  if (!runs('gcc', '--version')) return 'no C compiler for Go: apt-get install gcc libc6-dev';
+  if (![POSTGRES_DRIVER, MYSQL_DRIVER].every((driver) => existsSync(join(DEBIAN_SOURCES, driver))))
+    return 'no Go drivers: apt-get install golang-github-lib-pq-dev golang-github-go-sql-driver-mysql-dev';
+  return undefined;
+}
+
+interface Result {
+  readonly failed: boolean;
+  readonly stdout: string;
+  readonly stderr: string;
+}
+
+function execute([program = '', ...words]: readonly string[], cwd: string, variables: Variables): Promise<Result> {
+  const options = { cwd, env: { ...ENVIRONMENT, ...variables }, maxBuffer: 64 * 1024 * 1024 };
+  return new Promise((done) => {
+    execFile(program, words, options, (error, stdout, stderr) => {
+      done({ failed: error !== null, stdout, stderr });
+    });
+  });
+}
+
+/** Runs a command and returns all its output. If it fails, the error contains that output. */
+export async function run(command: readonly string[], folder = MODULE, variables: Variables = {}): Promise<string> {
+  const { failed, stdout, stderr } = await execute(command, folder, variables);
+  if (failed) throw new Error(`${command.join(' ')} failed:\n${stdout}${stderr}`);
+  return stdout + stderr;
+}
+
+/** A line of `go test -json`. */
+interface TestEvent {
+  readonly Action: string;
+  readonly Test?: string;
+  readonly Output?: string;
+}
+
+/** Runs `go test -race` on a module, and returns the names of the tests. Throws if one fails or is skipped. */
+export async function goTest(folder: string, variables: Variables): Promise<string[]> {
+  // The tests mostly wait, so more of them run at once than there are cores.
+  const command = ['go', 'test', '-race', '-json', '-count=1', '-parallel=8', '-timeout=240s', './...'];
+  const { failed, stdout, stderr } = await execute(command, folder, variables);
+  const events = stdout.split('\n').flatMap((line) => (line.startsWith('{') ? [JSON.parse(line) as TestEvent] : []));
+  const passed = events.flatMap(({ Action, Test }) => (Action === 'pass' && Test !== undefined ? [Test] : []));
+  const others = events.filter(({ Test }) => Test === undefined || !passed.includes(Test));
+  if (failed || others.some(({ Test }) => Test !== undefined))
+    throw new Error(`a Go test failed or was skipped:\n${others.map(({ Output }) => Output).join('')}${stderr}`);
+  return passed;
+}
+
+/** Calls `build` with a temporary folder, in which it must create the executable `program`. */
+async function built(build: (folder: string) => Promise<unknown>): Promise<Temporary> {
+  const folder = await mkdtemp(join(tmpdir(), 'fencepost-go-'));
+  const remove = (): Promise<void> => rm(folder, { recursive: true, force: true });
+  try {
+    await build(folder);
+  } catch (error) {
+    await remove();
+    throw error;
+  }
+  return { path: join(folder, 'program'), [Symbol.asyncDispose]: remove };
+}
+
+// Every build uses the race detector, so that an empty cache compiles the standard library only once.
+const BUILD = ['go', 'build', '-race', '-o'];
+
+/** Builds the adapter of docs/testing/client-conformance.md. `path` is the executable. */
+export async function buildAdapter(): Promise<Temporary> {
+  return built((folder) => run([...BUILD, join(folder, 'program'), './internal/conformance']));
+}
+
+/** Builds one `main.go`, which may import the client and `github.com/lib/pq`. `path` is the executable. */
+export async function buildProgram(source: string): Promise<Temporary> {
+  return built(async (folder) => {
+    await writeFile(join(folder, 'main.go'), source);
+    await run(['go', 'mod', 'init', 'program'], folder);
+    const driver = `${POSTGRES_DRIVER}=${join(DEBIAN_SOURCES, POSTGRES_DRIVER)}`;
+    await run(['go', 'mod', 'edit', '-replace', driver, '-require', `${POSTGRES_DRIVER}@v1.10.7`], folder);
+    await run(['sh', '-ec', installCommands()], folder);
+    await run([...BUILD, 'program', '.'], folder);
+  });
+}
+
+/** Returns the code blocks of one language in the client's manual. */
+export function manualBlocks(language: string): string[] {
+  const blocks = readFileSync(join(MODULE, 'README.md'), 'utf8').matchAll(/^```(\w+)\n(.*?)^```$/gms);
+  return [...blocks].flatMap(([, name, code = '']) => (name === language ? [code] : []));
+}
+
+function installCommands(): string {
+  return manualBlocks('sh').join('').replace('/path/to/fencepost/clients/go', `'${MODULE}'`);
+}
