@@ -55,6 +55,7 @@ func newClient(s settings, now clock) *Client {
 // expires by itself.
 func (c *Client) Close() error {
 	c.closeOnce.Do(func() {
+		deadline := time.Now().Add(closeTimeout)
 		c.mu.Lock()
 		c.refuseCalls(ErrClosed)
 		c.mu.Unlock()
@@ -65,7 +66,7 @@ func (c *Client) Close() error {
 			c.pending.Wait()
 			c.disconnect(ErrClosed)
 		}()
-		sleep(c.connected, closeTimeout)
+		sleep(c.connected, time.Until(deadline))
 		c.disconnect(ErrClosed)
 		for _, each := range c.transport.endpoints.all {
 			each.pool.Load().CloseIdleConnections()
