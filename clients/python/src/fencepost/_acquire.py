@@ -1,0 +1,178 @@
+"""Repeats Acquire until a grant or the end of the wait. A grant is either returned or withdrawn, never both."""
+
+import asyncio
+import logging
+import math
+import uuid
+from collections.abc import Callable
+
+from . import _clock
+from ._errors import ClusterError, FencepostError, NotGrantedError, UnexpectedResponseError
+from ._options import DAY, LeaseRequest, milliseconds
+from ._transport import Reply, Transport, pause
+from ._views import optional_lease_info, reason_of
+from .v1 import lease_pb2 as pb
+
+_PAUSE = 0.2
+# The timeout of the long poll after a `queued` response, in seconds. A waiter without an open call keeps its position
+# for 5 s, so there is time to try another node if this one stops responding.
+_LONG_POLL = 4.0
+
+_log = logging.getLogger("fencepost")
+
+
+class Acquisition:
+    """One acquire, which may need several request ids."""
+
+    def __init__(
+        self,
+        transport: Transport,
+        wanted: LeaseRequest,
+        holder: str,
+        call_timeout: float,
+        withdraw: Callable[[str, str], object],
+    ) -> None:
+        self._transport = transport
+        self._wanted = wanted
+        self._holder = holder
+        self._call_timeout = call_timeout
+        self._withdraw = withdraw
+        self._wait_ends_at = _clock.now() + wanted.wait
+        self._ends_at = self._wait_ends_at + call_timeout
+        self._seen_revision = 0
+        self._recorded = False
+        """Whether the current request id may hold a lease or a queue position, now or through a delayed call."""
+
+    async def run(self) -> Reply[pb.AcquireResponse]:
+        """Returns the grant, with the send time of the call that last confirmed it."""
+        await self._read_revision()
+        while True:
+            request = self._new_request()
+            self._recorded = False
+            try:
+                grant = await self._poll(request)
+            except (Exception, asyncio.CancelledError) as error:
+                if self._recorded:
+                    self._withdraw(request.domain, request.request_id)
+                if not self._needs_new_id(error):
+                    raise
+            else:
+                if grant is not None:
+                    return grant
+                self._withdraw(request.domain, request.request_id)
+                if _clock.now() >= self._ends_at:
+                    message = f"{request.domain}: the request ended before its grant could be used."
+                    raise ClusterError(message, "TIMED_OUT", "not-done", _PAUSE)
+            await pause(_PAUSE)
+
+    async def _read_revision(self) -> None:
+        """The cluster needs a `seen_revision` to reject a delayed copy of a request that it has forgotten."""
+        request = pb.GetRequest(domain=self._wanted.domain, freshness=pb.FRESHNESS_LOCAL)
+        while not self._transport.seen_revision:
+            try:
+                await self._transport.call(request, pb.GetResponse, self._time_for_call())
+                return
+            except FencepostError as error:
+                error.outcome = "not-done"
+                await self._pause_or_raise(error)
+
+    def _new_request(self) -> pb.AcquireRequest:
+        wanted = self._wanted
+        return pb.AcquireRequest(
+            domain=wanted.domain,
+            request_id=str(uuid.uuid4()),
+            holder=self._holder,
+            ttl_ms=milliseconds(wanted.ttl),
+            wait_ms=math.ceil(1000 * min(max(self._wait_ends_at - _clock.now(), 0), DAY)),
+            metadata=wanted.metadata,
+            cool_down_ms=milliseconds(wanted.cool_down),
+            slots=wanted.slots,
+            seen_revision=max(self._seen_revision, self._transport.seen_revision),
+            min_hold_ms=milliseconds(wanted.min_hold),
+        )
+
+    async def _poll(self, request: pb.AcquireRequest) -> Reply[pb.AcquireResponse] | None:
+        """Repeats one request until it is granted. Returns None if only a new request id can be granted."""
+        queued = False
+        while True:
+            earlier, self._recorded = self._recorded, True
+            first_attempt = _LONG_POLL if queued else _clock.attempt_timeout(self._wanted.ttl)
+            try:
+                reply = await self._transport.call(request, pb.AcquireResponse, self._time_for_call(), first_attempt)
+            except FencepostError as error:
+                self._recorded = earlier or error.outcome == "unknown"
+                queued = False
+                # A queue position survives a failover, so the same id is retried until the wait ends.
+                await self._pause_or_raise(error)
+                continue
+            response = reply.response
+            match response.WhichOneof("outcome"):
+                case "granted":
+                    self._validate(request, response)
+                    return await self._confirm(reply)
+                case "queued":
+                    queued = True
+                    # The cluster ends the wait itself, unless the request reached it late.
+                    if _clock.now() >= self._wait_ends_at + min(_LONG_POLL, self._call_timeout / 2):
+                        raise NotGrantedError(request.domain, "wait_over", optional_lease_info(response.queued.current))
+                case "not_granted":
+                    reason = reason_of(response.not_granted)
+                    # After `wait_over` the cluster has recorded the request as ended, so no delayed copy is granted.
+                    self._recorded = reason != "wait_over" and (earlier or reply.earlier_unknown)
+                    # If the wait ran out between two request ids, the last one did not queue.
+                    if reason in ("held", "cool_down") and self._wanted.wait > 0:
+                        reason = "wait_over"
+                    raise NotGrantedError(request.domain, reason, optional_lease_info(response.not_granted.current))
+                case "ended":
+                    return None
+                case _:
+                    raise UnexpectedResponseError(
+                        f"{request.domain}: the response has an unknown outcome. Upgrade the fencepost package."
+                    )
+
+    def _validate(self, request: pb.AcquireRequest, response: pb.AcquireResponse) -> None:
+        lease = response.granted
+        name = lease.domain if request.slots == 1 else lease.domain.partition("#")[0]
+        if response.request_id != request.request_id or name != request.domain:
+            raise UnexpectedResponseError(f"The response to the acquire of {request.domain} belongs to another call.")
+        if lease.min_hold_ms != request.min_hold_ms:
+            raise UnexpectedResponseError(
+                f"{request.domain}: a node ignored min_hold, so the grant was withdrawn. Upgrade all members first."
+            )
+
+    async def _confirm(self, grant: Reply[pb.AcquireResponse]) -> Reply[pb.AcquireResponse] | None:
+        """Renews a grant that took over a third of the TTL to arrive. Returns None if it is no longer usable."""
+        lease = grant.response.granted
+        ttl, sent_at = lease.ttl_ms / 1000, grant.sent_at
+        request = pb.RenewRequest(leases=[pb.LeaseRef(domain=lease.domain, token=lease.token)])
+        while _clock.now() - sent_at > ttl / 3:
+            deadline = _clock.safe_deadline(sent_at, ttl)
+            left = min(deadline, self._ends_at) - _clock.now()
+            if left <= 0:
+                return None
+            try:
+                reply = await self._transport.call(request, pb.RenewResponse, left, _clock.attempt_timeout(ttl))
+            except FencepostError as error:
+                await self._pause_or_raise(error)
+                continue
+            live = [result.HasField("live") for result in reply.response.results] == [True]
+            if not live or _clock.now() >= deadline:
+                return None
+            sent_at = reply.sent_at
+        return Reply(grant.response, sent_at)
+
+    def _needs_new_id(self, error: BaseException) -> bool:
+        if isinstance(error, ClusterError) and error.code == "REQUEST_TOO_OLD":
+            self._seen_revision = error.revision
+            return _clock.now() < self._ends_at
+        # The cluster limits the wait of one request id to a day.
+        return isinstance(error, NotGrantedError) and error.reason == "wait_over" and self._wanted.wait == math.inf
+
+    async def _pause_or_raise(self, error: FencepostError) -> None:
+        if not error.retryable or _clock.now() >= self._wait_ends_at:
+            raise error
+        _log.warning("Still waiting for %s: %s", self._wanted.domain, error)
+        await pause(_PAUSE)
+
+    def _time_for_call(self) -> float:
+        return max(0.001, min(self._call_timeout, self._ends_at - _clock.now()))

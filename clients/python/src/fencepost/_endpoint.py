@@ -1,0 +1,156 @@
+"""One address: its current connection, its health, and single attempts."""
+
+import asyncio
+import contextlib
+import math
+from collections import Counter
+from pathlib import Path
+
+from . import _clock
+from ._channel import Call, Channel, Failure, Target
+from ._errors import ClusterError, FencepostError, UnexpectedResponseError, UnreachableError
+from ._fork import open_channel
+from ._settings import Settings
+
+# An unresponsive endpoint is avoided for this many seconds. Each further failure doubles the time.
+_AVOID = 0.5
+_MAX_AVOID = 10.0
+_AVOID_UNAVAILABLE = 0.1
+# A connection is replaced after this many seconds of silence, which is less than any attempt's timeout. The limit
+# doubles with each replacement, so that a slow link gets the time to complete its handshake.
+_SILENCE = 0.3
+_MAX_SILENCE = 8.0
+# The channel enforces each timeout. If it fails to, the attempt ends this many seconds later.
+_BACKSTOP = 1.0
+_TIMED_OUT = Failure("DEADLINE_EXCEEDED", "no response in time")
+_CANNOT_SERVE = {"NO_LEADER", "LEADER_CHANGED", "SHUTTING_DOWN", "TOO_MANY_HELD_CALLS", "NOT_FORMED", "NODE_BEHIND"}
+_DENIED = {"UNAUTHENTICATED", "PERMISSION_DENIED"}
+
+
+class Endpoint:
+    """Only the engine's thread uses an endpoint."""
+
+    def __init__(self, address: str, settings: Settings) -> None:
+        self.address = address
+        self.node = ""
+        """The node id in the last response."""
+        self.avoid_until = -math.inf
+        self._settings = settings
+        self._channel: Channel | None = None
+        self._calls: Counter[Channel] = Counter()
+        """The number of calls in flight on each open channel, including replaced ones."""
+        self._failures = 0
+        self._responded_at = -math.inf
+        self._silent_since: float | None = None
+        self._silence_limit = _SILENCE
+
+    async def send(self, method: str, request: bytes, timeout: float) -> bytes:
+        """Makes one attempt."""
+        loop = asyncio.get_running_loop()
+        reply: asyncio.Future[bytes | Failure] = loop.create_future()
+
+        def deliver(result: bytes | Failure) -> None:
+            if not reply.done():
+                reply.set_result(result)
+
+        def done(result: bytes | Failure) -> None:
+            # The loop of a closed client accepts no callbacks.
+            with contextlib.suppress(RuntimeError):
+                loop.call_soon_threadsafe(deliver, result)
+
+        channel, sent_at, bearer = self._channel or self._connect(), _clock.now(), self._settings.bearer
+        cancel = channel.start(Call(method, request, timeout, bearer.current() if bearer else None), done)
+        backstop = loop.call_later(timeout + _BACKSTOP, deliver, _TIMED_OUT)
+        self._calls[channel] += 1
+        try:
+            result = await reply
+        finally:
+            backstop.cancel()
+            cancel()
+            self._calls[channel] -= 1
+            self._close_replaced()
+        if isinstance(result, Failure):
+            raise self._on_failure(result, channel, sent_at)
+        self._on_response(channel)
+        self._failures = 0
+        self.avoid_until = -math.inf
+        return result
+
+    def avoid(self, duration: float) -> None:
+        self.avoid_until = _clock.now() + duration
+
+    def close(self) -> None:
+        for channel in self._calls:
+            channel.close()
+
+    def _connect(self) -> Channel:
+        pems = None
+        if tls := self._settings.tls:
+            paths = (tls.ca_file, tls.key_file, tls.cert_file)
+            try:
+                pems = tuple(None if path is None else Path(path).read_bytes() for path in paths)
+            except OSError as error:
+                self.avoid(_AVOID)
+                raise UnreachableError(f"{self.address}: a TLS file cannot be read: {error}") from None
+        self._channel = open_channel(Target(self.address, pems))
+        return self._channel
+
+    def _on_failure(self, failure: Failure, channel: Channel, sent_at: float) -> FencepostError:
+        if "fencepost-reason" in failure.trailers:
+            return self._on_cluster_error(failure, channel)
+        self._avoid_unresponsive()
+        if channel is self._channel and (failure.status != "DEADLINE_EXCEEDED" or self._silent_too_long(sent_at)):
+            self._reconnect()
+        if failure.status == "UNIMPLEMENTED":
+            return UnexpectedResponseError(f"{self.address} is not the client port of a Fencepost node.")
+        return UnreachableError(f"{self.address}: {failure.details} ({failure.status})")
+
+    def _on_cluster_error(self, failure: Failure, channel: Channel) -> ClusterError:
+        self._on_response(channel)
+        trailers = failure.trailers
+        code, delay = trailers["fencepost-reason"], trailers.get("retry-delay-ms")
+        if code == "TIMED_OUT":
+            self._avoid_unresponsive()
+        elif code in _CANNOT_SERVE or code in _DENIED:
+            self.avoid(_AVOID_UNAVAILABLE)
+        # A single address may be a load balancer, where only a new connection can reach a node that has a leader.
+        stuck = code == "TIMED_OUT" or code in _CANNOT_SERVE
+        if stuck and len(self._settings.addresses) == 1 and channel is self._channel:
+            self._reconnect()
+        return ClusterError(
+            f"{self.address}: {failure.details} ({code})",
+            code,
+            "not-done" if trailers.get("fencepost-outcome") == "not-done" else "unknown",
+            None if delay is None else int(delay) / 1000,
+            int(trailers.get("fencepost-revision", 0)),
+        )
+
+    def _on_response(self, channel: Channel) -> None:
+        if channel is self._channel:
+            self._responded_at = _clock.now()
+            self._silent_since = None
+            self._silence_limit = _SILENCE
+
+    def _avoid_unresponsive(self) -> None:
+        self.avoid(min(_AVOID * 2 ** min(self._failures, 10), _MAX_AVOID))
+        self._failures += 1
+
+    def _silent_too_long(self, sent_at: float) -> bool:
+        if self._silent_since is None:
+            self._silent_since = max(sent_at, self._responded_at)
+        if _clock.now() - self._silent_since < self._silence_limit:
+            return False
+        self._silence_limit = min(2 * self._silence_limit, _MAX_SILENCE)
+        return True
+
+    def _reconnect(self) -> None:
+        """Sends later calls over a new connection. TCP does not report a hung node, and keepalive takes too long."""
+        self._channel = None
+        self._silent_since = None
+        self._close_replaced()
+
+    def _close_replaced(self) -> None:
+        for channel, calls in list(self._calls.items()):
+            if calls == 0 and channel is not self._channel:
+                del self._calls[channel]
+                channel.close()

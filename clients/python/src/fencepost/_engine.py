@@ -1,0 +1,285 @@
+"""The operations of a client, as coroutines on an event loop with its own thread. Both APIs submit work to it.
+
+The thread keeps the renewals going while the program blocks, and gives the safety rules one implementation.
+"""
+
+import asyncio
+import concurrent.futures
+import contextlib
+import logging
+import os
+import socket
+import threading
+from collections.abc import Callable, Coroutine, Iterable
+from typing import Any, Generic, TypeVar
+
+from ._acquire import Acquisition
+from ._errors import AbortedError, ClosedError, FencepostError, InvalidOptionsError, LeaseLostError
+from ._holding import Holding
+from ._options import LeaseRequest, valid_domain
+from ._renewer import Renewer
+from ._settings import Settings
+from ._transport import Transport, pause
+from ._views import DomainInfo, LeaseInfo, domain_info, optional_lease_info
+from .v1 import lease_pb2 as pb
+
+T = TypeVar("T")
+
+# A close, an interrupt or the exit waits this many seconds for releases and withdrawals.
+_CLEANUP_WAIT = 2.0
+_WITHDRAW_TIMEOUT = 30.0
+_CAMPAIGN_PAUSE = 1.0
+# A blocked caller wakes this often, in seconds. An event has no callbacks, and a signal may reach another thread.
+_POLL_INTERVAL = 0.1
+
+_log = logging.getLogger("fencepost")
+
+
+class Job(Generic[T]):
+    """An operation that a caller waits for. `undo` gets a result that arrives after the caller has left."""
+
+    def __init__(self, work: Callable[[], Coroutine[Any, Any, T]], undo: Callable[[T], object] | None = None) -> None:
+        self.work = work
+        self.undo = undo
+        self.task: asyncio.Task[T] | None = None
+        self.future: concurrent.futures.Future[T] = concurrent.futures.Future()
+        # A running future cannot be cancelled, so a result always reaches either the caller or `undo`.
+        self.future.set_running_or_notify_cancel()
+
+
+class Engine:
+    """Any thread may call `run`, `run_async`, `close` and `flush`. The coroutines run on the engine's thread."""
+
+    def __init__(self, settings: Settings) -> None:
+        self._call_timeout = settings.call_timeout
+        self._holder = settings.holder or f"{socket.gethostname()[:200]}/pid-{os.getpid()}"
+        self._transport = Transport(settings)
+        self._tasks: set[asyncio.Task[Any]] = set()
+        self._cleanups: set[asyncio.Task[Any]] = set()
+        self._renewer = Renewer(self._transport, lambda work: self._spawn(work, self._tasks))
+        self._loop = asyncio.SelectorEventLoop()
+        self._lock = threading.RLock()
+        self._closing: concurrent.futures.Future[None] | None = None
+        threading.Thread(target=self._serve, name="fencepost", daemon=True).start()
+
+    def run(self, job: Job[T], abort: threading.Event | None = None) -> T:
+        """Blocks until the job ends. `abort`, or an interrupt such as Ctrl-C, abandons it."""
+        if abort is not None and abort.is_set():
+            raise AbortedError
+        try:
+            self._post(self._start, job)
+            while not job.future.done():
+                with contextlib.suppress(concurrent.futures.TimeoutError):
+                    job.future.exception(_POLL_INTERVAL)
+                if abort is not None and abort.is_set():
+                    raise AbortedError
+        except BaseException:
+            self._abandon(job)
+            # The process may exit next, so the withdrawal is sent first.
+            self.flush()
+            raise
+        return job.future.result()
+
+    async def run_async(self, job: Job[T]) -> T:
+        """Waits for the job on the caller's event loop. A cancellation abandons it."""
+        self._post(self._start, job)
+        try:
+            return await asyncio.wrap_future(job.future)
+        except asyncio.CancelledError:
+            self._abandon(job)
+            raise
+
+    def flush(self) -> None:
+        """Waits briefly for the releases and withdrawals in flight."""
+        job = Job(self._await_cleanups)
+        try:
+            self._post(self._start, job)
+        except ClosedError:
+            return
+        concurrent.futures.wait([job.future], _CLEANUP_WAIT)
+
+    def close(self) -> concurrent.futures.Future[None]:
+        """Ends all operations, releases all leases, and stops the thread."""
+        with self._lock:
+            if self._closing is None:
+                self._closing = concurrent.futures.Future()
+                self._closing.set_running_or_notify_cancel()
+                self._loop.call_soon_threadsafe(self._loop.stop)
+            return self._closing
+
+    def acquire(self, wanted: LeaseRequest) -> Job[Holding]:
+        return Job(lambda: self._acquire(wanted), lambda holding: self._give_back(wanted, holding))
+
+    def campaign(self, wanted: LeaseRequest) -> Job[Holding]:
+        """Acquires, and starts over after every error that may pass."""
+
+        async def campaign() -> Holding:
+            while True:
+                try:
+                    return await self._acquire(wanted)
+                except FencepostError as error:
+                    if not error.retryable:
+                        raise
+                    _log.warning("Still campaigning for %s: %s", wanted.domain, error)
+                await pause(_CAMPAIGN_PAUSE)
+
+        return Job(campaign, lambda holding: self._give_back(wanted, holding))
+
+    def release(self, holding: Holding) -> Job[LeaseLostError | None]:
+        """Sends the Release of a lease that is marked as released. The result is a loss that the response reveals."""
+
+        async def wait_for(sending: asyncio.Task[LeaseLostError | None]) -> LeaseLostError | None:
+            await asyncio.wait([sending], timeout=self._call_timeout)
+            return sending.result() if sending.done() else None
+
+        # The Release has its own task, so neither a timeout nor a cancellation stops it.
+        return Job(lambda: wait_for(self._start_release(holding)))
+
+    def get(self, domain: str) -> Job[DomainInfo]:
+        request = pb.GetRequest(domain=valid_domain(domain))
+
+        async def get() -> DomainInfo:
+            reply = await self._transport.call(request, pb.GetResponse, self._call_timeout)
+            return domain_info(reply.response.domain)
+
+        return Job(get)
+
+    def verify(self, domain: str, token: int) -> Job[bool]:
+        if type(token) is not int or not 0 < token < 2**53:
+            raise InvalidOptionsError(f"token must be an integer from 1 to 2^53 - 1, not {token!r}.")
+        request = pb.VerifyRequest(lease=pb.LeaseRef(domain=valid_domain(domain), token=token))
+
+        async def verify() -> bool:
+            reply = await self._transport.call(request, pb.VerifyResponse, self._call_timeout)
+            return reply.response.HasField("current")
+
+        return Job(verify)
+
+    def next_leader(self, domain: str, known: LeaseInfo | None) -> Job[LeaseInfo | None]:
+        """Waits until the domain's lease differs from `known`."""
+        request = pb.GetRequest(domain=domain)
+
+        async def next_leader() -> LeaseInfo | None:
+            while True:
+                response = (await self._transport.call(request, pb.GetResponse, self._call_timeout)).response
+                if response.domain.lease.token != (known.token if known else 0):
+                    return optional_lease_info(response.domain.lease)
+                await self._transport.await_change(domain, response.header.revision)
+
+        return Job(next_leader)
+
+    async def _acquire(self, wanted: LeaseRequest) -> Holding:
+        grant = await Acquisition(self._transport, wanted, self._holder, self._call_timeout, self._withdraw).run()
+        holding = Holding(grant.response, grant.sent_at)
+
+        def on_end() -> None:
+            if holding.state() == "lost":
+                with contextlib.suppress(ClosedError):
+                    self._post(on_loss)
+
+        def on_loss() -> None:
+            self._renewer.remove(holding)
+            error = holding.error()
+            # The last renewal may have succeeded without a response, so a release spares the next holder the wait. A
+            # lease with a cool-down must expire instead, because only an expiry starts the cool-down.
+            if error is not None and error.reason == "deadline" and wanted.cool_down == 0:
+                self._start_release(holding)
+
+        self._renewer.add(holding, grant.sent_at)
+        holding.listen(on_end)
+        return holding
+
+    def _give_back(self, wanted: LeaseRequest, holding: Holding) -> None:
+        """Ends a lease that the caller never got. Unlike a release, a withdrawal starts no minimum hold."""
+        holding.mark_released()
+        self._renewer.remove(holding)
+        self._withdraw(wanted.domain, holding.request_id)
+
+    def _withdraw(self, domain: str, request_id: str) -> None:
+        async def withdraw() -> None:
+            request = pb.WithdrawRequest(domain=domain, request_id=request_id)
+            with contextlib.suppress(FencepostError):
+                await self._transport.call(request, pb.WithdrawResponse, _WITHDRAW_TIMEOUT)
+
+        self._spawn(withdraw(), self._cleanups)
+
+    def _start_release(self, holding: Holding) -> asyncio.Task[LeaseLostError | None]:
+        async def release() -> LeaseLostError | None:
+            info = holding.info
+            # After one TTL the lease has expired anyway.
+            with contextlib.suppress(FencepostError):
+                reply = await self._transport.call(pb.ReleaseRequest(lease=holding.ref), pb.ReleaseResponse, info.ttl)
+                # An expiry is no loss here, because the work ended before the safe deadline.
+                if reply.response.ended.reason == pb.END_REASON_FORCE_RELEASED:
+                    return LeaseLostError(info.domain, info.token, "force_released", reply.response.ended.note)
+            return None
+
+        self._renewer.remove(holding)
+        return self._spawn(release(), self._cleanups)
+
+    def _post(self, action: Callable[..., object], *arguments: object) -> None:
+        with self._lock:
+            if self._closing is not None:
+                raise ClosedError
+            self._loop.call_soon_threadsafe(action, *arguments)
+
+    def _spawn(self, work: Coroutine[Any, Any, T], group: set[asyncio.Task[Any]]) -> asyncio.Task[T]:
+        task = self._loop.create_task(work)
+        group.add(task)
+        task.add_done_callback(group.discard)
+        return task
+
+    def _start(self, job: Job[T]) -> None:
+        def report(task: asyncio.Task[T]) -> None:
+            error = ClosedError() if task.cancelled() else task.exception()
+            if error is None:
+                job.future.set_result(task.result())
+            else:
+                job.future.set_exception(error)
+
+        job.task = self._spawn(job.work(), self._tasks)
+        job.task.add_done_callback(report)
+
+    def _abandon(self, job: Job[T]) -> None:
+        def abandon() -> None:
+            task = job.task
+            if task is None:
+                return
+            if task.cancel():
+                # The task starts its withdrawal when it handles the cancellation, so `flush` must wait for that too.
+                self._cleanups.add(task)
+                task.add_done_callback(self._cleanups.discard)
+            elif job.undo is not None and not task.cancelled() and task.exception() is None:
+                job.undo(task.result())
+
+        # A close ends every operation and every lease itself.
+        with contextlib.suppress(ClosedError):
+            self._post(abandon)
+
+    async def _await_cleanups(self) -> None:
+        ends_at = self._loop.time() + _CLEANUP_WAIT
+        while self._cleanups and self._loop.time() < ends_at:
+            await asyncio.wait(self._cleanups, timeout=ends_at - self._loop.time())
+
+    def _serve(self) -> None:
+        self._loop.run_forever()
+        assert self._closing is not None
+        try:
+            self._loop.run_until_complete(self._shut_down())
+            self._transport.close()
+            self._loop.close()
+        finally:
+            self._closing.set_result(None)
+
+    async def _shut_down(self) -> None:
+        await _cancel_all(self._tasks)
+        for holding in self._renewer.holdings():
+            holding.mark_released()
+            if holding.state() == "released":
+                self._start_release(holding)
+        await self._await_cleanups()
+        await _cancel_all(asyncio.all_tasks() - {asyncio.current_task()})
+
+
+async def _cancel_all(tasks: Iterable[asyncio.Task[Any]]) -> None:
+    await asyncio.gather(*[task for task in tasks if task.cancel()], return_exceptions=True)

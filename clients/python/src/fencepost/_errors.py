@@ -1,0 +1,133 @@
+"""The errors of the client and of the transaction helper."""
+
+from typing import Any, Literal
+
+from ._views import LeaseInfo
+
+Outcome = Literal["not-done", "unknown"]
+
+
+class FencepostError(Exception):
+    """The base class of this package's errors."""
+
+    retryable: bool = False
+    """Whether the same call may succeed later."""
+    outcome: Outcome = "not-done"
+    """`not-done` if the call had no effect, or `unknown` if it may have taken effect."""
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        # Pickle would call the constructor with only the message. A process pool hangs if that fails.
+        return type(self).__new__, (type(self), *self.args), self.__dict__
+
+
+class InvalidOptionsError(FencepostError, ValueError):
+    """An argument or an environment variable is invalid."""
+
+
+class ClosedError(FencepostError):
+    """The client was closed."""
+
+    outcome: Outcome = "unknown"
+
+    def __init__(self) -> None:
+        super().__init__("The client was closed.")
+
+
+class AbortedError(FencepostError):
+    """The caller's `abort` event ended an acquire. The client withdraws any grant."""
+
+    outcome: Outcome = "unknown"
+
+    def __init__(self) -> None:
+        super().__init__("The acquire was aborted, and its request is withdrawn.")
+
+
+class ForkError(FencepostError):
+    """This forked process cannot use gRPC, and the helper process for its calls did not start."""
+
+    def __init__(self, cause: str) -> None:
+        super().__init__(
+            f"A forked process needs a helper process for its gRPC calls, which did not start: {cause}. "
+            "Name an interpreter with multiprocessing.set_executable(), or do not use gRPC before the fork."
+        )
+
+
+class UnreachableError(FencepostError):
+    """No node responded in time."""
+
+    retryable = True
+    outcome: Outcome = "unknown"
+
+
+class UnexpectedResponseError(FencepostError):
+    """The endpoint is not a node of the current cluster, or runs a version that cannot serve the request."""
+
+    outcome: Outcome = "unknown"
+
+
+class ClusterError(FencepostError):
+    """A node reported an error. `code` is its stable reason, such as `PERMISSION_DENIED`; see docs/errors.md."""
+
+    def __init__(
+        self, message: str, code: str, outcome: Outcome, retry_delay: float | None = None, revision: int = 0
+    ) -> None:
+        super().__init__(message)
+        self.code = code
+        self.outcome = outcome
+        self.retryable = retry_delay is not None
+        self.retry_delay = retry_delay
+        """The seconds to wait before a retry, or None if a retry cannot help."""
+        self.revision = revision
+        """For `REQUEST_TOO_OLD`, the revision that the next request must name. Otherwise 0."""
+
+
+class NotGrantedError(FencepostError):
+    """The domain was not available within `wait`."""
+
+    def __init__(self, domain: str, reason: str, current: LeaseInfo | None) -> None:
+        holder = f" {current.holder!r} holds it with token {current.token}." if current else ""
+        super().__init__(f"{domain} was not granted ({reason}).{holder}")
+        self.domain = domain
+        self.reason = reason
+        """`held`, `wait_over`, `queue_full`, `cool_down`, `slots_differ`, `recovering` or `unspecified`."""
+        self.current = current
+        """The lease that holds the domain, if any."""
+        self.retryable = reason != "slots_differ"
+
+
+class LeaseLostError(FencepostError):
+    """The lease is no longer held. Stop its work; new work needs a new lease."""
+
+    def __init__(self, domain: str, token: int, reason: str, detail: str = "") -> None:
+        super().__init__(f"The lease on {domain} with token {token} is no longer held ({reason}). {detail}".rstrip())
+        self.domain = domain
+        self.token = token
+        self.reason = reason
+        """`deadline`, `forked`, `released`, or the cluster's reason, such as `expired` or `force_released`."""
+
+
+class FenceRejectedError(FencepostError):
+    """The database rejected the lease. Roll the transaction back, and stop the work of this lease."""
+
+    def __init__(self, message: str, reason: str) -> None:
+        super().__init__(message)
+        self.reason = reason
+        """`stale`, `issuer`, `incarnation` or `jump`."""
+
+
+class StaleTokenError(FenceRejectedError):
+    """The database has accepted a higher token, so another holder has taken over."""
+
+
+class NoTransactionError(FencepostError):
+    """The connection is in autocommit mode, where a fence would protect nothing."""
+
+    def __init__(self) -> None:
+        super().__init__(
+            "The connection is in autocommit mode, so the fence would end before the next statement. "
+            "Begin a transaction first, for example with connection.transaction() or Django's transaction.atomic()."
+        )
+
+
+class FenceSetupError(FencepostError):
+    """The database lacks the fencing functions, or the role may not call them."""

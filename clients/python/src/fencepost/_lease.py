@@ -1,0 +1,182 @@
+"""The holder's handles of a lease."""
+
+import asyncio
+import contextlib
+import threading
+from collections.abc import Callable
+from types import TracebackType
+from typing import NoReturn
+
+from ._engine import Engine
+from ._errors import ClosedError, LeaseLostError
+from ._holding import Holding, State
+
+
+class BaseLease:
+    """A lease that the client renews in the background until it is released or lost. A lost lease stays lost.
+
+    Let the resource check `token` with every protected operation, for example through `fence`. The other members only
+    avoid wasted work, because the process may be paused right after it checks them.
+    """
+
+    def __init__(self, engine: Engine, holding: Holding) -> None:
+        self._engine = engine
+        self._holding = holding
+        self._loss_at_release: LeaseLostError | None = None
+
+    @property
+    def domain(self) -> str:
+        """The leased domain. For a semaphore it is the slot, such as `gpu#2`."""
+        return self._holding.info.domain
+
+    @property
+    def token(self) -> int:
+        """The fencing token. It never changes, and is higher than that of every earlier lease on the domain."""
+        return self._holding.info.token
+
+    @property
+    def ttl(self) -> float:
+        """The TTL in seconds."""
+        return self._holding.info.ttl
+
+    @property
+    def holder(self) -> str:
+        """The name that operators see on this lease."""
+        return self._holding.info.holder
+
+    @property
+    def issuer(self) -> str:
+        """The source of the token as guards store it: `fencepost:` followed by the cluster's name."""
+        return f"fencepost:{self._holding.cluster}"
+
+    @property
+    def incarnation(self) -> str:
+        """The cluster's incarnation, which is new at each bootstrap."""
+        return self._holding.incarnation
+
+    @property
+    def state(self) -> State:
+        """Reads the clock and returns `held`, `lost` or `released`. In a forked child it is `lost`."""
+        return self._holding.state()
+
+    def is_held(self) -> bool:
+        """Reads the clock and returns whether the state is `held`."""
+        return self._holding.remaining() > 0
+
+    def remaining(self) -> float:
+        """Returns the seconds until the safe deadline, assuming no further renewal, or 0 if the lease has ended."""
+        return self._holding.remaining()
+
+    def check(self) -> None:
+        """Raises `LeaseLostError` unless the lease is held."""
+        if error := self._holding.error():
+            raise error
+
+    def __repr__(self) -> str:
+        return f"<{type(self).__name__} {self.domain} token={self.token} {self.state}>"
+
+    def __reduce__(self) -> NoReturn:
+        raise TypeError("A lease belongs to one process and cannot be pickled. Acquire a lease in the other process.")
+
+    def _loss(self) -> LeaseLostError | None:
+        return self._holding.error() if self.state == "lost" else self._loss_at_release
+
+    def _was_deposed(self) -> bool:
+        """Whether an election continues. A child that was forked during a term does not campaign."""
+        return self._loss() is not None and not self._holding.inherited
+
+    def _raise_if_lost(self) -> None:
+        if error := self._loss():
+            raise error
+
+
+class Lease(BaseLease):
+    """A lease of a `Client`. A `with` block releases it, and raises `LeaseLostError` if it was lost before that."""
+
+    def release(self) -> None:
+        """Ends the lease, so that the next waiter gets the domain at once. It has no effect on an ended lease.
+
+        It takes at most `call_timeout`, and raises no error of the cluster, because an unreleased lease expires.
+        """
+        if self._holding.mark_released():
+            with contextlib.suppress(ClosedError):
+                self._loss_at_release = self._engine.run(self._engine.release(self._holding))
+
+    def wait_ended(self, timeout: float | None = None) -> bool:
+        """Blocks until the lease is lost or released, or for `timeout` seconds. Returns whether it has ended."""
+        ended = threading.Event()
+        self._holding.listen(ended.set)
+        try:
+            ended.wait(timeout)
+        finally:
+            self._holding.unlisten(ended.set)
+        return not self.is_held()
+
+    def on_lost(self, callback: Callable[[LeaseLostError], object]) -> None:
+        """Calls `callback` in a new thread when the lease is lost, or now if it is lost. A release is not a loss."""
+
+        def on_end() -> None:
+            if self.state == "lost":
+                threading.Thread(target=callback, args=(self._loss(),), name="fencepost-lost", daemon=True).start()
+
+        self._holding.listen(on_end)
+
+    def __enter__(self) -> "Lease":
+        return self
+
+    def __exit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
+    ) -> None:
+        self.release()
+        if error is None:
+            self._raise_if_lost()
+
+
+class AsyncLease(BaseLease):
+    """A lease of an `AsyncClient`. `async with` releases it, and raises `LeaseLostError` if it was lost before that."""
+
+    async def release(self) -> None:
+        """Works like `Lease.release`. The release continues if the task is cancelled."""
+        if self._holding.mark_released():
+            with contextlib.suppress(ClosedError):
+                self._loss_at_release = await self._engine.run_async(self._engine.release(self._holding))
+
+    async def wait_ended(self, timeout: float | None = None) -> bool:
+        """Waits until the lease is lost or released, or for `timeout` seconds. Returns whether it has ended."""
+        ended = asyncio.get_running_loop().create_future()
+        listener = self._listen(lambda: ended.set_result(None))
+        try:
+            await asyncio.wait([ended], timeout=timeout)
+        finally:
+            self._holding.unlisten(listener)
+        return not self.is_held()
+
+    def on_lost(self, callback: Callable[[LeaseLostError], object]) -> None:
+        """Calls `callback` on the running event loop when the lease is lost. A release is not a loss."""
+
+        def on_end() -> None:
+            if self.state == "lost" and (error := self._loss()):
+                callback(error)
+
+        self._listen(on_end)
+
+    async def __aenter__(self) -> "AsyncLease":
+        return self
+
+    async def __aexit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
+    ) -> None:
+        await self.release()
+        if error is None:
+            self._raise_if_lost()
+
+    def _listen(self, on_end: Callable[[], object]) -> Callable[[], None]:
+        loop = asyncio.get_running_loop()
+
+        def listener() -> None:
+            # The lease may outlive the loop.
+            with contextlib.suppress(RuntimeError):
+                loop.call_soon_threadsafe(on_end)
+
+        self._holding.listen(listener)
+        return listener

@@ -1,0 +1,138 @@
+"""Makes the gRPC calls of a forked child in a helper process.
+
+gRPC's threads, locks and sockets do not survive a fork, so its calls would hang in the child or disturb the parent. Its
+own fork support depends on the build and on an environment variable, and it cannot be shut down before a fork while a
+connection attempt is pending. The helper only forwards calls. Renewals and deadlines stay in the child.
+"""
+
+import contextlib
+import itertools
+import multiprocessing.spawn
+import os
+import queue
+import socket
+import subprocess
+import sys
+import threading
+from collections.abc import Callable
+from multiprocessing.connection import Connection
+from typing import Any, NoReturn
+
+from ._channel import Call, Channel, Done, Failure, GrpcChannel, Target
+from ._errors import ForkError
+
+_PROGRAM = "import sys; sys.path[:] = sys.argv[2:]; from fencepost._relay import serve; serve(int(sys.argv[1]))"
+_EXITED = Failure(
+    "UNAVAILABLE",
+    "the helper process for gRPC calls has exited. "
+    "If that repeats, name an interpreter with multiprocessing.set_executable()",
+)
+
+
+class Relay:
+    """The child's end of one helper process. Any thread may use it, and no method blocks."""
+
+    def __init__(self) -> None:
+        # The executable of a frozen program is the program itself.
+        if getattr(sys, "frozen", False):
+            raise ForkError("a frozen program has no interpreter")
+        ours, theirs = socket.socketpair()
+        with ours, theirs:
+            # A default timeout would have made the sockets non-blocking.
+            ours.setblocking(True)
+            theirs.setblocking(True)
+            try:
+                self._process = subprocess.Popen(
+                    [multiprocessing.spawn.get_executable(), "-c", _PROGRAM, str(theirs.fileno()), *map(str, sys.path)],
+                    stdin=subprocess.DEVNULL,
+                    stdout=subprocess.DEVNULL,
+                    pass_fds=[theirs.fileno()],
+                    # Ctrl-C must not end the helper before it has sent the withdrawals.
+                    start_new_session=True,
+                )
+            except (OSError, TypeError) as error:
+                raise ForkError(str(error)) from error
+            self._connection: Connection[Any, Any] = Connection(ours.detach())
+        self.exited = False
+        self._ids = itertools.count()
+        self._waiting: dict[int, Done] = {}
+        self._outbox: queue.SimpleQueue[tuple[object, ...] | None] = queue.SimpleQueue()
+        for work in (self._write, self._read):
+            threading.Thread(target=work, name="fencepost-relay", daemon=True).start()
+
+    def open(self, target: Target) -> Channel:
+        return _RelayedChannel(self, self._send("open", target))
+
+    def disown(self) -> None:
+        """Closes a grandchild's copy of the socket, so that the helper still ends with the process that started it."""
+        self._connection.close()
+
+    def _send(self, action: str, *arguments: object, done: Done | None = None) -> int:
+        number = next(self._ids)
+        if done is not None:
+            self._waiting[number] = done
+        if self.exited:
+            self._finish(number, _EXITED)
+        else:
+            self._outbox.put((action, number, *arguments))
+        return number
+
+    def _finish(self, number: int, result: bytes | Failure) -> None:
+        if done := self._waiting.pop(number, None):
+            done(result)
+
+    def _write(self) -> None:
+        with contextlib.suppress(OSError):
+            while message := self._outbox.get():
+                self._connection.send(message)
+
+    def _read(self) -> None:
+        with contextlib.suppress(EOFError, OSError):
+            while True:
+                self._finish(*self._connection.recv())
+        self.exited = True
+        self._outbox.put(None)
+        for number in list(self._waiting):
+            self._finish(number, _EXITED)
+        self._process.wait()
+
+
+class _RelayedChannel:
+    def __init__(self, relay: Relay, number: int) -> None:
+        self._relay = relay
+        self._number = number
+
+    def start(self, call: Call, done: Done) -> Callable[[], object]:
+        number = self._relay._send("start", self._number, call, done=done)
+        return lambda: self._relay._send("cancel", number)
+
+    def close(self) -> None:
+        self._relay._send("close", self._number)
+
+
+def serve(descriptor: int) -> NoReturn:
+    """Runs the helper until its socket closes. Each start is followed by a cancel, which frees its entry."""
+    connection: Connection[Any, Any] = Connection(descriptor)
+    lock = threading.Lock()
+    channels: dict[int, GrpcChannel] = {}
+    cancels: dict[int, Callable[[], object]] = {}
+
+    def respond_to(number: int) -> Done:
+        def done(result: bytes | Failure) -> None:
+            with lock, contextlib.suppress(OSError):
+                connection.send((number, result))
+
+        return done
+
+    with contextlib.suppress(EOFError, OSError):
+        while True:
+            match connection.recv():
+                case ("open", number, target):
+                    channels[number] = GrpcChannel(target)
+                case ("start", number, channel, call):
+                    cancels[number] = channels[channel].start(call, respond_to(number))
+                case ("cancel", _, call):
+                    cancels.pop(call)()
+                case ("close", _, channel):
+                    channels.pop(channel).close()
+    os._exit(0)

@@ -1,0 +1,132 @@
+"""Renews all leases of a client in batches, and notices their deadlines even while a call hangs."""
+
+import asyncio
+import math
+import random
+from collections.abc import Callable, Coroutine, Iterable
+from dataclasses import dataclass
+from typing import Any
+
+from . import _clock
+from ._errors import ClusterError, FencepostError, UnexpectedResponseError
+from ._holding import Holding
+from ._transport import Transport
+from .v1 import lease_pb2 as pb
+
+_MAX_BATCH = 1_000
+# Leases that are due within this fraction of their TTL join the same call.
+_BATCH_WINDOW = 1 / 24
+# The event loop's timers stop during a suspend, so the clock is read at least this often, in seconds.
+_CHECK_INTERVAL = 1.0
+# The delay after the second failure in a row, in seconds. It then doubles. The first is retried at once.
+_BACKOFF = 0.05
+_MAX_BACKOFF = 1.0
+# Up to this many denied leases are split again at each retry, because the role for some may have returned.
+_MAX_SPLIT_AGAIN = 32
+
+
+@dataclass
+class _Entry:
+    holding: Holding
+    due_at: float
+    """Infinite while a renewal is in flight."""
+    failures: int = 0
+    denied: bool = False
+
+
+class Renewer:
+    """Only the engine's thread uses the renewer."""
+
+    def __init__(self, transport: Transport, spawn: Callable[[Coroutine[Any, Any, None]], object]) -> None:
+        self._transport = transport
+        self._spawn = spawn
+        self._entries: dict[Holding, _Entry] = {}
+        self._timer: asyncio.TimerHandle | None = None
+        self._timer_due_at = math.inf
+
+    def holdings(self) -> list[Holding]:
+        return list(self._entries)
+
+    def add(self, holding: Holding, sent_at: float) -> None:
+        self._entries[holding] = entry = _Entry(holding, _due_after(sent_at, holding, random.random()))
+        self._schedule([entry])
+
+    def remove(self, holding: Holding) -> None:
+        self._entries.pop(holding, None)
+
+    def _wake(self) -> None:
+        self._timer, self._timer_due_at = None, math.inf
+        now = _clock.now()
+        held = [entry for entry in list(self._entries.values()) if entry.holding.remaining() > 0]
+        due = [
+            entry
+            for entry in held
+            if entry.due_at <= now + (0 if entry.failures else entry.holding.info.ttl * _BATCH_WINDOW)
+        ]
+        # A node denies a whole call for one lease, so denied leases never share a call with the others.
+        for denied in (False, True):
+            group = [entry for entry in due if entry.denied == denied]
+            for start in range(0, len(group), _MAX_BATCH):
+                self._send(group[start : start + _MAX_BATCH])
+        self._schedule(held)
+
+    def _send(self, batch: list[_Entry]) -> None:
+        for entry in batch:
+            entry.due_at = math.inf
+        self._spawn(self._renew(batch))
+
+    async def _renew(self, batch: list[_Entry]) -> None:
+        request = pb.RenewRequest(leases=[entry.holding.ref for entry in batch])
+        timeout = _clock.attempt_timeout(min(entry.holding.info.ttl for entry in batch))
+        try:
+            reply = await self._transport.once(request, pb.RenewResponse, timeout)
+        except FencepostError as error:
+            self._on_error(batch, error)
+            return
+        results = reply.response.results
+        if len(results) != len(batch) or not all(result.WhichOneof("outcome") for result in results):
+            self._on_error(batch, UnexpectedResponseError("The response to a renewal lacks a result for some leases."))
+            return
+        jitter = random.random()
+        for entry, result in zip(batch, results, strict=True):
+            if result.HasField("live"):
+                entry.holding.confirm(reply.sent_at)
+                entry.due_at, entry.failures, entry.denied = _due_after(reply.sent_at, entry.holding, jitter), 0, False
+            else:
+                entry.holding.mark_ended(result.ended)
+        self._schedule(batch)
+
+    def _on_error(self, batch: list[_Entry], error: FencepostError) -> None:
+        denied = isinstance(error, ClusterError) and error.code == "PERMISSION_DENIED"
+        if denied and len(batch) > 1 and (len(batch) <= _MAX_SPLIT_AGAIN or not all(each.denied for each in batch)):
+            # Repeated halving finds the denied leases. Roles go by prefix, so sorting keeps those together.
+            batch.sort(key=lambda entry: entry.holding.info.domain)
+            self._send(batch[: len(batch) // 2])
+            self._send(batch[len(batch) // 2 :])
+            return
+        now, jitter = _clock.now(), random.uniform(0.5, 1)
+        for entry in batch:
+            entry.holding.renewal_error = error
+            entry.denied = entry.denied or denied
+            backoff = min(_BACKOFF * 2 ** min(entry.failures - 1, 10), _MAX_BACKOFF) if entry.failures else 0
+            entry.due_at = now + backoff * jitter
+            entry.failures += 1
+        self._schedule(batch)
+
+    def _schedule(self, entries: Iterable[_Entry]) -> None:
+        """Sets the timer to the next renewal or deadline of `entries`, unless it is set to an earlier time."""
+        now = _clock.now()
+        due_at = math.inf
+        for entry in entries:
+            if left := entry.holding.remaining():
+                due_at = min(due_at, entry.due_at, now + left, now + _CHECK_INTERVAL)
+        if due_at < self._timer_due_at:
+            if self._timer is not None:
+                self._timer.cancel()
+            self._timer = asyncio.get_running_loop().call_later(due_at - now, self._wake)
+            self._timer_due_at = due_at
+
+
+def _due_after(sent_at: float, holding: Holding, jitter: float) -> float:
+    """A renewal starts up to 15 % before TTL/3, so that clients do not renew in step. A batch shares its jitter."""
+    return sent_at + holding.info.ttl / 3 * (1 - 0.15 * jitter)

@@ -1,0 +1,192 @@
+"""Fences a database transaction. It imports no driver, and recognises each one by its loaded classes."""
+
+import contextlib
+import sys
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from ._errors import (
+    FencepostError,
+    FenceRejectedError,
+    FenceSetupError,
+    InvalidOptionsError,
+    NoTransactionError,
+    StaleTokenError,
+)
+from ._lease import BaseLease
+from ._options import DAY, milliseconds, seconds
+
+# Each library has its own autocommit settings, so the server decides: this mark lasts until its transaction ends, and
+# the next statement returns a row only if it still sees the mark.
+_MARK = "select set_config('fencepost.in_transaction', 'on', true)"
+# One statement locks the fence and sets the limit, so that a paused holder never has the lock without a limit.
+_ADVANCE = (
+    "select fencing.advance(cast(%(domain)s as text), cast(%(token)s as bigint), cast(%(issuer)s as text),"
+    " cast(%(incarnation)s as text)), fencing.limit_transaction(cast(%(limit)s as integer))"
+    " where current_setting('fencepost.in_transaction', true) = 'on'"
+)
+# This procedure rejects autocommit itself.
+_MYSQL_ADVANCE = "call fencing_advance(%(domain)s, %(token)s, %(issuer)s, %(incarnation)s)"
+
+_REJECTIONS = {"FT001": "stale", "FT003": "issuer", "FT004": "incarnation", "FT005": "jump"}
+# An unknown schema, an unknown function, and a missing privilege.
+_SETUP_STATES = {"3F000", "42883", "42501"}
+# MySQL's drivers report an error number and a message, but no SQLSTATE.
+_MYSQL_SIGNAL = 1644
+_MYSQL_SIGNAL_STATES = {
+    "stale: token ": "FT001",
+    " owns the fence of ": "FT003",
+    " was accepted from another incarnation ": "FT004",
+    " is too far above the fence ": "FT005",
+    " inside a transaction": "FT006",
+}
+_MYSQL_STATES = {1305: "42883", 1370: "42501"}
+
+
+def fence(connection: Any, lease: BaseLease, *, limit: float | None = None) -> None:
+    """Checks and raises the fence of the lease's domain, and locks it until the transaction ends.
+
+    Call it first in the transaction. The database decides, so a lost lease passes until a higher token has arrived.
+
+    Args:
+        connection: A connection of psycopg 3, psycopg2, PyMySQL or Django, or a SQLAlchemy `Connection` or `Session`.
+        lease: The lease under which the transaction writes.
+        limit: How long the transaction may block the next holder, in seconds. Default: the lease's TTL. Before
+            PostgreSQL 17, each statement and each idle period gets a third of it. MySQL and MariaDB ignore it.
+
+    Raises:
+        StaleTokenError: The database has accepted a higher token.
+        FenceRejectedError: The fence belongs to another cluster or incarnation, or is too far below the token.
+        NoTransactionError: The connection is in autocommit mode.
+        FenceSetupError: `fencepost fence migrate` has not been run for this database and role.
+        LeaseLostError: The lease belongs to the parent of this process.
+    """
+    values = _values(lease, limit)
+    with _typed_errors():
+        if _is(connection, "sqlalchemy.orm", "Session", "scoped_session"):
+            # The session's own `execute` could flush pending writes before the fence.
+            _fence_sqlalchemy(connection.connection(), values)
+        elif _is(connection, "sqlalchemy.engine", "Connection"):
+            _fence_sqlalchemy(connection, values)
+        else:
+            _fence_cursor(connection, _vendor_of(connection), values)
+
+
+async def fence_async(connection: Any, lease: BaseLease, *, limit: float | None = None) -> None:
+    """Works like `fence`, for an `AsyncConnection` of psycopg 3 or SQLAlchemy, or an `AsyncSession`."""
+    values = _values(lease, limit)
+    with _typed_errors():
+        if _is(connection, "sqlalchemy.ext.asyncio", "AsyncSession", "async_scoped_session"):
+            connection = await connection.connection()
+        if _is(connection, "sqlalchemy.ext.asyncio", "AsyncConnection"):
+            await connection.run_sync(_fence_sqlalchemy, values)
+        elif _is(connection, "psycopg", "AsyncConnection"):
+            async with connection.cursor() as cursor:
+                await cursor.execute(_MARK)
+                await cursor.execute(_ADVANCE, values)
+                _require_row(await cursor.fetchone())
+        else:
+            raise InvalidOptionsError(
+                "fence_async needs an AsyncConnection of psycopg 3 or SQLAlchemy, or an AsyncSession, "
+                f"not {type(connection)}. Use fence for a synchronous connection."
+            )
+
+
+def _values(lease: BaseLease, limit: float | None) -> dict[str, object]:
+    if not isinstance(lease, BaseLease):
+        raise InvalidOptionsError(f"The second argument must be a lease, not {type(lease)}.")
+    # A fence cannot tell two processes with one token apart.
+    if lease._holding.inherited:
+        lease.check()
+    return {
+        "domain": lease.domain,
+        "token": lease.token,
+        "issuer": lease.issuer,
+        "incarnation": lease.incarnation,
+        "limit": milliseconds(lease.ttl if limit is None else seconds("limit", limit, 0.1, DAY)),
+    }
+
+
+def _is(value: object, module: str, *classes: str) -> bool:
+    return any(isinstance(value, getattr(sys.modules.get(module), name, ())) for name in classes)
+
+
+def _vendor_of(connection: Any) -> str:
+    if _is(connection, "psycopg", "Connection") or _is(connection, "psycopg2.extensions", "connection"):
+        return "postgresql"
+    if _is(connection, "pymysql.connections", "Connection"):
+        return "mysql"
+    if _is(connection, "django.utils.connection", "ConnectionProxy") or _is(
+        connection, "django.db.backends.base.base", "BaseDatabaseWrapper"
+    ):
+        return str(connection.vendor)
+    raise InvalidOptionsError(
+        "fence needs a connection of psycopg 3, psycopg2, PyMySQL or Django, or a SQLAlchemy Connection or Session, "
+        f"not {type(connection)}. Use fence_async for an asynchronous one."
+    )
+
+
+def _is_mysql(vendor: str) -> bool:
+    if vendor not in ("postgresql", "mysql", "mariadb"):
+        raise InvalidOptionsError(f"Only PostgreSQL, MySQL and MariaDB transactions can be fenced, not {vendor}.")
+    return vendor != "postgresql"
+
+
+def _fence_cursor(connection: Any, vendor: str, values: Mapping[str, object]) -> None:
+    mysql = _is_mysql(vendor)
+    with connection.cursor() as cursor:
+        if mysql:
+            cursor.execute(_MYSQL_ADVANCE, values)
+            return
+        cursor.execute(_MARK)
+        cursor.execute(_ADVANCE, values)
+        _require_row(cursor.fetchone())
+
+
+def _fence_sqlalchemy(connection: Any, values: Mapping[str, object]) -> None:
+    def execute(statement: str) -> Any:
+        text = sys.modules["sqlalchemy"].text(statement % {name: f":{name}" for name in values})
+        return connection.execute(text, values)
+
+    if _is_mysql(connection.dialect.name):
+        execute(_MYSQL_ADVANCE).close()
+        return
+    execute(_MARK).close()
+    _require_row(execute(_ADVANCE).first())
+
+
+def _require_row(row: object) -> None:
+    if row is None:
+        raise NoTransactionError
+
+
+@contextlib.contextmanager
+def _typed_errors() -> Iterator[None]:
+    try:
+        yield
+    except FencepostError:
+        raise
+    except Exception as error:
+        state, message = _diagnosis(error)
+        if state in _REJECTIONS:
+            kind = StaleTokenError if state == "FT001" else FenceRejectedError
+            raise kind(message, _REJECTIONS[state]) from error
+        if state == "FT006":
+            raise NoTransactionError from error
+        if state in _SETUP_STATES:
+            raise FenceSetupError(f"{message}. Run `fencepost fence migrate --grant ROLE --at URL`.") from error
+        raise
+
+
+def _diagnosis(error: BaseException | None) -> tuple[str, str]:
+    """Returns the SQLSTATE and the message of the driver's error, which SQLAlchemy and Django keep as the cause."""
+    while error is not None:
+        match error.args:
+            case (int(number), str(message)) if number == _MYSQL_SIGNAL:
+                return next((state for text, state in _MYSQL_SIGNAL_STATES.items() if text in message), ""), message
+            case (int(number), str(message)):
+                return _MYSQL_STATES.get(number, ""), message
+        if state := getattr(error, "sqlstate", None) or getattr(error, "pgcode", None):
+            return state, str(error).partition("\n")[0]
+        error = error.__cause__
+    return "", ""

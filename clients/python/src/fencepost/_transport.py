@@ -1,0 +1,166 @@
+"""Chooses an endpoint for each attempt, and retries calls across the endpoints."""
+
+import asyncio
+import contextlib
+import random
+from dataclasses import dataclass
+from typing import Generic, TypeVar
+
+from google.protobuf.message import DecodeError, Message
+
+from . import _clock
+from ._endpoint import Endpoint
+from ._errors import ClusterError, FencepostError, UnexpectedResponseError
+from ._settings import Settings
+from .v1 import lease_pb2 as pb
+
+Response = TypeVar(
+    "Response",
+    pb.AcquireResponse,
+    pb.RenewResponse,
+    pb.ReleaseResponse,
+    pb.WithdrawResponse,
+    pb.GetResponse,
+    pb.VerifyResponse,
+)
+
+# All times are in seconds. An attempt's timeout doubles after a slow failure, so retries do not load a slow cluster.
+_FIRST_ATTEMPT = 1.0
+_MAX_ATTEMPT = 8.0
+# No retry starts with less time left, because its timeout would hide the real error.
+_MIN_ATTEMPT = 0.15
+_ROUND_PAUSE = 0.1
+_AVOID_WRONG = 60.0
+# A watch is given up after this time, because a hung node looks like an idle one.
+_WATCH = 5.0
+
+
+@dataclass(frozen=True)
+class Reply(Generic[Response]):
+    response: Response
+    sent_at: float
+    """The clock reading just before the successful attempt was sent."""
+    earlier_unknown: bool = False
+    """Whether an earlier attempt may still take effect."""
+
+
+async def pause(duration: float) -> None:
+    """Sleeps for half to all of `duration`, so that clients do not retry in step."""
+    await asyncio.sleep(duration * random.uniform(0.5, 1))
+
+
+class Transport:
+    """Every call that it sends is safe to repeat (rule 3 in lease.proto)."""
+
+    def __init__(self, settings: Settings) -> None:
+        self.seen_revision = 0
+        """The highest revision in any response so far."""
+        self._endpoints = [Endpoint(address, settings) for address in settings.addresses]
+        self._preferred = random.choice(self._endpoints)
+        self._leader = ""
+        self._incarnation = ""
+
+    async def call(
+        self, request: Message, kind: type[Response], timeout: float, first_attempt: float = _FIRST_ATTEMPT
+    ) -> Reply[Response]:
+        """Retries for up to `timeout` seconds, unless an error shows that a retry cannot help."""
+        ends_at = _clock.now() + timeout
+        limit, attempts, unknown = first_attempt, 0, False
+        wrong: set[Endpoint] = set()
+        reported: FencepostError | None = None
+        while True:
+            endpoint, started_at = self._choose(), _clock.now()
+            attempts += 1
+            try:
+                reply = await self._attempt(endpoint, request, kind, min(limit, ends_at - started_at))
+                return Reply(reply.response, reply.sent_at, unknown)
+            except FencepostError as caught:
+                error = caught
+            unknown = unknown or error.outcome == "unknown"
+            hopeless = not error.retryable
+            if isinstance(error, UnexpectedResponseError):
+                wrong.add(endpoint)
+                hopeless = len(wrong) == len(self._endpoints)
+            # A node's own explanation says more than another node's silence.
+            if isinstance(error, ClusterError) or not isinstance(reported, ClusterError):
+                reported = error
+            if attempts == 1 and limit > _FIRST_ATTEMPT:
+                limit = _FIRST_ATTEMPT
+            elif _clock.now() - started_at >= limit / 2:
+                limit = min(2 * limit, _MAX_ATTEMPT)
+            delay = self._retry_delay(error, attempts)
+            if not hopeless and _clock.now() + delay + _MIN_ATTEMPT < ends_at:
+                await pause(delay)
+                if _clock.now() + _MIN_ATTEMPT < ends_at:
+                    continue
+            reported.outcome = "unknown" if unknown else "not-done"
+            raise reported
+
+    async def once(self, request: Message, kind: type[Response], timeout: float) -> Reply[Response]:
+        """Makes a single attempt."""
+        return await self._attempt(self._choose(), request, kind, timeout)
+
+    async def await_change(self, domain: str, revision: int) -> None:
+        """Returns when the domain's lease may have changed after `revision`, and at the latest after a few seconds."""
+        request = pb.WatchRequest(prefix=domain, start_revision=revision + 1).SerializeToString()
+        watch = asyncio.ensure_future(self._choose().send("Watch", request, 2 * _WATCH))
+        try:
+            await asyncio.wait([watch], timeout=_WATCH)
+        finally:
+            watch.cancel()
+            # The caller's next read reports a lasting error. The pause keeps it from spinning until then.
+            failed = watch.done() and watch.exception() is not None
+        if failed:
+            await pause(2 * _ROUND_PAUSE)
+
+    def close(self) -> None:
+        for endpoint in self._endpoints:
+            endpoint.close()
+
+    async def _attempt(
+        self, endpoint: Endpoint, request: Message, kind: type[Response], timeout: float
+    ) -> Reply[Response]:
+        method, data = kind.__name__.removesuffix("Response"), request.SerializeToString()
+        sent_at = _clock.now()
+        response = kind()
+        with contextlib.suppress(DecodeError):
+            response = kind.FromString(await endpoint.send(method, data, timeout))
+        self._learn(endpoint, response.header)
+        return Reply(response, sent_at)
+
+    def _learn(self, endpoint: Endpoint, header: pb.ResponseHeader) -> None:
+        """Records a response header, or rejects one from a superseded cluster, whose tokens are stale."""
+        if not header.incarnation:
+            endpoint.avoid(_AVOID_WRONG)
+            raise UnexpectedResponseError(f"{endpoint.address} responded without the header of a Fencepost node.")
+        if header.incarnation != self._incarnation and header.revision < self.seen_revision:
+            endpoint.avoid(_AVOID_WRONG)
+            raise UnexpectedResponseError(
+                f"{endpoint.address} belongs to incarnation {header.incarnation}, which is older than "
+                f"{self._incarnation}. Stop that node, or remove it from the endpoints."
+            )
+        self._incarnation = header.incarnation
+        self.seen_revision = max(self.seen_revision, header.revision)
+        endpoint.node = header.node_id
+        self._leader = header.leader_id
+
+    def _choose(self) -> Endpoint:
+        """Prefers the leader, then an endpoint that may be the leader, then the one that was used last."""
+        now = _clock.now()
+        start = self._endpoints.index(self._preferred)
+        usable = [each for each in self._endpoints[start:] + self._endpoints[:start] if each.avoid_until <= now]
+        if not usable:
+            self._preferred = min(self._endpoints, key=lambda each: each.avoid_until)
+        elif self._leader:
+            self._preferred = min(usable, key=lambda each: (each.node != self._leader, each.node != ""))
+        else:
+            self._preferred = usable[0]
+        return self._preferred
+
+    def _retry_delay(self, error: FencepostError, attempts: int) -> float:
+        delay = (error.retry_delay or 0) if isinstance(error, ClusterError) else 0
+        # A node's delay applies to that node, so it is capped until each endpoint could have been tried.
+        if attempts < len(self._endpoints):
+            delay = min(delay, _ROUND_PAUSE)
+        now = _clock.now()
+        return delay if any(each.avoid_until <= now for each in self._endpoints) else max(delay, _ROUND_PAUSE)

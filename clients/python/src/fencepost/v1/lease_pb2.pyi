@@ -1,0 +1,427 @@
+from google.protobuf.internal import containers as _containers
+from google.protobuf.internal import enum_type_wrapper as _enum_type_wrapper
+from google.protobuf import descriptor as _descriptor
+from google.protobuf import message as _message
+from typing import ClassVar as _ClassVar, Iterable as _Iterable, Mapping as _Mapping, Optional as _Optional, Union as _Union
+
+DESCRIPTOR: _descriptor.FileDescriptor
+END_REASON_EARLIER_HISTORY: EndReason
+END_REASON_EXPIRED: EndReason
+END_REASON_FORCE_RELEASED: EndReason
+END_REASON_LEFT_QUEUE: EndReason
+END_REASON_NEVER_GRANTED: EndReason
+END_REASON_RELEASED: EndReason
+END_REASON_UNSPECIFIED: EndReason
+END_REASON_WITHDRAWN: EndReason
+FRESHNESS_LINEARIZABLE: Freshness
+FRESHNESS_LOCAL: Freshness
+FRESHNESS_UNSPECIFIED: Freshness
+NOT_GRANTED_REASON_COOL_DOWN: NotGrantedReason
+NOT_GRANTED_REASON_HELD: NotGrantedReason
+NOT_GRANTED_REASON_QUEUE_FULL: NotGrantedReason
+NOT_GRANTED_REASON_RECOVERING: NotGrantedReason
+NOT_GRANTED_REASON_SLOTS_DIFFER: NotGrantedReason
+NOT_GRANTED_REASON_UNSPECIFIED: NotGrantedReason
+NOT_GRANTED_REASON_WAIT_OVER: NotGrantedReason
+
+class AcquireRequest(_message.Message):
+    __slots__ = ["cool_down_ms", "domain", "holder", "metadata", "min_hold_ms", "request_id", "seen_revision", "slots", "ttl_ms", "wait_ms"]
+    class MetadataEntry(_message.Message):
+        __slots__ = ["key", "value"]
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: str
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[str] = ...) -> None: ...
+    COOL_DOWN_MS_FIELD_NUMBER: _ClassVar[int]
+    DOMAIN_FIELD_NUMBER: _ClassVar[int]
+    HOLDER_FIELD_NUMBER: _ClassVar[int]
+    METADATA_FIELD_NUMBER: _ClassVar[int]
+    MIN_HOLD_MS_FIELD_NUMBER: _ClassVar[int]
+    REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
+    SEEN_REVISION_FIELD_NUMBER: _ClassVar[int]
+    SLOTS_FIELD_NUMBER: _ClassVar[int]
+    TTL_MS_FIELD_NUMBER: _ClassVar[int]
+    WAIT_MS_FIELD_NUMBER: _ClassVar[int]
+    cool_down_ms: int
+    domain: str
+    holder: str
+    metadata: _containers.ScalarMap[str, str]
+    min_hold_ms: int
+    request_id: str
+    seen_revision: int
+    slots: int
+    ttl_ms: int
+    wait_ms: int
+    def __init__(self, domain: _Optional[str] = ..., request_id: _Optional[str] = ..., holder: _Optional[str] = ..., ttl_ms: _Optional[int] = ..., wait_ms: _Optional[int] = ..., metadata: _Optional[_Mapping[str, str]] = ..., cool_down_ms: _Optional[int] = ..., slots: _Optional[int] = ..., seen_revision: _Optional[int] = ..., min_hold_ms: _Optional[int] = ...) -> None: ...
+
+class AcquireResponse(_message.Message):
+    __slots__ = ["ended", "granted", "header", "not_granted", "queued", "request_id"]
+    ENDED_FIELD_NUMBER: _ClassVar[int]
+    GRANTED_FIELD_NUMBER: _ClassVar[int]
+    HEADER_FIELD_NUMBER: _ClassVar[int]
+    NOT_GRANTED_FIELD_NUMBER: _ClassVar[int]
+    QUEUED_FIELD_NUMBER: _ClassVar[int]
+    REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
+    ended: Ended
+    granted: Lease
+    header: ResponseHeader
+    not_granted: NotGranted
+    queued: Queued
+    request_id: str
+    def __init__(self, header: _Optional[_Union[ResponseHeader, _Mapping]] = ..., request_id: _Optional[str] = ..., granted: _Optional[_Union[Lease, _Mapping]] = ..., queued: _Optional[_Union[Queued, _Mapping]] = ..., not_granted: _Optional[_Union[NotGranted, _Mapping]] = ..., ended: _Optional[_Union[Ended, _Mapping]] = ...) -> None: ...
+
+class Domain(_message.Message):
+    __slots__ = ["cool_down_left_ms", "lease", "left_ms", "name", "queue_length", "waiters"]
+    COOL_DOWN_LEFT_MS_FIELD_NUMBER: _ClassVar[int]
+    LEASE_FIELD_NUMBER: _ClassVar[int]
+    LEFT_MS_FIELD_NUMBER: _ClassVar[int]
+    NAME_FIELD_NUMBER: _ClassVar[int]
+    QUEUE_LENGTH_FIELD_NUMBER: _ClassVar[int]
+    WAITERS_FIELD_NUMBER: _ClassVar[int]
+    cool_down_left_ms: int
+    lease: Lease
+    left_ms: int
+    name: str
+    queue_length: int
+    waiters: _containers.RepeatedCompositeFieldContainer[Waiter]
+    def __init__(self, name: _Optional[str] = ..., lease: _Optional[_Union[Lease, _Mapping]] = ..., left_ms: _Optional[int] = ..., queue_length: _Optional[int] = ..., waiters: _Optional[_Iterable[_Union[Waiter, _Mapping]]] = ..., cool_down_left_ms: _Optional[int] = ...) -> None: ...
+
+class Ended(_message.Message):
+    __slots__ = ["by", "current_token", "lease", "note", "reason"]
+    BY_FIELD_NUMBER: _ClassVar[int]
+    CURRENT_TOKEN_FIELD_NUMBER: _ClassVar[int]
+    LEASE_FIELD_NUMBER: _ClassVar[int]
+    NOTE_FIELD_NUMBER: _ClassVar[int]
+    REASON_FIELD_NUMBER: _ClassVar[int]
+    by: str
+    current_token: int
+    lease: LeaseRef
+    note: str
+    reason: EndReason
+    def __init__(self, lease: _Optional[_Union[LeaseRef, _Mapping]] = ..., reason: _Optional[_Union[EndReason, str]] = ..., by: _Optional[str] = ..., note: _Optional[str] = ..., current_token: _Optional[int] = ...) -> None: ...
+
+class Event(_message.Message):
+    __slots__ = ["ended", "granted", "queue_changed", "revision"]
+    ENDED_FIELD_NUMBER: _ClassVar[int]
+    GRANTED_FIELD_NUMBER: _ClassVar[int]
+    QUEUE_CHANGED_FIELD_NUMBER: _ClassVar[int]
+    REVISION_FIELD_NUMBER: _ClassVar[int]
+    ended: Ended
+    granted: Lease
+    queue_changed: QueueChanged
+    revision: int
+    def __init__(self, revision: _Optional[int] = ..., granted: _Optional[_Union[Lease, _Mapping]] = ..., ended: _Optional[_Union[Ended, _Mapping]] = ..., queue_changed: _Optional[_Union[QueueChanged, _Mapping]] = ...) -> None: ...
+
+class GetRequest(_message.Message):
+    __slots__ = ["domain", "freshness"]
+    DOMAIN_FIELD_NUMBER: _ClassVar[int]
+    FRESHNESS_FIELD_NUMBER: _ClassVar[int]
+    domain: str
+    freshness: Freshness
+    def __init__(self, domain: _Optional[str] = ..., freshness: _Optional[_Union[Freshness, str]] = ...) -> None: ...
+
+class GetResponse(_message.Message):
+    __slots__ = ["domain", "header"]
+    DOMAIN_FIELD_NUMBER: _ClassVar[int]
+    HEADER_FIELD_NUMBER: _ClassVar[int]
+    domain: Domain
+    header: ResponseHeader
+    def __init__(self, header: _Optional[_Union[ResponseHeader, _Mapping]] = ..., domain: _Optional[_Union[Domain, _Mapping]] = ...) -> None: ...
+
+class Lease(_message.Message):
+    __slots__ = ["domain", "granted_at_unix_ms", "holder", "metadata", "min_hold_ms", "token", "ttl_ms"]
+    class MetadataEntry(_message.Message):
+        __slots__ = ["key", "value"]
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: str
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[str] = ...) -> None: ...
+    DOMAIN_FIELD_NUMBER: _ClassVar[int]
+    GRANTED_AT_UNIX_MS_FIELD_NUMBER: _ClassVar[int]
+    HOLDER_FIELD_NUMBER: _ClassVar[int]
+    METADATA_FIELD_NUMBER: _ClassVar[int]
+    MIN_HOLD_MS_FIELD_NUMBER: _ClassVar[int]
+    TOKEN_FIELD_NUMBER: _ClassVar[int]
+    TTL_MS_FIELD_NUMBER: _ClassVar[int]
+    domain: str
+    granted_at_unix_ms: int
+    holder: str
+    metadata: _containers.ScalarMap[str, str]
+    min_hold_ms: int
+    token: int
+    ttl_ms: int
+    def __init__(self, domain: _Optional[str] = ..., token: _Optional[int] = ..., holder: _Optional[str] = ..., metadata: _Optional[_Mapping[str, str]] = ..., ttl_ms: _Optional[int] = ..., granted_at_unix_ms: _Optional[int] = ..., min_hold_ms: _Optional[int] = ...) -> None: ...
+
+class LeaseRef(_message.Message):
+    __slots__ = ["domain", "token"]
+    DOMAIN_FIELD_NUMBER: _ClassVar[int]
+    TOKEN_FIELD_NUMBER: _ClassVar[int]
+    domain: str
+    token: int
+    def __init__(self, domain: _Optional[str] = ..., token: _Optional[int] = ...) -> None: ...
+
+class ListRequest(_message.Message):
+    __slots__ = ["freshness", "page_size", "page_token", "prefix"]
+    FRESHNESS_FIELD_NUMBER: _ClassVar[int]
+    PAGE_SIZE_FIELD_NUMBER: _ClassVar[int]
+    PAGE_TOKEN_FIELD_NUMBER: _ClassVar[int]
+    PREFIX_FIELD_NUMBER: _ClassVar[int]
+    freshness: Freshness
+    page_size: int
+    page_token: str
+    prefix: str
+    def __init__(self, prefix: _Optional[str] = ..., page_size: _Optional[int] = ..., page_token: _Optional[str] = ..., freshness: _Optional[_Union[Freshness, str]] = ...) -> None: ...
+
+class ListResponse(_message.Message):
+    __slots__ = ["domains", "header", "next_page_token"]
+    DOMAINS_FIELD_NUMBER: _ClassVar[int]
+    HEADER_FIELD_NUMBER: _ClassVar[int]
+    NEXT_PAGE_TOKEN_FIELD_NUMBER: _ClassVar[int]
+    domains: _containers.RepeatedCompositeFieldContainer[Domain]
+    header: ResponseHeader
+    next_page_token: str
+    def __init__(self, header: _Optional[_Union[ResponseHeader, _Mapping]] = ..., domains: _Optional[_Iterable[_Union[Domain, _Mapping]]] = ..., next_page_token: _Optional[str] = ...) -> None: ...
+
+class Live(_message.Message):
+    __slots__ = ["ttl_ms"]
+    TTL_MS_FIELD_NUMBER: _ClassVar[int]
+    ttl_ms: int
+    def __init__(self, ttl_ms: _Optional[int] = ...) -> None: ...
+
+class NotGranted(_message.Message):
+    __slots__ = ["cool_down_left_ms", "current", "queue_length", "reason"]
+    COOL_DOWN_LEFT_MS_FIELD_NUMBER: _ClassVar[int]
+    CURRENT_FIELD_NUMBER: _ClassVar[int]
+    QUEUE_LENGTH_FIELD_NUMBER: _ClassVar[int]
+    REASON_FIELD_NUMBER: _ClassVar[int]
+    cool_down_left_ms: int
+    current: Lease
+    queue_length: int
+    reason: NotGrantedReason
+    def __init__(self, reason: _Optional[_Union[NotGrantedReason, str]] = ..., current: _Optional[_Union[Lease, _Mapping]] = ..., queue_length: _Optional[int] = ..., cool_down_left_ms: _Optional[int] = ...) -> None: ...
+
+class Operation(_message.Message):
+    __slots__ = ["acquire", "id", "release", "renew", "timeout_ms", "withdraw"]
+    ACQUIRE_FIELD_NUMBER: _ClassVar[int]
+    ID_FIELD_NUMBER: _ClassVar[int]
+    RELEASE_FIELD_NUMBER: _ClassVar[int]
+    RENEW_FIELD_NUMBER: _ClassVar[int]
+    TIMEOUT_MS_FIELD_NUMBER: _ClassVar[int]
+    WITHDRAW_FIELD_NUMBER: _ClassVar[int]
+    acquire: AcquireRequest
+    id: int
+    release: ReleaseRequest
+    renew: RenewRequest
+    timeout_ms: int
+    withdraw: WithdrawRequest
+    def __init__(self, id: _Optional[int] = ..., timeout_ms: _Optional[int] = ..., acquire: _Optional[_Union[AcquireRequest, _Mapping]] = ..., renew: _Optional[_Union[RenewRequest, _Mapping]] = ..., release: _Optional[_Union[ReleaseRequest, _Mapping]] = ..., withdraw: _Optional[_Union[WithdrawRequest, _Mapping]] = ...) -> None: ...
+
+class OperationError(_message.Message):
+    __slots__ = ["code", "message", "outcome_unknown", "reason", "retry_delay_ms", "revision"]
+    CODE_FIELD_NUMBER: _ClassVar[int]
+    MESSAGE_FIELD_NUMBER: _ClassVar[int]
+    OUTCOME_UNKNOWN_FIELD_NUMBER: _ClassVar[int]
+    REASON_FIELD_NUMBER: _ClassVar[int]
+    RETRY_DELAY_MS_FIELD_NUMBER: _ClassVar[int]
+    REVISION_FIELD_NUMBER: _ClassVar[int]
+    code: int
+    message: str
+    outcome_unknown: bool
+    reason: str
+    retry_delay_ms: int
+    revision: int
+    def __init__(self, code: _Optional[int] = ..., reason: _Optional[str] = ..., message: _Optional[str] = ..., outcome_unknown: bool = ..., retry_delay_ms: _Optional[int] = ..., revision: _Optional[int] = ...) -> None: ...
+
+class OperationResult(_message.Message):
+    __slots__ = ["acquire", "error", "id", "release", "renew", "withdraw"]
+    ACQUIRE_FIELD_NUMBER: _ClassVar[int]
+    ERROR_FIELD_NUMBER: _ClassVar[int]
+    ID_FIELD_NUMBER: _ClassVar[int]
+    RELEASE_FIELD_NUMBER: _ClassVar[int]
+    RENEW_FIELD_NUMBER: _ClassVar[int]
+    WITHDRAW_FIELD_NUMBER: _ClassVar[int]
+    acquire: AcquireResponse
+    error: OperationError
+    id: int
+    release: ReleaseResponse
+    renew: RenewResponse
+    withdraw: WithdrawResponse
+    def __init__(self, id: _Optional[int] = ..., acquire: _Optional[_Union[AcquireResponse, _Mapping]] = ..., renew: _Optional[_Union[RenewResponse, _Mapping]] = ..., release: _Optional[_Union[ReleaseResponse, _Mapping]] = ..., withdraw: _Optional[_Union[WithdrawResponse, _Mapping]] = ..., error: _Optional[_Union[OperationError, _Mapping]] = ...) -> None: ...
+
+class PipelineRequest(_message.Message):
+    __slots__ = ["operations"]
+    OPERATIONS_FIELD_NUMBER: _ClassVar[int]
+    operations: _containers.RepeatedCompositeFieldContainer[Operation]
+    def __init__(self, operations: _Optional[_Iterable[_Union[Operation, _Mapping]]] = ...) -> None: ...
+
+class PipelineResponse(_message.Message):
+    __slots__ = ["header", "results"]
+    HEADER_FIELD_NUMBER: _ClassVar[int]
+    RESULTS_FIELD_NUMBER: _ClassVar[int]
+    header: ResponseHeader
+    results: _containers.RepeatedCompositeFieldContainer[OperationResult]
+    def __init__(self, header: _Optional[_Union[ResponseHeader, _Mapping]] = ..., results: _Optional[_Iterable[_Union[OperationResult, _Mapping]]] = ...) -> None: ...
+
+class QueueChanged(_message.Message):
+    __slots__ = ["domain", "queue_length"]
+    DOMAIN_FIELD_NUMBER: _ClassVar[int]
+    QUEUE_LENGTH_FIELD_NUMBER: _ClassVar[int]
+    domain: str
+    queue_length: int
+    def __init__(self, domain: _Optional[str] = ..., queue_length: _Optional[int] = ...) -> None: ...
+
+class Queued(_message.Message):
+    __slots__ = ["current", "position"]
+    CURRENT_FIELD_NUMBER: _ClassVar[int]
+    POSITION_FIELD_NUMBER: _ClassVar[int]
+    current: Lease
+    position: int
+    def __init__(self, position: _Optional[int] = ..., current: _Optional[_Union[Lease, _Mapping]] = ...) -> None: ...
+
+class ReleaseRequest(_message.Message):
+    __slots__ = ["lease"]
+    LEASE_FIELD_NUMBER: _ClassVar[int]
+    lease: LeaseRef
+    def __init__(self, lease: _Optional[_Union[LeaseRef, _Mapping]] = ...) -> None: ...
+
+class ReleaseResponse(_message.Message):
+    __slots__ = ["ended", "header", "released"]
+    ENDED_FIELD_NUMBER: _ClassVar[int]
+    HEADER_FIELD_NUMBER: _ClassVar[int]
+    RELEASED_FIELD_NUMBER: _ClassVar[int]
+    ended: Ended
+    header: ResponseHeader
+    released: bool
+    def __init__(self, header: _Optional[_Union[ResponseHeader, _Mapping]] = ..., released: bool = ..., ended: _Optional[_Union[Ended, _Mapping]] = ...) -> None: ...
+
+class RenewRequest(_message.Message):
+    __slots__ = ["leases"]
+    LEASES_FIELD_NUMBER: _ClassVar[int]
+    leases: _containers.RepeatedCompositeFieldContainer[LeaseRef]
+    def __init__(self, leases: _Optional[_Iterable[_Union[LeaseRef, _Mapping]]] = ...) -> None: ...
+
+class RenewResponse(_message.Message):
+    __slots__ = ["header", "results"]
+    HEADER_FIELD_NUMBER: _ClassVar[int]
+    RESULTS_FIELD_NUMBER: _ClassVar[int]
+    header: ResponseHeader
+    results: _containers.RepeatedCompositeFieldContainer[RenewResult]
+    def __init__(self, header: _Optional[_Union[ResponseHeader, _Mapping]] = ..., results: _Optional[_Iterable[_Union[RenewResult, _Mapping]]] = ...) -> None: ...
+
+class RenewResult(_message.Message):
+    __slots__ = ["ended", "live"]
+    ENDED_FIELD_NUMBER: _ClassVar[int]
+    LIVE_FIELD_NUMBER: _ClassVar[int]
+    ended: Ended
+    live: Live
+    def __init__(self, live: _Optional[_Union[Live, _Mapping]] = ..., ended: _Optional[_Union[Ended, _Mapping]] = ...) -> None: ...
+
+class ResponseHeader(_message.Message):
+    __slots__ = ["cluster", "incarnation", "leader_id", "node_id", "revision"]
+    CLUSTER_FIELD_NUMBER: _ClassVar[int]
+    INCARNATION_FIELD_NUMBER: _ClassVar[int]
+    LEADER_ID_FIELD_NUMBER: _ClassVar[int]
+    NODE_ID_FIELD_NUMBER: _ClassVar[int]
+    REVISION_FIELD_NUMBER: _ClassVar[int]
+    cluster: str
+    incarnation: str
+    leader_id: str
+    node_id: str
+    revision: int
+    def __init__(self, cluster: _Optional[str] = ..., incarnation: _Optional[str] = ..., revision: _Optional[int] = ..., node_id: _Optional[str] = ..., leader_id: _Optional[str] = ...) -> None: ...
+
+class VerifyRequest(_message.Message):
+    __slots__ = ["freshness", "lease"]
+    FRESHNESS_FIELD_NUMBER: _ClassVar[int]
+    LEASE_FIELD_NUMBER: _ClassVar[int]
+    freshness: Freshness
+    lease: LeaseRef
+    def __init__(self, lease: _Optional[_Union[LeaseRef, _Mapping]] = ..., freshness: _Optional[_Union[Freshness, str]] = ...) -> None: ...
+
+class VerifyResponse(_message.Message):
+    __slots__ = ["current", "ended", "header"]
+    CURRENT_FIELD_NUMBER: _ClassVar[int]
+    ENDED_FIELD_NUMBER: _ClassVar[int]
+    HEADER_FIELD_NUMBER: _ClassVar[int]
+    current: Live
+    ended: Ended
+    header: ResponseHeader
+    def __init__(self, header: _Optional[_Union[ResponseHeader, _Mapping]] = ..., current: _Optional[_Union[Live, _Mapping]] = ..., ended: _Optional[_Union[Ended, _Mapping]] = ...) -> None: ...
+
+class Waiter(_message.Message):
+    __slots__ = ["holder", "metadata", "queued_at_unix_ms"]
+    class MetadataEntry(_message.Message):
+        __slots__ = ["key", "value"]
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: str
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[str] = ...) -> None: ...
+    HOLDER_FIELD_NUMBER: _ClassVar[int]
+    METADATA_FIELD_NUMBER: _ClassVar[int]
+    QUEUED_AT_UNIX_MS_FIELD_NUMBER: _ClassVar[int]
+    holder: str
+    metadata: _containers.ScalarMap[str, str]
+    queued_at_unix_ms: int
+    def __init__(self, holder: _Optional[str] = ..., metadata: _Optional[_Mapping[str, str]] = ..., queued_at_unix_ms: _Optional[int] = ...) -> None: ...
+
+class WatchCompacted(_message.Message):
+    __slots__ = ["oldest_revision"]
+    OLDEST_REVISION_FIELD_NUMBER: _ClassVar[int]
+    oldest_revision: int
+    def __init__(self, oldest_revision: _Optional[int] = ...) -> None: ...
+
+class WatchEvents(_message.Message):
+    __slots__ = ["events"]
+    EVENTS_FIELD_NUMBER: _ClassVar[int]
+    events: _containers.RepeatedCompositeFieldContainer[Event]
+    def __init__(self, events: _Optional[_Iterable[_Union[Event, _Mapping]]] = ...) -> None: ...
+
+class WatchProgress(_message.Message):
+    __slots__ = []
+    def __init__(self) -> None: ...
+
+class WatchRequest(_message.Message):
+    __slots__ = ["prefix", "start_revision"]
+    PREFIX_FIELD_NUMBER: _ClassVar[int]
+    START_REVISION_FIELD_NUMBER: _ClassVar[int]
+    prefix: str
+    start_revision: int
+    def __init__(self, prefix: _Optional[str] = ..., start_revision: _Optional[int] = ...) -> None: ...
+
+class WatchResponse(_message.Message):
+    __slots__ = ["compacted", "events", "header", "progress"]
+    COMPACTED_FIELD_NUMBER: _ClassVar[int]
+    EVENTS_FIELD_NUMBER: _ClassVar[int]
+    HEADER_FIELD_NUMBER: _ClassVar[int]
+    PROGRESS_FIELD_NUMBER: _ClassVar[int]
+    compacted: WatchCompacted
+    events: WatchEvents
+    header: ResponseHeader
+    progress: WatchProgress
+    def __init__(self, header: _Optional[_Union[ResponseHeader, _Mapping]] = ..., events: _Optional[_Union[WatchEvents, _Mapping]] = ..., progress: _Optional[_Union[WatchProgress, _Mapping]] = ..., compacted: _Optional[_Union[WatchCompacted, _Mapping]] = ...) -> None: ...
+
+class WithdrawRequest(_message.Message):
+    __slots__ = ["domain", "request_id"]
+    DOMAIN_FIELD_NUMBER: _ClassVar[int]
+    REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
+    domain: str
+    request_id: str
+    def __init__(self, domain: _Optional[str] = ..., request_id: _Optional[str] = ...) -> None: ...
+
+class WithdrawResponse(_message.Message):
+    __slots__ = ["header"]
+    HEADER_FIELD_NUMBER: _ClassVar[int]
+    header: ResponseHeader
+    def __init__(self, header: _Optional[_Union[ResponseHeader, _Mapping]] = ...) -> None: ...
+
+class NotGrantedReason(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+    __slots__ = []
+
+class EndReason(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+    __slots__ = []
+
+class Freshness(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+    __slots__ = []
