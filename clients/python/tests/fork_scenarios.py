@@ -1,0 +1,168 @@
+"""Scenarios that fork. Each runs in its own interpreter, so that no child runs the rest of pytest."""
+
+import asyncio
+import multiprocessing
+import os
+import pickle
+import signal
+import socket
+import sys
+import threading
+from pathlib import Path
+
+import grpc
+import pytest
+from support import ENDPOINTS, LIMIT, SERVERS, await_renewal, until
+
+import fencepost
+from fencepost import _fork
+
+DOMAIN = sys.argv[2]
+client = fencepost.Client(ENDPOINTS)
+
+
+def fork():
+    pid = os.fork()
+    if pid == 0:
+        signal.alarm(LIMIT)
+    return pid
+
+
+def join(pid):
+    assert os.waitpid(pid, 0)[1] == 0
+
+
+def hold_briefly(name):
+    with client.lease(f"{DOMAIN}/{name}") as lease:
+        assert lease.holder.endswith(f"/pid-{os.getpid()}")
+        return lease.token
+
+
+def child_leaves_the_block():
+    """The child releases, closes and exits through the interpreter's shutdown."""
+    lost = threading.Event()
+    with client, client.lease(DOMAIN, ttl=9) as lease:
+        lease.on_lost(lambda _: lost.set())
+        if (pid := fork()) == 0:
+            assert (lease.is_held(), lease.remaining(), lease.state, lease.wait_ended()) == (False, 0, "lost", True)
+            with pytest.raises(fencepost.LeaseLostError, match="forked"):
+                lease.check()
+            with pytest.raises(fencepost.LeaseLostError):
+                fencepost.fence(None, lease)
+            lease.release()
+            assert client.try_acquire(DOMAIN) is None
+            hold_briefly("inherited")
+
+            async def with_new_client():
+                async with fencepost.AsyncClient(ENDPOINTS) as new, new.lease(f"{DOMAIN}/new"):
+                    pass
+
+            asyncio.run(with_new_client())
+            assert not lost.is_set()
+            sys.exit(0)
+        join(pid)
+        await_renewal(lease)
+        assert client.verify(DOMAIN, lease.token)
+
+
+def child_outlives_its_parent():
+    """The parent dies without a release, and the lease expires although the child uses the inherited client."""
+    token = client.acquire(DOMAIN, ttl=3).token
+    if fork() != 0:
+        os._exit(0)
+    assert client.acquire(DOMAIN, wait=LIMIT).token > token
+
+
+def forks_during_calls():
+    lease = client.acquire(DOMAIN)
+    granted, seen = [], []
+    leaders = client.observe_leader(DOMAIN)
+    next(leaders)
+    threads = [
+        threading.Thread(target=lambda: granted.append(client.acquire(DOMAIN, wait=LIMIT))),
+        threading.Thread(target=lambda: seen.append(next(leaders))),
+    ]
+    for thread in threads:
+        thread.start()
+    for number in range(2):
+        until(lambda: client.get(DOMAIN).queue_length == 1)
+        if (pid := fork()) == 0:
+            hold_briefly(number)
+            sys.exit(0)
+        join(pid)
+    lease.release()
+    for thread in threads:
+        thread.join()
+    assert granted[0].token > lease.token
+    assert len(seen) == 1
+
+
+def fork_with_a_silent_node():
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        with pytest.raises(fencepost.UnreachableError):
+            fencepost.Client(f"127.0.0.1:{silent.getsockname()[1]}", call_timeout=0.2).get(DOMAIN)
+        if (pid := fork()) == 0:
+            hold_briefly("child")
+            os._exit(0)
+        join(pid)
+
+
+def child_keeps_its_lease():
+    """The child holds a lease over TLS while its helper process dies, and while it forks a grandchild."""
+    client.get(DOMAIN)
+    if (pid := fork()) == 0:
+        home = Path(SERVERS["secrets"])
+        tls = fencepost.Tls(ca_file=home / "certs/app/ca.pem")
+        secure = fencepost.Client(SERVERS["tls"], tls=tls, bearer_token_file=home / "holder.token")
+        with secure.lease(DOMAIN) as lease:
+            _fork._process._relay._process.kill()
+            if (grandchild := fork()) == 0:
+                assert not lease.is_held()
+                assert secure.verify(DOMAIN, lease.token)
+                os._exit(0)
+            join(grandchild)
+            await_renewal(lease)
+            with pytest.raises(fencepost.ClusterError, match="PERMISSION_DENIED"):
+                secure.get("elsewhere")
+        os._exit(0)
+    join(pid)
+
+
+def no_interpreter_for_the_helper():
+    client.get(DOMAIN)
+    multiprocessing.set_executable(f"{__file__}.missing")
+    if (pid := fork()) == 0:
+        with pytest.raises(fencepost.ForkError, match="set_executable"):
+            client.acquire(DOMAIN, wait=LIMIT)
+        os._exit(0)
+    join(pid)
+
+
+def process_pools():
+    with client.lease(DOMAIN) as lease:
+        with pytest.raises(TypeError):
+            pickle.dumps(lease)
+        for method in ("fork", "spawn"):
+            with multiprocessing.get_context(method).Pool(2) as pool:
+                assert min(pool.map(hold_briefly, range(6))) > lease.token
+                with pytest.raises(fencepost.NotGrantedError, match="held"):
+                    pool.apply(take_domain)
+        assert client.verify(DOMAIN, lease.token)
+
+
+def take_domain():
+    client.acquire(DOMAIN)
+
+
+def foreign_channel():
+    with grpc.insecure_channel(ENDPOINTS.split(",")[0]) as channel:
+        grpc.channel_ready_future(channel).result(LIMIT)
+        if (pid := fork()) == 0:
+            hold_briefly("child")
+            os._exit(0)
+        join(pid)
+
+
+if __name__ == "__main__":
+    globals()[sys.argv[1]]()
+    print("passed")

@@ -1,0 +1,36 @@
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+from support import LIMIT
+
+
+@pytest.mark.parametrize(
+    "scenario",
+    [
+        "child_leaves_the_block",
+        "child_outlives_its_parent",
+        "forks_during_calls",
+        "fork_with_a_silent_node",
+        "child_keeps_its_lease",
+        "no_interpreter_for_the_helper",
+        "process_pools",
+        "foreign_channel",
+    ],
+)
+def test_fork(scenario, domain):
+    run(scenario, domain)
+
+
+def test_fork_with_the_fork_support_of_grpc(domain, monkeypatch):
+    monkeypatch.setenv("GRPC_ENABLE_FORK_SUPPORT", "1")
+    run("forks_during_calls", domain)
+
+
+def run(scenario, domain):
+    # Python 3.12 and later warn about every fork of a process with threads.
+    command = [sys.executable, "-Wignore::DeprecationWarning", Path(__file__).with_name("fork_scenarios.py")]
+    done = subprocess.run([*command, scenario, domain], capture_output=True, text=True, timeout=2 * LIMIT)
+    assert (done.returncode, done.stdout) == (0, "passed\n"), done.stderr
+    assert "Traceback" not in done.stderr

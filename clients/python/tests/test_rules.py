@@ -1,0 +1,186 @@
+"""The rules of lease.proto, against a scripted node and with a clock that the test moves."""
+
+import threading
+
+import pytest
+from scripted import ScriptedNode, fail, granted, live
+from support import LIMIT, until
+
+import fencepost
+from fencepost.v1 import lease_pb2 as pb
+
+
+def test_the_deadline_counts_from_the_send(node, scripted, suspend):
+    def slow(request, _):
+        suspend(20)
+        return granted(request)
+
+    node.script["Acquire"] = slow
+    assert 0 < scripted.acquire("a", ttl=600, wait=600).remaining() <= 600 * 0.97 - 20
+
+
+def test_a_suspend_past_the_deadline_loses_the_lease_at_once(node, scripted, suspend):
+    leases = [scripted.acquire("cools", ttl=600, cool_down=5), scripted.acquire("plain", ttl=600)]
+    suspend(600 * 0.97)
+    assert [(lease.is_held(), lease.state) for lease in leases] == [(False, "lost")] * 2
+    until(lambda: node.received["Release"])
+    scripted.close()
+    # Only an expiry starts a cool-down.
+    assert {request.lease.domain for request in node.received["Release"]} == {"plain"}
+
+
+def test_a_late_renewal_does_not_revive_the_lease(node, scripted, suspend):
+    def late(request, _):
+        suspend(400)
+        return live(request)
+
+    node.script["Renew"] = late
+    lease = scripted.acquire("a", ttl=600)
+    suspend(200)
+    # Nothing reads the clock for this lease before the response does.
+    until(lambda: node.received["Release"])
+    with pytest.raises(fencepost.LeaseLostError, match="deadline"):
+        lease.check()
+
+
+def test_the_loss_is_reported_while_a_renewal_hangs(node, scripted, suspend):
+    lost = threading.Event()
+    node.script["Renew"] = lambda request, _: lost.wait(LIMIT) and live(request)
+    scripted.acquire("a", ttl=600).on_lost(lambda _: lost.set())
+    suspend(200)
+    until(lambda: node.received["Renew"])
+    suspend(400)
+    assert lost.wait(LIMIT)
+
+
+def test_a_slow_grant_is_renewed_before_it_is_returned(node, scripted, suspend):
+    def slow(request, _):
+        suspend(25)
+        return granted(request)
+
+    node.script["Acquire"] = slow
+    scripted.acquire("a", ttl=60, wait=600)
+    assert node.received["Renew"]
+    assert not node.received["Withdraw"]
+
+
+def test_a_grant_past_its_deadline_is_withdrawn_and_requested_again(node, scripted, suspend):
+    def late_once(request, _):
+        if len(node.received["Acquire"]) == 1:
+            suspend(60)
+        return granted(request, token=len(node.ids("Acquire")))
+
+    node.script["Acquire"] = late_once
+    assert scripted.acquire("a", ttl=60, wait=600).token == 2
+    assert until(lambda: node.ids("Withdraw")) == node.ids("Acquire")[:1]
+
+
+def test_a_retry_repeats_the_request(node, scripted):
+    def flaky(request, context):
+        node.header["revision"] += 1
+        if len(node.received["Acquire"]) == 1:
+            return pb.AcquireResponse(queued={})
+        if len(node.received["Acquire"]) == 2:
+            fail(context, "LEADER_CHANGED", "unknown", retry_delay_ms="1")
+        return granted(request)
+
+    node.script["Acquire"] = flaky
+    scripted.acquire("a", wait=600)
+    first, *retries = node.received["Acquire"]
+    assert first.seen_revision == 100
+    assert len(retries) >= 2
+    assert all(retry == first for retry in retries)
+
+
+def test_a_request_that_is_too_old_is_withdrawn_and_replaced(node, scripted):
+    def forgetful(request, context):
+        if request.seen_revision < 500:
+            fail(context, "REQUEST_TOO_OLD", "unknown", fencepost_revision="500")
+        return granted(request)
+
+    node.script["Acquire"] = forgetful
+    scripted.acquire("a")
+    old, _ = node.ids("Acquire")
+    assert until(lambda: node.ids("Withdraw")) == [old]
+
+
+@pytest.mark.parametrize(
+    ("respond", "message"),
+    [
+        (lambda request, _: granted(request), "ignored min_hold"),
+        (lambda request, _: granted(request, domain="b", min_hold_ms=5000), "another call"),
+        (lambda *_: pb.AcquireResponse(), "unknown outcome"),
+        (lambda _, context: fail(context, "INTERNAL", "unknown"), "INTERNAL"),
+    ],
+)
+def test_an_unusable_response_is_withdrawn(node, scripted, respond, message):
+    node.script["Acquire"] = respond
+    with pytest.raises(fencepost.FencepostError, match=message):
+        scripted.acquire("a", min_hold=5)
+    assert until(lambda: node.ids("Withdraw")) == node.ids("Acquire")
+
+
+def test_a_rejection_after_an_unknown_outcome_is_withdrawn(node, scripted):
+    def rejecting(_, context):
+        if len(node.received["Acquire"]) == 1:
+            fail(context, "TIMED_OUT", "unknown", retry_delay_ms="1")
+        return pb.AcquireResponse(not_granted={"reason": pb.NOT_GRANTED_REASON_HELD})
+
+    node.script["Acquire"] = rejecting
+    assert scripted.try_acquire("a") is None
+    assert until(lambda: node.ids("Withdraw")) == node.ids("Acquire")
+
+
+def test_renewals_are_batched_and_a_denied_lease_does_not_lose_the_others(node, scripted, suspend):
+    def picky(request, context):
+        if any(lease.domain == "d7" for lease in request.leases):
+            fail(context, "PERMISSION_DENIED", "not-done")
+        return live(request)
+
+    node.script["Renew"] = picky
+    leases = [scripted.acquire(f"d{number}", ttl=6000) for number in range(40)]
+    denied = leases.pop(7)
+    suspend(2000)
+    until(lambda: all(lease.remaining() > 5000 for lease in leases))
+    assert len(node.received["Renew"][0].leases) == 40
+    suspend(4000)
+    assert all(lease.is_held() for lease in leases)
+    with pytest.raises(fencepost.LeaseLostError, match="PERMISSION_DENIED"):
+        denied.check()
+
+
+def test_a_renewal_moves_to_another_node(node, suspend):
+    with ScriptedNode() as second, fencepost.Client([node.address, second.address]) as client:
+        lease = client.acquire("a", ttl=600)
+        failed = []
+
+        def fail_at_first_node(request, context, at):
+            failed[:] = failed or [at]
+            if at is failed[0]:
+                fail(context, "NO_LEADER", "not-done", retry_delay_ms="1")
+            return live(request)
+
+        node.script["Renew"] = lambda *call: fail_at_first_node(*call, node)
+        second.script["Renew"] = lambda *call: fail_at_first_node(*call, second)
+        suspend(300)
+        until(lambda: lease.remaining() > 400)
+
+
+def test_a_single_address_gets_a_new_connection_when_its_node_has_no_leader(node, scripted):
+    peers = []
+
+    def leaderless_on_first_connection(request, context):
+        peers.append(context.peer())
+        if context.peer() == peers[0]:
+            fail(context, "NO_LEADER", "not-done", retry_delay_ms="1")
+        return granted(request)
+
+    node.script["Acquire"] = leaderless_on_first_connection
+    assert scripted.acquire("a").is_held()
+
+
+def test_a_node_of_an_older_incarnation_is_ignored(node, scripted):
+    scripted.get("a")
+    node.header.update(incarnation="old", revision=99)
+    with pytest.raises(fencepost.UnexpectedResponseError, match="Stop that node"):
+        scripted.acquire("a")

@@ -1,0 +1,61 @@
+"""TLS, mutual TLS and bearer tokens against real nodes."""
+
+import shutil
+from pathlib import Path
+
+import pytest
+from support import SERVERS
+
+import fencepost
+
+HOME = Path(SERVERS["secrets"])
+CA = fencepost.Tls(ca_file=HOME / "certs/app/ca.pem")
+FILES = {"ca_file": "ca.pem", "cert_file": "client.pem", "key_file": "client-key.pem"}
+
+
+def test_tls_with_a_bearer_token_and_its_roles(domain):
+    token = (HOME / "holder.token").read_text()
+    with fencepost.Client(SERVERS["tls"], tls=CA, bearer_token=token) as client:
+        with client.lease(domain) as lease:
+            assert client.verify(domain, lease.token)
+        with pytest.raises(fencepost.ClusterError, match="PERMISSION_DENIED"):
+            client.acquire("elsewhere", wait=600)
+
+
+def test_a_call_without_a_token_is_denied(domain):
+    with fencepost.Client(SERVERS["tls"], tls=CA) as client, pytest.raises(fencepost.ClusterError) as caught:
+        client.acquire(domain)
+    assert caught.value.code == "UNAUTHENTICATED"
+
+
+def test_a_token_file_can_be_rotated(domain, tmp_path, suspend):
+    path = tmp_path / "token"
+    path.write_text("fpbt_" + "a" * 43)
+    with fencepost.Client(SERVERS["tls"], tls=CA, bearer_token_file=path) as client:
+        with pytest.raises(fencepost.ClusterError, match="UNAUTHENTICATED"):
+            client.get(domain)
+        shutil.copy(HOME / "holder.token", path)
+        suspend(1)
+        assert client.get(domain).lease is None
+        path.write_text("")
+        suspend(1)
+        assert client.get(domain).lease is None
+
+
+def test_mutual_tls_from_the_environment(domain, monkeypatch):
+    monkeypatch.setenv("FENCEPOST_ENDPOINTS", SERVERS["mutual"])
+    for name, file in FILES.items():
+        monkeypatch.setenv(f"FENCEPOST_{name.upper()}", str(HOME / "certs/app" / file))
+    with fencepost.Client() as client, client.lease(domain) as lease:
+        assert client.verify(domain, lease.token)
+
+
+@pytest.mark.parametrize(
+    ("server", "tls"),
+    [("mutual", CA), ("tls", None), ("tls", fencepost.Tls())],
+    ids=["without a certificate", "without TLS", "with an unknown CA"],
+)
+def test_a_failed_handshake_is_unreachable(domain, server, tls):
+    client = fencepost.Client(SERVERS[server], tls=tls, call_timeout=0.5)
+    with client, pytest.raises(fencepost.UnreachableError):
+        client.get(domain)

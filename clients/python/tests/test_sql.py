@@ -1,0 +1,231 @@
+"""The transaction helper with every supported library, against real PostgreSQL and MariaDB."""
+
+import asyncio
+import contextlib
+
+import django.conf
+import django.db.transaction
+import psycopg
+import psycopg2
+import pymysql
+import pytest
+import sqlalchemy
+from sqlalchemy import orm
+from sqlalchemy.ext import asyncio as sqlalchemy_async
+from support import SERVERS
+
+import fencepost
+
+PG, MY = SERVERS["postgres"], SERVERS["mariadb"]
+DSN = "postgresql://{user}@{host}:{port}/{database}".format(**PG)
+URLS = {
+    "psycopg": DSN.replace(":", "+psycopg:", 1),
+    "psycopg2": DSN.replace(":", "+psycopg2:", 1),
+    "mariadb": "mysql+pymysql://{user}@{host}:{port}/{database}".format(**MY),
+}
+
+
+def django_database(engine, server):
+    fields = {"NAME": "database", "USER": "user", "HOST": "host", "PORT": "port"}
+    return {"ENGINE": f"django.db.backends.{engine}", **{key: server[name] for key, name in fields.items()}}
+
+
+pymysql.install_as_MySQLdb()
+django.conf.settings.configure(
+    DATABASES={"default": django_database("postgresql", PG), "mariadb": django_database("mysql", MY)}
+)
+django.setup()
+
+
+def engine_of(url, autocommit, create=sqlalchemy.create_engine):
+    return create(url, poolclass=sqlalchemy.NullPool, **({"isolation_level": "AUTOCOMMIT"} if autocommit else {}))
+
+
+# Each writer runs `statement` in a fenced transaction. The table rejects a write in any other transaction.
+
+
+def with_psycopg(lease, statement, autocommit):
+    with psycopg.connect(DSN, autocommit=autocommit, row_factory=psycopg.rows.dict_row) as db:
+        fencepost.fence(db, lease)
+        db.execute(statement)
+
+
+def with_psycopg_block(lease, statement, autocommit):
+    with psycopg.connect(DSN, autocommit=True) as db, contextlib.nullcontext() if autocommit else db.transaction():
+        fencepost.fence(db, lease)
+        db.execute(statement)
+
+
+async def with_psycopg_async(lease, statement, autocommit):
+    async with await psycopg.AsyncConnection.connect(DSN, autocommit=autocommit) as db:
+        await fencepost.fence_async(db, lease)
+        await db.execute(statement)
+
+
+def with_psycopg2(lease, statement, autocommit):
+    with contextlib.closing(psycopg2.connect(DSN)) as db:
+        db.autocommit = autocommit
+        fencepost.fence(db, lease)
+        db.cursor().execute(statement)
+        db.commit()
+
+
+def with_pymysql(lease, statement, autocommit):
+    with pymysql.connect(**MY, autocommit=autocommit) as db:
+        fencepost.fence(db, lease)
+        db.cursor().execute(statement)
+        db.commit()
+
+
+def with_sqlalchemy(driver, open_transaction):
+    def write(lease, statement, autocommit):
+        with open_transaction(engine_of(URLS[driver], autocommit)) as db:
+            fencepost.fence(db, lease)
+            db.execute(sqlalchemy.text(statement))
+
+    return write
+
+
+def with_sqlalchemy_async(open_transaction):
+    async def write(lease, statement, autocommit):
+        async with open_transaction(engine_of(URLS["psycopg"], autocommit, sqlalchemy_async.create_async_engine)) as db:
+            await fencepost.fence_async(db, lease)
+            await db.execute(sqlalchemy.text(statement))
+
+    return write
+
+
+def with_django(alias):
+    def write(lease, statement, autocommit):
+        db = django.db.connection if alias == "default" else django.db.connections[alias]
+        with contextlib.nullcontext() if autocommit else django.db.transaction.atomic(alias):
+            fencepost.fence(db, lease)
+            db.cursor().execute(statement)
+
+    return write
+
+
+WRITERS = {
+    "psycopg": with_psycopg,
+    "psycopg transaction block": with_psycopg_block,
+    "psycopg async": with_psycopg_async,
+    "psycopg2": with_psycopg2,
+    "SQLAlchemy Connection": with_sqlalchemy("psycopg", lambda engine: engine.begin()),
+    "SQLAlchemy Session": with_sqlalchemy("psycopg2", lambda engine: orm.sessionmaker(engine).begin()),
+    "SQLAlchemy AsyncConnection": with_sqlalchemy_async(lambda engine: engine.begin()),
+    "SQLAlchemy AsyncSession": with_sqlalchemy_async(
+        lambda engine: sqlalchemy_async.async_sessionmaker(engine).begin()
+    ),
+    "Django": with_django("default"),
+    "MariaDB PyMySQL": with_pymysql,
+    "MariaDB SQLAlchemy": with_sqlalchemy("mariadb", lambda engine: engine.begin()),
+    "MariaDB Django": with_django("mariadb"),
+}
+
+
+class Ledger:
+    def __init__(self, writer):
+        self._write = WRITERS[writer]
+        self.mariadb = writer.startswith("MariaDB")
+
+    def write(self, lease, autocommit=False):
+        statement = f"insert into ledger (domain, token, worker, step) values ('{lease.domain}', {lease.token}, '', 1)"
+        if coroutine := self._write(lease, statement, autocommit):
+            asyncio.run(coroutine)
+
+    def sql(self, statement):
+        with engine_of(URLS["mariadb" if self.mariadb else "psycopg"], False).begin() as db:
+            result = db.exec_driver_sql(statement)
+            return result.scalars().all() if result.returns_rows else None
+
+    def tokens(self, domain):
+        return self.sql(f"select token from ledger where domain = '{domain}' order by token")
+
+
+@pytest.mark.parametrize("writer", WRITERS)
+def test_a_stale_write_is_rejected(client, domain, writer):
+    ledger = Ledger(writer)
+    with client.lease(domain) as old:
+        ledger.write(old)
+    with client.lease(domain) as new:
+        ledger.write(new)
+        with pytest.raises(fencepost.StaleTokenError, match=str(old.token)) as caught:
+            ledger.write(old)
+        ledger.write(new)
+    assert caught.value.reason == "stale"
+    assert ledger.tokens(domain) == [old.token, new.token, new.token]
+
+
+@pytest.mark.parametrize("writer", WRITERS)
+def test_autocommit_is_rejected(client, domain, writer):
+    ledger = Ledger(writer)
+    with client.lease(domain) as lease:
+        # An earlier transaction on the same connection must leave no mark behind.
+        ledger.write(lease)
+        with pytest.raises(fencepost.NoTransactionError):
+            ledger.write(lease, autocommit=True)
+    assert ledger.tokens(domain) == [lease.token]
+
+
+@pytest.mark.parametrize("writer", ["psycopg", "MariaDB PyMySQL"])
+@pytest.mark.parametrize(
+    ("change", "reason"),
+    [("issuer = 'etcd:x'", "issuer"), ("incarnation = 'x'", "incarnation"), ("token = 1", "jump")],
+)
+def test_other_rejections(client, domain, writer, change, reason):
+    ledger = Ledger(writer)
+    lease = client.acquire(domain)
+    ledger.write(lease)
+    ledger.sql(f"update fencing{'_' if ledger.mariadb else '.'}fence set {change} where domain = '{domain}'")
+    with pytest.raises(fencepost.FenceRejectedError) as caught:
+        ledger.write(lease)
+    assert (type(caught.value), caught.value.reason) == (fencepost.FenceRejectedError, reason)
+
+
+def test_a_rejection_aborts_the_transaction(client, domain):
+    with client.lease(domain) as old:
+        pass
+    Ledger("psycopg").write(client.acquire(domain))
+    with contextlib.closing(psycopg.connect(DSN)) as db:
+        with pytest.raises(fencepost.StaleTokenError):
+            fencepost.fence(db, old)
+        with pytest.raises(psycopg.errors.InFailedSqlTransaction):
+            db.execute("select 1")
+
+
+def test_a_paused_holder_cannot_block_its_successor(client, domain):
+    with contextlib.closing(psycopg.connect(DSN)) as paused:
+        with client.lease(domain) as old:
+            fencepost.fence(paused, old, limit=3)
+        Ledger("psycopg").write(client.acquire(domain))
+        with pytest.raises(psycopg.Error):
+            paused.commit()
+
+
+@pytest.mark.parametrize(
+    "connect",
+    [lambda: psycopg.connect(DSN, dbname="template1"), lambda: pymysql.connect(**{**MY, "database": "mysql"})],
+)
+def test_a_database_without_the_functions(client, domain, connect):
+    with connect() as db, pytest.raises(fencepost.FenceSetupError, match="fence migrate"):
+        fencepost.fence(db, client.acquire(domain))
+
+
+def test_unsuitable_arguments(client, domain):
+    lease = client.acquire(domain)
+
+    async def mix_up():
+        async with await psycopg.AsyncConnection.connect(DSN) as db:
+            with pytest.raises(fencepost.InvalidOptionsError, match="Use fence_async"):
+                fencepost.fence(db, lease)
+        with psycopg.connect(DSN) as db, pytest.raises(fencepost.InvalidOptionsError, match="Use fence for"):
+            await fencepost.fence_async(db, lease)
+
+    asyncio.run(mix_up())
+    with pytest.raises(fencepost.InvalidOptionsError):
+        fencepost.fence(engine_of(URLS["psycopg"], False), lease)
+    with sqlalchemy.create_engine("sqlite://").connect() as db:
+        with pytest.raises(fencepost.InvalidOptionsError, match="not sqlite"):
+            fencepost.fence(db, lease)
+        with pytest.raises(fencepost.InvalidOptionsError, match="must be a lease"):
+            fencepost.fence(db, lease.token)
