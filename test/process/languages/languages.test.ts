@@ -6,6 +6,7 @@ import { postgresFence } from '../../../src/guard/postgres/index.js';
 import { type Pool, POSTGRES, PostgresServer } from '../../servers/postgres.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
 import { ProcessCluster, until } from '../cluster.js';
+import { pythonMissing } from '../python/environment.js';
 import {
   buildExamples,
   type Example,
@@ -36,7 +37,7 @@ const started: AsyncDisposable[] = [];
 
 beforeAll(async () => {
   if (postgres === undefined) return;
-  const built = buildExamples();
+  const built = buildExamples(started);
   // The build is awaited last, so that a failure still leaves every started server registered for cleanup.
   built.catch(() => undefined);
   const server = await PostgresServer.start(postgres);
@@ -56,6 +57,7 @@ afterAll(async () => {
 
 function need(context: TestContext, { runs, language }: Example): void {
   if (postgres === undefined) context.skip('no PostgreSQL with psql: apt-get install postgresql');
+  if (language === 'python' && pythonMissing !== undefined) context.skip(pythonMissing);
   if (!runs) context.skip(`needs the packages that cluster/examples/${language}/README.md names`);
 }
 
@@ -191,9 +193,9 @@ describe.concurrent('when paused past its TTL', () => {
   });
 });
 
-// The tests in test/client cover these rules for the package's own client.
+// The tests in test/client and clients/python/tests cover these rules for the packaged clients.
 describe.concurrent('the five rules', () => {
-  const BY_HAND = [PYTHON, JAVA, SHELL];
+  const BY_HAND = [JAVA, SHELL];
   const live = (ttlMs: number): object => ({ results: [{ live: { ttlMs } }] });
   /** A worker renews twice in a row at one node only if it got a response there and still trusts its lease. */
   const heldOn = (renewals: readonly ReceivedCall[]): boolean =>
