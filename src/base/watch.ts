@@ -15,7 +15,12 @@ export interface WatchCall {
 export type ChangeView = { readonly revision: Revision } & (
   | { readonly type: 'granted'; readonly lease: LeaseView }
   /** `currentToken` is the token of the domain's lease after this same revision, or 0 if there was no handoff. */
-  | { readonly type: 'ended'; readonly ended: EndedView & { readonly lease: LeaseRef } }
+  | {
+      readonly type: 'ended';
+      readonly ended: EndedView & { readonly lease: LeaseRef };
+      /** The leader's wall clock when it proposed the entry, or 0 if the node does not report it. Informational only. */
+      readonly atUnixMs: number;
+    }
   /** The number of waiters for a domain or semaphore is now `queueLength`. */
   | { readonly type: 'queueChanged'; readonly domain: Domain; readonly queueLength: number }
 );

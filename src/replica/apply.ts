@@ -65,7 +65,7 @@ function applyEntry(context: Context, entry: Entry): void {
   trackCheckpoints(context, command, applied);
   trackMinHolds(context, applied);
   for (const coolDown of applied.closed) context.coolDownStarts.set(coolDown, context.time.nowMs);
-  noteChanges(context, revision, applied);
+  noteChanges(context, revision, command, applied);
   if (context.lease.revision > revision) revisionsSkipped(context, revision);
   if (applied.result.type === 'limitsChanged') warnIfLimitsDiffer(context, applied.result.before);
   newLeaderApplied(context, entry.term);

@@ -31,7 +31,7 @@ async function* observations() {
   const revision = LEASE.token;
   const changes = [
     domainChange({ type: 'granted', revision, lease }),
-    domainChange({ type: 'ended', revision, ended }),
+    domainChange({ type: 'ended', revision, ended, atUnixMs: 0 }),
   ];
   yield await Promise.resolve({ revision: BigInt(revision), changes });
 }

@@ -78,7 +78,7 @@ describe('a watch', () => {
         type: 'events',
         events: [
           { revision: LEASE.token, type: 'granted', lease: LEASE },
-          { revision: LEASE.token, type: 'ended', ended: { ...ENDED, lease: LEASE } },
+          { revision: LEASE.token, type: 'ended', ended: { ...ENDED, lease: LEASE }, atUnixMs: 1_700_000_000_000 },
           { revision: LEASE.token, type: 'queueChanged', domain: 'orders/us' as Domain, queueLength: 3 },
         ],
       },

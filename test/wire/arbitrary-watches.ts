@@ -15,6 +15,7 @@ export const change: fc.Arbitrary<ChangeView> = fc.oneof(
     revision: any.token,
     type: fc.constant('ended' as const),
     ended: fc.tuple(ended, ref).map(([end, lease]) => ({ ...end, lease })),
+    atUnixMs: fc.maxSafeNat(),
   }),
   fc.record({
     revision: any.token,

@@ -196,6 +196,7 @@ const MESSAGES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     granted: 'Lease?',
     ended: 'Ended?',
     queueChanged: 'QueueChanged?',
+    endedAtUnixMs: 'int64',
   } satisfies Kind<wire.WireEvent>,
   QueueChanged: { domain: 'string', queueLength: 'uint32' } satisfies Kind<wire.WireQueueChanged>,
   ForceReleaseRequest: {

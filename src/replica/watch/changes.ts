@@ -6,6 +6,7 @@ import type { Domain } from '../../base/ids.js';
 import { type Revision, ZERO_REVISION } from '../../base/revision.js';
 import { utf8Length } from '../../base/utf8.js';
 import type { ChangeView } from '../../base/watch.js';
+import type { Command, Timestamped } from '../../lease/commands.js';
 import { metadataFootprint } from '../../lease/footprint.js';
 import { currentToken, finishedLease, queueOf } from '../../lease/lookup.js';
 import type { State } from '../../lease/state.js';
@@ -21,18 +22,20 @@ const NO_OPERATOR = { by: '', note: '' };
 /** A change that is reported to watchers. */
 export type Change =
   | { readonly type: 'granted'; readonly domain: Domain; readonly lease: LeaseView }
-  | ({ readonly type: 'ended'; readonly domain: Domain; readonly token: Revision } & Omit<EndedView, 'lease'>)
+  | ({ readonly type: 'ended'; readonly domain: Domain; readonly token: Revision } & Omit<EndedView, 'lease'> &
+      Timestamped)
   | { readonly type: 'queueChanged'; readonly domain: Domain; readonly queueLength: number };
 
 /** Returns the changes of the entry that was just applied: ended leases, then grants, then queue lengths. */
-export function changesOf(state: State, applied: Applied): readonly Change[] {
+export function changesOf(state: State, command: Command | undefined, applied: Applied): readonly Change[] {
   let changes: readonly Change[] = NO_ITEMS;
   for (const { lease, reason } of applied.ended) {
     const { domain, token } = lease;
     const { by, note } = reason === 'force_released' ? operatorOf(state, lease) : NO_OPERATOR;
     // Only this entry can have granted it again.
     const current = applied.granted.length === 0 ? ZERO_REVISION : currentToken(state, domain);
-    changes = appended(changes, { type: 'ended', domain, token, reason, by, note, currentToken: current });
+    const atUnixMs = command !== undefined && 'atUnixMs' in command ? command.atUnixMs : 0;
+    changes = appended(changes, { type: 'ended', domain, token, reason, by, note, currentToken: current, atUnixMs });
   }
   for (const lease of applied.granted) {
     changes = appended(changes, { type: 'granted', domain: lease.domain, lease: leaseView(lease) });
@@ -70,8 +73,8 @@ export function changeView(revision: Revision, change: Change): ChangeView {
     case 'granted':
       return { revision, type: 'granted', lease: change.lease };
     case 'ended': {
-      const { type, domain, token, reason, by, note, currentToken: current } = change;
-      return { revision, type, ended: { lease: { domain, token }, reason, by, note, currentToken: current } };
+      const { type, domain, token, reason, by, note, currentToken: current, atUnixMs } = change;
+      return { revision, type, ended: { lease: { domain, token }, reason, by, note, currentToken: current }, atUnixMs };
     }
     case 'queueChanged': {
       const { type, domain, queueLength } = change;

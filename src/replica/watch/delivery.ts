@@ -7,6 +7,7 @@ import { assert } from '../../base/assert.js';
 import { WATCH_HISTORY_HEAP_BYTES } from '../../base/limits.js';
 import type { Revision } from '../../base/revision.js';
 import type { ChangeView } from '../../base/watch.js';
+import type { Command } from '../../lease/commands.js';
 import type { Applied } from '../../lease/types.js';
 import type { Context } from '../state.js';
 import { changesOf, changeView } from './changes.js';
@@ -21,9 +22,14 @@ const READ_A_STEP = 20_000;
 const MAX_GAPS = 100;
 
 /** Adds the events of the entry at `revision` to the ring, and wakes the watchers whose prefixes match. */
-export function noteChanges(context: Context, revision: Revision, applied: Applied): void {
+export function noteChanges(
+  context: Context,
+  revision: Revision,
+  command: Command | undefined,
+  applied: Applied,
+): void {
   const { watching, lease, options } = context;
-  const changes = changesOf(lease, applied);
+  const changes = changesOf(lease, command, applied);
   if (changes.length === 0) return;
   const maxFootprint = Math.min(WATCH_HISTORY_HEAP_BYTES, options.memoryQuotaBytes);
   watching.ring.append(revision, changes, options.watch.ringBytes, maxFootprint);

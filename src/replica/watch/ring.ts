@@ -10,7 +10,7 @@ const NUMBER = { revision: 0, bytes: 1, footprint: 2 } as const;
 const VALUE = { type: 0, domain: 1 } as const;
 /** The remaining columns, whose meaning depends on the type. */
 const GRANTED = { number: { token: 3, ttlMs: 4, grantedAtUnixMs: 5 }, value: { holder: 2, metadata: 3 } } as const;
-const ENDED = { number: { token: 3, currentToken: 4 }, value: { reason: 2, by: 3, note: 4 } } as const;
+const ENDED = { number: { token: 3, currentToken: 4, atUnixMs: 5 }, value: { reason: 2, by: 3, note: 4 } } as const;
 const QUEUE_CHANGED = { number: { queueLength: 3 } } as const;
 const NUMBER_COLUMNS = 6;
 const VALUE_COLUMNS = 5;
@@ -124,6 +124,7 @@ export class ChangeRing {
           by: value(ENDED.value.by) as string,
           note: value(ENDED.value.note) as string,
           currentToken: number(ENDED.number.currentToken) as Revision,
+          atUnixMs: number(ENDED.number.atUnixMs),
         };
       case 'queueChanged':
         return { type, domain, queueLength: number(QUEUE_CHANGED.number.queueLength) };
@@ -153,6 +154,7 @@ export class ChangeRing {
       case 'ended':
         rows.setNumber(row, ENDED.number.token, change.token);
         rows.setNumber(row, ENDED.number.currentToken, change.currentToken);
+        rows.setNumber(row, ENDED.number.atUnixMs, change.atUnixMs);
         rows.setValue(row, ENDED.value.reason, change.reason);
         rows.setValue(row, ENDED.value.by, change.by);
         rows.setValue(row, ENDED.value.note, change.note);

@@ -36,7 +36,7 @@ const TYPES = {
   WatchEvents: {"fields":{"events":{"rule":"repeated","type":"Event","id":1}}},
   WatchProgress: {"fields":{}},
   WatchCompacted: {"fields":{"oldestRevision":{"type":"int64","id":1,"options":{"jstype":"JS_STRING"}}}},
-  Event: {"oneofs":{"change":{"oneof":["granted","ended","queueChanged"]}},"fields":{"revision":{"type":"int64","id":1,"options":{"jstype":"JS_STRING"}},"granted":{"type":"Lease","id":2},"ended":{"type":"Ended","id":3},"queueChanged":{"type":"QueueChanged","id":4}}},
+  Event: {"oneofs":{"change":{"oneof":["granted","ended","queueChanged"]}},"fields":{"revision":{"type":"int64","id":1,"options":{"jstype":"JS_STRING"}},"granted":{"type":"Lease","id":2},"ended":{"type":"Ended","id":3},"queueChanged":{"type":"QueueChanged","id":4},"endedAtUnixMs":{"type":"int64","id":5,"options":{"jstype":"JS_STRING"}}}},
   QueueChanged: {"fields":{"domain":{"type":"string","id":1},"queueLength":{"type":"uint32","id":2}}},
   PipelineRequest: {"fields":{"operations":{"rule":"repeated","type":"Operation","id":1}}},
   Operation: {"oneofs":{"operation":{"oneof":["acquire","renew","release","withdraw"]}},"fields":{"id":{"type":"uint32","id":1},"timeoutMs":{"type":"uint32","id":2},"acquire":{"type":"AcquireRequest","id":3},"renew":{"type":"RenewRequest","id":4},"release":{"type":"ReleaseRequest","id":5},"withdraw":{"type":"WithdrawRequest","id":6}}},

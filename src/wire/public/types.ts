@@ -271,6 +271,7 @@ export interface WireEvent {
   readonly granted?: WireLease;
   readonly ended?: WireEnded;
   readonly queueChanged?: WireQueueChanged;
+  readonly endedAtUnixMs: bigint;
 }
 /** WatchEvents. */
 export interface WireWatchEvents {

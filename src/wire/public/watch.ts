@@ -7,7 +7,7 @@ import { utf8Length } from '../../base/utf8.js';
 import type { ChangeView, WatchCall, WatchUpdate } from '../../base/watch.js';
 import { streamMessages } from './messages.js';
 import { isCleanString } from './request-parse.js';
-import { domain, readEnded, readHeader, readLease, revision } from './response-decode.js';
+import { domain, integer, readEnded, readHeader, readLease, revision } from './response-decode.js';
 import { wireEnded, wireHeader, wireLease } from './response-encode.js';
 import type { WireEvent, WireWatchRequest, WireWatchResponse } from './types.js';
 import { UnexpectedResponse } from './unexpected-response.js';
@@ -105,12 +105,12 @@ function wireEvent(change: ChangeView): WireEvent {
   const at = BigInt(change.revision);
   switch (change.type) {
     case 'granted':
-      return { revision: at, granted: wireLease(change.lease) };
+      return { revision: at, granted: wireLease(change.lease), endedAtUnixMs: 0n };
     case 'ended':
-      return { revision: at, ended: wireEnded(change.ended) };
+      return { revision: at, ended: wireEnded(change.ended), endedAtUnixMs: BigInt(change.atUnixMs) };
     case 'queueChanged': {
       const { domain: name, queueLength } = change;
-      return { revision: at, queueChanged: { domain: name, queueLength } };
+      return { revision: at, queueChanged: { domain: name, queueLength }, endedAtUnixMs: 0n };
     }
   }
   return unreachable(change);
@@ -128,14 +128,16 @@ function readMessage({ header, events, progress, compacted }: WireWatchResponse)
 }
 
 /** Skips an event of an unknown kind from a newer server. The known kinds are complete without it. */
-function readEvent({ revision: at, granted, ended, queueChanged }: WireEvent): ChangeView[] {
+function readEvent({ revision: at, granted, ended, queueChanged, endedAtUnixMs }: WireEvent): ChangeView[] {
   const of = positive('revision', at);
   if (granted !== undefined) return [{ revision: of, type: 'granted', lease: readLease(granted) }];
   if (ended !== undefined) {
     const read = readEnded(ended);
     const { lease } = read;
     if (lease === undefined) throw new UnexpectedResponse('ended.lease', 'is missing');
-    return [{ revision: of, type: 'ended', ended: { ...read, lease } }];
+    return [
+      { revision: of, type: 'ended', ended: { ...read, lease }, atUnixMs: integer('endedAtUnixMs', endedAtUnixMs) },
+    ];
   }
   if (queueChanged === undefined) return [];
   const { domain: name, queueLength } = queueChanged;

@@ -68,6 +68,7 @@ describe('observe', () => {
         {
           revision: 104 as Revision,
           type: 'ended',
+          atUnixMs: 6,
           ended: {
             lease: { domain, token: 102 as Revision },
             reason: 'force_released',

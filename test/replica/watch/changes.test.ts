@@ -51,7 +51,7 @@ const END = {
 
 const CHANGES: readonly Change[] = [
   ...PAIRS.map((metadata) => grantOf(metadata, '語'.repeat(Math.floor(MAX_HOLDER_BYTES / 3)))),
-  { type: 'ended', domain: DOMAIN, token: LAST, ...END },
+  { type: 'ended', domain: DOMAIN, token: LAST, ...END, atUnixMs: LAST },
   { type: 'queueChanged', domain: DOMAIN, queueLength: 2 ** 32 - 1 },
 ];
 

@@ -10,9 +10,11 @@ const FIRST = 1_796_000_000_000_000 as Revision;
 
 const change: fc.Arbitrary<Change> = fc.oneof(
   any.lease.map((lease) => ({ type: 'granted' as const, domain: lease.domain, lease: leaseView(lease) })),
-  fc.tuple(any.finishedRequest, any.token, any.revision).map(([{ domain, reason, by, note }, token, currentToken]) => {
-    return { type: 'ended' as const, domain, token, reason, by, note, currentToken };
-  }),
+  fc
+    .tuple(any.finishedRequest, any.token, any.revision, fc.maxSafeNat())
+    .map(([{ domain, reason, by, note }, token, currentToken, atUnixMs]) => {
+      return { type: 'ended' as const, domain, token, reason, by, note, currentToken, atUnixMs };
+    }),
   fc.record({ type: fc.constant('queueChanged' as const), domain: any.domain, queueLength: any.uint32 }),
 );
 const entries = fc.array(fc.array(change, { minLength: 1, maxLength: 3 }), { maxLength: 30, size: 'max' });

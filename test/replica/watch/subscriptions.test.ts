@@ -52,6 +52,7 @@ describe('a watch', () => {
         // The entry that ended the lease also made the handoff.
         currentToken: first.token + 2,
       },
+      atUnixMs: next?.type === 'granted' && next.lease.grantedAtUnixMs,
     });
     expect(next).toMatchObject({ revision: first.token + 2, type: 'granted', lease: { holder: 'second' } });
     expect(left).toEqual({ revision: first.token + 2, type: 'queueChanged', domain: 'd', queueLength: 0 });

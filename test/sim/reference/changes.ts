@@ -16,7 +16,7 @@ export function changesOf(state: LeaseModel): ChangeView[] {
     // A request that only waited, or was withdrawn before it arrived, had no lease.
     if (token === undefined) continue;
     const lease: LeaseRef = { domain, token };
-    changes.push({ revision, type: 'ended', ended: { ...state.viewOf(request), lease } });
+    changes.push({ revision, type: 'ended', ended: { ...state.viewOf(request), lease }, atUnixMs: state.atUnixMs });
   }
   for (const { domain, token, holder, metadata, ttlMs, grantedAtUnixMs } of granted) {
     const lease = { domain, token, holder, metadata, ttlMs, grantedAtUnixMs };

@@ -32,6 +32,8 @@ const DONE: Outcome = { type: 'done' };
 export class LeaseModel extends LeaseState {
   /** The leases that the last entry granted. */
   granted: Live[] = [];
+  /** The proposer's wall clock in the last entry, or 0 if it has none. */
+  atUnixMs = 0;
   /** The waiters that the last entry removed from a queue, with or without a grant. */
   left: Waiter[] = [];
   /** The domains and slots that changed since a caller cleared the set. The next two do so for queues and for ids. */
@@ -50,6 +52,7 @@ export class LeaseModel extends LeaseState {
     this.index++;
     this.granted = [];
     this.left = [];
+    this.atUnixMs = command !== undefined && 'atUnixMs' in command ? command.atUnixMs : 0;
     if (command === undefined) return DONE;
     const outcome = this.#execute(term, command);
     this.#forget();

@@ -101,7 +101,16 @@ describe('a watch message', () => {
   it('from a newer server is decoded without its unknown updates and events', () => {
     expect(read({})).toBeUndefined();
     const queueChanged = { domain: 'd', queueLength: 3 };
-    expect(read({ events: { events: [{ revision: 5n }, { revision: 6n, queueChanged }] } })).toEqual({
+    expect(
+      read({
+        events: {
+          events: [
+            { revision: 5n, endedAtUnixMs: 0n },
+            { revision: 6n, queueChanged, endedAtUnixMs: 0n },
+          ],
+        },
+      }),
+    ).toEqual({
       type: 'events',
       events: [{ revision: 6, type: 'queueChanged', domain: 'd', queueLength: 3 }],
     });
@@ -112,8 +121,12 @@ describe('a watch message', () => {
     expect(() => read({ compacted: { oldestRevision: 0n } })).toThrow(UnexpectedResponse);
     expect(() => read({ compacted: { oldestRevision: 2n ** 53n } })).toThrow(UnexpectedResponse);
     const queueChanged = { domain: 'd', queueLength: 3 };
-    expect(() => read({ events: { events: [{ revision: 0n, queueChanged }] } })).toThrow(UnexpectedResponse);
+    expect(() => read({ events: { events: [{ revision: 0n, queueChanged, endedAtUnixMs: 0n }] } })).toThrow(
+      UnexpectedResponse,
+    );
     const ended = { lease: null, reason: 'END_REASON_EXPIRED', by: '', note: '', currentToken: 0n };
-    expect(() => read({ events: { events: [{ revision: 5n, ended }] } })).toThrow(UnexpectedResponse);
+    expect(() => read({ events: { events: [{ revision: 5n, ended, endedAtUnixMs: 0n }] } })).toThrow(
+      UnexpectedResponse,
+    );
   });
 });

@@ -102,16 +102,18 @@ class Ended(_message.Message):
     def __init__(self, lease: _Optional[_Union[LeaseRef, _Mapping]] = ..., reason: _Optional[_Union[EndReason, str]] = ..., by: _Optional[str] = ..., note: _Optional[str] = ..., current_token: _Optional[int] = ...) -> None: ...
 
 class Event(_message.Message):
-    __slots__ = ["ended", "granted", "queue_changed", "revision"]
+    __slots__ = ["ended", "ended_at_unix_ms", "granted", "queue_changed", "revision"]
+    ENDED_AT_UNIX_MS_FIELD_NUMBER: _ClassVar[int]
     ENDED_FIELD_NUMBER: _ClassVar[int]
     GRANTED_FIELD_NUMBER: _ClassVar[int]
     QUEUE_CHANGED_FIELD_NUMBER: _ClassVar[int]
     REVISION_FIELD_NUMBER: _ClassVar[int]
     ended: Ended
+    ended_at_unix_ms: int
     granted: Lease
     queue_changed: QueueChanged
     revision: int
-    def __init__(self, revision: _Optional[int] = ..., granted: _Optional[_Union[Lease, _Mapping]] = ..., ended: _Optional[_Union[Ended, _Mapping]] = ..., queue_changed: _Optional[_Union[QueueChanged, _Mapping]] = ...) -> None: ...
+    def __init__(self, revision: _Optional[int] = ..., granted: _Optional[_Union[Lease, _Mapping]] = ..., ended: _Optional[_Union[Ended, _Mapping]] = ..., queue_changed: _Optional[_Union[QueueChanged, _Mapping]] = ..., ended_at_unix_ms: _Optional[int] = ...) -> None: ...
 
 class GetRequest(_message.Message):
     __slots__ = ["domain", "freshness"]
