@@ -65,6 +65,13 @@ module.exports = {
         reachable: true,
       },
     },
+    {
+      name: 'dashboard-imports-only-dashboard',
+      comment: 'A browser can load only the files of this folder. It may share types with the node.',
+      severity: 'error',
+      from: { path: '^src/dashboard/' },
+      to: { pathNot: '^src/dashboard/', dependencyTypesNot: ['type-only'] },
+    },
     only('guard', '^src/guard/', '^src/(guard|base)/', 'A guard lives in the process that owns the resource.'),
     {
       name: 'guards-reach-no-admin',

@@ -67,6 +67,19 @@ export default defineConfig(
     },
   },
   {
+    files: ['src/dashboard/**/*.ts'],
+    rules: {
+      // The content security policy rejects these too, but only in browsers that support Trusted Types.
+      'no-restricted-properties': [
+        'error',
+        ...['innerHTML', 'outerHTML', 'insertAdjacentHTML', 'setHTMLUnsafe'].map((property) => ({
+          property,
+          message: 'Holders and metadata must stay text. Build elements with views/dom.ts.',
+        })),
+      ],
+    },
+  },
+  {
     files: ['**/*.js', '**/*.cjs'],
     extends: [tseslint.configs.disableTypeChecked],
     languageOptions: {

@@ -3,7 +3,7 @@
  * This file runs before anything is built, so it is plain JavaScript with JSDoc types.
  */
 import { spawnSync } from 'node:child_process';
-import { chmodSync, existsSync, readdirSync, statSync } from 'node:fs';
+import { chmodSync, copyFileSync, existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
@@ -16,8 +16,11 @@ const INSTALLED = 'node_modules/.package-lock.json';
 const COMPILER = 'node_modules/typescript/bin/tsc';
 const COMMAND = 'dist/cli/main.js';
 
-/** The build info files of the two projects in `src`. The compiler writes each one after the project's output. */
-const BUILD_RECORDS = ['dist/.tsbuild/pure.tsbuildinfo', 'dist/.tsbuild/node.tsbuildinfo'];
+/** The build info files of the projects in `src`. The compiler writes each one after the project's output. */
+const BUILD_RECORDS = ['pure', 'dashboard', 'node'].map((project) => `dist/.tsbuild/${project}.tsbuildinfo`);
+
+/** The files of the dashboard that the compiler does not produce. */
+const DASHBOARD_FILES = 'src/dashboard/static';
 
 /** `scripts/commonjs.js` writes this file last, so it marks a complete CommonJS build. */
 export const COMMONJS_RECORD = 'dist/cjs/package.json';
@@ -113,6 +116,10 @@ export function build({ typeCheck = false } = {}) {
   step('tsc -b src', process.execPath, [join(root, COMPILER), '-b', 'src', ...(typeCheck ? [] : ['--noCheck'])]);
   // npx runs this file as a program, and the compiler does not make it executable.
   chmodSync(join(root, COMMAND), 0o755);
+  for (const name of readdirSync(join(root, DASHBOARD_FILES))) {
+    const [from, to] = [join(DASHBOARD_FILES, name), join('dist/dashboard', name)];
+    if (writtenAt(to) < writtenAt(from)) copyFileSync(join(root, from), join(root, to));
+  }
   const inputs = [...BUILD_RECORDS, 'package.json', 'scripts/commonjs.js'];
   if (writtenAt(COMMONJS_RECORD) < Math.max(...inputs.map(writtenAt)))
     step('The CommonJS build', process.execPath, ['scripts/commonjs.js']);

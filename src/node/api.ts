@@ -1,11 +1,16 @@
 import { parseAddress } from '../base/address.js';
+import type { ApiOptions } from '../server/api/server.js';
 import type { ClientServer } from '../server/client-server.js';
 import { NO_HTTP, type NodeConfig } from './config/types.js';
 
-/** Adds the API port to `server`. Returns undefined if the configuration disables the port. */
-export function serveApi(server: ClientServer, config: NodeConfig): ReturnType<ClientServer['serveApi']> | undefined {
+/** Adds the API port and its dashboard to `server`. Returns undefined if the configuration disables the port. */
+export function serveApi(
+  server: ClientServer,
+  config: NodeConfig,
+  dashboard: () => ApiOptions['pages'],
+): ReturnType<ClientServer['serveApi']> | undefined {
   if (config.apiAddress === NO_HTTP) return undefined;
-  return server.serveApi({ address: config.apiAddress, hosts: hostsOf(config), pages: new Map() });
+  return server.serveApi({ address: config.apiAddress, hosts: hostsOf(config), pages: dashboard() });
 }
 
 /** Returns `apiHosts`, and the names that the other settings give this node. */

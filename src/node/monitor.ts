@@ -8,6 +8,7 @@ import type { Event } from '../replica/types.js';
 import type { CallMeter } from '../server/call-meter.js';
 import type { MemberReporter, PeerMonitor } from '../transport/monitor.js';
 import { NO_HTTP } from './config/types.js';
+import { ChangeCounts } from './dashboard/changes.js';
 import { createHttpServer, type HttpServer, type Page } from './http-server.js';
 import type { Log } from './log.js';
 import { ownStatus } from './members/own-status.js';
@@ -46,8 +47,13 @@ const OK: Page = { status: 200, body: 'ok\n' };
 export class Monitor {
   /** The metrics of `/metrics`. Each node has its own registry, because a process may run several nodes. */
   readonly registry = new Registry();
+  /** The totals behind the dashboard's chart of leases. */
+  readonly changes = new ChangeCounts();
   /** The meter that the replica reports to. */
-  readonly meter: Meter = createMeter(this.registry, (index) => this.#attached?.hasher.applied(index));
+  readonly meter: Meter = createMeter(this.registry, (index, applied) => {
+    this.changes.add(applied);
+    this.#attached?.hasher.applied(index);
+  });
   /** The meter that the client server reports to. */
   readonly calls: CallMeter;
   /** Responds to the monitoring calls of other members. It may be used after {@link attach}. */

@@ -28,6 +28,7 @@ import { BootstrapDriver } from './bootstrap.js';
 import { addressesOf, limitsOf, replicaOptions } from './config/replica-options.js';
 import type { NodeConfig } from './config/types.js';
 import { Connections } from './connections.js';
+import { startDashboard } from './dashboard/pages.js';
 import { traced } from './debug-trace.js';
 import { watchDisk } from './disk-watch.js';
 import { createExecutor, type Executor } from './executor.js';
@@ -140,7 +141,7 @@ export class Node {
       tls.client,
     );
     this.#server.serveBackups(backupSource(log, () => ({ store: this.#store, context: this.#replica?.context })));
-    this.#api = serveApi(this.#server, config);
+    this.#api = serveApi(this.#server, config, () => startDashboard(this.#monitor, log, this.#timers));
     addCertificateGauges(this.#monitor.registry, tls.certificates);
     addConnectionMetrics(this.#monitor.registry, connections, this.#server.backlog);
     this.#timers.push(tls.watch(), access.start(this.#monitor.registry));

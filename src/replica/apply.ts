@@ -60,7 +60,7 @@ function applyEntry(context: Context, entry: Entry): void {
   const applied = apply(context.lease, { revision, term: entry.term }, command);
   context.applied = entry.index;
   context.appliedTerm = entry.term;
-  context.meter?.applied(entry.index);
+  context.meter?.applied(entry.index, applied);
   entryApplied(context, entry);
   trackCheckpoints(context, command, applied);
   trackMinHolds(context, applied);

@@ -6,7 +6,7 @@ export interface Meter {
   /** A log write became durable `ms` after it was submitted to the store. */
   written(ms: number): void;
   /** This member applied the entry at `index`. The state is that of exactly this index until the method returns. */
-  applied(index: number): void;
+  applied(index: number, applied: Applied): void;
   /** This leader appended a command. */
   proposed(): void;
   /** This leader rejected a client's command because of overload. */

@@ -282,6 +282,7 @@ function readMember(member: WireMember): MemberView {
   };
 }
 
+/** Converts a 64-bit field to a number. Throws `UnexpectedResponse` if it is out of range. */
 export function integer(field: string, value: WireInt64): number {
   if (value < 0 || value > Number.MAX_SAFE_INTEGER) {
     throw new UnexpectedResponse(field, `is ${value.toString()}, not from 0 to 2^53 - 1`);

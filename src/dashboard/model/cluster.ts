@@ -1,0 +1,114 @@
+/** Polls the node's status and activity, and derives the cluster's health from them. */
+import type { Activity } from '../../base/activity.js';
+import { type Api, ApiError, isDenial } from '../api/client.js';
+import type { Freshness, Status } from '../api/types.js';
+import type { Label } from './format.js';
+import type { Loop } from './task.js';
+
+const POLL_MS = 2_000;
+const RETRY_MS = 1_000;
+
+/** One member, as the page's node and the leader see it. */
+export interface MemberRow {
+  readonly key: string;
+  readonly node: string;
+  readonly address: string;
+  readonly state: Label;
+  /** The entries that the member lacks. Undefined without the leader's view of a reachable member. */
+  readonly lag: number | undefined;
+  readonly version: string | undefined;
+}
+
+/** Returns the status of the page's node and of each member that responded. */
+function statusesOf(status: Status): Status[] {
+  return [status, ...(status.peers ?? []).flatMap((peer) => peer.status ?? [])];
+}
+
+/** Returns the leader that the node knows, if any. */
+export function leaderOf({ leaderId }: Status): string | undefined {
+  return leaderId === '' ? undefined : leaderId;
+}
+
+/** Lists the members. Only the leader measures lag, so a follower's page takes it from the leader's status. */
+export function memberRows(status: Status): MemberRow[] {
+  const statuses = statusesOf(status);
+  const leader = statuses.find(({ nodeId, role }) => nodeId === status.leaderId && role === 'ROLE_LEADER');
+  return ((leader ?? status).members ?? []).map((member) => {
+    const { nodeId: node, peerAddress: address = '', directoryId = '' } = member;
+    const own = statuses.find(({ nodeId }) => nodeId === node);
+    const silent = (status.peers?.find(({ nodeId }) => nodeId === node)?.error ?? '') !== '';
+    const reachable = !silent && (leader === undefined || own === leader || member.reachable === true);
+    let state: Label = { text: member.voter === true ? 'follower' : 'learner', tone: 'plain' };
+    if (!reachable) state = { text: 'unreachable', tone: 'bad' };
+    else if (node === status.leaderId) state = { text: 'leader', tone: 'good' };
+    else if (own?.role === 'ROLE_CANDIDATE') state = { text: 'candidate', tone: 'warn' };
+    else if (own?.role === 'ROLE_STOPPED') state = { text: 'stopped', tone: 'bad' };
+    const lag = leader !== undefined && reachable ? Number(member.lag ?? 0) : undefined;
+    return { key: `${node} ${directoryId}`, node, address, state, lag, version: own?.version };
+  });
+}
+
+/** Lists the alarms of all members, and the reason why a member gave no status. */
+export function alarmsOf(status: Status): { readonly node: string; readonly text: string }[] {
+  return [
+    ...statusesOf(status).flatMap(({ nodeId, alarms = [] }) => alarms.map((text) => ({ node: nodeId, text }))),
+    ...(status.peers ?? []).flatMap(({ nodeId, error = '' }) =>
+      error === '' ? [] : [{ node: nodeId, text: `gave no status: ${error}` }],
+    ),
+  ];
+}
+
+/** The latest status and activity. They are kept when the node stops responding. */
+export class Cluster implements Loop {
+  status: Status | undefined;
+  activity: Activity | undefined;
+  /** The browser's time at the last successful poll, in Unix milliseconds. */
+  updatedAt: number | undefined;
+  /** Why the last poll failed. It is empty if the node gave no response at all. */
+  problem: string | undefined;
+  /** Set if the access rules reject the caller altogether. Polling then ends. */
+  denial: ApiError | undefined;
+  readonly #api: Api;
+
+  constructor(api: Api) {
+    this.#api = api;
+  }
+
+  async step(signal: AbortSignal): Promise<number> {
+    const status = await this.#api.status(true, signal);
+    this.activity = await this.#api.activity(signal);
+    this.status = status;
+    this.updatedAt = Date.now();
+    this.problem = undefined;
+    return leaderOf(status) === undefined ? RETRY_MS : POLL_MS;
+  }
+
+  failed(error: unknown): number | undefined {
+    if (isDenial(error)) {
+      this.denial = error;
+      return undefined;
+    }
+    this.problem = error instanceof ApiError ? error.message : '';
+    return RETRY_MS;
+  }
+
+  /** The best consistency that the node can offer now. */
+  get freshness(): Freshness {
+    return this.status && leaderOf(this.status) === undefined ? 'FRESHNESS_LOCAL' : 'FRESHNESS_LINEARIZABLE';
+  }
+
+  /** Whether the data on the page may be out of date. */
+  get stale(): boolean {
+    return this.problem !== undefined || this.freshness === 'FRESHNESS_LOCAL';
+  }
+
+  /** The cluster's health in one or two words. */
+  get health(): Label {
+    const { status } = this;
+    if (this.problem !== undefined) return { text: 'Unreachable', tone: 'bad' };
+    if (status === undefined) return { text: 'Connecting', tone: 'plain' };
+    if (leaderOf(status) === undefined) return { text: 'No leader', tone: 'bad' };
+    if (memberRows(status).some(({ state }) => state.tone === 'bad')) return { text: 'Degraded', tone: 'warn' };
+    return alarmsOf(status).length > 0 ? { text: 'Alarm', tone: 'warn' } : { text: 'Healthy', tone: 'good' };
+  }
+}

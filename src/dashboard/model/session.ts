@@ -1,0 +1,140 @@
+/** Everything that the page knows under one credential, and the loops that keep it current. */
+import { Api } from '../api/client.js';
+import { Cluster } from './cluster.js';
+import { Feed } from './feed.js';
+import { Follower } from './follower.js';
+import { LeasePage } from './lease-page.js';
+import type { Source } from './reads.js';
+import type { Route } from './route.js';
+import { Selection } from './selection.js';
+import { Task } from './task.js';
+
+/** The state of the page. It makes calls only between {@link resume} and {@link pause}. */
+export class Session {
+  readonly cluster: Cluster;
+  route: Route;
+  page: LeasePage;
+  selection: Selection | undefined;
+  feed = new Feed();
+  follower: Follower;
+  /** The `after` of each page before the current one. */
+  earlierPages: string[] = [];
+  readonly #api: Api;
+  readonly #source: Source;
+  readonly #changed: () => void;
+  readonly #tasks = { cluster: new Task(), page: new Task(), selection: new Task(), follower: new Task() };
+  /** The reads wait for the first status, so that a visitor without a token causes only one denial. */
+  #state: 'paused' | 'starting' | 'running' = 'paused';
+
+  /** Calls `changed` whenever the state may have changed. */
+  constructor(bearerToken: string | undefined, route: Route, changed: () => void) {
+    this.#api = new Api(bearerToken);
+    this.cluster = new Cluster(this.#api);
+    this.#source = { api: this.#api, freshness: () => this.cluster.freshness };
+    this.#changed = changed;
+    this.route = route;
+    this.page = new LeasePage(this.#source, { ...route, after: '' });
+    this.follower = this.#select();
+  }
+
+  resume(): void {
+    if (this.#state !== 'paused' || this.cluster.denial !== undefined) return;
+    this.#state = 'starting';
+    this.#tasks.cluster.start(this.cluster, () => {
+      if (this.cluster.denial !== undefined) this.pause();
+      else if (this.#state === 'starting' && this.cluster.status !== undefined) {
+        this.#state = 'running';
+        this.#runPage();
+        this.#runSelection();
+      }
+      this.#changed();
+    });
+  }
+
+  pause(): void {
+    this.#state = 'paused';
+    for (const task of Object.values(this.#tasks)) task.stop();
+  }
+
+  navigate(route: Route): void {
+    const before = this.route;
+    this.route = route;
+    if (route.prefix !== before.prefix || route.contains !== before.contains) this.firstPage();
+    if (route.domain !== before.domain || (route.domain === '' && route.prefix !== before.prefix)) {
+      this.follower = this.#select();
+      this.#runSelection();
+    }
+    this.#changed();
+  }
+
+  firstPage(): void {
+    this.earlierPages = [];
+    this.#showPage('');
+  }
+
+  nextPage(): void {
+    if (this.page.next === '') return;
+    this.earlierPages.push(this.page.query.after);
+    this.#showPage(this.page.next);
+  }
+
+  previousPage(): void {
+    const after = this.earlierPages.pop();
+    if (after !== undefined) this.#showPage(after);
+  }
+
+  /** Stops a running scan, continues a stopped one, or repeats a finished one. */
+  toggleScan(): void {
+    if (this.page.scan === 'done') {
+      this.firstPage();
+      return;
+    }
+    this.page.scan = this.page.scan === 'running' ? 'stopped' : 'running';
+    this.#runPage();
+    this.#changed();
+  }
+
+  #showPage(after: string): void {
+    this.page = new LeasePage(this.#source, { ...this.route, after });
+    this.#runPage();
+    this.#changed();
+  }
+
+  /** Replaces the selection and the feed. Returns the watch that fills both. */
+  #select(): Follower {
+    const { domain, prefix } = this.route;
+    const selection = domain === '' ? undefined : new Selection(this.#source, domain);
+    const feed = new Feed();
+    this.selection = selection;
+    this.feed = feed;
+    return new Follower(this.#api, selection?.name ?? prefix, selection === undefined ? 'recent' : 'history', {
+      events: (events) => {
+        for (const event of events) {
+          if (selection?.history.covers(event) === false) continue;
+          selection?.history.add(event);
+          feed.add(event);
+        }
+        this.#changed();
+      },
+      gap: () => {
+        selection?.history.gap();
+        feed.gap();
+      },
+    });
+  }
+
+  #runPage(): void {
+    if (this.#state !== 'running') return;
+    this.#tasks.page.start(this.page, () => {
+      for (const { lease } of this.page.rows ?? []) if (lease !== undefined) this.feed.learn(lease);
+      this.#changed();
+    });
+  }
+
+  #runSelection(): void {
+    if (this.#state !== 'running') return;
+    this.#tasks.follower.start(this.follower, this.#changed);
+    if (this.selection === undefined) this.#tasks.selection.stop();
+    else this.#tasks.selection.start(this.selection, this.#changed);
+  }
+}

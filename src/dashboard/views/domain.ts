@@ -1,0 +1,93 @@
+/** The panel of the selected domain: its lease, its queue and its recent holders. */
+import type { Domain, Metadata } from '../api/types.js';
+import { count, duration, timeOf } from '../model/format.js';
+import { isHeld } from '../model/history.js';
+import { hashOf, type Route } from '../model/route.js';
+import type { Session } from '../model/session.js';
+import { byId, type Child, h, render } from './dom.js';
+import { domainLink, emptyState, sentence, staleBadge, time, timeLeft, token, userText, vacancy } from './parts.js';
+import { timeline } from './timeline.js';
+
+/** A lease may have thousands of labels, and each of 100 waiters as many. */
+const MAX_LABELS = { lease: 50, waiter: 3 } as const;
+
+export function renderDomain({ selection, cluster, route }: Session): void {
+  byId('domain').hidden = selection === undefined;
+  if (selection === undefined) return;
+  const { name, domain, problem, history } = selection;
+  render('domain-name', name);
+  render('domain-state', staleBadge(cluster.stale || problem?.kind === 'unavailable'));
+  byId('close-domain').setAttribute('href', hashOf({ ...route, domain: '' }));
+  if (domain === undefined) {
+    const title = problem?.kind === 'denied' ? 'You may not read this domain' : 'The domain could not be read';
+    render('domain-body', problem === undefined ? emptyState('Loading…') : emptyState(title, sentence(problem)));
+    return;
+  }
+  const slots = history.tenures
+    .filter((tenure) => tenure.domain !== name && isHeld(tenure))
+    .map((tenure) => h('li', {}, domainLink(route, tenure.domain)));
+  render(
+    'domain-body',
+    h(
+      'div.now',
+      {},
+      h('div', { id: 'current' }, h('h3', {}, 'Lease'), facts(domain, slots)),
+      h('div', { id: 'queue' }, h('h3', {}, 'Queue'), ...queue(domain, route)),
+    ),
+    h(
+      'div.past',
+      { id: 'history' },
+      h('h3', {}, 'Recent holders'),
+      ...timeline(history, cluster.activity?.nowUnixMs ?? 0),
+    ),
+  );
+}
+
+/** A semaphore has no lease of its own, so the panel links to the held `slots` in its history. */
+function facts(domain: Domain, slots: readonly Element[]): Element {
+  const fact = (name: string, ...value: Child[]): Element =>
+    h('div', { 'data-key': name }, h('dt', {}, name), h('dd', {}, ...value));
+  const { lease } = domain;
+  if (slots.length > 0) return h('dl.facts', {}, fact('Slots', h('ul.labels', {}, ...slots)));
+  if (lease === undefined)
+    return h('dl.facts', {}, fact('State', vacancy(domain)), fact('Time left', timeLeft(domain)));
+  const { holder, ttlMs, minHoldMs = 0, metadata = {} } = lease;
+  return h(
+    'dl.facts',
+    {},
+    fact('Holder', userText(holder)),
+    fact('Token', token(lease.token)),
+    fact('Time left', timeLeft(domain), h('span.muted', {}, ` of ${duration(ttlMs)}`)),
+    fact('Granted', time(timeOf(lease.grantedAtUnixMs))),
+    minHoldMs > 0 && fact('Min. hold', duration(minHoldMs)),
+    Object.keys(metadata).length > 0 && fact('Metadata', labels(metadata, MAX_LABELS.lease)),
+  );
+}
+
+function labels(metadata: Metadata, limit: number): Element {
+  const pairs = Object.entries(metadata);
+  return h(
+    'ul.labels',
+    {},
+    ...pairs.slice(0, limit).map(([key, value]) => h('li', {}, h('bdi.muted', {}, key), ' ', h('bdi', {}, value))),
+    pairs.length > limit && h('li', {}, `${count(pairs.length - limit)} more`),
+  );
+}
+
+function queue({ name, waiters = [], queueLength = 0 }: Domain, route: Route): Child[] {
+  const [semaphore = name, slot] = name.split('#');
+  if (slot !== undefined) return [h('p.muted', {}, 'Waiters queue for the semaphore ', domainLink(route, semaphore))];
+  if (queueLength === 0) return [h('p.muted', {}, 'No request is waiting.')];
+  const items = waiters.map(({ holder, metadata = {}, queuedAtUnixMs }) =>
+    h(
+      'li',
+      {},
+      h('div', {}, userText(holder), h('span.muted', {}, 'since ', time(timeOf(queuedAtUnixMs)))),
+      Object.keys(metadata).length > 0 && labels(metadata, MAX_LABELS.waiter),
+    ),
+  );
+  return [
+    h('ol.waiters', { tabindex: '0', 'aria-label': 'Waiters, next first' }, ...items),
+    queueLength > waiters.length && h('p.muted', {}, `${count(queueLength - waiters.length)} more are waiting.`),
+  ];
+}

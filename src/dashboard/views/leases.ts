@@ -1,0 +1,67 @@
+/** The table of leases, with its search status and page buttons. */
+import type { Domain } from '../api/types.js';
+import { count } from '../model/format.js';
+import type { LeasePage } from '../model/lease-page.js';
+import type { Route } from '../model/route.js';
+import type { Session } from '../model/session.js';
+import { byId, type Child, h, render } from './dom.js';
+import { blank, domainLink, emptyState, sentence, staleBadge, timeLeft, token, userText, vacancy } from './parts.js';
+
+const DOMAIN = /^[\w.~:@+=-]+(\/[\w.~:@+=-]+)*(#\d+)?$/;
+const SCAN_ACTIONS = { running: 'Stop', stopped: 'Continue', done: 'Search again' } as const;
+
+export function renderLeases({ page, route, earlierPages, cluster }: Session): void {
+  const { rows, scan, problem } = page;
+  // The previous rows stay until the new ones arrive, so that the page does not jump.
+  const loading = rows === undefined && problem === undefined;
+  byId('leases').setAttribute('aria-busy', String(loading || scan === 'running'));
+  render('leases-state', staleBadge(cluster.stale || problem?.kind === 'unavailable'));
+  if (!loading) {
+    render('lease-rows', ...(rows ?? []).map((domain) => row(route, domain)));
+    render('lease-notice', notice(page, route));
+  }
+  render('page-status', statusOf(page, earlierPages.length + 1));
+  byId('scan').hidden = scan === undefined;
+  if (scan !== undefined) render('scan', SCAN_ACTIONS[scan]);
+  // A `disabled` button would lose the keyboard focus at every page turn.
+  byId('previous').setAttribute('aria-disabled', String(earlierPages.length === 0));
+  byId('next').setAttribute('aria-disabled', String(page.next === ''));
+}
+
+function row(route: Route, domain: Domain): Element {
+  const { name, lease, queueLength = 0 } = domain;
+  return h(
+    name === route.domain ? 'tr.selected' : 'tr',
+    { 'data-key': name },
+    h('th', { scope: 'row' }, domainLink(route, name)),
+    h('td.holder', {}, lease === undefined ? vacancy(domain) : userText(lease.holder)),
+    h('td.fencing', {}, lease === undefined ? blank() : token(lease.token)),
+    h('td.time-left', {}, timeLeft(domain)),
+    h('td.number.queue', {}, queueLength === 0 ? blank() : h('span.badge.accent', {}, `${count(queueLength)} waiting`)),
+  );
+}
+
+function notice({ rows, problem, scan, query }: LeasePage, route: Route): Child {
+  const { prefix, contains, after } = query;
+  if (problem?.kind === 'denied') {
+    const title = prefix === '' ? 'You may not list all domains' : 'You may not list this prefix';
+    return emptyState(title, `Enter a prefix that your roles cover, such as “orders/”. ${sentence(problem)}`);
+  }
+  if (rows === undefined) return problem && emptyState('The leases could not be read', sentence(problem));
+  if (rows.length > 0) return undefined;
+  if (scan === 'running' || scan === 'stopped') return emptyState('No match so far');
+  if (after !== '') return emptyState('No further leases');
+  if (prefix === '' && contains === '')
+    return emptyState('No lease is held', 'Take one with ', h('code', {}, 'fencepost acquire orders/eu'), '.');
+  // A free domain is not listed, but it may have a history.
+  return emptyState(
+    'No lease matches',
+    DOMAIN.test(prefix) && domainLink(route, prefix, `Show the recent holders of ${prefix}`),
+  );
+}
+
+function statusOf({ scan, scanned, query }: LeasePage, number: number): string {
+  if (scan === 'running') return `Searching… ${count(scanned)} domains read`;
+  if (scan === 'stopped') return `Stopped after ${count(scanned)} domains`;
+  return query.contains === '' ? `Page ${number}` : `Page ${number} · ${count(scanned)} domains searched`;
+}
