@@ -94,6 +94,19 @@ describe('the package', () => {
     expect(await output(fencepost, 'acquire', 'orders', '--endpoints', endpoints)).toMatch(/\d{16}/);
     expect(await output(fencepost, 'cert', '--dir', 'certs', '--client', 'billing')).toContain('client billing');
   });
+
+  it('has the dashboard, which its node serves', async () => {
+    const installed = join(project.home, 'node_modules/fencepost');
+    await using cluster = await ProcessCluster.create({ nodes: 1, package: installed });
+    const [node] = cluster.nodes;
+    if (node === undefined) throw new Error('the cluster has no node');
+    cluster.start(node, '--api-address', node.apiAddress);
+    await cluster.untilAllServe();
+    const page = await (await fetch(`http://${node.apiAddress}/`)).text();
+    const files = page.match(/dashboard\/\w+\.\w+/g) ?? [];
+    expect(files).toContain('dashboard/main.js');
+    for (const file of files) expect((await fetch(`http://${node.apiAddress}/${file}`)).status).toBe(200);
+  });
 });
 
 describe('docs/client.md', () => {

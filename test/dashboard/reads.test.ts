@@ -1,0 +1,95 @@
+/** The dashboard's lease table and member list, against scripted responses. */
+import { describe, expect, it } from 'vitest';
+import { ApiError, type ListRequest } from '../../src/dashboard/api/client.js';
+import type { Status } from '../../src/dashboard/api/types.js';
+import { alarmsOf, memberRows } from '../../src/dashboard/model/cluster.js';
+import { LeasePage, PAGE_ROWS } from '../../src/dashboard/model/lease-page.js';
+
+const NAMES = Array.from({ length: 5_000 }, (_, at) => `d${String(at).padStart(4, '0')}`);
+
+describe('a search', () => {
+  async function searched(contains: string, after = '', names = NAMES) {
+    const lists: string[] = [];
+    const api = {
+      list: ({ pageToken, pageSize, freshness }: ListRequest) => {
+        lists.push(freshness);
+        const rest = names.filter((name) => name > pageToken);
+        const domains = rest.slice(0, pageSize).map((name) => ({ name }));
+        return Promise.resolve({ domains, nextPageToken: rest.length > pageSize ? (rest[pageSize - 1] ?? '') : '' });
+      },
+      get: (name: string) => Promise.resolve({ name, queueLength: 1 }),
+    };
+    const page = new LeasePage({ api, freshness: () => 'FRESHNESS_LINEARIZABLE' }, { prefix: '', contains, after });
+    const step = (): Promise<number> => page.step(new AbortController().signal);
+    do await step();
+    while (page.scan === 'running');
+    return { page, lists, step };
+  }
+
+  it('yields every match once across its pages', async () => {
+    const found: string[] = [];
+    let after = '';
+    do {
+      const { page } = await searched('77', after);
+      expect(page.rows?.length).toBeLessThanOrEqual(PAGE_ROWS);
+      found.push(...(page.rows ?? []).map(({ name }) => name));
+      after = page.next;
+    } while (after !== '');
+    expect(found).toEqual(NAMES.filter((name) => name.includes('77')));
+  });
+
+  it('of many domains asks the leader once, and then refreshes only its matches', async () => {
+    const { page, lists, step } = await searched('D4999');
+    await step();
+    expect(lists).toEqual(['FRESHNESS_LINEARIZABLE', ...Array<string>(4).fill('FRESHNESS_LOCAL')]);
+    expect(page).toMatchObject({ scan: 'done', scanned: 5_000, rows: [{ name: 'd4999', queueLength: 1 }] });
+  });
+
+  it('of few domains also finds later matches', async () => {
+    const names = ['a1'];
+    const { page, step } = await searched('1', '', names);
+    names.push('b1');
+    await step();
+    expect(page.rows).toEqual([{ name: 'a1' }, { name: 'b1' }]);
+  });
+
+  it('keeps its rows through an outage, but not through a denial', async () => {
+    const { page } = await searched('d0001');
+    page.failed(new TypeError('Failed to fetch'));
+    expect(page.rows).toHaveLength(1);
+    page.failed(new ApiError({ code: 'permission_denied' }));
+    expect(page.rows).toBeUndefined();
+  });
+});
+
+describe('the members', () => {
+  const members = ['n1', 'n2', 'n3', 'n4'].map((nodeId) => ({ nodeId, voter: nodeId !== 'n4' }));
+  const leader: Status = {
+    nodeId: 'n2',
+    role: 'ROLE_LEADER',
+    version: '2',
+    alarms: ['disk'],
+    members: members.map((member, lag) => ({ ...member, lag: String(lag), reachable: member.nodeId !== 'n3' })),
+  };
+  const peers = [{ nodeId: 'n2', status: leader }, { nodeId: 'n3', error: 'refused' }, { nodeId: 'n4' }];
+  const follower: Status = { nodeId: 'n1', leaderId: 'n2', version: '1', members, peers };
+  const rows = (status: Status): unknown[] =>
+    memberRows(status).map(({ state, lag, version }) => [state.text, lag, version]);
+
+  it("have the leader's lag on a follower's page", () => {
+    expect(rows(follower)).toEqual([
+      ['follower', 0, '1'],
+      ['leader', 1, '2'],
+      ['unreachable', undefined, undefined],
+      ['learner', 3, undefined],
+    ]);
+    expect(alarmsOf(follower)).toEqual([
+      { node: 'n2', text: 'disk' },
+      { node: 'n3', text: 'gave no status: refused' },
+    ]);
+  });
+
+  it('have no lag without a leader', () => {
+    expect(rows({ ...follower, leaderId: '', role: 'ROLE_CANDIDATE' })[0]).toEqual(['candidate', undefined, '1']);
+  });
+});

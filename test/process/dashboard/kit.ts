@@ -1,0 +1,54 @@
+/** Helpers for the dashboard's tests. */
+import { randomUUID } from 'node:crypto';
+import { expect } from 'vitest';
+import type { AcquireCall, LeaseRef } from '../../../src/base/api.js';
+import type { Domain, RequestId } from '../../../src/base/ids.js';
+import { ZERO_REVISION } from '../../../src/base/revision.js';
+import { PLAIN } from '../../support/answers.js';
+import { type ProcessCluster, type ProcessNode, until } from '../cluster.js';
+import type { Tab } from './browser.js';
+
+/** No lease with this TTL expires during a test. */
+export const LONG_TTL_MS = 3_600_000;
+
+/** Returns an Acquire with a new request id. */
+export function acquireCall(domain: string, holder: string, more: Partial<AcquireCall> = {}): AcquireCall {
+  const requestId = randomUUID() as RequestId;
+  return {
+    ...PLAIN,
+    type: 'acquire',
+    domain: domain as Domain,
+    requestId,
+    holder,
+    ttlMs: LONG_TTL_MS,
+    metadata: [],
+    seenRevision: ZERO_REVISION,
+    ...more,
+  };
+}
+
+/** Acquires a lease that is never renewed. */
+export async function grant(cluster: ProcessCluster, node: ProcessNode, call: AcquireCall): Promise<LeaseRef> {
+  const { outcome } = (await cluster.callUntilSuccess(node, call)).answer;
+  if (outcome.type !== 'granted') throw new Error(`${call.domain} was not granted: ${outcome.type}`);
+  return { domain: outcome.lease.domain, token: outcome.lease.token };
+}
+
+/** Waits until the lease table shows exactly these domains. */
+export async function untilDomains(tab: Tab, expected: readonly string[]): Promise<void> {
+  let seen = '';
+  const shown = async (): Promise<boolean> => (seen = (await tab.texts('#lease-rows th')).join()) === expected.join();
+  await until(`the table to show ${expected.join()}`, shown, undefined, () => seen);
+}
+
+/** Returns the number of requests whose URL ends with `/name`. */
+export function callsOf({ requests }: Tab, name: string): number {
+  return requests.filter((url) => url.endsWith(`/${name}`)).length;
+}
+
+/** Fails if the page scrolls sideways, or if a panel cuts off its controls. */
+export async function expectNoOverflow({ page }: Tab): Promise<void> {
+  const overflowing = `[...document.querySelectorAll('html, header, .card, .card-head, .card-foot')]
+    .filter((each) => each.scrollWidth > each.clientWidth).map((each) => each.id || each.className || each.tagName)`;
+  expect(await page.evaluate(overflowing)).toEqual([]);
+}
