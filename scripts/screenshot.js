@@ -1,0 +1,9 @@
+/** `npm run docs:screenshot`: takes `docs/dashboard.png` again. It needs Chromium and optipng. */
+import { build, checkNode, install, installServers } from './prepare.js';
+import { runTypeScript } from './sim/typescript.js';
+
+checkNode();
+install();
+if (!installServers()) process.exit(1);
+build();
+await runTypeScript('test/process/dashboard/screenshot.ts');
