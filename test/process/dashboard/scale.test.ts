@@ -1,9 +1,9 @@
 /** The dashboard at 100 000 leases. The test bounds elements and requests, and prints the times that it measured. */
 import { expect, it } from 'vitest';
-import { connect } from '../../../src/client/index.js';
+import { openPipelineChannel } from '../../../src/client/rpc/pipeline-channel.js';
 import { ProcessCluster, until } from '../cluster.js';
 import { chromiumMissing, openTab } from './browser.js';
-import { callsOf, expectNoOverflow, LONG_TTL_MS, untilDomains } from './kit.js';
+import { acquireCall, callsOf, expectNoOverflow, grant, untilDomains } from './kit.js';
 
 const LEASES = 100_000;
 const BATCH = 1_000;
@@ -16,8 +16,21 @@ it('keeps its size and its requests bounded at 100 000 leases', async (context) 
   context.skip(chromiumMissing !== undefined, chromiumMissing);
   await using cluster = await ProcessCluster.started({ nodes: 1 });
   const node = await cluster.untilLeader();
-  const client = connect({ endpoints: [node.clientAddress], holder: 'bulk', callTimeoutMs: 120_000 });
-  context.onTestFinished(() => client.close());
+  // A client would also track and release all the leases, which takes longer than the rest of the test.
+  const channel = openPipelineChannel(node.clientAddress);
+  context.onTestFinished(() => {
+    channel.close();
+  });
+  const take = async (domain: string): Promise<void> => {
+    const call = acquireCall(domain, 'bulk');
+    const type = await new Promise((done) =>
+      channel.send(call, 60_000, (reply) => {
+        done(reply.type);
+      }),
+    );
+    // An overloaded node asks for the same request again.
+    if (type !== 'answer') await grant(cluster, node, call);
+  };
   await using tab = await openTab(`http://${node.apiAddress}/`);
   const { page } = tab;
   await tab.untilText('#feed-state', /^live$/);
@@ -34,9 +47,7 @@ it('keeps its size and its requests bounded at 100 000 leases', async (context) 
       .observe({ type: 'longtask' })`);
   await timed('grants', async () => {
     for (let from = 0; from < LEASES; from += BATCH)
-      await Promise.all(
-        Array.from({ length: BATCH }, (_, at) => client.acquire(nameOf(from + at), { ttlMs: LONG_TTL_MS })),
-      );
+      await Promise.all(Array.from({ length: BATCH }, (_, at) => take(nameOf(from + at))));
   });
   await tab.untilText('#lease-count .value', /^100 000$/);
   await tab.untilText('.event', new RegExp(nameOf(LEASES - 1)));
@@ -95,6 +106,4 @@ it('keeps its size and its requests bounded at 100 000 leases', async (context) 
   await expectNoOverflow(tab);
   expect(tab.problems).toEqual([]);
   console.log(`Dashboard at ${LEASES} leases, in ms: ${JSON.stringify(times)}`);
-  // A dead node spares the client 100 000 releases.
-  await cluster.kill(node);
 });
