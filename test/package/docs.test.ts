@@ -16,7 +16,7 @@ function filesBelow(folder: string): string[] {
 
 const FILES = [
   ...readdirSync('.').filter((name) => /\.(md|ts|js|cjs)$/.test(name)),
-  ...['cluster', 'docs', 'proto/fencepost', 'scripts', 'src', 'test'].flatMap(filesBelow),
+  ...['clients', 'cluster', 'docs', 'proto/fencepost', 'scripts', 'src', 'test'].flatMap(filesBelow),
 ];
 const PAGES = FILES.filter((file) => file.endsWith('.md') && !file.endsWith('.api.md'));
 

@@ -2,6 +2,8 @@
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { patchedPackage, ProcessCluster } from '../cluster.js';
+import { buildAdapter, goMissing } from '../go/toolchain.js';
+import { installedWheel, pythonMissing } from '../python/environment.js';
 import * as scenarios from './scenarios.js';
 import { Stage, type Subject } from './stage.js';
 
@@ -14,28 +16,50 @@ function typescript(root: string): Subject {
   };
 }
 
-/** The clients by name. A string is the reason why a client cannot be tested on this machine. */
-const subjects = new Map<string, Subject | string>([['TypeScript', typescript(ROOT)]]);
-const NAMES = ['TypeScript'];
+const built: AsyncDisposable[] = [];
+let wheel: Awaited<ReturnType<typeof installedWheel>> | undefined;
 
-// The author of another client names its adapter in one of these variables. Only that client is then tested.
-for (const [variable, port] of [
-  ['FENCEPOST_GRPC_ADAPTER', 'clientAddress'],
-  ['FENCEPOST_HTTP_ADAPTER', 'apiAddress'],
-] as const) {
-  const command = process.env[variable];
-  if (command === undefined) continue;
-  subjects.clear();
-  subjects.set(command, { command: ['sh', '-c', `exec ${command}`], port });
-  NAMES.splice(0, Infinity, command);
+async function python(...args: string[]): Promise<Subject> {
+  if (wheel === undefined) built.push((wheel = await installedWheel()));
+  const adapter = join(ROOT, 'clients/python/tests/conformance_adapter.py');
+  return { command: [wheel.python, adapter, ...args], port: 'clientAddress' };
 }
 
+async function go(): Promise<Subject> {
+  const adapter = await buildAdapter();
+  built.push(adapter);
+  return { command: [adapter.path], port: 'apiAddress' };
+}
+
+interface Candidate {
+  readonly name: string;
+  /** Why the client cannot be tested on this machine. */
+  readonly missing?: string | undefined;
+  readonly build: () => Subject | Promise<Subject>;
+}
+
+const OURS: readonly Candidate[] = [
+  { name: 'TypeScript', build: () => typescript(ROOT) },
+  { name: 'Python', missing: pythonMissing, build: () => python() },
+  { name: 'Python asyncio', missing: pythonMissing, build: () => python('asyncio') },
+  { name: 'Go', missing: goMissing, build: go },
+];
+
+/** The author of another client names its adapter in a variable. Only that client is then tested. */
+function named(variable: string, port: Subject['port']): Candidate[] {
+  const name = process.env[variable];
+  return name === undefined ? [] : [{ name, build: () => ({ command: ['sh', '-c', `exec ${name}`], port }) }];
+}
+
+const OTHERS = [...named('FENCEPOST_GRPC_ADAPTER', 'clientAddress'), ...named('FENCEPOST_HTTP_ADAPTER', 'apiAddress')];
+const CANDIDATES = OTHERS.length > 0 ? OTHERS : OURS;
+
+const subjects = new Map<string, Subject>();
 let cluster: ProcessCluster;
-const built: AsyncDisposable[] = [];
 
 beforeAll(async () => {
-  cluster = await ProcessCluster.started();
-  built.push(cluster);
+  for (const { name, missing, build } of CANDIDATES) if (missing === undefined) subjects.set(name, await build());
+  built.push((cluster = await ProcessCluster.started()));
 });
 
 afterAll(async () => {
@@ -51,9 +75,8 @@ describe.concurrent.each([
   { fault: 'a lost acquire response', scenario: scenarios.lostAcquireResponse },
   { fault: 'a cancellation at the moment of the grant', scenario: scenarios.cancelAtGrant },
 ])('$fault', ({ scenario, balanced }) => {
-  it.for(NAMES)('%s', async (name, context) => {
-    const subject = subjects.get(name) ?? 'its adapter was not built';
-    if (typeof subject === 'string') return context.skip(subject);
+  it.for(CANDIDATES)('$name', async ({ name, missing }, context) => {
+    const subject = subjects.get(name) ?? context.skip(missing);
     await using stage = await Stage.start(cluster, subject, balanced);
     await scenario(stage);
   });
@@ -90,8 +113,7 @@ describe.concurrent('the suite catches a client', () => {
 });
 
 it('every client keeps its lease and its wait through a leader kill', async () => {
-  const available = [...subjects.values()].filter((subject) => typeof subject !== 'string');
-  const stages = await Promise.all(available.map((subject) => Stage.start(cluster, subject)));
+  const stages = await Promise.all([...subjects.values()].map((subject) => Stage.start(cluster, subject)));
   built.unshift(...stages);
   await scenarios.leaderKill(cluster, stages);
 });
