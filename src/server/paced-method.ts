@@ -1,10 +1,9 @@
 /** Lets the requests of a unary method pass through the {@link Intake} before they are decoded. */
 import type { handleUnaryCall, ServerUnaryCall } from '@grpc/grpc-js';
-import { failure } from '../base/errors.js';
 import type { PublicMethod } from '../wire/public/methods.js';
 import type { PublicResponse } from '../wire/public/response-encode.js';
 import type { WireRequest } from '../wire/public/types.js';
-import type { Intake } from './intake.js';
+import { type Intake, INTAKE_FULL } from './intake.js';
 import { callStatusOf } from './status.js';
 
 /** A method definition that leaves requests undecoded, and the handler that decodes them. */
@@ -27,8 +26,7 @@ export function pacedMethod(
       const { request: bytes } = call;
       const connection = call.getPeer();
       if (!intake.hasRoom(connection, bytes.length)) {
-        const text = 'too many large requests of this connection wait to be decoded; send fewer at a time';
-        respond(callStatusOf(failure('OVERLOADED', text)));
+        respond(callStatusOf(INTAKE_FULL));
         return;
       }
       intake.submit(connection, bytes.length, () => {

@@ -14,8 +14,10 @@ import { errorMessage } from '../../base/error-message.js';
 import { MAX_METADATA_BYTES, MAX_RENEW_LEASES } from '../../base/limits.js';
 import { servedDescriptors } from '../schema.js';
 
-/** No valid request has this many JSON values. Converting the 300 000 that fit into a request would stall the node. */
+/** No valid request has this many JSON values. Parsing the 300 000 that fit into a request would stall the node. */
 const MAX_VALUES = 8_192;
+
+const [QUOTE, BACKSLASH, BRACKET, BRACE, COMMA] = Buffer.from('"\\[{,');
 
 /** Rejects invalid UTF-8, and drops a byte order mark. */
 const UTF8 = new TextDecoder('utf-8', { fatal: true });
@@ -32,15 +34,15 @@ export function schema(): FileRegistry {
  * An unknown field is an error, because ignoring a misspelt `minHoldMs` or `slots` would give up a protection.
  */
 export function requestFromJson(type: DescMessage, body: Buffer): Buffer | { readonly problem: string } {
+  if (countValues(body) > MAX_VALUES) {
+    const limits = `${MAX_RENEW_LEASES} leases or ${MAX_METADATA_BYTES} bytes of metadata`;
+    return { problem: `the body has more than ${MAX_VALUES} JSON values; a request takes at most ${limits}` };
+  }
   let json: JsonValue;
   try {
     json = JSON.parse(UTF8.decode(body).trim() || '{}') as JsonValue;
   } catch (error) {
     return { problem: `the body is not JSON in UTF-8: ${errorMessage(error)}` };
-  }
-  if (!isSmall(json)) {
-    const limits = `${MAX_RENEW_LEASES} leases or ${MAX_METADATA_BYTES} bytes of metadata`;
-    return { problem: `the body has more than ${MAX_VALUES} JSON values; a request takes at most ${limits}` };
   }
   try {
     const { buffer, byteOffset, byteLength } = toBinary(type, fromJson(type, json));
@@ -57,14 +59,15 @@ export function responseToJson(type: DescMessage, message: Uint8Array): Buffer {
   return Buffer.from(toJsonString(type, fromBinary(type, message), { alwaysEmitImplicit: true }));
 }
 
-function isSmall(json: JsonValue): boolean {
-  const values = [json];
-  // The loop also visits the values that it appends.
-  for (const value of values) {
-    if (typeof value !== 'object' || value === null) continue;
-    const inner = Array.isArray(value) ? value : Object.values(value);
-    if (values.length + inner.length > MAX_VALUES) return false;
-    values.push(...inner);
+/** Counts the values in arrays and objects without building them. Each follows a bracket, a brace or a comma. */
+function countValues(json: Buffer): number {
+  let count = 0;
+  let inString = false;
+  for (let at = 0; at < json.length; at++) {
+    const byte = json[at];
+    if (byte === QUOTE) inString = !inString;
+    else if (byte === BACKSLASH) at++;
+    else if (!inString && (byte === BRACKET || byte === BRACE || byte === COMMA)) count++;
   }
-  return true;
+  return count;
 }

@@ -8,6 +8,10 @@ import { responseOverload } from '../call-account.js';
 import { callStatusOf } from '../status.js';
 import { connectError, type ErrorStatus } from './errors.js';
 
+/** A chunk can have one byte, but takes this much heap and a callback. A body of 1 MiB needs far fewer than the limit. */
+const CHUNK_OVERHEAD_BYTES = 512;
+const MAX_CHUNKS = 4_096;
+
 /** The limits and accounts of the connection that carries an exchange. */
 export interface ApiConnection {
   /** The TCP socket, also with TLS. */
@@ -26,6 +30,8 @@ export class Exchange {
   readonly #connection: ApiConnection;
   readonly #held: Record<Direction, number> = { requests: 0, responses: 0 };
   readonly #listeners: (() => void)[] = [];
+  /** The body until it is taken. Only this field refers to it, so a closed exchange keeps none. */
+  #chunks: Buffer[] = [];
   #closed = false;
 
   constructor(request: IncomingMessage, response: ServerResponse, connection: ApiConnection) {
@@ -34,6 +40,11 @@ export class Exchange {
     this.#connection = connection;
     connection.pool.callOpened(connection.tcp);
     connection.backlog.addCall(connection.holding, 1);
+    // This also bounds the body of a rejected request, which is read and dropped so that the response can arrive.
+    let chunks = 0;
+    request.on('data', () => {
+      if (++chunks === MAX_CHUNKS) connection.pool.shed(connection.tcp);
+    });
   }
 
   /** See {@link ApiConnection.peer}. */
@@ -57,39 +68,36 @@ export class Exchange {
     this.#add('requests', -this.#held.requests);
     this.#add('responses', -this.#held.responses);
     this.#closed = true;
+    this.#chunks = [];
     const { pool, tcp, backlog, holding } = this.#connection;
     backlog.addCall(holding, -1);
     pool.callClosed(tcp);
     for (const listener of this.#listeners) listener();
   }
 
-  /** Passes the whole body to `received`, or rejects the request if the body has more than `maxBytes`. */
-  readBody(maxBytes: number, received: (body: Buffer) => void): void {
-    const chunks: Buffer[] = [];
+  /** Calls `received` with the size of the whole body, or rejects the request if the body has more than `maxBytes`. */
+  readBody(maxBytes: number, received: (bytes: number) => void): void {
     let length = 0;
     this.request.on('data', (chunk: Buffer) => {
+      if (length > maxBytes || this.#closed || this.#connection.tcp.destroyed) return;
       length += chunk.length;
-      if (length <= maxBytes) {
-        chunks.push(chunk);
-        this.#add('requests', chunk.length);
-        return;
-      }
-      // The rest is read and dropped. Closing the connection instead could discard the response.
-      chunks.length = 0;
-      this.reject(413, `the body has more than ${maxBytes} bytes; send fewer leases at a time`);
+      this.#chunks.push(chunk);
+      this.#add('requests', chunk.length + CHUNK_OVERHEAD_BYTES);
+      if (length > maxBytes) this.reject(413, `the body has more than ${maxBytes} bytes; send fewer leases at a time`);
     });
     this.request.once('end', () => {
-      if (length > maxBytes || this.#closed) return;
+      if (length > maxBytes || this.#closed || this.#connection.tcp.destroyed) return;
       // The idle timeout must not end a long poll. Node.js sets it again after the response.
       this.request.socket.setTimeout(0);
       this.#connection.pool.active(this.#connection.tcp);
-      received(Buffer.concat(chunks.splice(0)));
+      received(length);
     });
   }
 
-  /** Frees the body's bytes. A decoded request is small, and may stay open for long. */
-  requestTaken(): void {
+  /** Returns the body and frees its bytes. A decoded request is small, and may stay open for long. */
+  takeBody(): Buffer {
     this.#add('requests', -this.#held.requests);
+    return Buffer.concat(this.#chunks.splice(0));
   }
 
   /** Returns the error that replaces a large response if too many responses are unread; otherwise undefined. */

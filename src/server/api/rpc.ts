@@ -8,7 +8,7 @@ import { assert } from '../../base/assert.js';
 import { failure } from '../../base/errors.js';
 import { MAX_REQUEST_BYTES } from '../call-account.js';
 import type { ServedMethod } from '../call-meter.js';
-import type { Intake } from '../intake.js';
+import { type Intake, INTAKE_FULL } from '../intake.js';
 import { callStatusOf, UNEXPECTED } from '../status.js';
 import { ApiCall } from './call.js';
 import { requestFromJson, responseToJson, schema } from './codec.js';
@@ -76,13 +76,13 @@ export class Rpc {
       exchange.reject(400, `Connect-Timeout-Ms is ${JSON.stringify(timeout)}; it must be 1 to 10 digits`);
     else {
       const deadline = Date.now() + Number(timeout ?? Infinity);
-      exchange.readBody(MAX_REQUEST_BYTES + (this.#method.definition.responseStream ? ENVELOPE_BYTES : 0), (body) => {
-        this.#open(exchange, contentType, deadline, body);
+      exchange.readBody(MAX_REQUEST_BYTES + (this.#method.definition.responseStream ? ENVELOPE_BYTES : 0), (size) => {
+        this.#open(exchange, contentType, deadline, size);
       });
     }
   }
 
-  #open(exchange: Exchange, contentType: string, deadline: number, body: Buffer): void {
+  #open(exchange: Exchange, contentType: string, deadline: number, size: number): void {
     const { definition } = this.#method;
     const json = contentType === this.#contentTypes[0];
     const encode = (response: unknown): Buffer => {
@@ -103,27 +103,43 @@ export class Rpc {
     };
     endAtDeadline(call, fail);
     const decodeAndRun = (): void => {
-      const message = streams ? openEnvelope(body) : body;
-      let bytes = message ?? { problem: ONE_ENVELOPE };
-      if (json && message !== undefined) bytes = requestFromJson(this.#types.input, message);
-      if ('problem' in bytes) {
-        fail(callStatusOf(failure('INVALID_REQUEST', bytes.problem)));
+      const decoded = this.#decode(exchange.takeBody(), json);
+      if ('problem' in decoded) {
+        fail(callStatusOf(failure('INVALID_REQUEST', decoded.problem)));
         return;
       }
-      exchange.requestTaken();
-      call.request = definition.requestDeserialize(bytes);
+      call.request = decoded.request;
       (this.#method.handler as unknown as Handler)(call, (error, response) => {
         if (error === null) exchange.send(200, { 'content-type': contentType }, encode(response));
         else fail(error);
       });
     };
-    this.#context.intake.submit(exchange.peer, body.length, () => {
+    const { intake } = this.#context;
+    if (!intake.hasRoom(exchange.peer, size)) {
+      fail(callStatusOf(INTAKE_FULL));
+      return;
+    }
+    intake.submit(exchange.peer, size, () => {
       try {
         if (!call.cancelled && !exchange.response.writableEnded) decodeAndRun();
       } catch (error) {
         failed(error);
       }
     });
+  }
+
+  #decode(body: Buffer, json: boolean): { readonly request: unknown } | { readonly problem: string } {
+    const { definition } = this.#method;
+    const message = definition.responseStream ? openEnvelope(body) : body;
+    if (message === undefined) return { problem: ONE_ENVELOPE };
+    const bytes = json ? requestFromJson(this.#types.input, message) : message;
+    if ('problem' in bytes) return bytes;
+    try {
+      return { request: definition.requestDeserialize(bytes) };
+    } catch {
+      // Only the health service throws here. The other methods leave malformed bytes to their handlers.
+      return { problem: `the bytes are not a valid ${this.#types.input.name}` };
+    }
   }
 }
 

@@ -82,6 +82,12 @@ describe('a JSON body', () => {
     expect(events[0]).toMatchObject({ call: { ...MINIMAL, ttlMs: 9_000 } });
   });
 
+  it('counts no values inside a string', async () => {
+    const { url } = await withApi(await serve(ANSWERING));
+    const { json } = await post(url + ACQUIRE, { domain: 'a', holder: '\\"' + ',['.repeat(10_000) });
+    expect(json?.['message']).toMatch(/^holder has 20002 bytes/);
+  });
+
   it('keeps every metadata key', async () => {
     const { url, events } = await withApi(await serve(ANSWERING));
     await post(url + ACQUIRE, '{"domain":"a","holder":"b","metadata":{"__proto__":"x"}}');
@@ -163,12 +169,16 @@ describe('an open call', () => {
 });
 
 it('serves the health check', async () => {
-  const { url, server } = await withApi(await serve(ANSWERING));
+  const { url, server, reported } = await withApi(await serve(ANSWERING));
   const check = async (body: object) => (await post(`${url}/grpc.health.v1.Health/Check`, body)).json;
   expect(await check({})).toEqual({ status: 'NOT_SERVING' });
   server.setServing(true);
   expect(await check({})).toEqual({ status: 'SERVING' });
   expect(await check({ service: 'other' })).toMatchObject({ code: 'not_found' });
+  const malformed = await post(`${url}/grpc.health.v1.Health/Check`, Buffer.of(0x0a, 0xff, 0xff), {
+    'content-type': 'application/proto',
+  });
+  expect([malformed.json?.['code'], reported]).toEqual(['invalid_argument', []]);
 });
 
 it('serves buf curl', async () => {

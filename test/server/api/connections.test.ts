@@ -1,8 +1,9 @@
 /** The limits and the shutdown of the API port. */
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
-import { afterEach, expect, it } from 'vitest';
+import { afterEach, expect, it, vi } from 'vitest';
 import { BACKLOG_LIMITS } from '../../../src/server/backlog.js';
+import { Intake } from '../../../src/server/intake.js';
 import { poolOf } from '../../support/pools.js';
 import { until } from '../../support/until.js';
 import { ANSWERING, answerTo, atEnd, CALLS, endAll, HEADER, serve, SILENT, takenPort } from '../kit.js';
@@ -27,14 +28,49 @@ it.each([{}, { 'transfer-encoding': 'chunked' }])('rejects a body of more than 1
   await until('the bytes to be freed', () => server.backlog.requests === 0);
 });
 
+it.each([
+  ['a valid call', 'application/json', ''],
+  ['a call that is too large', 'application/json', `100001\r\n${' '.repeat(0x100001)}\r\n`],
+  ['a rejected call', 'text/plain', ''],
+])('closes a connection that sends %s in tiny chunks', async (_, type, first) => {
+  const { apiPort, server, events } = await withApi(await serve(ANSWERING));
+  const socket = await socketTo(apiPort);
+  socket.write(
+    `POST ${STATUS} HTTP/1.1\r\nhost: localhost\r\ncontent-type: ${type}\r\ntransfer-encoding: chunked\r\n\r\n${first}`,
+  );
+  if (type !== 'application/json') await once(socket, 'data');
+  socket.write('1\r\n \r\n'.repeat(10_000));
+  // The limit is below the idle timeout, which would close the connection too.
+  await until('the connection to close', () => socket.closed && server.backlog.requests === 0, { limitMs: 25_000 });
+  expect(events).toEqual([]);
+});
+
+it('charges each chunk for its heap, and not only for its bytes', async () => {
+  const { apiPort, server } = await withApi(await serve(ANSWERING));
+  const socket = await socketTo(apiPort);
+  socket.write(head(0).replace('content-length: 0', 'transfer-encoding: chunked') + '1\r\n \r\n'.repeat(1_000));
+  await until('the charge', () => server.backlog.requests > 400_000);
+});
+
+it('rejects a large request while the queue for decoding is full', async () => {
+  const { url, events } = await withApi(await serve(ANSWERING));
+  const full = vi.spyOn(Intake.prototype, 'hasRoom').mockReturnValue(false);
+  atEnd(() => {
+    full.mockRestore();
+  });
+  const { status, headers } = await post(url + STATUS, ' '.repeat(10_000));
+  expect([status, headers['fencepost-reason'], events]).toEqual([429, 'OVERLOADED', []]);
+});
+
 it("charges unfinished requests to the node's backlog, and closes a connection at its limit", async () => {
   const limits = { ...BACKLOG_LIMITS, nodeHard: 150_000 };
   const { apiPort, server } = await withApi(await serve(ANSWERING, undefined, undefined, undefined, { limits }));
   const [first, second] = [await socketTo(apiPort), await socketTo(apiPort)];
   first.write(head(200_000) + ' '.repeat(100_000));
-  await until('the first request', () => server.backlog.requests === 100_000);
+  await until('the first request', () => server.backlog.requests >= 100_000);
   second.write(head(200_000) + ' '.repeat(90_000));
-  await until('the older connection to close', () => first.closed && server.backlog.requests === 90_000);
+  await until('the older connection to close', () => first.closed);
+  expect(second.closed).toBe(false);
   second.destroy();
   await until('the bytes to be freed', () => server.backlog.requests === 0);
 });
