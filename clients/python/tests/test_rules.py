@@ -184,3 +184,23 @@ def test_a_node_of_an_older_incarnation_is_ignored(node, scripted):
     node.header.update(incarnation="old", revision=99)
     with pytest.raises(fencepost.UnexpectedResponseError, match="Stop that node"):
         scripted.acquire("a")
+
+
+@pytest.mark.parametrize("earlier", ["unknown", "queued", "granted", "granted too late"])
+def test_a_failure_after_a_possible_effect_has_an_unknown_outcome(node, scripted, suspend, earlier):
+    def deny(_, context):
+        fail(context, "PERMISSION_DENIED", "not-done")
+
+    def respond(request, context):
+        node.script["Acquire"] = node.script["Renew"] = deny
+        if earlier == "unknown":
+            fail(context, "TIMED_OUT", "unknown", retry_delay_ms="3600000")
+        if earlier == "queued":
+            return pb.AcquireResponse(queued={})
+        suspend(300 if earlier == "granted" else 3600)
+        return granted(request)
+
+    node.script["Acquire"] = respond
+    with pytest.raises(fencepost.ClusterError) as caught:
+        scripted.acquire("a", ttl=600, wait=600)
+    assert caught.value.outcome == "unknown"

@@ -1,7 +1,5 @@
 """Client for Fencepost: leases whose tokens let a database reject the writes of a stale holder."""
 
-import logging
-
 from ._async_client import AsyncClient
 from ._client import Client
 from ._errors import (
@@ -55,5 +53,3 @@ __all__ = [
     "fence",
     "fence_async",
 ]
-
-logging.getLogger(__name__).addHandler(logging.NullHandler())

@@ -1,7 +1,6 @@
 """Repeats Acquire until a grant or the end of the wait. A grant is either returned or withdrawn, never both."""
 
 import asyncio
-import logging
 import math
 import uuid
 from collections.abc import Callable
@@ -11,14 +10,15 @@ from ._errors import ClusterError, FencepostError, NotGrantedError, UnexpectedRe
 from ._options import DAY, LeaseRequest, milliseconds
 from ._transport import Reply, Transport, pause
 from ._views import optional_lease_info, reason_of
+from ._warnings import WaitWarnings
 from .v1 import lease_pb2 as pb
 
 _PAUSE = 0.2
 # The timeout of the long poll after a `queued` response, in seconds. A waiter without an open call keeps its position
 # for 5 s, so there is time to try another node if this one stops responding.
 _LONG_POLL = 4.0
-
-_log = logging.getLogger("fencepost")
+# The limit of a long wait's first call, in seconds. A wrong setting is then reported before `call_timeout` has passed.
+_FIRST_WARNING = 3.0
 
 
 class Acquisition:
@@ -42,9 +42,21 @@ class Acquisition:
         self._seen_revision = 0
         self._recorded = False
         """Whether the current request id may hold a lease or a queue position, now or through a delayed call."""
+        self._withdrawn = False
+        """Whether any request id needed a withdrawal."""
+        self._warnings = WaitWarnings(wanted.domain)
 
     async def run(self) -> Reply[pb.AcquireResponse]:
         """Returns the grant, with the send time of the call that last confirmed it."""
+        try:
+            return await self._acquire()
+        except FencepostError as error:
+            # A withdrawal may fail, so the request may still hold a lease or a queue position.
+            if self._withdrawn:
+                error.outcome = "unknown"
+            raise
+
+    async def _acquire(self) -> Reply[pb.AcquireResponse]:
         await self._read_revision()
         while True:
             request = self._new_request()
@@ -53,27 +65,32 @@ class Acquisition:
                 grant = await self._poll(request)
             except (Exception, asyncio.CancelledError) as error:
                 if self._recorded:
-                    self._withdraw(request.domain, request.request_id)
+                    self._give_up(request)
                 if not self._needs_new_id(error):
                     raise
             else:
                 if grant is not None:
                     return grant
-                self._withdraw(request.domain, request.request_id)
+                self._give_up(request)
                 if _clock.now() >= self._ends_at:
                     message = f"{request.domain}: the request ended before its grant could be used."
-                    raise ClusterError(message, "TIMED_OUT", "not-done", _PAUSE)
+                    raise ClusterError(message, "TIMED_OUT", "unknown", _PAUSE)
             await pause(_PAUSE)
+
+    def _give_up(self, request: pb.AcquireRequest) -> None:
+        self._withdrawn = True
+        self._withdraw(request.domain, request.request_id)
 
     async def _read_revision(self) -> None:
         """The cluster needs a `seen_revision` to reject a delayed copy of a request that it has forgotten."""
         request = pb.GetRequest(domain=self._wanted.domain, freshness=pb.FRESHNESS_LOCAL)
+        limit = _FIRST_WARNING if self._wanted.wait > 2 * _FIRST_WARNING else math.inf
         while not self._transport.seen_revision:
             try:
-                await self._transport.call(request, pb.GetResponse, self._time_for_call())
+                await self._transport.call(request, pb.GetResponse, min(limit, self._time_for_call()))
                 return
             except FencepostError as error:
-                error.outcome = "not-done"
+                error.outcome, limit = "not-done", math.inf
                 await self._pause_or_raise(error)
 
     def _new_request(self) -> pb.AcquireRequest:
@@ -171,7 +188,7 @@ class Acquisition:
     async def _pause_or_raise(self, error: FencepostError) -> None:
         if not error.retryable or _clock.now() >= self._wait_ends_at:
             raise error
-        _log.warning("Still waiting for %s: %s", self._wanted.domain, error)
+        self._warnings.warn(error)
         await pause(_PAUSE)
 
     def _time_for_call(self) -> float:

@@ -57,6 +57,7 @@ class AsyncClient(BaseClient):
                 async with lease:
                     return await self._lead_while_held(lease, lead)
             except (LeaseLostError, StaleTokenError):
+                lease._raise_if_closed()
                 if not lease._was_deposed():
                     raise
 

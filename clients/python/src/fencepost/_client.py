@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, TypeVar
 
 from ._base_client import BaseClient
+from ._engine import wait_for_engine
 from ._errors import LeaseLostError, NotGrantedError, StaleTokenError
 from ._lease import Lease
 from ._options import AcquireOptions, LeaseOptions, campaign_request, lease_request
@@ -32,7 +33,8 @@ class Client(BaseClient):
     ) -> Iterator[Lease]:
         """Holds a lease for a `with` block. `AcquireOptions` describes the options.
 
-        Raises `NotGrantedError` before the block, or `LeaseLostError` after a block that outlasted its lease.
+        Raises `NotGrantedError` before the block, or `LeaseLostError` after a block that outlasted its lease. If
+        `close` released the lease during the block, the block ends with `ClosedError`.
         """
         with self.acquire(domain, abort=abort, **options) as lease:
             yield lease
@@ -68,7 +70,8 @@ class Client(BaseClient):
         """Waits for the lease without a time limit, calls `lead` with it, releases it and returns the result.
 
         When the lease is lost, `lead` must return, or raise `LeaseLostError` or `StaleTokenError`. The client then
-        campaigns again. Any other exception ends the election. `abort` ends a campaign with `AbortedError`.
+        campaigns again. Any other exception ends the election. `abort` ends a campaign with `AbortedError`, and
+        `close` ends a campaign or a term with `ClosedError`.
         """
         wanted = campaign_request(domain, options)
         while True:
@@ -78,6 +81,7 @@ class Client(BaseClient):
                 with lease:
                     return lead(lease)
             except (LeaseLostError, StaleTokenError):
+                lease._raise_if_closed()
                 if not lease._was_deposed():
                     raise
 
@@ -105,7 +109,7 @@ class Client(BaseClient):
     def close(self) -> None:
         """Ends open calls with `ClosedError`, releases all leases, and waits up to two seconds for the releases."""
         if closing := self._close():
-            closing.result()
+            wait_for_engine(closing)
 
     def __enter__(self) -> Client:
         return self

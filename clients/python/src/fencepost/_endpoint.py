@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import math
+import re
 from collections import Counter
 from pathlib import Path
 
@@ -22,6 +23,12 @@ _SILENCE = 0.3
 _MAX_SILENCE = 8.0
 # The channel enforces each timeout. If it fails to, the attempt ends this many seconds later.
 _BACKSTOP = 1.0
+# gRPC prints a line for each failed handshake. A channel with an untrusted node is kept for this many seconds, during
+# which gRPC's own backoff applies.
+_UNTRUSTED_PAUSE = 10.0
+_UNTRUSTED = re.compile(r"certificate.verify.failed|handshake failed$", re.IGNORECASE)
+_CLOSED_BY_PEER = re.compile(r"socket closed|connection reset|broken pipe|end of tcp stream", re.IGNORECASE)
+_SET_CA = "pass tls=Tls(ca_file=...), or set FENCEPOST_CA_FILE and pass no endpoints."
 _TIMED_OUT = Failure("DEADLINE_EXCEEDED", "no response in time")
 _CANNOT_SERVE = {"NO_LEADER", "LEADER_CHANGED", "SHUTTING_DOWN", "TOO_MANY_HELD_CALLS", "NOT_FORMED", "NODE_BEHIND"}
 _DENIED = {"UNAUTHENTICATED", "PERMISSION_DENIED"}
@@ -40,6 +47,7 @@ class Endpoint:
         self._calls: Counter[Channel] = Counter()
         """The number of calls in flight on each open channel, including replaced ones."""
         self._failures = 0
+        self._connected_at = -math.inf
         self._responded_at = -math.inf
         self._silent_since: float | None = None
         self._silence_limit = _SILENCE
@@ -93,17 +101,40 @@ class Endpoint:
                 self.avoid(_AVOID)
                 raise UnreachableError(f"{self.address}: a TLS file cannot be read: {error}") from None
         self._channel = open_channel(Target(self.address, pems))
+        self._connected_at = _clock.now()
         return self._channel
 
     def _on_failure(self, failure: Failure, channel: Channel, sent_at: float) -> FencepostError:
         if "fencepost-reason" in failure.trailers:
             return self._on_cluster_error(failure, channel)
         self._avoid_unresponsive()
-        if channel is self._channel and (failure.status != "DEADLINE_EXCEEDED" or self._silent_too_long(sent_at)):
+        if channel is self._channel and self._needs_new_connection(failure, sent_at):
             self._reconnect()
         if failure.status == "UNIMPLEMENTED":
             return UnexpectedResponseError(f"{self.address} is not the client port of a Fencepost node.")
-        return UnreachableError(f"{self.address}: {failure.details} ({failure.status})")
+        return UnreachableError(f"{self.address}: {failure.details} ({failure.status}){self._next_step(failure)}")
+
+    def _needs_new_connection(self, failure: Failure, sent_at: float) -> bool:
+        if failure.status == "DEADLINE_EXCEEDED":
+            return self._silent_too_long(sent_at)
+        # A node that has responded may be changing its certificates, so the CA file is read again without a pause.
+        if self._responded_at == -math.inf and _UNTRUSTED.search(failure.details):
+            return _clock.now() - self._connected_at >= _UNTRUSTED_PAUSE
+        return True
+
+    def _next_step(self, failure: Failure) -> str:
+        """Returns a suffix for the message, if gRPC's description points to a wrong setting."""
+        if "http1.x server" in failure.details:
+            return ". The endpoint is an HTTP port. This client needs the node's clientAddress (port 7101 by default)."
+        if _UNTRUSTED.search(failure.details):
+            return f". If a private CA signs the node's certificate, {_SET_CA}"
+        if self._responded_at > -math.inf:
+            return ""
+        if self._settings.tls is None and _CLOSED_BY_PEER.search(failure.details):
+            return f". If the node uses TLS, {_SET_CA}"
+        if self._settings.default_endpoints and "connection refused" in failure.details.lower():
+            return ". Start a cluster with `npx fencepost dev`, or set FENCEPOST_ENDPOINTS."
+        return ""
 
     def _on_cluster_error(self, failure: Failure, channel: Channel) -> ClusterError:
         self._on_response(channel)
@@ -117,8 +148,10 @@ class Endpoint:
         stuck = code == "TIMED_OUT" or code in _CANNOT_SERVE
         if stuck and len(self._settings.addresses) == 1 and channel is self._channel:
             self._reconnect()
+        about_ttl = code == "INVALID_REQUEST" and "ttl_ms" in failure.details
+        unit = ". The ttl argument is in seconds, not milliseconds." if about_ttl else ""
         return ClusterError(
-            f"{self.address}: {failure.details} ({code})",
+            f"{self.address}: {failure.details} ({code}){unit}",
             code,
             "not-done" if trailers.get("fencepost-outcome") == "not-done" else "unknown",
             None if delay is None else int(delay) / 1000,

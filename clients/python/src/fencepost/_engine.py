@@ -6,7 +6,6 @@ The thread keeps the renewals going while the program blocks, and gives the safe
 import asyncio
 import concurrent.futures
 import contextlib
-import logging
 import os
 import socket
 import threading
@@ -21,6 +20,7 @@ from ._renewer import Renewer
 from ._settings import Settings
 from ._transport import Transport, pause
 from ._views import DomainInfo, LeaseInfo, domain_info, optional_lease_info
+from ._warnings import WaitWarnings
 from .v1 import lease_pb2 as pb
 
 T = TypeVar("T")
@@ -32,7 +32,16 @@ _CAMPAIGN_PAUSE = 1.0
 # A blocked caller wakes this often, in seconds. An event has no callbacks, and a signal may reach another thread.
 _POLL_INTERVAL = 0.1
 
-_log = logging.getLogger("fencepost")
+
+def wait_for_engine(future: concurrent.futures.Future[Any], duration: float = 0) -> bool:
+    """Waits for work that takes `duration` seconds and a cleanup. Returns whether the work has ended.
+
+    The wait has a limit, because the caller may be a signal handler. The interrupted code may hold a lock that the
+    engine's thread needs, such as that of a log handler. The engine then continues when the handler has returned.
+    """
+    with contextlib.suppress(concurrent.futures.TimeoutError):
+        future.exception(duration + 2 * _CLEANUP_WAIT)
+    return future.done()
 
 
 class Job(Generic[T]):
@@ -48,7 +57,7 @@ class Job(Generic[T]):
 
 
 class Engine:
-    """Any thread may call `run`, `run_async`, `close` and `flush`. The coroutines run on the engine's thread."""
+    """Any thread may call `run`, `run_async`, `release_and_wait`, `close` and `flush`. Jobs run on the engine."""
 
     def __init__(self, settings: Settings) -> None:
         self._call_timeout = settings.call_timeout
@@ -81,13 +90,23 @@ class Engine:
         return job.future.result()
 
     async def run_async(self, job: Job[T]) -> T:
-        """Waits for the job on the caller's event loop. A cancellation abandons it."""
+        """Waits for the job on the caller's event loop. A cancellation, or the close of that loop, abandons it."""
+        loop = asyncio.get_running_loop()
+        # A task of a closed loop never resumes. This callback is the first, so the task cannot have the result yet.
+        job.future.add_done_callback(lambda _: self._abandon(job) if loop.is_closed() else None)
+        result = asyncio.wrap_future(job.future)
         self._post(self._start, job)
         try:
-            return await asyncio.wrap_future(job.future)
-        except asyncio.CancelledError:
+            return await result
+        except (asyncio.CancelledError, GeneratorExit):
             self._abandon(job)
             raise
+
+    def release_and_wait(self, holding: Holding) -> LeaseLostError | None:
+        """Runs the job of `release`, and blocks for a limited time. An interrupt does not stop the Release."""
+        job = self.release(holding)
+        self._post(self._start, job)
+        return job.future.result() if wait_for_engine(job.future, self._call_timeout) else None
 
     def flush(self) -> None:
         """Waits briefly for the releases and withdrawals in flight."""
@@ -114,13 +133,14 @@ class Engine:
         """Acquires, and starts over after every error that may pass."""
 
         async def campaign() -> Holding:
+            warnings = WaitWarnings(wanted.domain)
             while True:
                 try:
                     return await self._acquire(wanted)
                 except FencepostError as error:
                     if not error.retryable:
                         raise
-                    _log.warning("Still campaigning for %s: %s", wanted.domain, error)
+                    warnings.warn(error)
                 await pause(_CAMPAIGN_PAUSE)
 
         return Job(campaign, lambda holding: self._give_back(wanted, holding))
@@ -221,7 +241,11 @@ class Engine:
         with self._lock:
             if self._closing is not None:
                 raise ClosedError
-            self._loop.call_soon_threadsafe(action, *arguments)
+            try:
+                self._loop.call_soon_threadsafe(action, *arguments)
+            except RuntimeError:
+                # A signal handler on this thread has closed the client since the check.
+                raise ClosedError from None
 
     def _spawn(self, work: Coroutine[Any, Any, T], group: set[asyncio.Task[Any]]) -> asyncio.Task[T]:
         task = self._loop.create_task(work)
@@ -274,7 +298,7 @@ class Engine:
     async def _shut_down(self) -> None:
         await _cancel_all(self._tasks)
         for holding in self._renewer.holdings():
-            holding.mark_released()
+            holding.mark_closed()
             if holding.state() == "released":
                 self._start_release(holding)
         await self._await_cleanups()

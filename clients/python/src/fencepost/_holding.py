@@ -2,7 +2,6 @@
 
 import logging
 import os
-import threading
 from collections.abc import Callable
 from typing import Literal
 
@@ -16,11 +15,16 @@ State = Literal["held", "lost", "released"]
 _log = logging.getLogger("fencepost")
 # The end of a lease is its reason and an explanation.
 _RELEASED = ("released", "")
+_CLOSED = ("released", "The client was closed.")
 _FORKED = ("forked", "It belongs to the parent process. Acquire a new lease in this one.")
 
 
 class Holding:
-    """Every query reads the clock, so the result does not depend on the renewer having run."""
+    """Every query reads the clock, so the result does not depend on the renewer having run.
+
+    The class uses no lock. A signal handler may interrupt any method and then wait for the engine's thread, which would
+    wait for that lock. Each change that threads race for is a single, atomic dict operation instead.
+    """
 
     def __init__(self, grant: pb.AcquireResponse, sent_at: float) -> None:
         self.info = lease_info(grant.granted)
@@ -31,41 +35,45 @@ class Holding:
         self.renewal_error: FencepostError | None = None
         """The latest error since the last successful renewal."""
         self._pid = os.getpid()
-        self._lock = threading.RLock()
         self._deadline = _clock.safe_deadline(sent_at, self.info.ttl)
-        self._end: tuple[str, str] | None = None
-        self._listeners: list[Callable[[], object]] = []
+        self._outcome: dict[str, list[tuple[str, str]]] = {}
+        self._listeners: dict[Callable[[], object], bool] = {}
+
+    @property
+    def _end(self) -> tuple[str, str] | None:
+        claim = self._outcome.get("end")
+        return claim[0] if claim else None
 
     @property
     def inherited(self) -> bool:
-        """Whether a fork has copied the lease into this process. The lock may then be held forever."""
+        """Whether a fork has copied the lease into this process."""
         return self._pid != os.getpid()
+
+    @property
+    def closed(self) -> bool:
+        """Whether the close of the client has ended the lease."""
+        return self._end is _CLOSED
 
     def remaining(self) -> float:
         """Returns the seconds until the safe deadline, or 0 if the lease has ended."""
         if self.inherited:
             return 0
-        # A held lease needs no lock, so a signal handler that interrupts a check can still close the client.
-        left = self._deadline - _clock.now()
-        if left > 0 and self._end is None:
+        # The clock is read first. After a pause between the two readings, an old deadline would cause a false loss.
+        now = _clock.now()
+        left = self._deadline - now
+        if self._end is not None:
+            return 0
+        if left > 0:
             return left
-        # The lock keeps a renewal from moving the deadline between this reading and the loss.
-        with self._lock:
-            if self._end is not None:
-                return 0
-            left = self._deadline - _clock.now()
-            if left > 0:
-                return left
-            error = self.renewal_error
-            self._end = ("deadline", f"The last renewal failed: {error}" if error else "No renewal succeeded in time.")
-        self._notify()
+        error = self.renewal_error
+        self._finish(("deadline", f"The last renewal failed: {error}" if error else "No renewal succeeded in time."))
         return 0
 
     def state(self) -> State:
         error = self.error()
         if error is None:
             return "held"
-        return "released" if self._end is _RELEASED and not self.inherited else "lost"
+        return "released" if (self._end is _RELEASED or self.closed) and not self.inherited else "lost"
 
     def error(self) -> LeaseLostError | None:
         """Returns why the lease has ended, or None while it is held."""
@@ -75,10 +83,9 @@ class Holding:
 
     def confirm(self, sent_at: float) -> None:
         """Moves the deadline. A response that arrives after the deadline does not revive the lease."""
-        with self._lock:
-            if _clock.now() < self._deadline:
-                self._deadline = max(self._deadline, _clock.safe_deadline(sent_at, self.info.ttl))
-                self.renewal_error = None
+        if _clock.now() < self._deadline:
+            self._deadline = max(self._deadline, _clock.safe_deadline(sent_at, self.info.ttl))
+            self.renewal_error = None
 
     def mark_ended(self, ended: pb.Ended) -> None:
         """Records that the cluster has ended the lease."""
@@ -88,31 +95,30 @@ class Holding:
         """Returns False if the lease had already ended. The caller must then send no Release."""
         return self.remaining() > 0 and self._finish(_RELEASED)
 
+    def mark_closed(self) -> None:
+        """Records that the client releases the lease, although its holder may still be working."""
+        if self.remaining() > 0:
+            self._finish(_CLOSED)
+
     def listen(self, listener: Callable[[], object]) -> None:
         """Calls `listener` once when the lease ends, on any thread, or now if it has ended. It must not block."""
-        if self.remaining() > 0:
-            with self._lock:
-                if self._end is None:
-                    self._listeners.append(listener)
-                    return
-        listener()
+        self._listeners[listener] = True
+        if self.remaining() == 0:
+            self._notify(listener)
 
     def unlisten(self, listener: Callable[[], object]) -> None:
-        if not self.inherited:
-            with self._lock:
-                self._listeners = [each for each in self._listeners if each != listener]
+        self._listeners.pop(listener, False)
 
     def _finish(self, end: tuple[str, str]) -> bool:
-        with self._lock:
-            if self._end is not None:
-                return False
-            self._end = end
-        self._notify()
+        # Two callers may pass the same constant, so the dict records the first caller's own wrapper.
+        claim = [end]
+        if self._outcome.setdefault("end", claim) is not claim:
+            return False
+        for listener in self._listeners.copy():
+            self._notify(listener)
+        _log.log(logging.DEBUG if self.state() == "released" else logging.WARNING, "%s", self.error())
         return True
 
-    def _notify(self) -> None:
-        with self._lock:
-            listeners, self._listeners = self._listeners, []
-        for listener in listeners:
+    def _notify(self, listener: Callable[[], object]) -> None:
+        if self._listeners.pop(listener, False):
             listener()
-        _log.log(logging.DEBUG if self._end is _RELEASED else logging.WARNING, "%s", self.error())

@@ -85,31 +85,41 @@ class BaseLease:
         """Whether an election continues. A child that was forked during a term does not campaign."""
         return self._loss() is not None and not self._holding.inherited
 
-    def _raise_if_lost(self) -> None:
+    def _raise_if_interrupted(self) -> None:
         if error := self._loss():
             raise error
+        self._raise_if_closed()
+
+    def _raise_if_closed(self) -> None:
+        if self._holding.closed:
+            raise ClosedError
 
 
 class Lease(BaseLease):
-    """A lease of a `Client`. A `with` block releases it, and raises `LeaseLostError` if it was lost before that."""
+    """A lease of a `Client`. A `with` block releases it.
+
+    The block raises `LeaseLostError` if the lease was lost before that, or `ClosedError` if `close` has released it.
+    """
 
     def release(self) -> None:
         """Ends the lease, so that the next waiter gets the domain at once. It has no effect on an ended lease.
 
-        It takes at most `call_timeout`, and raises no error of the cluster, because an unreleased lease expires.
+        It waits for up to `call_timeout`, and raises no error of the cluster, because an unreleased lease expires.
         """
         if self._holding.mark_released():
             with contextlib.suppress(ClosedError):
-                self._loss_at_release = self._engine.run(self._engine.release(self._holding))
+                self._loss_at_release = self._engine.release_and_wait(self._holding)
 
     def wait_ended(self, timeout: float | None = None) -> bool:
         """Blocks until the lease is lost or released, or for `timeout` seconds. Returns whether it has ended."""
-        ended = threading.Event()
-        self._holding.listen(ended.set)
+        # A signal handler may end the lease during this wait. `Event.set` would then deadlock on the event's own lock.
+        ended = threading.Lock()
+        ended.acquire()
+        self._holding.listen(ended.release)
         try:
-            ended.wait(timeout)
+            ended.acquire(timeout=-1 if timeout is None else min(max(timeout, 0), threading.TIMEOUT_MAX))
         finally:
-            self._holding.unlisten(ended.set)
+            self._holding.unlisten(ended.release)
         return not self.is_held()
 
     def on_lost(self, callback: Callable[[LeaseLostError], object]) -> None:
@@ -129,11 +139,11 @@ class Lease(BaseLease):
     ) -> None:
         self.release()
         if error is None:
-            self._raise_if_lost()
+            self._raise_if_interrupted()
 
 
 class AsyncLease(BaseLease):
-    """A lease of an `AsyncClient`. `async with` releases it, and raises `LeaseLostError` if it was lost before that."""
+    """A lease of an `AsyncClient`. `async with` releases it, and raises the same errors as a block on a `Lease`."""
 
     async def release(self) -> None:
         """Works like `Lease.release`. The release continues if the task is cancelled."""
@@ -168,7 +178,7 @@ class AsyncLease(BaseLease):
     ) -> None:
         await self.release()
         if error is None:
-            self._raise_if_lost()
+            self._raise_if_interrupted()
 
     def _listen(self, on_end: Callable[[], object]) -> Callable[[], None]:
         loop = asyncio.get_running_loop()

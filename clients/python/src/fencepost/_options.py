@@ -59,7 +59,7 @@ def lease_request(domain: str, options: Mapping[str, Any]) -> LeaseRequest:
     wait = options.get("wait", 0)
     return LeaseRequest(
         domain=valid_domain(domain, allow_slot=False),
-        ttl=seconds("ttl", options.get("ttl", 15), 0.001, DAY),
+        ttl=seconds("ttl", options.get("ttl", 15), 0.001, DAY, "the cluster's minimum (3 s by default)"),
         wait=math.inf if wait == math.inf else seconds("wait, unless it is math.inf,", wait, 0, DAY),
         cool_down=seconds("cool_down", options.get("cool_down", 0), 0, 600),
         min_hold=seconds("min_hold", options.get("min_hold", 0), 0, DAY),
@@ -86,9 +86,11 @@ def valid_domain(domain: object, *, allow_slot: bool = True) -> str:
     )
 
 
-def seconds(name: str, value: object, low: float, high: float) -> float:
+def seconds(name: str, value: object, low: float, high: float, low_text: str = "") -> float:
     if isinstance(value, bool) or not isinstance(value, int | float) or not low <= value <= high:
-        raise InvalidOptionsError(f"{name} must be a number of seconds from {low} to {high}, not {value!r}.")
+        raise InvalidOptionsError(
+            f"{name} must be a number of seconds from {low_text or low} to {high}, not {value!r}."
+        )
     return value
 
 

@@ -61,6 +61,8 @@ class Settings:
     tls: Tls | None
     bearer: BearerToken | None
     call_timeout: float
+    default_endpoints: bool
+    """Whether neither an argument nor the environment names the endpoints."""
 
 
 def resolve_settings(
@@ -72,9 +74,10 @@ def resolve_settings(
     call_timeout: float,
 ) -> Settings:
     # The environment counts only without `endpoints`, because its credentials belong to the cluster that it names.
-    source = "endpoints"
+    source, default_endpoints = "endpoints", False
     if endpoints is None:
         source = "FENCEPOST_ENDPOINTS"
+        default_endpoints = _variable(source) is None
         endpoints = _variable(source) or _DEFAULT_ENDPOINTS
         if tls is None:
             tls = _tls_from_environment()
@@ -90,7 +93,9 @@ def resolve_settings(
         addresses = [_loopback_only(address) for address in addresses]
     if holder is not None and not 1 <= utf8_length(holder) <= 255:
         raise InvalidOptionsError(f"holder must be a string of 1 to 255 bytes, not {holder!r:.300}.")
-    return Settings(addresses, holder, tls, bearer, seconds("call_timeout", call_timeout, 0.1, 3_600))
+    return Settings(
+        addresses, holder, tls, bearer, seconds("call_timeout", call_timeout, 0.1, 3_600), default_endpoints
+    )
 
 
 def _variable(name: str) -> str | None:

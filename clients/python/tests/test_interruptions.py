@@ -1,0 +1,110 @@
+"""Signal handlers, a close during the work, and event loops that end too early."""
+
+import asyncio
+import subprocess
+import sys
+import threading
+
+import pytest
+from scripted import granted
+from support import LIMIT, until
+
+import fencepost
+from fencepost import _engine
+
+# A trace function runs between two lines of the main thread, as a signal handler does.
+AT_EACH_LINE = """
+import faulthandler, itertools, sys, fencepost
+address, interrupted, action = sys.argv[1:]
+for target in itertools.count():
+    faulthandler.dump_traceback_later(60, exit=True)
+    client = fencepost.Client(address)
+    lease, lines = client.acquire("a", ttl=3600), itertools.count()
+    def trace(frame, event, _):
+        if frame.f_code.co_filename.endswith(("_lease.py", "_holding.py", "threading.py")):
+            if event == "line" and next(lines) == target:
+                client.close() if action == "close" else lease.release()
+                assert lease.state == "released"
+            return trace
+    sys.settrace(trace)
+    lease.wait_ended(0) if interrupted == "wait_ended" else lease._holding.mark_released()
+    sys.settrace(None)
+    client.close()
+    if next(lines) <= target:
+        break
+assert target > 5
+"""
+
+
+@pytest.mark.parametrize("case", [("wait_ended", "close"), ("wait_ended", "release"), ("release", "close")], ids=str)
+def test_a_handler_can_end_a_lease_at_any_line(node, case):
+    done = subprocess.run([sys.executable, "-c", AT_EACH_LINE, node.address, *case], capture_output=True, text=True)
+    assert done.returncode == 0, done.stderr
+
+
+def test_release_and_close_return_while_the_engine_is_blocked(node, pool, monkeypatch):
+    monkeypatch.setattr(_engine, "_CLEANUP_WAIT", 0.1)
+    client, unblock = fencepost.Client(node.address), threading.Event()
+    lease = client.acquire("a", ttl=3600)
+    client._engine()._call_timeout = 0.1
+    client._engine()._post(unblock.wait)
+    try:
+        pool.submit(lease.release).result(LIMIT)
+        pool.submit(client.close).result(LIMIT)
+    finally:
+        unblock.set()
+    until(lambda: node.received["Release"])
+
+
+@pytest.mark.parametrize("collected", [True, False])
+def test_a_grant_for_a_closed_loop_is_withdrawn(node, collected):
+    closed = threading.Event()
+    node.script["Acquire"] = lambda request, _: closed.wait(LIMIT) and granted(request)
+    client, loop = fencepost.AsyncClient(node.address), asyncio.new_event_loop()
+    task = loop.create_task(client.acquire("a", ttl=3600, wait=600))
+    loop.run_until_complete(asyncio.sleep(0))
+    until(lambda: node.received["Acquire"])
+    loop.close()
+    task.get_coro().close() if collected else closed.set()
+    assert until(lambda: node.ids("Withdraw")) == node.ids("Acquire")
+    closed.set()
+    asyncio.run(client.close())
+
+
+def close_and_wait(client, lease):
+    client.close()
+    assert lease.wait_ended(LIMIT)
+
+
+def test_a_close_during_a_block_is_an_error(scripted):
+    with pytest.raises(fencepost.ClosedError), scripted.lease("a") as lease:
+        close_and_wait(scripted, lease)
+    assert lease.state == "released"
+
+
+def test_a_close_after_the_release_is_no_error(scripted):
+    with scripted.lease("a") as lease:
+        lease.release()
+        scripted.close()
+    assert lease.state == "released"
+
+
+@pytest.mark.parametrize("checks", [True, False])
+def test_a_close_during_a_term_ends_the_election(scripted, checks):
+    def lead(lease):
+        close_and_wait(scripted, lease)
+        if checks:
+            lease.check()
+
+    with pytest.raises(fencepost.ClosedError):
+        scripted.elect("a", lead)
+
+
+def test_a_close_during_an_async_block_is_an_error(node):
+    async def work():
+        client = fencepost.AsyncClient(node.address)
+        async with client.lease("a"):
+            await client.close()
+
+    with pytest.raises(fencepost.ClosedError):
+        asyncio.run(work())
