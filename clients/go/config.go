@@ -59,6 +59,8 @@ type settings struct {
 	addresses   []string
 	holder      string
 	callTimeout time.Duration
+	// usesDefaults is true if neither the configuration nor the environment names the endpoints.
+	usesDefaults bool
 	// tls is nil for plaintext.
 	tls *reloading[*tls.Config]
 	// bearer is nil without a token.
@@ -67,15 +69,19 @@ type settings struct {
 
 func (c Config) resolve(lookup func(string) (string, bool)) (settings, error) {
 	var problems []string
+	usesDefaults := false
 	if len(c.Endpoints) == 0 {
+		named, _ := lookup(endpointsVariable)
+		usesDefaults = strings.TrimSpace(named) == ""
 		problems = c.fillFromEnvironment(lookup)
 	}
 	addresses, secure, endpointProblems := parseEndpoints(c.Endpoints)
 	problems = append(problems, endpointProblems...)
 	resolved := settings{
-		addresses:   addresses,
-		holder:      cmp.Or(c.Holder, defaultHolder()),
-		callTimeout: cmp.Or(c.CallTimeout, 30*time.Second),
+		addresses:    addresses,
+		holder:       cmp.Or(c.Holder, defaultHolder()),
+		callTimeout:  cmp.Or(c.CallTimeout, 30*time.Second),
+		usesDefaults: usesDefaults,
 	}
 	if len(resolved.holder) > maxHolderBytes || !utf8.ValidString(resolved.holder) {
 		problems = append(problems, fmt.Sprintf("Holder must be at most %d bytes of UTF-8", maxHolderBytes))
@@ -191,5 +197,13 @@ func rangeProblems(name string, value, least, most time.Duration) []string {
 	if value == 0 || least <= value && value <= most {
 		return nil
 	}
-	return []string{fmt.Sprintf("%s is %v, but must be from %v to %v", name, value, least, most)}
+	return []string{durationProblem(name, value, fmt.Sprintf("from %v to %v", least, most))}
+}
+
+func durationProblem(name string, value time.Duration, allowed string) string {
+	problem := fmt.Sprintf("%s is %v, but must be %s", name, value, allowed)
+	if 0 < value && value < time.Millisecond {
+		problem += " (a number without a unit counts nanoseconds: write 15 * time.Second)"
+	}
+	return problem
 }

@@ -15,7 +15,7 @@ type Options struct {
 	// TTL is how long the lease lasts after its last renewal, from the cluster's minimum (3 s by default) to 24 h. The
 	// default is 15 s.
 	TTL time.Duration
-	// Wait is how long to wait in the domain's queue, or [Forever]. An acquire takes at most Wait plus
+	// Wait is how long to wait in the domain's queue: 0, at least 1 ms, or [Forever]. An acquire takes at most Wait plus
 	// [Config.CallTimeout]. A longer wait than 24 h joins the end of the queue again once a day.
 	Wait time.Duration
 	// CoolDown is how long the domain stays unavailable if this lease expires, up to 10 min.
@@ -46,11 +46,13 @@ func (o Options) validate(domain string) error {
 	}
 	problems := domainProblems(domain, maxBytes)
 	// The lower bounds catch a number without a unit, which counts nanoseconds.
-	problems = append(problems, rangeProblems("TTL", o.TTL, time.Millisecond, day)...)
+	if o.TTL != 0 && (o.TTL < time.Millisecond || o.TTL > day) {
+		problems = append(problems, durationProblem("TTL", o.TTL, "from the cluster's minimum (3 s by default) to 24h"))
+	}
 	problems = append(problems, rangeProblems("CoolDown", o.CoolDown, time.Millisecond, 10*time.Minute)...)
 	problems = append(problems, rangeProblems("MinHold", o.MinHold, time.Millisecond, day)...)
-	if o.Wait < 0 {
-		problems = append(problems, fmt.Sprintf("Wait is %v, but must not be negative (Forever waits without end)", o.Wait))
+	if o.Wait != 0 && o.Wait < time.Millisecond {
+		problems = append(problems, durationProblem("Wait", o.Wait, "0, at least 1ms, or Forever"))
 	}
 	if o.Slots < 0 || o.Slots > maxSlots {
 		problems = append(problems, fmt.Sprintf("Slots is %d, but must be from 0 to %d", o.Slots, maxSlots))

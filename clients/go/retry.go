@@ -61,11 +61,19 @@ func call[R response](ctx context.Context, t *transport, method string, request 
 			delay = max(failure.retryDelay, roundPause)
 		}
 		if failures.wrongEndpoints() == len(t.endpoints.all) || time.Until(deadline) < delay+minAttempt {
-			return result, failures.summary()
+			return result, t.withNextStep(failures.summary())
 		}
 		sleep(ctx, delay*3/4+jitter(delay/2))
 	}
 	return reply[R]{}, contextError(ctx)
+}
+
+// withNextStep adds advice if a client without any configured endpoint has never found a cluster.
+func (t *transport) withNextStep(failure *Error) *Error {
+	if t.usesDefaults && t.endpoints.seenRevision() == 0 && strings.Contains(failure.Message, "refused") {
+		failure.Message += `: start a cluster with "npx fencepost dev", or set ` + endpointsVariable
+	}
+	return failure
 }
 
 // isWrongEndpoint reports whether the error rules out one endpoint, but not the others.

@@ -105,6 +105,9 @@ func (g *Guard) request(lease fencepost.LeaseInfo) (request, error) {
 	limit := cmp.Or(g.Limit, min(max(cmp.Or(lease.TTL, defaultLimit), least), maxLimit))
 	var err error
 	switch {
+	case 0 < limit && limit < time.Millisecond:
+		err = fmt.Errorf("sqlfence: Limit is %v, but must be from %v to %v (a number without a unit counts "+
+			"nanoseconds: write 15 * time.Second)", limit, least, maxLimit)
 	case limit < least || limit > maxLimit:
 		err = fmt.Errorf("sqlfence: Limit is %v, but must be from %v to %v", limit, least, maxLimit)
 	case g.Isolation != sql.LevelDefault && isolationNames[g.Isolation] == "":
@@ -135,7 +138,7 @@ func (g *Guard) attempt(parent context.Context, request request, work Work) erro
 	defer timer.Stop()
 	err = work(ctx, open.tx)
 	// The server has the same limit, and may enforce it first.
-	late := time.Since(started) >= open.workLimit-timerSkew
+	late := nearLimit(time.Since(started), open.workLimit)
 	if !timer.Stop() || err != nil && late {
 		timedOut := fmt.Errorf("%w: it had %v of a Limit of %v", ErrWorkTimeout, open.workLimit, request.limit)
 		if err != nil {
@@ -148,6 +151,12 @@ func (g *Guard) attempt(parent context.Context, request request, work Work) erro
 		err = open.commit()
 	}
 	return withCause(parent, err)
+}
+
+// nearLimit reports whether the server's timer may have ended the work. The margin shrinks with a short limit, which it
+// would otherwise cover entirely.
+func nearLimit(elapsed, workLimit time.Duration) bool {
+	return elapsed >= workLimit-min(timerSkew, workLimit/4)
 }
 
 // withCause adds the reason why ctx has ended, such as the loss of a lease. Drivers report only a cancelled statement.
