@@ -117,7 +117,12 @@ func TestWorkThatHangsDoesNotBlockTheSuccessor(t *testing.T) {
 		hanging := d.lease(1)
 		// The TTL is the default limit.
 		hanging.TTL = 6 * time.Second
-		err := d.run(hanging, d.writeAnd("a", func(context.Context, *sql.Tx) error { return d.run(d.lease(2), d.write("b")) }))
+		err := d.run(hanging, d.writeAnd("a", func(ctx context.Context, _ *sql.Tx) error {
+			err := d.run(d.lease(2), d.write("b"))
+			// The server's timer may fire first. Work that returned before the client's timer would fail at the commit.
+			<-ctx.Done()
+			return err
+		}))
 		d.is(err, sqlfence.ErrWorkTimeout)
 		d.expectLedger("b")
 	})
