@@ -48,10 +48,11 @@ it('three workers share one lease over TLS, and the database rejects each stale 
     FENCEPOST_API_ENDPOINTS: cluster.nodes.map(({ apiAddress }) => apiAddress).join(),
   };
   const start = (command: string): Worker => new Worker(`cd '${project.home}' && exec ${command}`, environment);
-  const rows = async () => (await pool.query('select worker, token from payments order by id')).rows;
+  const rows = async () =>
+    (await pool.query('select worker, token from payments order by id')).rows as { worker: string; token: string }[];
   const untilWrites = async (worker: string): Promise<void> => {
     const before = (await rows()).length;
-    await until(`a row of ${worker}`, async () => (await rows()).slice(before).some((row) => row['worker'] === worker));
+    await until(`a row of ${worker}`, async () => (await rows()).slice(before).some((row) => row.worker === worker));
   };
   const untilQueued = (length: number): Promise<void> =>
     until(`${length} waiters`, async () => (await client.get('payments')).queueLength === length);
@@ -98,9 +99,9 @@ it('three workers share one lease over TLS, and the database rejects each stale 
   await tab.untilText('.tenures tbody tr', /^typescript .*\ngo .* expired\npython .* expired$/);
   await tab.untilText('#loss-count .value', /^2$/);
   const written = await rows();
-  const tenures = [...new Set(written.map((row) => `${String(row['token'])} ${String(row['worker'])}`))];
+  const tenures = [...new Set(written.map((row) => `${row.token} ${row.worker}`))];
   expect(tenures.map((tenure) => tenure.split(' ')[1])).toEqual(['python', 'go', 'typescript']);
-  const tokens = written.map((row) => Number(row['token']));
+  const tokens = written.map((row) => Number(row.token));
   expect(tokens).toEqual(tokens.toSorted((a, b) => a - b));
   expect([typescript.running, tab.problems]).toEqual([true, []]);
 });

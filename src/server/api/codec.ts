@@ -16,6 +16,8 @@ import { servedDescriptors } from '../schema.js';
 
 /** No valid request has this many JSON values. Parsing the 300 000 that fit into a request would stall the node. */
 const MAX_VALUES = 8_192;
+/** No valid string is this long, even if fully escaped. Parsing a token of a million digits would stall the node. */
+const MAX_STRING_BYTES = 32 * 1024;
 
 const [QUOTE, BACKSLASH, BRACKET, BRACE, COMMA] = Buffer.from('"\\[{,');
 
@@ -34,10 +36,8 @@ export function schema(): FileRegistry {
  * An unknown field is an error, because ignoring a misspelt `minHoldMs` or `slots` would give up a protection.
  */
 export function requestFromJson(type: DescMessage, body: Buffer): Buffer | { readonly problem: string } {
-  if (countValues(body) > MAX_VALUES) {
-    const limits = `${MAX_RENEW_LEASES} leases or ${MAX_METADATA_BYTES} bytes of metadata`;
-    return { problem: `the body has more than ${MAX_VALUES} JSON values; a request takes at most ${limits}` };
-  }
+  const problem = sizeProblem(body);
+  if (problem !== undefined) return { problem };
   let json: JsonValue;
   try {
     json = JSON.parse(UTF8.decode(body).trim() || '{}') as JsonValue;
@@ -59,15 +59,19 @@ export function responseToJson(type: DescMessage, message: Uint8Array): Buffer {
   return Buffer.from(toJsonString(type, fromBinary(type, message), { alwaysEmitImplicit: true }));
 }
 
-/** Counts the values in arrays and objects without building them. Each follows a bracket, a brace or a comma. */
-function countValues(json: Buffer): number {
-  let count = 0;
-  let inString = false;
+/** Checks the body's values without building them. Each value follows a bracket, a brace or a comma. */
+function sizeProblem(json: Buffer): string | undefined {
+  const limits = `a request takes at most ${MAX_RENEW_LEASES} leases or ${MAX_METADATA_BYTES} bytes of metadata`;
+  let values = 0;
+  let stringStart: number | undefined;
   for (let at = 0; at < json.length; at++) {
     const byte = json[at];
-    if (byte === QUOTE) inString = !inString;
-    else if (byte === BACKSLASH) at++;
-    else if (!inString && (byte === BRACKET || byte === BRACE || byte === COMMA)) count++;
+    if (byte === QUOTE) stringStart = stringStart === undefined ? at : undefined;
+    else if (stringStart !== undefined) {
+      if (at - stringStart > MAX_STRING_BYTES) return `a string has more than ${MAX_STRING_BYTES} bytes; ${limits}`;
+      if (byte === BACKSLASH) at++;
+    } else if ((byte === BRACKET || byte === BRACE || byte === COMMA) && ++values > MAX_VALUES)
+      return `the body has more than ${MAX_VALUES} JSON values; ${limits}`;
   }
-  return count;
+  return undefined;
 }

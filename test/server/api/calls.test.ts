@@ -106,6 +106,7 @@ describe('a JSON body', () => {
     ['{"domain":"a//b","ttlMs":1}', /domain must be segments.*holder has 0 bytes.*ttl_ms is 1/],
     [`{"metadata":${'['.repeat(100_000)}${']'.repeat(100_000)}}`, /more than 8192 JSON values/],
     [`{"metadata":[${'{},'.repeat(300_000)}{}]}`, /more than 8192 JSON values/],
+    [`{"seenRevision":"${'9'.repeat(1_000_000)}"}`, /a string has more than 32768 bytes/],
   ])('is rejected with its cause (%#)', async (body, message) => {
     const { url, events, reported } = await withApi(await serve(ANSWERING));
     const { status, json, headers } = await post(url + ACQUIRE, body);

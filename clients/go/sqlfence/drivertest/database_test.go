@@ -1,4 +1,4 @@
-// Package drivertest tests sqlfence against the servers that test/process/go/sql.test.ts starts.
+// Package drivertest tests sqlfence against the servers that test/process/go/client.test.ts starts.
 package drivertest
 
 import (
