@@ -42,11 +42,14 @@ export function loadAccess(config: NodeConfig, log: Log): NodeAccess {
   };
 }
 
-function warnIfReachable({ clientAddress }: NodeConfig, log: Log): void {
-  const address = parseAddress(clientAddress);
-  if (address === undefined || isLoopback(address)) return;
+function warnIfReachable({ clientAddress, apiAddress }: NodeConfig, log: Log): void {
+  const reachable = Object.entries({ clientAddress, apiAddress }).filter(([, text]) => {
+    const address = parseAddress(text);
+    return address !== undefined && !isLoopback(address);
+  });
+  if (reachable.length === 0) return;
   log.warn('every client that can connect may end any lease and remove members; set accessFile to assign roles', {
-    clientAddress,
+    ...Object.fromEntries(reachable),
   });
 }
 

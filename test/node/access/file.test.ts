@@ -143,7 +143,11 @@ describe('an access file', () => {
     const { lines, log } = capturedLog();
     loadAccess(CONFIG, log);
     loadAccess({ ...CONFIG, clientAddress: '0.0.0.0:7101' }, log);
-    expect(lines).toMatchObject([{ level: 'warn', clientAddress: '0.0.0.0:7101' }]);
+    loadAccess({ ...CONFIG, apiAddress: '0.0.0.0:7401' }, log);
+    expect(lines).toMatchObject([
+      { level: 'warn', clientAddress: '0.0.0.0:7101' },
+      { level: 'warn', apiAddress: '0.0.0.0:7401' },
+    ]);
   });
 });
 
