@@ -137,8 +137,14 @@ describe('fencepost dev', () => {
     const endpoints = await first.endpoints();
     const second = await fencepost(['dev', '--nodes', '1', '--data-dir', data]);
     expect(second.code).toBe(2);
-    expect(second.err).toContain('3 problems:');
+    expect(second.err).toContain('4 problems:');
     expect(second.err).toContain(`  - ${endpoints} is in use`);
+  });
+
+  it('prints the address of the dashboard', async () => {
+    const dev = startDev('--nodes', '1', '--data-dir', await dataDirFor(1));
+    const [, url = ''] = await dev.waitForOutput(/^dashboard, JSON API +(http:\S+)\n/m);
+    expect(await (await fetch(url)).text()).toContain('<title>Fencepost');
   });
 
   it('starts no node when two configuration files share a port', async () => {
