@@ -1,5 +1,6 @@
 """Acquires the lease on DOMAIN and writes STEPS rows to the ledger, one a second."""
 
+import logging
 import sys
 import time
 
@@ -57,4 +58,6 @@ def main(args):
 
 if __name__ == "__main__":
     sys.stdout.reconfigure(line_buffering=True)
+    # This worker reports a loss itself, so the package's warning would repeat it. Keep the warnings in a real program.
+    logging.getLogger("fencepost").setLevel(logging.ERROR)
     sys.exit(main(sys.argv[1:]))
