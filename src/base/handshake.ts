@@ -51,6 +51,6 @@ export function handshakeProblemIn(details: string): string | undefined {
   // TLS 1.3 verifies the client's certificate after the client has finished, so the client sees an alert or a close.
   if (last.includes('alert certificate required')) return `${HANDSHAKE_FAILED}the node requires a client certificate`;
   return /Failed to connect|closed before|Protocol error|ECONNRESET|EPIPE/.test(last)
-    ? 'the connection broke before any response; a node that requires TLS, or rejects this certificate, says so in its log; check FENCEPOST_CA_FILE or --ca-file, and that this is a clientAddress and not an HTTP port'
+    ? 'the connection broke before any response; a node that requires TLS, or rejects this certificate, says so in its log'
     : undefined;
 }

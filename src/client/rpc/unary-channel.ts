@@ -156,10 +156,15 @@ function during(phase: Phase, what: string): string {
   return `${what} (during the ${phase})`;
 }
 
+const BROKEN_HANDSHAKE_HINT =
+  'check the CA file (FENCEPOST_CA_FILE), and that this is a clientAddress and not an HTTP port';
+
 function describeStatus({ code, details }: StatusObject, timeoutMs: number): string {
   const handshake = handshakeProblemIn(details);
   if (handshake !== undefined)
-    return handshake.startsWith(HANDSHAKE_FAILED) ? handshake : during('HTTP/2 handshake', handshake);
+    return handshake.startsWith(HANDSHAKE_FAILED)
+      ? handshake
+      : during('HTTP/2 handshake', `${handshake}; ${BROKEN_HANDSHAKE_HINT}`);
   const system = /\bE[A-Z_]{3,}\b/.exec(details)?.[0];
   const known = system === undefined ? undefined : SYSTEM_ERRORS[system];
   if (details.startsWith(NO_ADDRESS)) return during('DNS lookup', known ?? 'this host name is not known');

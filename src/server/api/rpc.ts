@@ -56,7 +56,7 @@ export class Rpc {
   serve(exchange: Exchange): void {
     const { headers } = exchange.request;
     // A page of another site can send only form and text types without a CORS preflight, which this port never allows.
-    const contentType = headers['content-type']?.toLowerCase().replace(/\s*;\s*charset="?utf-?8"?$/, '') ?? '';
+    const contentType = mediaTypeOf(headers['content-type'] ?? '');
     if (!this.#contentTypes.includes(contentType)) {
       const [json, binary] = this.#contentTypes;
       exchange.response.setHeader('accept-post', `${json}, ${binary}`);
@@ -141,6 +141,15 @@ export class Rpc {
       return { problem: `the bytes are not a valid ${this.#types.input.name}` };
     }
   }
+}
+
+/** Drops the parameter `charset=utf-8`. A pattern for the whole header would take quadratic time on a long run of spaces. */
+function mediaTypeOf(header: string): string {
+  const parts = header.toLowerCase().split(';');
+  return parts
+    .map((part) => part.trim())
+    .filter((part) => !/^charset="?utf-?8"?$/.test(part))
+    .join('; ');
 }
 
 function endAtDeadline(call: ApiCall, fail: (error: ErrorStatus) => void): void {

@@ -14,6 +14,7 @@ describe('the content type', () => {
   it.each([
     'text/plain',
     'text/plain; application/json',
+    'text/plain; charset=utf-8',
     'application/x-www-form-urlencoded',
     'multipart/form-data',
     '',
