@@ -2,7 +2,7 @@
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { build, type Plugin } from 'vite';
+import { build, type Plugin } from 'rolldown';
 import { applyPatch, type Patch } from './patch.js';
 
 /** The root of the repository, which is the working directory of scripts and tests. */
@@ -12,6 +12,9 @@ export const root = process.cwd();
 const folder = join(root, 'node_modules', '.cache', `fencepost-sim-${process.pid}`);
 let files = 0;
 
+/** An import that is neither a relative path nor an absolute one, with or without a drive letter. */
+const PACKAGE = /^[^./][^:]/;
+
 /**
  * Bundles `entry` (relative to the root) and its imports into one ES module, and returns the module's path. Packages
  * stay external. Throws if a patch does not match or if the patched code does not parse.
@@ -19,21 +22,16 @@ let files = 0;
 export async function bundle(entry: string, patches: readonly Patch[] = []): Promise<string> {
   const missed = new Set(patches);
   const built = await build({
-    root,
-    configFile: false,
+    input: join(root, entry),
+    external: PACKAGE,
+    platform: 'node',
     logLevel: 'silent',
-    plugins: [patching(patches, missed)],
-    build: {
-      ssr: entry,
-      write: false,
-      minify: false,
-      target: 'node20',
-      // A mutant runs for about a second. Building and loading a source map would add half of that.
-      sourcemap: patches.length === 0 && 'inline',
-      rolldownOptions: { output: { format: 'es', codeSplitting: false, topLevelVar: false } },
-    },
+    plugins: [...patches.map((patch) => patching(patch, missed)), ORIGINAL_URLS],
+    transform: { target: 'node20' },
+    write: false,
+    // A mutant runs for about a second. Building and loading a source map would add half of that.
+    output: { dir: folder, codeSplitting: false, minify: false, sourcemap: patches.length === 0 && 'inline' },
   });
-  if (!('output' in built)) throw new Error(`${entry} was not bundled into one file`);
   for (const patch of missed) throw new Error(`${entry} does not load ${patch.file}, which a patch changes`);
   const [chunk] = built.output;
   mkdirSync(folder, { recursive: true });
@@ -47,19 +45,28 @@ export function removeBundles(): void {
   rmSync(folder, { recursive: true, force: true });
 }
 
-function patching(patches: readonly Patch[], missed: Set<Patch>): Plugin {
+// Both plugins have a filter, because a call from the native bundler for every module costs more than the bundling.
+function patching(patch: Patch, missed: Set<Patch>): Plugin {
   return {
-    name: 'fencepost-patches',
-    enforce: 'pre',
-    transform(code, id) {
-      // A module that resolves files relative to its own location must still find them from the bundle.
-      let patched = code.replaceAll('import.meta.url', JSON.stringify(pathToFileURL(id).href));
-      for (const patch of patches) {
-        if (id !== join(root, patch.file)) continue;
-        patched = applyPatch(patched, patch);
+    name: 'fencepost-patch',
+    transform: {
+      filter: { id: `**/${patch.file}` },
+      handler(code) {
         missed.delete(patch);
-      }
-      return patched === code ? undefined : { code: patched, map: null };
+        return { code: applyPatch(code, patch), map: null };
+      },
     },
   };
 }
+
+/** A module that resolves files relative to its own location must still find them from the bundle. */
+const ORIGINAL_URLS: Plugin = {
+  name: 'fencepost-original-urls',
+  transform: {
+    filter: { code: 'import.meta.url' },
+    handler: (code, id) => ({
+      code: code.replaceAll('import.meta.url', JSON.stringify(pathToFileURL(id).href)),
+      map: null,
+    }),
+  },
+};
