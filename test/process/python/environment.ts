@@ -1,33 +1,25 @@
-/**
- * Installs the wheel of `clients/python` into clean environments, without a package index. A new venv gets links to
- * the named packages of an existing Python, so it sees neither that Python's other packages nor the source folder.
- */
-import { execFile } from 'node:child_process';
+/** Virtual environments for the Python client. pip fills them, and `.cache/python` keeps them between runs. */
+import { execFile, spawnSync } from 'node:child_process';
+import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { mkdtemp, readdir, rm, symlink } from 'node:fs/promises';
+import { mkdir, mkdtemp, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { dirname, join, resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 
 /** The folder of the Python package. */
 export const PACKAGE = resolve(import.meta.dirname, '../../../clients/python');
-/** The Python that has the build tools, the linters and the libraries. */
-export const TOOLS = join(process.env['FENCEPOST_PYTHON_BIN'] ?? '/nonexistent', 'python');
+const CACHE = resolve(PACKAGE, '../../.cache/python');
+
+/** A list of pinned packages in `clients/python/tests`. */
+export type Requirements = 'requirements.txt' | 'requirements-oldest.txt';
+
+const IDENTIFY = 'import ensurepip, sys; assert sys.version_info >= (3, 10); print(sys.executable, sys.version)';
+const interpreter = spawnSync('python3', ['-c', IDENTIFY]);
 
 /** Why the tests of the Python package must be skipped, or undefined if they can run. */
-export const pythonMissing: string | undefined = existsSync(TOOLS)
-  ? undefined
-  : 'needs FENCEPOST_PYTHON_BIN, the bin folder of a Python environment with the packages that .ci/run lists';
-
-/** Packages to take from one Python, by the names of their modules and distributions. */
-export interface Packages {
-  readonly from: string;
-  readonly names: readonly string[];
-}
-
-/** The dependencies of the wheel. Older releases of grpcio need `six`, and newer ones `typing_extensions`. */
-export const DEPENDENCIES = ['grpc', 'grpcio', 'google', 'protobuf', 'six', 'typing_extensions'];
-export const PSYCOPG = ['psycopg', 'psycopg_c'];
+export const pythonMissing: string | undefined =
+  interpreter.status === 0 ? undefined : 'needs python3 on the path, version 3.10 or newer, with its venv module';
 
 /** Runs a program and returns its standard output. If it fails, the error contains all its output. */
 export async function output(
@@ -44,27 +36,46 @@ export async function output(
   }
 }
 
-/** Returns the interpreter of a new environment with the built wheel and psycopg. */
-export function installedWheel(): Promise<{ python: string } & AsyncDisposable> {
-  return environmentWith(TOOLS, [{ from: TOOLS, names: [...DEPENDENCIES, ...PSYCOPG] }]);
+/** Returns the interpreter of the cached environment that has `requirements`. Start its tools with `-m`. */
+export async function pythonWith(requirements: Requirements = 'requirements.txt'): Promise<string> {
+  const file = join(PACKAGE, 'tests', requirements);
+  const pins = await readFile(file);
+  const venv = join(CACHE, createHash('sha256').update(interpreter.stdout).update(pins).digest('hex').slice(0, 16));
+  if (!existsSync(venv)) await createEnvironment(venv, file);
+  return join(venv, 'bin/python');
 }
 
-/** Creates a venv of the interpreter `base`, and installs the wheel. pip checks that `packages` satisfy it. */
-export async function environmentWith(
-  base: string,
-  packages: readonly Packages[],
-): Promise<{ python: string } & AsyncDisposable> {
+/** The environment gets its name only when it is complete. If two test files race, both use that of the winner. */
+async function createEnvironment(venv: string, requirementsFile: string): Promise<void> {
+  await mkdir(CACHE, { recursive: true });
+  const partial = await mkdtemp(`${venv}-`);
+  try {
+    await output(['python3', '-m', 'venv', partial], CACHE);
+    const install = ['install', '--only-binary=:all:', '--requirement', requirementsFile];
+    await output([join(partial, 'bin/python'), '-m', 'pip', ...install], CACHE);
+    await rename(partial, venv);
+  } catch (error) {
+    await rm(partial, { recursive: true, force: true });
+    if (!existsSync(venv)) throw error;
+  }
+}
+
+/**
+ * Builds the wheel, and installs it into a temporary environment that also sees the packages of `requirements`. pip
+ * checks that those satisfy the wheel. The wheel is never cached, so it cannot be stale.
+ */
+export async function installedWheel(requirements?: Requirements): Promise<{ python: string } & AsyncDisposable> {
   const home = await mkdtemp(join(tmpdir(), 'fencepost-python-'));
   const dispose = (): Promise<void> => rm(home, { recursive: true, force: true });
   const python = join(home, 'venv/bin/python');
   try {
-    // The wheel is built from a source archive, as a release is.
-    await output([TOOLS, '-m', 'build', '--no-isolation', '--outdir', 'dist', PACKAGE], home);
-    await output([base, '-m', 'venv', '--without-pip', 'venv'], home);
-    const target = await output([python, '-c', 'import site; print(site.getsitepackages()[0], end="")'], home);
-    for (const each of packages) await link(each, target);
-    const install = ['install', '--isolated', '--no-index', '--find-links=dist', '--only-binary=:all:', 'fencepost'];
-    await output([TOOLS, '-m', 'pip', '--python', python, ...install], home);
+    // `build` makes the wheel from a source archive, which shows that the archive is complete.
+    await output([await pythonWith(), '-m', 'build', '--no-isolation', '--outdir', 'dist', PACKAGE], home);
+    const cached = await pythonWith(requirements);
+    await output([cached, '-m', 'venv', '--without-pip', 'venv'], home);
+    await writeFile(join(await sitePackages(python), 'requirements.pth'), await sitePackages(cached));
+    const install = ['install', '--no-index', '--find-links=dist', '--only-binary=:all:', 'fencepost'];
+    await output([python, '-m', 'pip', ...install], home);
     return { python, [Symbol.asyncDispose]: dispose };
   } catch (error) {
     await dispose();
@@ -72,11 +83,6 @@ export async function environmentWith(
   }
 }
 
-async function link({ from, names }: Packages, target: string): Promise<void> {
-  const find = 'import importlib.util as util; print(util.find_spec("grpc").origin, end="")';
-  const source = dirname(dirname(await output([from, '-c', find], PACKAGE)));
-  for (const entry of await readdir(source)) {
-    const [name = ''] = entry.toLowerCase().split(/[-.]/);
-    if (names.includes(name)) await symlink(join(source, entry), join(target, entry));
-  }
+function sitePackages(python: string): Promise<string> {
+  return output([python, '-c', 'import sysconfig; print(sysconfig.get_path("purelib"), end="")'], PACKAGE);
 }

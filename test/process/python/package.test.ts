@@ -1,28 +1,19 @@
 /** Tests the built wheel of `clients/python` against real servers, and checks its source. */
-import { spawnSync } from 'node:child_process';
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
-import { DEPENDENCIES, environmentWith, output, PACKAGE, PSYCOPG, pythonMissing, TOOLS } from './environment.js';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { installedWheel, output, PACKAGE, pythonMissing, pythonWith } from './environment.js';
 import { serversMissing, startServers } from './servers.js';
-
-/** Debian's Python has the oldest grpcio and protobuf that `pyproject.toml` allows. */
-const DEBIAN = '/usr/bin/python3';
-const PYTEST = ['pytest', '_pytest', 'py', 'pluggy', 'iniconfig', 'packaging', 'pygments'];
-const LIBRARIES = [...PSYCOPG, 'psycopg2', 'pymysql', 'sqlalchemy', 'greenlet', 'django', 'asgiref', 'sqlparse'];
-
-const debianMissing =
-  spawnSync(DEBIAN, ['-c', 'import grpc, google.protobuf']).status === 0
-    ? undefined
-    : 'needs apt-get install python3-grpcio python3-protobuf';
-const protocMissing = spawnSync('sh', ['-c', 'protoc --version']).stdout.includes(' 3.21.')
-  ? undefined
-  : 'needs protoc 3.21: apt-get install protobuf-compiler';
 
 describe.concurrent('the installed wheel', () => {
   const started: AsyncDisposable[] = [];
   let servers: Promise<string> | undefined;
+
+  // Otherwise each of the concurrent tests would install the tools.
+  beforeAll(async () => {
+    if (pythonMissing === undefined) await pythonWith();
+  });
 
   afterAll(async () => {
     for (const each of started.reverse()) await each[Symbol.asyncDispose]();
@@ -36,8 +27,7 @@ describe.concurrent('the installed wheel', () => {
   it('passes its tests', async (context) => {
     const missing = pythonMissing ?? serversMissing;
     if (missing !== undefined) context.skip(missing);
-    const names = [...DEPENDENCIES, ...PYTEST, ...LIBRARIES];
-    await using installed = await environmentWith(TOOLS, [{ from: TOOLS, names }]);
+    await using installed = await installedWheel();
     const marker = 'import fencepost, importlib.resources as r; print(r.files(fencepost) / "py.typed", end="")';
     const typed = await output([installed.python, '-c', marker], PACKAGE);
     expect(typed).toContain('/venv/lib/');
@@ -45,13 +35,10 @@ describe.concurrent('the installed wheel', () => {
     expect(await pytest(installed.python)).toMatch(/^\d+ passed in /m);
   });
 
-  it('passes the tests without a database on the oldest dependencies', async (context) => {
-    const missing = pythonMissing ?? serversMissing ?? debianMissing;
+  it('passes the tests without a database on the oldest dependencies', { tags: ['full'] }, async (context) => {
+    const missing = pythonMissing ?? serversMissing;
     if (missing !== undefined) context.skip(missing);
-    await using installed = await environmentWith(DEBIAN, [
-      { from: DEBIAN, names: DEPENDENCIES },
-      { from: TOOLS, names: PYTEST },
-    ]);
+    await using installed = await installedWheel('requirements-oldest.txt');
     const ignored = ['--ignore=tests/test_sql.py', '--ignore=tests/test_readme.py'];
     expect(await pytest(installed.python, ...ignored)).toMatch(/^\d+ passed in /m);
   });
@@ -66,15 +53,17 @@ describe('the source', () => {
     { tool: 'mypy --strict', args: ['--cache-dir=/dev/null', 'src'], says: 'no issues found' },
   ])('passes $tool', async ({ tool, args, says }, context) => {
     if (pythonMissing !== undefined) context.skip(pythonMissing);
-    expect(await output([TOOLS, '-m', ...tool.split(' '), ...args], PACKAGE)).toContain(says);
+    expect(await output([await pythonWith(), '-m', ...tool.split(' '), ...args], PACKAGE)).toContain(says);
   });
 
-  it('has the code that the command in its README generates from lease.proto', async (context) => {
-    if (protocMissing !== undefined) context.skip(protocMissing);
+  it('has the code that the command in its README generates from lease.proto', { tags: ['full'] }, async (context) => {
+    if (pythonMissing !== undefined) context.skip(pythonMissing);
     const fresh = await mkdtemp(join(tmpdir(), 'fencepost-generated-'));
     onTestFinished(() => rm(fresh, { recursive: true }));
-    const [command = ''] = /^protoc .*$/m.exec(await readFile(join(PACKAGE, 'README.md'), 'utf8')) ?? [];
-    await output(command.replaceAll('=src', `=${fresh}`).split(' '), PACKAGE);
+    const [command = ''] =
+      /(?<=^python )-m grpc_tools\.protoc .*$/m.exec(await readFile(join(PACKAGE, 'README.md'), 'utf8')) ?? [];
+    const python = await pythonWith('requirements-oldest.txt');
+    await output([python, ...command.replaceAll('=src', `=${fresh}`).split(' ')], PACKAGE);
     for (const file of ['fencepost/v1/lease_pb2.py', 'fencepost/v1/lease_pb2.pyi']) {
       expect(await readFile(join(PACKAGE, 'src', file), 'utf8'), command).toBe(
         await readFile(join(fresh, file), 'utf8'),
