@@ -2,14 +2,13 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { MARIADB_AND_MYSQL, MariadbServer } from '../../servers/mariadb.js';
-import { POSTGRES, PostgresServer } from '../../servers/postgres.js';
+import { afterAll, beforeAll, beforeEach, describe, expect, it, type TestContext } from 'vitest';
+import { MARIADB, type MariadbKind, MariadbServer, MYSQL } from '../../servers/mariadb.js';
+import { POSTGRES, type PostgresKind, PostgresServer } from '../../servers/postgres.js';
 import { commandOf, ProcessCluster, type ProcessNode, until } from '../cluster.js';
-import { buildProgram, goMissing, goTest, manualBlocks, MODULE, run } from './toolchain.js';
+import { buildProgram, DRIVER_TESTS, goMissing, goTest, manualBlocks, MODULE, run } from './toolchain.js';
 
 const FENCEPOST = [process.execPath, commandOf(resolve(import.meta.dirname, '../../..'))];
-const DRIVER_TESTS = join(MODULE, 'sqlfence/drivertest');
 const LEDGER = 'create table ledger (domain varchar(255), entry varchar(255))';
 
 let home: string;
@@ -35,7 +34,7 @@ async function startNode(config: Record<string, unknown> = {}): Promise<ProcessN
 }
 
 /** Starts PostgreSQL, and sets it up for the role `app` as the manual says. */
-async function startPostgres(kind: (typeof POSTGRES)[number]) {
+async function startPostgres(kind: PostgresKind) {
   const server = await PostgresServer.start(kind);
   started.push(server);
   const urlOf = (user: string): string => `postgres://${user}@127.0.0.1:${server.connection.port}/postgres`;
@@ -46,7 +45,7 @@ async function startPostgres(kind: (typeof POSTGRES)[number]) {
 }
 
 /** Does the same for MariaDB or MySQL. */
-async function startMysql(kind: (typeof MARIADB_AND_MYSQL)[number]) {
+async function startMysql(kind: MariadbKind) {
   const server = await MariadbServer.start(kind);
   started.push(server);
   const address = `127.0.0.1:${server.connection.port}`;
@@ -56,6 +55,24 @@ async function startMysql(kind: (typeof MARIADB_AND_MYSQL)[number]) {
   server.apply([LEDGER, ...accounts].join(';'));
   await fencepost(`fence migrate --grant app@localhost --at mysql://root@${address}/app`);
   return { app: `app@tcp(${address})/app`, stranger: `stranger@tcp(${address})/app` };
+}
+
+/** Runs the driver tests on one server of each kind. */
+async function testDrivers(
+  context: TestContext,
+  postgres: readonly PostgresKind[],
+  mysql: readonly MariadbKind[],
+): Promise<void> {
+  const missing = [...postgres, ...mysql].find(({ name }) => name.includes('missing'));
+  if (missing !== undefined) context.skip(missing.name);
+  const databases = [];
+  for (const kind of postgres) {
+    const { app, stranger } = await startPostgres(kind);
+    databases.push({ name: 'PostgreSQL', driver: 'postgres', app, stranger });
+  }
+  for (const kind of mysql) databases.push({ name: kind.product, driver: 'mysql', ...(await startMysql(kind)) });
+  const passed = await goTest(DRIVER_TESTS, { FENCEPOST_TEST_DATABASES: JSON.stringify(databases) });
+  expect(passed.filter((name) => name.startsWith('TestAStaleTokenWritesNothing/'))).toHaveLength(2);
 }
 
 beforeAll(async () => {
@@ -100,6 +117,8 @@ describe('the Go client', () => {
 
   it('passes gofmt and go vet, and requires no other module', async () => {
     expect(await run(['gofmt', '-l', '.'])).toBe('');
+    // Otherwise `go vet` would report its downloads.
+    await run(['go', 'mod', 'download'], DRIVER_TESTS);
     for (const folder of [MODULE, DRIVER_TESTS]) expect(await run(['go', 'vet', '-race', './...'], folder)).toBe('');
     expect(await run(['go', 'list', '-m', 'all'])).toBe('fencepost.invalid/fencepost\n');
   });
@@ -108,19 +127,11 @@ describe('the Go client', () => {
     await expect(goTest(DRIVER_TESTS, {})).rejects.toThrow('needs real databases');
   });
 
-  it('fences transactions on PostgreSQL, MariaDB and MySQL', async (context) => {
-    const missing = [...POSTGRES, ...MARIADB_AND_MYSQL].find(({ name }) => name.includes('missing'));
-    if (missing !== undefined) context.skip(missing.name);
-    const databases = [];
-    for (const [at, kind] of POSTGRES.entries()) {
-      const { app, stranger } = await startPostgres(kind);
-      databases.push({ name: `PostgreSQL${at}`, driver: 'postgres', app, stranger });
-    }
-    for (const kind of MARIADB_AND_MYSQL)
-      databases.push({ name: kind.product, driver: 'mysql', ...(await startMysql(kind)) });
-    const passed = await goTest(DRIVER_TESTS, { FENCEPOST_TEST_DATABASES: JSON.stringify(databases) });
-    expect(passed.filter((name) => name.startsWith('TestAStaleTokenWritesNothing/'))).toHaveLength(4);
-  });
+  it('fences transactions on PostgreSQL and MariaDB', (context) => testDrivers(context, POSTGRES.slice(0, 1), MARIADB));
+
+  it('fences transactions on a newer PostgreSQL and MySQL', { tags: ['full'] }, (context) =>
+    testDrivers(context, POSTGRES.slice(1), [MYSQL]),
+  );
 
   it("runs the manual's examples, installed by the manual's commands", async (context) => {
     const kind = POSTGRES.find(({ bin }) => bin !== undefined) ?? context.skip('apt-get install postgresql');

@@ -1,16 +1,14 @@
-/** Runs the Go toolchain in `FENCEPOST_GO_BIN`, or the one on the path. It never downloads anything. */
+/** Runs the Go toolchain on the path. */
 import { execFile, spawnSync } from 'node:child_process';
-import { existsSync, readFileSync } from 'node:fs';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { readFileSync } from 'node:fs';
+import { copyFile, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { delimiter, join, resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 
 /** The folder of the client's module. */
 export const MODULE = resolve(import.meta.dirname, '../../../clients/go');
-
-const DEBIAN_SOURCES = '/usr/share/gocode/src';
-const POSTGRES_DRIVER = 'github.com/lib/pq';
-const MYSQL_DRIVER = 'github.com/go-sql-driver/mysql';
+/** The folder of the module that tests the client with database drivers. It pins their versions. */
+export const DRIVER_TESTS = join(MODULE, 'sqlfence/drivertest');
 
 type Variables = Readonly<Record<string, string>>;
 type Temporary = { readonly path: string } & AsyncDisposable;
@@ -18,13 +16,8 @@ type Temporary = { readonly path: string } & AsyncDisposable;
 /** The environment of every command. It omits the `FENCEPOST_` variables, which could name another cluster. */
 const ENVIRONMENT = {
   ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('FENCEPOST_'))),
-  PATH: [process.env['FENCEPOST_GO_BIN'], process.env['PATH']].filter(Boolean).join(delimiter),
-  GOTOOLCHAIN: 'local',
-  GOPROXY: 'off',
   GOWORK: 'off',
   GOFLAGS: '-buildvcs=false',
-  // The race detector needs a C compiler. The default of conda-forge's Go is not on the path.
-  CC: 'gcc',
 };
 
 /** Why the tests that need Go must be skipped, or undefined if they can run. */
@@ -33,10 +26,8 @@ export const goMissing: string | undefined = findMissing();
 function findMissing(): string | undefined {
   const runs = (program: string, word: string): boolean =>
     spawnSync(program, [word], { env: ENVIRONMENT }).status === 0;
-  if (!runs('go', 'version')) return 'no Go: put Go 1.23 or later on the path, or name its folder in FENCEPOST_GO_BIN';
+  if (!runs('go', 'version')) return 'no Go: put Go 1.23 or later on the path';
   if (!runs('gcc', '--version')) return 'no C compiler for Go: apt-get install gcc libc6-dev';
-  if (![POSTGRES_DRIVER, MYSQL_DRIVER].every((driver) => existsSync(join(DEBIAN_SOURCES, driver))))
-    return 'no Go drivers: apt-get install golang-github-lib-pq-dev golang-github-go-sql-driver-mysql-dev';
   return undefined;
 }
 
@@ -108,8 +99,9 @@ export async function buildProgram(source: string): Promise<Temporary> {
   return built(async (folder) => {
     await writeFile(join(folder, 'main.go'), source);
     await run(['go', 'mod', 'init', 'program'], folder);
-    const driver = `${POSTGRES_DRIVER}=${join(DEBIAN_SOURCES, POSTGRES_DRIVER)}`;
-    await run(['go', 'mod', 'edit', '-replace', driver, '-require', `${POSTGRES_DRIVER}@v1.10.7`], folder);
+    const driver = await run(['go', 'list', '-m', '-f', '{{.Path}}@{{.Version}}', 'github.com/lib/pq'], DRIVER_TESTS);
+    await run(['go', 'mod', 'edit', '-require', driver.trim()], folder);
+    await copyFile(join(DRIVER_TESTS, 'go.sum'), join(folder, 'go.sum'));
     await run(['sh', '-ec', installCommands()], folder);
     await run([...BUILD, 'program', '.'], folder);
   });

@@ -1,10 +1,10 @@
 /** The workers of `cluster/examples`, built and started by the commands that their READMEs give. */
 import { execFile, spawnSync } from 'node:child_process';
-import { existsSync, readFileSync } from 'node:fs';
-import { rm, symlink } from 'node:fs/promises';
+import { readFileSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import { installedWheel, pythonMissing } from '../python/environment.js';
+import { pythonMissing } from '../python/environment.js';
 
 /** The working directory of all commands. */
 export const FOLDER = resolve(import.meta.dirname, '../../../cluster/examples');
@@ -46,20 +46,11 @@ function example(language: string, runs: boolean, [build = '', start = '']: (str
   return { name: language, language, runs, build, command: start.replace(/ orders 60$/, '') };
 }
 
-const hasJars = [
-  'grpc-api',
-  'netty-common',
-  'protobuf',
-  'guava',
-  'perfmark-api',
-  'geronimo-annotation-1.3-spec',
-  'postgresql',
-].every((jar) => existsSync(`/usr/share/java/${jar}.jar`));
 const shellRuns = process.platform === 'linux' && installed('jq');
 const [byReflection, bySchema] = commandsIn('shell');
 
 export const PYTHON = example('python', pythonMissing === undefined, commandsIn('python'));
-export const JAVA = example('java', hasJars && installed('javac', 'protoc', 'grpc_java_plugin'), commandsIn('java'));
+export const JAVA = example('java', installed('javac', 'mvn'), commandsIn('java'));
 export const TYPESCRIPT = example('typescript', true, commandsIn('typescript'));
 export const SHELL = { ...example('shell', shellRuns, ['', bySchema]), name: 'shell-schema' };
 export const EXAMPLES: readonly Example[] = [
@@ -70,20 +61,10 @@ export const EXAMPLES: readonly Example[] = [
   { ...example('shell', shellRuns, ['', byReflection]), name: 'shell-reflection' },
 ];
 
-/** Deletes the output of earlier runs and builds every example that can run. Adds temporary files to `started`. */
-export async function buildExamples(started: AsyncDisposable[]): Promise<void> {
+/** Deletes the output of earlier runs and builds every example that can run. */
+export async function buildExamples(): Promise<void> {
   for (const folder of ['java/build', 'python/build']) await rm(join(FOLDER, folder), { recursive: true, force: true });
-  const build = (each: Example): Promise<void> =>
-    each === PYTHON ? installPython(started) : shell(each.build, QUICK_JAVA);
-  await Promise.all(EXAMPLES.filter(({ runs }) => runs).map(build));
-}
-
-/** The README's `pip install` needs a package index, so an environment with the built wheel takes its place. */
-async function installPython(started: AsyncDisposable[]): Promise<void> {
-  const wheel = await installedWheel();
-  const link = join(FOLDER, 'python/build');
-  started.push(wheel, { [Symbol.asyncDispose]: () => rm(link, { force: true }) });
-  await symlink(resolve(wheel.python, '../..'), link);
+  await Promise.all(EXAMPLES.filter(({ runs }) => runs).map(({ build }) => shell(build, QUICK_JAVA)));
 }
 
 /** Turns off the optimising JIT compiler, which takes half of the CPU time of a program that runs for seconds. */

@@ -37,7 +37,7 @@ const started: AsyncDisposable[] = [];
 
 beforeAll(async () => {
   if (postgres === undefined) return;
-  const built = buildExamples(started);
+  const built = buildExamples();
   // The build is awaited last, so that a failure still leaves every started server registered for cleanup.
   built.catch(() => undefined);
   const server = await PostgresServer.start(postgres);
@@ -58,7 +58,7 @@ afterAll(async () => {
 function need(context: TestContext, { runs, language }: Example): void {
   if (postgres === undefined) context.skip('no PostgreSQL with psql: apt-get install postgresql');
   if (language === 'python' && pythonMissing !== undefined) context.skip(pythonMissing);
-  if (!runs) context.skip(`needs the packages that cluster/examples/${language}/README.md names`);
+  if (!runs) context.skip(`needs the tools that cluster/examples/${language}/README.md names`);
 }
 
 function addresses(nodes = cluster.nodes): string[] {
