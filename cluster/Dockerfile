@@ -10,7 +10,9 @@ COPY . /source
 RUN ["node", "/source/scripts/image/assemble.js", "/assembled"]
 
 FROM ${BASE_IMAGE}
-LABEL org.opencontainers.image.title="Fencepost" org.opencontainers.image.licenses="Apache-2.0"
+LABEL org.opencontainers.image.title="Fencepost" \
+      org.opencontainers.image.version="0.3.0" \
+      org.opencontainers.image.licenses="Apache-2.0"
 COPY --from=assembly /assembled/program /opt/fencepost
 COPY --from=assembly /assembled/bin /usr/local/bin
 # A new volume takes its owner from this directory.

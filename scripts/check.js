@@ -5,7 +5,7 @@
 import { spawnSync } from 'node:child_process';
 import { checkNode, install, installServers, root } from './prepare.js';
 
-const CHECKS = ['types', 'lint', 'format', 'imports', 'unused', 'proto', 'breaking', 'api', 'docs'];
+const CHECKS = ['types', 'lint', 'format', 'imports', 'unused', 'proto', 'breaking', 'api', 'docs', 'version'];
 
 checkNode();
 install();

@@ -1,7 +1,7 @@
 /**
  * `npm run image [-- --base-image IMAGE] [--tag NAME]`: installs, builds, and builds the image of `cluster/Dockerfile`.
  * On Linux, the default base image is assembled from the local Node.js and needs no registry. On other systems, it is
- * the one that the Dockerfile names.
+ * the one that the Dockerfile names. The default tags are `fencepost` and `fencepost:VERSION`.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { cpSync, mkdtempSync, rmSync } from 'node:fs';
@@ -10,6 +10,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { writeBaseContext } from './image/base.js';
 import { copyProgram } from './image/program.js';
+import { version } from './package-version.js';
 import { build, checkNode, install, root } from './prepare.js';
 
 const LOCAL_BASE = 'fencepost-base';
@@ -43,13 +44,14 @@ copyProgram(root, context);
 for (const path of ['package-lock.json', 'scripts/image'])
   cpSync(join(root, path), join(context, path), { recursive: true });
 cpSync(join(root, 'cluster/Dockerfile'), join(context, 'Dockerfile'));
-buildImage(tag, context, base === undefined ? [] : ['--build-arg', `BASE_IMAGE=${base}`]);
+const baseFlags = base === undefined ? [] : ['--build-arg', `BASE_IMAGE=${base}`];
+if (tag === undefined) buildImage(`fencepost:${version}`, context, ['--tag', 'fencepost', ...baseFlags]);
+else buildImage(tag, context, baseFlags);
 
 /** Parses the command line. Exits with code 2 if it is invalid. */
 function options() {
   try {
-    return parseArgs({ options: { 'base-image': { type: 'string' }, tag: { type: 'string', default: 'fencepost' } } })
-      .values;
+    return parseArgs({ options: { 'base-image': { type: 'string' }, tag: { type: 'string' } } }).values;
   } catch (error) {
     console.error(`${String(error)}\nusage: npm run image -- [--base-image IMAGE] [--tag NAME]`);
     process.exit(2);

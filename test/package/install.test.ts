@@ -21,6 +21,7 @@ import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { DevCluster, warningsIn, writeNodeConfigs } from '../support/dev-cluster.js';
+import { releaseMissing } from './release-tools.js';
 
 const ROOT = resolve(import.meta.dirname, '../..');
 const TIMEOUT_MS = 900_000;
@@ -167,6 +168,15 @@ describe('a fresh clone', { timeout: TIMEOUT_MS }, () => {
 
   it('packs the current sources into a tarball that installs into a project', async () => {
     expect(hasEdit(await checkLocalInstall(tarball))).toBe(true);
+  });
+
+  it('releases the files of `npm pack`, without stale build output', async (context) => {
+    if (releaseMissing !== undefined) context.skip(releaseMissing);
+    writeFileSync(join(clone, 'dist/deleted-source.js'), '');
+    await run(clone, 'npm', 'run', 'release');
+    const [version = ''] = readdirSync(join(clone, 'release'));
+    const list = async (file: string): Promise<string> => (await run(clone, 'tar', '-tzf', file)).stdout;
+    expect(await list(`release/${version}/fencepost-${version}.tgz`)).toBe(await list(tarball));
   });
 
   it('packs a tarball that installs globally', async () => {

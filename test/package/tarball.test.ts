@@ -1,15 +1,16 @@
 /**
- * Installs the output of `npm pack` into an empty project. Tests its command, its exports and the code blocks of
- * `docs/client.md`, which must type-check as TypeScript and run unchanged as JavaScript.
+ * Runs `npm run release` once, and installs its tarball into an empty project. Tests the artefacts, the command, the
+ * exports and the code blocks of `docs/client.md`, which must type-check as TypeScript and run unchanged as JavaScript.
  */
 import { execFile } from 'node:child_process';
-import { existsSync, readFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { startTestServer, type TestServer } from 'fencepost/testing';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { ProcessCluster } from '../process/cluster.js';
-import { snippetsIn, TARBALL, UserProject } from '../support/snippets.js';
+import { snippetsIn, UserProject } from '../support/snippets.js';
+import { HELM, releaseMissing } from './release-tools.js';
 
 /** The addresses of `npm start`. */
 const ADDRESSES = /\['127\.0\.0\.1:7101', [^\]]*\]/g;
@@ -36,9 +37,15 @@ const MISTAKES = [
 ];
 const TYPED = RIGHT.replace('const client', `const wrong: number = 'text';\nconsole.log(wrong);\nconst client`);
 
-const EXPORTS = Object.entries((JSON.parse(readFileSync('package.json', 'utf8')) as { exports: object }).exports);
+const MANIFEST = JSON.parse(readFileSync('package.json', 'utf8')) as { version: string; exports: object };
+const VERSION = MANIFEST.version;
+const EXPORTS = Object.entries(MANIFEST.exports);
 const MODULES = EXPORTS.filter(([, target]) => typeof target === 'object').map(([path]) => path);
 const FILES = EXPORTS.map(([path]) => path.replace('*', 'lease.proto')).filter((path) => !MODULES.includes(path));
+
+const TARBALL = `release/fencepost-${VERSION}.tgz`;
+const WHEEL = `release/fencepost-${VERSION}-py3-none-any.whl`;
+const CHART = `release/fencepost-chart-${VERSION}.tgz`;
 
 const snippets = snippetsIn(readFileSync('docs/client.md', 'utf8'));
 let server: TestServer;
@@ -47,10 +54,27 @@ const faults = new Map<string, readonly string[]>();
 
 beforeAll(async () => {
   server = await startTestServer();
-  project = await UserProject.installed();
+  project = await UserProject.create();
+  if (releaseMissing !== undefined) return;
+  await promisify(execFile)('npm', ['run', 'release', '--', join(project.home, 'release')]);
+  // The installation replaces the project's links to the checkout.
+  rmSync(join(project.home, 'node_modules'), { recursive: true });
+  await output(
+    'npm',
+    'install',
+    '--ignore-scripts',
+    '--prefer-offline',
+    '--no-audit',
+    `./${TARBALL}`,
+    '@types/node@20',
+  );
   const all = [...snippets, ...MISTAKES].map(({ code }) => code).concat(RIGHT, TYPED);
   for (const [at, found] of (await project.typeErrors(all)).entries()) faults.set(all[at] ?? '', found);
 }, 300_000);
+
+beforeEach((context) => {
+  if (releaseMissing !== undefined) context.skip(releaseMissing);
+});
 
 afterAll(async () => {
   await server.stop();
@@ -61,6 +85,62 @@ afterAll(async () => {
 async function output(program: string, ...args: string[]): Promise<string> {
   return (await promisify(execFile)(program, args, { cwd: project.home })).stdout;
 }
+
+describe('npm run release', () => {
+  /** Runs a release into `folder` that must fail and leave nothing behind. Returns its error output. */
+  async function failedRelease(folder: string, variables: Record<string, string> = {}): Promise<string> {
+    const before = readdirSync(project.home);
+    const env = { ...process.env, ...variables };
+    const release = promisify(execFile)(process.execPath, ['scripts/release.js', join(project.home, folder)], { env });
+    await expect(release).rejects.toMatchObject({ code: 1 });
+    expect(readdirSync(project.home)).toEqual(before);
+    return release.then(() => '', String);
+  }
+
+  it('writes three artefacts whose checksums verify', async () => {
+    const files = readdirSync(join(project.home, 'release')).map((name) => `release/${name}`);
+    expect(files.sort()).toEqual(['release/SHA256SUMS', WHEEL, TARBALL, CHART]);
+    const report = await output('sh', '-c', 'cd release && sha256sum --check --strict SHA256SUMS');
+    expect(report.trim().split('\n')).toHaveLength(3);
+  });
+
+  it('gives every artefact the version of package.json', async () => {
+    expect(await output('node_modules/.bin/fencepost', '--version')).toContain(VERSION);
+    expect(await output('cat', 'node_modules/fencepost/clients/go/version.go')).toContain(`Version = "${VERSION}"`);
+
+    await output('python3', '-m', 'zipfile', '--extract', WHEEL, 'wheel');
+    expect(await output('cat', `wheel/fencepost-${VERSION}.dist-info/METADATA`)).toContain(`\nVersion: ${VERSION}\n`);
+    expect(await output('cat', 'wheel/fencepost/__init__.py')).toContain(`__version__ = "${VERSION}"`);
+
+    const chart = (await output(HELM, 'show', 'chart', CHART)).split('\n');
+    expect(chart).toEqual(expect.arrayContaining([`version: ${VERSION}`, `appVersion: ${VERSION}`]));
+    expect(await output(HELM, 'template', 'fencepost', CHART)).toContain(`/fencepost:${VERSION}"`);
+  });
+
+  it('names every missing tool', async () => {
+    const errors = await failedRelease('other', { PATH: project.home, FENCEPOST_KUBERNETES_BIN: '' });
+    expect(errors).toMatch(/Install git.*\n.*Install Python.*\n.*Install Helm/);
+  });
+
+  it('does not overwrite a release', async () => {
+    expect(await failedRelease('release')).toContain('already exists');
+  });
+
+  it('leaves nothing behind if the wheel fails after the chart was built', async () => {
+    expect(await failedRelease('other', { PIP_REQUIREMENT: 'missing.txt' })).toMatch(/pip wheel .* failed/);
+  });
+});
+
+it('the version check reports stale copies until `npm version` writes them', async () => {
+  const copy = mkdtempSync(join(project.home, 'copy-'));
+  await output('tar', '-xzf', TARBALL, '-C', copy, '--strip-components=1');
+  cpSync('scripts', join(copy, 'scripts'), { recursive: true });
+  const check = (): Promise<string> => output(process.execPath, join(copy, 'scripts/version.js'));
+  writeFileSync(join(copy, 'package.json'), JSON.stringify({ ...MANIFEST, version: '98.0.0' }));
+  await expect(check()).rejects.toThrow(`Chart.yaml has version ${VERSION}, but package.json has 98.0.0`);
+  await output('npm', 'version', '--prefix', copy, '99.0.0');
+  expect(await check()).toBe('');
+});
 
 describe('the package', () => {
   it.for([
@@ -86,22 +166,39 @@ describe('the package', () => {
     expect(await project.run({ language: 'js', code })).toBe('true\n'.repeat(MODULES.length));
   });
 
-  it('has a command that runs a node, acquires a lease and creates certificates', async () => {
-    const modules = join(project.home, 'node_modules');
-    await using cluster = await ProcessCluster.started({ nodes: 1, package: join(modules, 'fencepost') });
-    const endpoints = cluster.nodes.map(({ clientAddress }) => clientAddress).join();
-    const fencepost = join(modules, '.bin/fencepost');
-    expect(await output(fencepost, 'acquire', 'orders', '--endpoints', endpoints)).toMatch(/\d{16}/);
-    expect(await output(fencepost, 'cert', '--dir', 'certs', '--client', 'billing')).toContain('client billing');
+  it('has a command that creates certificates', async () => {
+    const created = await output('node_modules/.bin/fencepost', 'cert', '--dir', 'certs', '--client', 'billing');
+    expect(created).toContain('client billing');
+  });
+});
+
+describe('three nodes of the installed package', () => {
+  let cluster: ProcessCluster;
+
+  beforeAll(async () => {
+    if (releaseMissing !== undefined) return;
+    cluster = await ProcessCluster.create({ package: join(project.home, 'node_modules/fencepost') });
+    for (const node of cluster.nodes) cluster.start(node, '--api-address', node.apiAddress);
+    return () => cluster[Symbol.asyncDispose]();
   });
 
-  it('has the dashboard, which its node serves', async () => {
-    const installed = join(project.home, 'node_modules/fencepost');
-    await using cluster = await ProcessCluster.create({ nodes: 1, package: installed });
-    const [node] = cluster.nodes;
-    if (node === undefined) throw new Error('the cluster has no node');
-    cluster.start(node, '--api-address', node.apiAddress);
+  it('keep their tokens growing through a SIGKILL of the leader', async () => {
+    const endpoints = cluster.nodes.map(({ clientAddress }) => clientAddress);
+    const code = `import { connect } from 'fencepost';
+      const client = connect({ endpoints: ${JSON.stringify(endpoints)} });
+      await client.withLease('orders', { waitMs: 50_000 }, (lease) => console.log(String(lease.token)));
+      await client.close();`;
     await cluster.untilAllServe();
+    const before = BigInt(await project.run({ language: 'js', code }));
+    await cluster.kill(await cluster.untilLeader());
+    const after = BigInt(await project.run({ language: 'js', code }));
+    expect(after).toBeGreaterThan(before);
+    const acquired = await output('node_modules/.bin/fencepost', 'acquire', 'orders', '--endpoints', endpoints.join());
+    expect(BigInt(/\d{16}/.exec(acquired)?.[0] ?? 0)).toBeGreaterThan(after);
+  });
+
+  it('serve the dashboard', async () => {
+    const node = await cluster.untilLeader();
     const page = await (await fetch(`http://${node.apiAddress}/`)).text();
     const files = page.match(/dashboard\/\w+\.\w+/g) ?? [];
     expect(files).toContain('dashboard/main.js');

@@ -25,6 +25,8 @@ from ._settings import Tls
 from ._sql import fence, fence_async
 from ._views import DomainInfo, LeaseInfo
 
+__version__ = "0.3.0"
+
 __all__ = [
     "AbortedError",
     "AcquireOptions",

@@ -1,0 +1,45 @@
+/**
+ * `npm run check:version`: fails if a copy of the version differs from package.json. `npm version` runs this script
+ * with `--write`, which updates the copies.
+ */
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { version } from './package-version.js';
+import { root } from './prepare.js';
+
+const NUMBER = /\d+\.\d+\.\d+/.source;
+
+/** The files that hold a copy, each with a pattern for the text before it. */
+const COPIES = {
+  'clients/go/version.go': /Version = "/,
+  'clients/python/src/fencepost/__init__.py': /__version__ = "/,
+  'cluster/Dockerfile': /image\.version="/,
+  'cluster/chart/Chart.yaml': /^(?:version|appVersion): /,
+  'cluster/chart/values.yaml': /fencepost:/,
+  'cluster/kubernetes/stateful-set.yaml': /fencepost:/,
+  'cluster/kubernetes/updater.yaml': /fencepost:/,
+  'docs/client.md': /fencepost-/,
+  'docs/operations/deploy.md': /fencepost-/,
+  'docs/operations/kubernetes.md': /fencepost:/,
+};
+
+/** @param {string} problem */
+function report(problem) {
+  console.error(problem);
+  process.exitCode = 1;
+}
+
+if (!new RegExp(`^${NUMBER}$`).test(version)) {
+  report(`Version ${version} has a suffix, which npm and pip spell differently. Run: npm version MAJOR.MINOR.PATCH`);
+  process.exit();
+}
+for (const [file, before] of Object.entries(COPIES)) {
+  const text = readFileSync(join(root, file), 'utf8');
+  const pattern = new RegExp(`(?<=${before.source})${NUMBER}`, 'gm');
+  const copies = text.match(pattern);
+  const stale = copies?.find((copy) => copy !== version);
+  if (copies === null) report(`${file} has no version after ${String(before)}. Update the list in scripts/version.js.`);
+  else if (stale === undefined) continue;
+  else if (process.argv.includes('--write')) writeFileSync(join(root, file), text.replace(pattern, version));
+  else report(`${file} has version ${stale}, but package.json has ${version}. Run: npm run version`);
+}
