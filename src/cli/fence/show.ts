@@ -3,7 +3,7 @@ import { EXIT, type Io } from '../io.js';
 import { printLines } from '../print.js';
 import { printableJson } from '../printable.js';
 import { type Cell, table, tableLines } from '../table.js';
-import { fenceJson, orDash } from './views.js';
+import { dateOf, fenceJson, orDash } from './views.js';
 
 /** `fence show [domain]`. */
 export async function show(store: FenceStore, domain: string | undefined, io: Io, json: boolean): Promise<number> {
@@ -36,12 +36,13 @@ async function fencesOf(store: FenceStore, domain: string | undefined): Promise<
 }
 
 function asTable(fences: readonly StoredFence[], colour: boolean): Iterable<string> {
-  const columns = ['domain', 'token', 'issuer', 'incarnation', 'raised at'];
+  const columns = ['domain', 'token', 'granted at', 'issuer', 'incarnation', 'raised at'];
   return tableLines(
     columns.map((title) => ({ title, numeric: title === 'token' })),
     fences.map(({ domain, token, issuer, incarnation, raisedAt }): readonly Cell[] => [
       { text: domain, tone: 'strong' },
       String(token),
+      orDash(dateOf(token)),
       orDash(issuer),
       orDash(incarnation),
       orDash(raisedAt),

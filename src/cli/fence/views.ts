@@ -8,8 +8,8 @@ const FIRST_DATE_US = 946_684_800_000_000n;
 const LAST_DATE_US = 253_402_300_799_999_999n;
 
 /**
- * Reads a token as microseconds since 1970, for the JSON field `date`. That is about when its cluster was bootstrapped,
- * not when the token was granted, because revisions then grow by one per entry. Returns undefined if the token is not a
+ * Reads a token as microseconds since 1970. That is about the last election before the grant, because a new leader
+ * moves the revision to the clock, and revisions then grow by one per entry. Returns undefined if the token is not a
  * plausible timestamp.
  */
 export function dateOf(token: bigint): string | undefined {
