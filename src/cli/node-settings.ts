@@ -4,6 +4,7 @@ import { type ExplainedConfig, explainConfig } from '../node/config/load.js';
 import type { Kind } from '../node/config/values.js';
 import { UsageError } from '../node/usage-error.js';
 import type { OptionSpec } from './command.js';
+import { durationFlagOf } from './durations.js';
 import type { Input } from './input.js';
 import type { Io } from './io.js';
 import { printable } from './printable.js';
@@ -42,13 +43,21 @@ A DURATION or a SIZE has a unit, as in 100ms, 30s or 512MiB.`;
 
 /** Loads the configuration. Call this after reading all operands. @throws {@link UsageError} with every problem. */
 export function readSettings(file: string | undefined, input: Input, io: Io): ExplainedConfig {
-  const flags = Object.fromEntries([...SPELLINGS.keys()].map((key) => [key, input.value(flagName(key).slice(2))]));
+  const flags = Object.fromEntries(
+    [...SPELLINGS.keys()].map((key) => [key, givenValue(input, flagName(key).slice(2))]),
+  );
   input.rejectExtraOperands();
   try {
     return explainConfig({ file, environment: io.environment, flags, usageProblems: input.problems });
   } catch (error) {
     throw error instanceof UsageError ? configurationError(error.problems) : error;
   }
+}
+
+/** `Input` copies a flag such as `--drain` to `--drain-ms`. The configuration would reject that copy as a repetition. */
+function givenValue(input: Input, flag: string): ReturnType<Input['value']> {
+  const withUnit = durationFlagOf(flag);
+  return withUnit !== undefined && input.has(withUnit) ? undefined : input.value(flag);
 }
 
 /** The problems quote the file, so their control characters are escaped. */

@@ -30,6 +30,14 @@ describe('fencepost config check', () => {
     expect(existsSync(dataDir)).toBe(false);
   });
 
+  it('takes the flag of a duration in either spelling, but not in both', async () => {
+    for (const flag of ['--drain 2s', '--drain-ms 2000']) {
+      const { out } = await check(`${file} ${flag} --json`);
+      expect(JSON.parse(out)).toMatchObject({ settings: { drainMs: { value: 2_000 } } });
+    }
+    expect((await check(`${file} --drain 2s --drain-ms 2000`)).err).toContain('not both');
+  });
+
   it('prints one document with --json', async () => {
     const { out, err } = await check(`--config ${file} --json`, 'floor: 1796000000000041');
     expect(err).toBe('');
