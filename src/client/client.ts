@@ -186,7 +186,7 @@ export class Client implements AsyncDisposable {
    * Renews a lease once, by its token, and returns the token's state. This is for tools that were given a token. Leases
    * that this client acquired are renewed automatically.
    */
-  async renew(domain: string, token: bigint): Promise<TokenState> {
+  async renew(domain: string, token: bigint | string): Promise<TokenState> {
     const response = await this.#request({ type: 'renew', leases: [checkedLease(domain, token)] });
     const [state] = response.results;
     if (state === undefined) throw new UnexpectedAnswerError('The response to a renewal of one lease has no result.');
@@ -197,7 +197,7 @@ export class Client implements AsyncDisposable {
    * Releases a lease by its token. This is for tools; a holder calls {@link Lease.release}. Returns true if this call,
    * or an earlier copy of it, ended the lease.
    */
-  async release(domain: string, token: bigint): Promise<boolean> {
+  async release(domain: string, token: bigint | string): Promise<boolean> {
     return (await this.#request({ type: 'release', lease: checkedLease(domain, token) })).released;
   }
 
@@ -205,7 +205,7 @@ export class Client implements AsyncDisposable {
    * Checks whether `token` is the current token of `domain`. This is not a guard: the result may be out of date by the
    * time you act on it. The resource must compare tokens itself.
    */
-  async verify(domain: string, token: bigint, freshness: Freshness = 'linearizable'): Promise<TokenState> {
+  async verify(domain: string, token: bigint | string, freshness: Freshness = 'linearizable'): Promise<TokenState> {
     const response = await this.#request({ type: 'verify', lease: checkedLease(domain, token), freshness });
     return tokenState(response.outcome);
   }
@@ -269,7 +269,7 @@ export class Client implements AsyncDisposable {
    * working until its safe deadline, and only a guard stops it. Returns true if the call ended the lease, and false if
    * `token` is not the current token.
    */
-  async forceRelease(domain: string, token: bigint, note: string): Promise<boolean> {
+  async forceRelease(domain: string, token: bigint | string, note: string): Promise<boolean> {
     return (await this.#request({ type: 'forceRelease', ...checkedLease(domain, token), note })).released;
   }
 

@@ -105,9 +105,9 @@ export interface AcquireOptions {
 export interface ObserveOptions {
   /**
    * The first revision to report, from 1 to 2^53 − 1. To resume, pass the last observation's revision plus 1. Default:
-   * report the changes after the first observation.
+   * report the changes after the first observation. A decimal string works too.
    */
-  readonly from?: bigint;
+  readonly from?: bigint | string;
   /** Ends the stream without an error when it aborts. Default: none. */
   readonly signal?: AbortSignal;
 }
@@ -265,9 +265,7 @@ export function observeSettings(prefix: string, options: ObserveOptions): Observ
   if (typeof prefix !== 'string' || !prefix.isWellFormed() || utf8Length(prefix) > MAX_DOMAIN_BYTES) {
     problems.push(`prefix must be a well-formed string of at most ${MAX_DOMAIN_BYTES} bytes`);
   }
-  if (from !== undefined && (typeof from !== 'bigint' || from < 1n || from > BigInt(Number.MAX_SAFE_INTEGER))) {
-    problems.push(`from must be a bigint from 1 to 2^53 - 1, not ${show(from)}`);
-  }
+  if (from !== undefined) problems.push(...revisionProblems('from', from));
   if (!isSignal(signal)) problems.push('signal must be an AbortSignal');
   throwIfInvalid('observe', problems);
   return { prefix, from: from === undefined ? ZERO_REVISION : (Number(from) as Revision), signal };
@@ -280,13 +278,19 @@ export function checkedDomain(domain: string): Domain {
 }
 
 /** Validates a domain and a token. */
-export function checkedLease(domain: string, token: bigint): { domain: Domain; token: Revision } {
+export function checkedLease(domain: string, token: bigint | string): { domain: Domain; token: Revision } {
   const problems = domainProblems(domain, leasedDomainProblem);
-  if (typeof token !== 'bigint' || token < 1n || token > BigInt(Number.MAX_SAFE_INTEGER)) {
-    problems.push(`token must be a bigint from 1 to 2^53 - 1, not ${show(token)}`);
-  }
+  problems.push(...revisionProblems('token', token));
   throwIfInvalid('call', problems);
   return { domain: domain as Domain, token: Number(token) as Revision };
+}
+
+/** `JSON.stringify` writes tokens and revisions as decimal strings, so calls take them back in that form. */
+function revisionProblems(name: string, value: unknown): string[] {
+  const isPositive = typeof value === 'string' ? /^[1-9]\d*$/.test(value) : typeof value === 'bigint' && value > 0n;
+  if (isPositive && Number.isSafeInteger(Number(value))) return [];
+  const forms = typeof value === 'bigint' ? '' : ', or its decimal string';
+  return [`${name} must be a bigint from 1 to 2^53 - 1${forms}, not ${show(value)}`];
 }
 
 /** Validates a node id. */

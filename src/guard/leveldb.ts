@@ -13,10 +13,10 @@ import { observerOf, type ObserverOptions } from './core/observer.js';
 import { sharedWeakMap } from './core/shared-state.js';
 import { openTenure } from './core/tenure.js';
 import { withTimeout, type WorkTimeOptions, workTimeoutOf } from './core/timeout.js';
-import type { Applied, FencedLease, Rejected, Stale } from './core/types.js';
+import type { Applied, LeaseInput, Rejected, Stale } from './core/types.js';
 
 export type { Fence } from './core/fence.js';
-export type { Applied, FencedLease, Missing, Outcome, Rejected, Retry, Stale } from './core/types.js';
+export type { Applied, FencedLease, LeaseInput, Missing, Outcome, Rejected, Retry, Stale } from './core/types.js';
 export type { GuardEvent, ObserverOptions } from './core/observer.js';
 export type { WorkTimeOptions } from './core/timeout.js';
 
@@ -81,14 +81,14 @@ export interface LevelFence<K, V> {
    * Starts a tenure by raising the fence to the lease's token. Call this before you read. Otherwise the previous holder
    * can still write between your first read and your first write.
    */
-  open(lease: FencedLease): Promise<LevelOutcome<Tenure<K, V>>>;
+  open(lease: LeaseInput): Promise<LevelOutcome<Tenure<K, V>>>;
   /**
    * Checks the fence, runs `work`, and writes the raised fence and all changes in one synced batch. If the lease is
    * stale or rejected, `work` is not called. If `work` throws or exceeds `workTimeoutMs`, nothing is written and `run`
    * rejects. Runs on one database are serialised. With several leases, one per domain, all fences are checked and
    * raised, or none.
    */
-  run<T>(lease: FencedLease | readonly FencedLease[], work: LevelWork<K, V, T>): Promise<LevelOutcome<T>>;
+  run<T>(lease: LeaseInput | readonly LeaseInput[], work: LevelWork<K, V, T>): Promise<LevelOutcome<T>>;
   /** Returns the fence of a domain, or undefined if the domain has none. Throws if the stored fence is damaged. */
   fence(domain: string): Promise<Fence | undefined>;
   /**
@@ -101,7 +101,7 @@ export interface LevelFence<K, V> {
    * it when a token that the cluster never granted has locked all holders out of the domain. Pass the most recently
    * granted lease; an older one lets stale holders write again.
    */
-  reset(lease: FencedLease): Promise<void>;
+  reset(lease: LeaseInput): Promise<void>;
 }
 
 /** Fences have their own keys, laid out like a sublevel named `fencepost`, so deleting data does not remove them. */
@@ -139,7 +139,7 @@ export function levelFence<K, V>(
   });
 
   const run = async <T>(
-    given: FencedLease | readonly FencedLease[],
+    given: LeaseInput | readonly LeaseInput[],
     work: LevelWork<K, V, T>,
   ): Promise<LevelOutcome<T>> => {
     const leases = leasesOf(given);
@@ -175,8 +175,8 @@ export function levelFence<K, V>(
         await db.batch([put(domain, { ...fence, issuer: namedIssuer(cluster) })], { sync: true });
         return true;
       }),
-    async reset(lease) {
-      checkLease(lease);
+    async reset(given) {
+      const lease = checkLease(given);
       const operation = put(lease.domain, fenceOf(lease));
       await mutex.run(() => db.batch([operation], { sync: true }));
     },

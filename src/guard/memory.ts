@@ -17,10 +17,10 @@ import { observerOf, type ObserverOptions } from './core/observer.js';
 import { sharedWeakMap } from './core/shared-state.js';
 import { openTenure } from './core/tenure.js';
 import { withTimeout, type WorkTimeOptions, workTimeoutOf } from './core/timeout.js';
-import type { Applied, FencedLease, Rejected, Stale } from './core/types.js';
+import type { Applied, FencedLease, LeaseInput, Rejected, Stale } from './core/types.js';
 
 export type { Fence } from './core/fence.js';
-export type { Applied, FencedLease, Missing, Outcome, Rejected, Retry, Stale } from './core/types.js';
+export type { Applied, FencedLease, LeaseInput, Missing, Outcome, Rejected, Retry, Stale } from './core/types.js';
 export type { GuardEvent, ObserverOptions } from './core/observer.js';
 export type { WorkTimeOptions } from './core/timeout.js';
 
@@ -55,7 +55,7 @@ export interface MemoryFence<R> {
    * Starts a tenure by raising the fence to the lease's token. Call this before you read. Otherwise the previous holder
    * can still write between your first read and your first write.
    */
-  open(lease: FencedLease): Promise<MemoryOutcome<MemoryTenure<R>>>;
+  open(lease: LeaseInput): Promise<MemoryOutcome<MemoryTenure<R>>>;
   /**
    * Checks and raises the fence, then runs `work`. If the lease is stale or rejected, `work` is not called. Runs of one
    * domain are serialised. Runs of different domains are concurrent, so a hung holder does not block other domains.
@@ -66,7 +66,7 @@ export interface MemoryFence<R> {
    * `workTimeoutMs`, `run` rejects and `act` starts no further effects. The domain's next run still waits for effects
    * in flight, because they cannot be undone. Give effects on a device that may hang their own timeout.
    */
-  run<T>(lease: FencedLease | readonly FencedLease[], work: MemoryWork<R, T>): Promise<MemoryOutcome<T>>;
+  run<T>(lease: LeaseInput | readonly LeaseInput[], work: MemoryWork<R, T>): Promise<MemoryOutcome<T>>;
   /** Returns the fence of a domain, or undefined if the domain has had none since the process started. */
   fence(domain: string): Fence | undefined;
   /**
@@ -79,7 +79,7 @@ export interface MemoryFence<R> {
    * never granted has locked all holders out of the domain. Pass the most recently granted lease; an older one lets
    * stale holders write again.
    */
-  reset(lease: FencedLease): void;
+  reset(lease: LeaseInput): void;
 }
 
 /** The state of one domain. It is never evicted, because a forgotten fence would let a stale holder write. */
@@ -132,7 +132,7 @@ export function memoryFence<R extends object>(
   };
 
   const run = async <T>(
-    given: FencedLease | readonly FencedLease[],
+    given: LeaseInput | readonly LeaseInput[],
     work: MemoryWork<R, T>,
   ): Promise<MemoryOutcome<T>> => {
     const leases = leasesOf(given);
@@ -159,8 +159,8 @@ export function memoryFence<R extends object>(
       state.fence = serializable({ ...state.fence, issuer: namedIssuer(cluster) });
       return true;
     },
-    reset(lease) {
-      checkLease(lease);
+    reset(given) {
+      const lease = checkLease(given);
       stateOf(lease.domain).fence = fenceOf(lease);
     },
   };

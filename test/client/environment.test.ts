@@ -38,6 +38,8 @@ it('connect() reads the endpoints from the environment, or takes the local clust
     vi.stubEnv('FENCEPOST_ENDPOINTS', value);
     await using client = connect();
     expect(client.endpoints).toEqual(endpoints);
+    await using unset = connect({ endpoints: undefined });
+    expect(unset.endpoints).toEqual(endpoints);
   }
 });
 

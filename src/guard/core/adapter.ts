@@ -1,7 +1,7 @@
 /** The parts that the PostgreSQL and MySQL guards share for transactions of another library, such as an ORM. */
 import { errorMessage } from '../../base/error-message.js';
 import { hasMethod } from './has-method.js';
-import type { FencedLease, Outcome } from './types.js';
+import type { LeaseInput, Outcome } from './types.js';
 
 /** Tells a guard how to use your database library. `Tx` is the library's handle of a transaction. */
 export interface TransactionAdapter<Tx> {
@@ -33,7 +33,7 @@ export interface TransactionFence<Tx> {
    * Starts a tenure by raising the fence to the lease's token. Call it before reading any data. Otherwise the previous
    * holder can still write between your first read and your first write.
    */
-  open(lease: FencedLease): Promise<Outcome<TransactionTenure<Tx>>>;
+  open(lease: LeaseInput): Promise<Outcome<TransactionTenure<Tx>>>;
   /**
    * Begins a transaction through the adapter, checks and raises the fence, runs `work` and commits. If the lease is
    * stale or rejected, `work` is not called. With several leases, one per domain, either all fences are raised or none.
@@ -46,7 +46,7 @@ export interface TransactionFence<Tx> {
    * connection is lost during the commit, `run` throws although the transaction may have committed. The same holds if
    * a hook of the library throws after the commit, unless the guard knows of that commit and returns `applied`.
    */
-  run<T>(lease: FencedLease | readonly FencedLease[], work: TransactionWork<Tx, T>): Promise<Outcome<T>>;
+  run<T>(lease: LeaseInput | readonly LeaseInput[], work: TransactionWork<Tx, T>): Promise<Outcome<T>>;
   /**
    * Fences a transaction that your code or framework has begun. Call it first in that transaction, and let its errors
    * roll the transaction back. It retries nothing.
@@ -54,7 +54,7 @@ export interface TransactionFence<Tx> {
    * It throws a {@link FenceError} if the lease is stale or rejected; test for the former with {@link isStale}. It
    * throws a TypeError if `tx` is not in a transaction.
    */
-  advance(tx: Tx, lease: FencedLease | readonly FencedLease[]): Promise<void>;
+  advance(tx: Tx, lease: LeaseInput | readonly LeaseInput[]): Promise<void>;
 }
 
 /** The page with a PostgreSQL adapter for each library. It links to {@link MYSQL_RECIPES}. */

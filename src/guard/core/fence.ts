@@ -2,7 +2,7 @@
 import { leasedDomainProblem } from '../../base/domain.js';
 import { clusterIssuer, fullIssuer, isClusterIssuer } from '../../base/issuer.js';
 import { serializable } from '../../base/json.js';
-import type { FencedLease, Rejected, Stale } from './types.js';
+import type { FencedLease, LeaseInput, Rejected, Stale } from './types.js';
 
 /** The state that a guard stores for one domain. A fence must outlive the data that it guards. */
 export interface Fence {
@@ -62,10 +62,12 @@ export function fenceOf(lease: FencedLease): Fence {
   return serializable({ token: lease.token, issuer: issuerOf(lease), incarnation: lease.incarnation });
 }
 
-/** Throws a TypeError that lists every problem if `lease` is invalid. */
-export function checkLease(lease: FencedLease): void {
+/** Validates a lease and returns a copy. Throws a TypeError that lists every problem if the lease is invalid. */
+export function checkLease(given: LeaseInput): FencedLease {
+  const lease = copyLease(given);
   const problems = leaseProblems(lease);
   if (problems.length > 0) throw new TypeError(`not a lease: ${problems.join('; ')}`);
+  return lease;
 }
 
 /**
@@ -73,7 +75,7 @@ export function checkLease(lease: FencedLease): void {
  * the operation waits. The fixed order keeps operations from deadlocking. Throws a TypeError that lists every problem
  * if a lease is invalid, the list is empty, or two leases have the same domain.
  */
-export function leasesOf(given: FencedLease | readonly FencedLease[]): readonly FencedLease[] {
+export function leasesOf(given: LeaseInput | readonly LeaseInput[]): readonly FencedLease[] {
   const leases = isList(given) ? given.map(copyLease) : [copyLease(given)];
   const problems = leases.flatMap((lease, index) =>
     leaseProblems(lease).map((problem) =>
@@ -87,22 +89,27 @@ export function leasesOf(given: FencedLease | readonly FencedLease[]): readonly 
   return leases.sort((a, b) => (a.domain < b.domain ? -1 : 1));
 }
 
-function isList(given: FencedLease | readonly FencedLease[]): given is readonly FencedLease[] {
+function isList(given: LeaseInput | readonly LeaseInput[]): given is readonly LeaseInput[] {
   return Array.isArray(given);
 }
 
 function leaseProblems(lease: FencedLease): string[] {
   const problems: string[] = [];
-  const { domain, token, cluster, incarnation, issuer }: Partial<Record<keyof FencedLease, unknown>> = copyLease(lease);
+  const { domain, token, cluster, incarnation, issuer }: Partial<Record<keyof FencedLease, unknown>> = lease;
   const problem = typeof domain === 'string' ? leasedDomainProblem(domain) : 'must be a string';
   if (problem !== undefined) problems.push(`domain ${problem}`);
   if (typeof token !== 'bigint' || token < 1n || token > MAX_TOKEN)
-    problems.push('token must be a bigint from 1 to 2^63 - 1');
+    problems.push(`token must be a bigint from 1 to 2^63 - 1, or its decimal string, not ${showToken(token)}`);
   if (typeof cluster !== 'string' || cluster === '') problems.push('cluster must be the name of the cluster');
   if (typeof incarnation !== 'string') problems.push('incarnation must be a string');
   const wrongIssuer = issuer === undefined ? undefined : issuerProblem(issuer);
   if (wrongIssuer !== undefined) problems.push(`issuer ${wrongIssuer}`);
   return problems;
+}
+
+function showToken(token: unknown): string {
+  if (typeof token === 'string') return JSON.stringify(token.length > 40 ? `${token.slice(0, 40)}…` : token);
+  return typeof token === 'bigint' ? String(token) : `a value of type ${typeof token}`;
 }
 
 /**
@@ -172,19 +179,21 @@ export function admitAll(
 }
 
 /**
- * Copies the fields that guards use, because the caller's object may change during an operation. Throws a
- * TypeError if `lease` is not an object. {@link checkLease} validates the fields.
+ * Copies the fields that guards use, because the caller's object may change during an operation. A decimal token
+ * becomes a `bigint`. Throws a TypeError if `lease` is not an object. Invalid fields are copied as they are, so that
+ * {@link checkLease} can report them together.
  */
-export function copyLease(lease: FencedLease): FencedLease {
+export function copyLease(lease: LeaseInput): FencedLease {
   const given: unknown = lease;
   if (typeof given !== 'object' || given === null) {
     const hint =
-      typeof given === 'bigint'
+      typeof given === 'bigint' || isToken(given)
         ? 'Pass the lease, not its token'
         : 'Note that tryAcquire returns undefined when no lease was granted';
     throw new TypeError(`not a lease: ${String(given)}. ${hint}`);
   }
-  const { domain, token, cluster, incarnation, issuer } = lease;
+  const { domain, token: presented, cluster, incarnation, issuer } = lease;
+  const token = isToken(presented) ? BigInt(presented) : presented;
   // The issuer of a Fencepost lease follows from its cluster, so the copy omits it.
   const implied = issuer === undefined || (typeof issuer === 'string' && isClusterIssuer(issuer));
   return implied ? { domain, token, cluster, incarnation } : { domain, token, cluster, incarnation, issuer };

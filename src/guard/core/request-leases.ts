@@ -2,7 +2,7 @@
 import { leasedDomainProblem } from '../../base/domain.js';
 import { serializable } from '../../base/json.js';
 import { admitAll, type Fence, issuerOf, issuerProblem, isToken, leasesOf } from './fence.js';
-import type { FencedLease, Rejected, Stale } from './types.js';
+import type { FencedLease, LeaseInput, Rejected, Stale } from './types.js';
 
 /** The fields of a lease. A request carries each one in its own header or metadata key. `issuer` is optional. */
 const LEASE_FIELDS = [
@@ -68,7 +68,7 @@ const VALIDATORS: Record<LeaseField, (text: string) => string | undefined> = {
 };
 
 /** Returns the fields that a request must carry for these leases, each with one value per lease. */
-export function requestValues(given: FencedLease | readonly FencedLease[]): readonly [LeaseField, string[]][] {
+export function requestValues(given: LeaseInput | readonly LeaseInput[]): readonly [LeaseField, string[]][] {
   const leases = leasesOf(given);
   const foreign = leases.some(({ issuer }) => issuer !== undefined);
   return LEASE_FIELDS.filter((field) => foreign || field !== 'issuer').map((field) => [

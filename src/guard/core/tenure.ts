@@ -1,7 +1,7 @@
 /** The part of `open` that all guards with one fence per domain share. */
 import { serializable } from '../../base/json.js';
 import { copyLease } from './fence.js';
-import type { Applied, FencedLease, Outcome } from './types.js';
+import type { Applied, FencedLease, LeaseInput, Outcome } from './types.js';
 
 /** The outcome of `open`: a tenure whose `run` is `R`, or any outcome of `O` other than `applied`. */
 type Opened<R, O> =
@@ -12,7 +12,7 @@ type Opened<R, O> =
  * gets a copy of `lease`, because the caller's object may change during the tenure.
  */
 export async function openTenure<R extends (work: () => undefined) => Promise<Outcome<unknown>>>(
-  lease: FencedLease,
+  lease: LeaseInput,
   bind: (opened: FencedLease) => R,
 ): Promise<Opened<R, Awaited<ReturnType<R>>>> {
   const opened = copyLease(lease);

@@ -18,6 +18,12 @@ export interface FencedLease {
   readonly issuer?: string;
 }
 
+/** A lease as guards accept it. A lease that went through `JSON.stringify` and `JSON.parse` fits as it is. */
+export interface LeaseInput extends Omit<FencedLease, 'token'> {
+  /** The fencing token, from 1 to 2^63 − 1: a `bigint`, or its decimal string without a sign or leading zeros. */
+  readonly token: bigint | string;
+}
+
 /** The operation took effect, and the fence is at the lease's token. */
 export interface Applied<T> {
   /** Identifies the outcome. */

@@ -18,7 +18,7 @@ import { admitAll, checkLease, type Fence, fenceOf, leasesOf, namedIssuer } from
 import { observerOf, type ObserverOptions } from '../core/observer.js';
 import { type Attempt, withRetries } from '../core/retry.js';
 import { openTenure } from '../core/tenure.js';
-import type { FencedLease, Outcome } from '../core/types.js';
+import type { LeaseInput, Outcome } from '../core/types.js';
 import {
   checkClient,
   CONTENTION,
@@ -33,7 +33,7 @@ import {
 export type { DynamoAction, DynamoClient, DynamoWrite } from './fences.js';
 export type { Fence } from '../core/fence.js';
 export type { GuardEvent, ObserverOptions } from '../core/observer.js';
-export type { Applied, FencedLease, Missing, Outcome, Rejected, Retry, Stale } from '../core/types.js';
+export type { Applied, FencedLease, LeaseInput, Missing, Outcome, Rejected, Retry, Stale } from '../core/types.js';
 
 /** Options of {@link dynamoFence}. */
 export interface DynamoFenceOptions extends ObserverOptions {
@@ -82,7 +82,7 @@ export interface DynamoFence<W> {
    * Starts a tenure by raising the fence to the lease's token. Call this first, then read with `ConsistentRead`.
    * Otherwise the previous holder can still write between your first read and your first write.
    */
-  open(lease: FencedLease): Promise<Outcome<DynamoTenure<W>>>;
+  open(lease: LeaseInput): Promise<Outcome<DynamoTenure<W>>>;
   /**
    * Runs `work`, then sends its writes in one transaction that also checks and raises the fence. If `work` throws,
    * nothing is sent. If `work` adds no writes, `run` only checks and raises the fence. With several leases, one per
@@ -93,7 +93,7 @@ export interface DynamoFence<W> {
    * once. If the client gives up, `run` throws and the result is unknown: read the data before you retry. Other
    * DynamoDB errors are rethrown.
    */
-  run<T>(lease: FencedLease | readonly FencedLease[], work: DynamoWork<W, T>): Promise<Outcome<T>>;
+  run<T>(lease: LeaseInput | readonly LeaseInput[], work: DynamoWork<W, T>): Promise<Outcome<T>>;
   /** Returns the fence of a domain, or undefined if the domain has none. Throws if the stored fence is damaged. */
   fence(domain: string): Promise<Fence | undefined>;
   /**
@@ -107,7 +107,7 @@ export interface DynamoFence<W> {
    * it when a token that the cluster never granted has locked all holders out of the domain. Pass the most recently
    * granted lease; an older one lets stale holders write again.
    */
-  reset(lease: FencedLease): Promise<void>;
+  reset(lease: LeaseInput): Promise<void>;
 }
 
 /**
@@ -153,7 +153,7 @@ export function dynamoFence<W extends DynamoWrite>(
     return parseFence(table, domain, (await client.getItem(input)).Item);
   };
 
-  const run = async <T>(given: FencedLease | readonly FencedLease[], work: DynamoWork<W, T>): Promise<Outcome<T>> => {
+  const run = async <T>(given: LeaseInput | readonly LeaseInput[], work: DynamoWork<W, T>): Promise<Outcome<T>> => {
     const leases = leasesOf(given);
     const { value, writes } = await collectWrites(table, work);
     // Assume that each fence already matches its lease, which is the common case. If one differs, the cancelled
@@ -210,8 +210,8 @@ export function dynamoFence<W extends DynamoWrite>(
         outcome.status === 'retry' ? { cause: outcome.cause } : undefined,
       );
     },
-    async reset(lease) {
-      checkLease(lease);
+    async reset(given) {
+      const lease = checkLease(given);
       const { domain } = lease;
       const action = putFenceAction(table, domain, fenceOf(lease));
       const outcome = await withRetries(async (): Promise<Attempt<undefined>> => {

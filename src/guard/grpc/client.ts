@@ -1,6 +1,6 @@
 /** The client side: sends leases with calls and converts call statuses to outcomes. */
 import { InterceptingCall, type Interceptor, type Metadata, type ServiceError, type StatusObject } from '@grpc/grpc-js';
-import type { FencedLease, Outcome } from '../core/types.js';
+import type { LeaseInput, Outcome } from '../core/types.js';
 import { EARLIER_KEY, fencingMetadata, OUTCOME_KEY, setFencing } from './metadata.js';
 import { outcomeFrom } from './status.js';
 
@@ -8,7 +8,7 @@ import { outcomeFrom } from './status.js';
  * Creates a client interceptor that adds these leases to every call, unary or streaming. Throws a TypeError for the
  * same input as {@link fencingMetadata}.
  */
-export function fencingInterceptor(leases: FencedLease | readonly FencedLease[]): Interceptor {
+export function fencingInterceptor(leases: LeaseInput | readonly LeaseInput[]): Interceptor {
   fencingMetadata(leases);
   return (options, nextCall) =>
     new InterceptingCall(nextCall(options), {
@@ -36,7 +36,7 @@ export interface UnaryCall {
  * TypeError for the same input as {@link fencingMetadata}.
  */
 export function fencedCall<T>(
-  leases: FencedLease | readonly FencedLease[],
+  leases: LeaseInput | readonly LeaseInput[],
   invoke: (metadata: Metadata, callback: (error: ServiceError | null, value?: T) => void) => UnaryCall,
 ): Promise<Outcome<T>> {
   const metadata = fencingMetadata(leases);

@@ -21,4 +21,4 @@ export type { GrpcError } from './status.js';
 export type { GuardEvent } from '../core/observer.js';
 export type { FenceReader } from '../core/request-leases.js';
 export type { Fence } from '../core/fence.js';
-export type { Applied, FencedLease, Missing, Outcome, Rejected, Retry, Stale } from '../core/types.js';
+export type { Applied, FencedLease, LeaseInput, Missing, Outcome, Rejected, Retry, Stale } from '../core/types.js';

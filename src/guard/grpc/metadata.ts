@@ -1,7 +1,7 @@
 /** Encodes leases as gRPC metadata in plain ASCII. Each key has one value per lease. */
 import { Metadata } from '@grpc/grpc-js';
 import { type LeaseField, type RequestField, requestValues } from '../core/request-leases.js';
-import type { FencedLease } from '../core/types.js';
+import type { LeaseInput } from '../core/types.js';
 
 /** The trailer with which a service confirms that a guard applied the call. */
 export const OUTCOME_KEY = 'fencing-outcome';
@@ -22,14 +22,14 @@ const VALUE = /^(?:[\x21-\x2b\x2d-\x7e](?:[\x20-\x2b\x2d-\x7e]*[\x21-\x2b\x2d-\x
  * domain. Also throws one unless each cluster name and incarnation is printable ASCII without commas and without
  * leading or trailing spaces.
  */
-export function fencingMetadata(leases: FencedLease | readonly FencedLease[]): Metadata {
+export function fencingMetadata(leases: LeaseInput | readonly LeaseInput[]): Metadata {
   const metadata = new Metadata();
   setFencing(metadata, leases);
   return metadata;
 }
 
 /** Sets the fencing keys in existing metadata. */
-export function setFencing(metadata: Metadata, leases: FencedLease | readonly FencedLease[]): void {
+export function setFencing(metadata: Metadata, leases: LeaseInput | readonly LeaseInput[]): void {
   const fields = requestValues(leases);
   const invalid = fields.filter(([, values]) => values.some((value) => !VALUE.test(value))).map(([field]) => field);
   if (invalid.length > 0) {

@@ -2,7 +2,7 @@
 import { Metadata } from '@grpc/grpc-js';
 import { type GuardEvent, observerOf } from '../core/observer.js';
 import { type FenceReader, checkRequestLeases } from '../core/request-leases.js';
-import type { FencedLease, Outcome } from '../core/types.js';
+import type { FencedLease, LeaseInput, Outcome } from '../core/types.js';
 import { EARLIER_KEY, fieldsOf, type IncomingMetadata, OUTCOME_KEY } from './metadata.js';
 import { refusalError } from './status.js';
 
@@ -52,7 +52,7 @@ export interface GrpcFencing<C> {
    */
   admit(call: C): Promise<readonly FencedLease[]>;
   /** For streaming handlers: returns the value of an `applied` outcome. Otherwise throws a {@link GrpcRefusalError}. */
-  valueOf<T>(outcome: Outcome<T>, leases: readonly FencedLease[]): T;
+  valueOf<T>(outcome: Outcome<T>, leases: readonly LeaseInput[]): T;
 }
 
 /** Creates fencing helpers for grpc-js handlers. */
@@ -70,7 +70,7 @@ export function grpcFencing<C extends GrpcCall = GrpcCall>(options: GrpcFencingO
   };
   return {
     admit,
-    valueOf<T>(outcome: Outcome<T>, leases: readonly FencedLease[]): T {
+    valueOf<T>(outcome: Outcome<T>, leases: readonly LeaseInput[]): T {
       if (outcome.status !== 'applied') throw refusalError(outcome, leases);
       return outcome.value;
     },

@@ -4,7 +4,7 @@ import protobuf from 'protobufjs';
 import { brandError } from '../../base/error-brand.js';
 import { serializable } from '../../base/json.js';
 import type { LeaseMalformed, LeaseRequired } from '../core/request-leases.js';
-import type { FencedLease, Missing, Rejected, Retry, Stale } from '../core/types.js';
+import type { LeaseInput, Missing, Rejected, Retry, Stale } from '../core/types.js';
 import type { IncomingMetadata } from './metadata.js';
 
 /** Every reason for which a service does not apply a fenced call. */
@@ -63,7 +63,7 @@ const StatusMessage = root.lookupType('Status');
 const ErrorInfo = root.lookupType('ErrorInfo');
 
 /** Builds the error for a rejected call that carried these leases. Tokens appear as decimal strings. */
-export function refusalError(refusal: GrpcRefusal, leases: readonly FencedLease[]): GrpcRefusalError {
+export function refusalError(refusal: GrpcRefusal, leases: readonly LeaseInput[]): GrpcRefusalError {
   const { code, reason } = KINDS[refusal.status === 'rejected' ? refusal.reason : refusal.status];
   const message = messageOf(refusal);
   const infoMetadata: Record<string, string> = {

@@ -1,6 +1,6 @@
 /** The client side: sends leases with requests and converts responses to outcomes. */
 import { brandError } from '../../base/error-brand.js';
-import type { FencedLease, Outcome } from '../core/types.js';
+import type { LeaseInput, Outcome } from '../core/types.js';
 import { fencingHeaders, parseStringList } from './headers.js';
 import { isProblem, type ReceivedRejection, parseRejection } from './problem.js';
 
@@ -47,7 +47,7 @@ export class FencedRequestError extends Error {
  * Throws a TypeError for the same input as {@link fencingHeaders}.
  */
 export function fencedFetch(
-  leases: FencedLease | readonly FencedLease[],
+  leases: LeaseInput | readonly LeaseInput[],
   fetch: typeof globalThis.fetch = globalThis.fetch,
 ): FencedFetch {
   const fields = Object.entries(fencingHeaders(leases));

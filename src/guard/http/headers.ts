@@ -1,6 +1,6 @@
 /** Encodes leases as HTTP headers. Each header is a list of structured-field strings (RFC 9651), one per lease. */
 import { type LeaseField, type RequestField, requestValues } from '../core/request-leases.js';
-import type { FencedLease } from '../core/types.js';
+import type { LeaseInput } from '../core/types.js';
 
 /** The request headers. Header names are case-insensitive. */
 const NAMES = {
@@ -33,7 +33,7 @@ const SPACES = / */y;
  * Throws a TypeError that lists the problems if a lease is invalid, the list is empty, or two leases have the same
  * domain. Also throws one if a cluster name or incarnation is not printable ASCII, which structured fields require.
  */
-export function fencingHeaders(leases: FencedLease | readonly FencedLease[]): FencingHeaders {
+export function fencingHeaders(leases: LeaseInput | readonly LeaseInput[]): FencingHeaders {
   const fields = requestValues(leases);
   const invalid = fields.filter(([, values]) => !PRINTABLE.test(values.join(''))).map(([field]) => field);
   if (invalid.length > 0)

@@ -1,7 +1,7 @@
 /** Converts rejections to and from `application/problem+json` (RFC 9457). */
 import { serializable } from '../../base/json.js';
 import type { LeaseMalformed, LeaseRequired } from '../core/request-leases.js';
-import type { Applied, FencedLease, Missing, Outcome, Rejected, Retry, Stale } from '../core/types.js';
+import type { Applied, LeaseInput, Missing, Outcome, Rejected, Retry, Stale } from '../core/types.js';
 
 /** Every reason for which a service does not apply a fenced request. */
 export type HttpRejection = Stale | Rejected | Missing | Retry | LeaseRequired | LeaseMalformed;
@@ -39,7 +39,7 @@ const KINDS: Record<ProblemKind, { readonly status: number; readonly title: stri
 const REASONS = ['issuer', 'incarnation', 'jump'] as const satisfies readonly Rejected['reason'][];
 
 /** Builds the response for a rejected request that carried these leases. Tokens appear as decimal strings. */
-export function problemOf(refusal: HttpRejection, leases: readonly FencedLease[]): HttpProblem {
+export function problemOf(refusal: HttpRejection, leases: readonly LeaseInput[]): HttpProblem {
   const kind = refusal.status === 'rejected' ? refusal.reason : refusal.status;
   const { status, title } = KINDS[kind];
   const presented = leases.map((lease) => ({ ...lease, token: lease.token.toString() }));

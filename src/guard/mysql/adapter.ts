@@ -17,7 +17,7 @@ import { type Attempt, withRetries } from '../core/retry.js';
 import { codesOf, FenceError } from '../core/sql-errors.js';
 import { checkOptions, DEFAULT_LIMIT_MS } from '../core/sql.js';
 import { withTenure } from '../core/tenure.js';
-import type { Applied, FencedLease, Outcome, Rejected, Stale } from '../core/types.js';
+import type { Applied, FencedLease, LeaseInput, Outcome, Rejected, Stale } from '../core/types.js';
 import { type EnterResult, leasesLiteral, MIN_LIMIT_MS, rejectionOutcome } from './enter.js';
 import { CONTENTION, decodeHex, DOES_NOT_EXIST, TIMEOUTS, withSetupAdvice } from './transaction.js';
 
@@ -52,7 +52,7 @@ export function mysqlTransactions<Tx>(
   const observe = observerOf(options);
 
   const run = async <T>(
-    given: FencedLease | readonly FencedLease[],
+    given: LeaseInput | readonly LeaseInput[],
     work: TransactionWork<Tx, T>,
     raised: boolean,
   ): Promise<Outcome<T>> => {

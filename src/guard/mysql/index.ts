@@ -29,7 +29,7 @@ import {
   WorkTimeoutError,
 } from '../core/sql.js';
 import { openTenure } from '../core/tenure.js';
-import type { FencedLease, Outcome } from '../core/types.js';
+import type { FencedLease, LeaseInput, Outcome } from '../core/types.js';
 import { type EnterResult, leasesLiteral, MIN_LIMIT_MS, rejectionOutcome } from './enter.js';
 import { checkPool } from './pool.js';
 import {
@@ -62,7 +62,7 @@ export type {
 } from './transaction.js';
 export { mysqlRows } from './rows.js';
 export type { MysqlRows, RowChange, RowTable, RowTenure } from './rows.js';
-export type { Applied, FencedLease, Missing, Outcome, Rejected, Retry, Stale } from '../core/types.js';
+export type { Applied, FencedLease, LeaseInput, Missing, Outcome, Rejected, Retry, Stale } from '../core/types.js';
 
 /** Options for {@link mysqlFence}. */
 export interface MysqlFenceOptions extends ObserverOptions {
@@ -99,7 +99,7 @@ export interface MysqlFence {
    * Starts a tenure by raising the fence to the lease's token. Call it before reading any data. Otherwise the previous
    * holder can still write between your first read and your first write.
    */
-  open(lease: FencedLease): Promise<Outcome<MysqlTenure>>;
+  open(lease: LeaseInput): Promise<Outcome<MysqlTenure>>;
   /**
    * Checks and raises the fence, runs `work` and commits, all in one transaction. If the lease is stale or rejected,
    * `work` is not called. With several leases, one per domain, either all fences are raised or none.
@@ -115,7 +115,7 @@ export interface MysqlFence {
    * - `work` commits indirectly, for example in a procedure. The writes before that commit persist and were fenced.
    *   Any further writes that the procedure commits also persist, but were not fenced.
    */
-  run<T>(lease: FencedLease | readonly FencedLease[], work: MysqlWork<T>): Promise<Outcome<T>>;
+  run<T>(lease: LeaseInput | readonly LeaseInput[], work: MysqlWork<T>): Promise<Outcome<T>>;
   /** Returns the domain's fence, or undefined if it has none. SQL clients may have omitted issuer and incarnation. */
   fence(domain: string): Promise<Partial<Fence> | undefined>;
   /**
@@ -134,7 +134,7 @@ export interface MysqlFence {
    * This is an operator action and needs the privilege to call `fencing_reset`. `note` must not be empty; it is
    * recorded in `fencing_history` as the reason.
    */
-  reset(lease: FencedLease, note: string): Promise<void>;
+  reset(lease: LeaseInput, note: string): Promise<void>;
 }
 
 /**
@@ -147,7 +147,7 @@ export function mysqlFence(pool: MysqlPool, options: MysqlFenceOptions = {}): My
   checkPool('mysqlFence', pool, ['getConnection', 'query']);
   const observe = observerOf(options);
 
-  const run = async <T>(given: FencedLease | readonly FencedLease[], work: MysqlWork<T>): Promise<Outcome<T>> => {
+  const run = async <T>(given: LeaseInput | readonly LeaseInput[], work: MysqlWork<T>): Promise<Outcome<T>> => {
     const leases = leasesOf(given);
     // A single call locks the fences and sets the time limits, so a client that pauses cannot hold a fence without a
     // limit. It waits for the fence up to `limitMs`, the time that an earlier holder may need.
@@ -168,8 +168,8 @@ export function mysqlFence(pool: MysqlPool, options: MysqlFenceOptions = {}): My
       const [row] = await rowsOf(pool, `call fencing_allow_issuer(${values})`);
       return Number(row?.['done']) === 1;
     },
-    async reset(lease, note) {
-      checkLease(lease);
+    async reset(given, note) {
+      const lease = checkLease(given);
       const { domain, token, incarnation } = lease;
       const [of, why, issuer, history] = [domain, note, issuerOf(lease), incarnation].map(literal);
       await rowsOf(pool, `call fencing_reset(${of}, ${token}, ${why}, ${issuer}, ${history})`);

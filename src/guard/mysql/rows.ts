@@ -5,7 +5,7 @@ import { MAX_JUMP, checkLease, copyLease, issuerOf } from '../core/fence.js';
 import { observerOf } from '../core/observer.js';
 import { retryOnError } from '../core/retry.js';
 import { admitToRow, type RowTable } from '../core/row-fence.js';
-import type { FencedLease, Outcome } from '../core/types.js';
+import type { FencedLease, LeaseInput, Outcome } from '../core/types.js';
 import { checkPool } from './pool.js';
 import { literal, isRetryable, type MysqlPool, type Row, rowsOf, decodeHex } from './transaction.js';
 
@@ -37,7 +37,7 @@ export interface MysqlRows {
    * Starts a tenure by raising the fence of the row with this primary key, and returns the row. Call it first, and base
    * decisions on the returned row. The outcome is `missing` if the row does not exist.
    */
-  open(lease: FencedLease, key: unknown): Promise<Outcome<RowTenure>>;
+  open(lease: LeaseInput, key: unknown): Promise<Outcome<RowTenure>>;
   /**
    * Updates the row with this primary key. One statement compares the token, raises the fence and applies the change.
    * That is safe at every isolation level, and a paused holder cannot leave a transaction open.
@@ -48,7 +48,7 @@ export interface MysqlRows {
    * Throws other database errors, a TypeError for an invalid lease, and an Error if `fence_token` is null or negative.
    * If the connection is lost, the update may or may not have been applied: check the row before retrying.
    */
-  change(lease: FencedLease, key: unknown, change: RowChange): Promise<Outcome<undefined>>;
+  change(lease: LeaseInput, key: unknown, change: RowChange): Promise<Outcome<undefined>>;
 }
 
 /**

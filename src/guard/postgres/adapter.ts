@@ -17,7 +17,7 @@ import { type Attempt, withRetries } from '../core/retry.js';
 import { codesOf, FenceError } from '../core/sql-errors.js';
 import { checkOptions, DEFAULT_LIMIT_MS } from '../core/sql.js';
 import { openTenure } from '../core/tenure.js';
-import type { Applied, FencedLease, Outcome, Rejected, Stale } from '../core/types.js';
+import type { Applied, FencedLease, LeaseInput, Outcome, Rejected, Stale } from '../core/types.js';
 import {
   earlierIncarnationOf,
   enterCall,
@@ -73,7 +73,7 @@ export function postgresTransactions<Tx>(
   const transactions = new Transactions(adapter, limitMs);
 
   const run = async <T>(
-    given: FencedLease | readonly FencedLease[],
+    given: LeaseInput | readonly LeaseInput[],
     work: TransactionWork<Tx, T>,
   ): Promise<Outcome<T>> => {
     const leases = leasesOf(given);

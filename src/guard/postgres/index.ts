@@ -21,7 +21,7 @@ import { observerOf, type ObserverOptions } from '../core/observer.js';
 import { withRetries } from '../core/retry.js';
 import { checkOptions, DEFAULT_LIMIT_MS, storedFence } from '../core/sql.js';
 import { openTenure } from '../core/tenure.js';
-import type { FencedLease, Outcome } from '../core/types.js';
+import type { LeaseInput, Outcome } from '../core/types.js';
 import { beginQueries, runAttempt } from './attempt.js';
 import { MIN_LIMIT_MS } from './enter.js';
 import { checkPool, type PostgresPool, type PostgresWork, withSetupAdvice } from './transaction.js';
@@ -41,7 +41,7 @@ export type {
 } from './transaction.js';
 export { postgresRows } from './rows.js';
 export type { PostgresRows, Row, RowChange, RowTable, RowTenure } from './rows.js';
-export type { Applied, FencedLease, Missing, Outcome, Rejected, Retry, Stale } from '../core/types.js';
+export type { Applied, FencedLease, LeaseInput, Missing, Outcome, Rejected, Retry, Stale } from '../core/types.js';
 
 /** Options for {@link postgresFence}. */
 export interface PostgresFenceOptions extends ObserverOptions {
@@ -81,7 +81,7 @@ export interface PostgresFence {
    * Starts a tenure by raising the fence to the lease's token. Call it before reading any data. Otherwise the previous
    * holder can still write between your first read and your first write.
    */
-  open(lease: FencedLease): Promise<Outcome<PostgresTenure>>;
+  open(lease: LeaseInput): Promise<Outcome<PostgresTenure>>;
   /**
    * Checks and raises the fence, runs `work` and commits, all in one transaction. If the lease is stale or rejected,
    * `work` is not called. With several leases, one per domain, either all fences are raised or none.
@@ -94,7 +94,7 @@ export interface PostgresFence {
    * connection is lost during the commit, `run` throws although the transaction
    * may have committed: check the data before retrying.
    */
-  run<T>(lease: FencedLease | readonly FencedLease[], work: PostgresWork<T>): Promise<Outcome<T>>;
+  run<T>(lease: LeaseInput | readonly LeaseInput[], work: PostgresWork<T>): Promise<Outcome<T>>;
   /** Returns the domain's fence, or undefined if it has none. SQL clients may have omitted issuer and incarnation. */
   fence(domain: string): Promise<Partial<Fence> | undefined>;
   /**
@@ -113,7 +113,7 @@ export interface PostgresFence {
    * This is an operator action and needs the privilege to call `fencing.reset`. `note` must not be empty; it is
    * recorded in `fencing.history` as the reason.
    */
-  reset(lease: FencedLease, note: string): Promise<void>;
+  reset(lease: LeaseInput, note: string): Promise<void>;
 }
 
 /**
@@ -126,7 +126,7 @@ export function postgresFence(pool: PostgresPool, options: PostgresFenceOptions 
   checkOptions(limitMs, isolation, MIN_LIMIT_MS);
   const observe = observerOf(options);
 
-  const run = async <T>(given: FencedLease | readonly FencedLease[], work: PostgresWork<T>): Promise<Outcome<T>> => {
+  const run = async <T>(given: LeaseInput | readonly LeaseInput[], work: PostgresWork<T>): Promise<Outcome<T>> => {
     const leases = leasesOf(given);
     const begin = beginQueries(leases, limitMs, isolation);
     return observe(leases, await withRetries(() => runAttempt(pool, begin, work, limitMs, leases.length === 1)));
@@ -147,8 +147,8 @@ export function postgresFence(pool: PostgresPool, options: PostgresFenceOptions 
       const { rows } = await withSetupAdvice(pool.query(sql, [domain, namedIssuer(cluster), note]));
       return rows[0]?.['done'] === true;
     },
-    async reset(lease, note) {
-      checkLease(lease);
+    async reset(given, note) {
+      const lease = checkLease(given);
       const { domain, token, incarnation } = lease;
       const values = [domain, token.toString(), note, issuerOf(lease), incarnation];
       await withSetupAdvice(pool.query('select fencing.reset($1, $2, $3, $4, $5)', values));

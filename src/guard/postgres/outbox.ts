@@ -19,12 +19,12 @@ import { serializable } from '../../base/json.js';
 import { copyLease } from '../core/fence.js';
 import { observerOf, type ObserverOptions } from '../core/observer.js';
 import { withTimeout, type WorkTimeOptions, workTimeoutOf } from '../core/timeout.js';
-import type { FencedLease, Outcome, Rejected, Stale } from '../core/types.js';
+import type { FencedLease, LeaseInput, Outcome, Rejected, Stale } from '../core/types.js';
 import { postgresFence } from './index.js';
 import { checkPool, withSetupAdvice, type FencedTransaction, type PostgresPool } from './transaction.js';
 
 export type { FencedTransaction, PostgresConnection, PostgresPool, PostgresResult } from './transaction.js';
-export type { Applied, FencedLease, Missing, Outcome, Rejected, Retry, Stale } from '../core/types.js';
+export type { Applied, FencedLease, LeaseInput, Missing, Outcome, Rejected, Retry, Stale } from '../core/types.js';
 export type { GuardEvent, ObserverOptions } from '../core/observer.js';
 export type { WorkTimeOptions } from '../core/timeout.js';
 
@@ -91,13 +91,13 @@ export interface OutboxDispatcher {
    * `stale` or `rejected` means that the lease is no longer usable, and the next dispatcher may send the last batch
    * again. Throws database errors, and a TypeError if the lease has the wrong domain.
    */
-  deliverDue(lease: FencedLease, signal?: AbortSignal): Promise<Outcome<number>>;
+  deliverDue(lease: LeaseInput, signal?: AbortSignal): Promise<Outcome<number>>;
   /**
    * Delivers messages until `signal` aborts or the lease is stale or rejected. Pass the lease's own signal. While idle,
    * it polls every 500 ms. Returns the `stale` or `rejected` outcome, or undefined after an abort. Throws database
    * errors.
    */
-  run(lease: FencedLease, signal: AbortSignal): Promise<Stale | Rejected | undefined>;
+  run(lease: LeaseInput, signal: AbortSignal): Promise<Stale | Rejected | undefined>;
 }
 
 /** The maximum number of concurrent deliveries, each from a different domain. */
@@ -191,7 +191,7 @@ export function outboxDispatcher(pool: PostgresPool, options: DispatcherOptions)
     return { status: 'applied', value: messages.length, earlierIncarnation };
   };
 
-  const deliverDue = async (given: FencedLease, stop = new AbortController().signal): Promise<Outcome<number>> => {
+  const deliverDue = async (given: LeaseInput, stop = new AbortController().signal): Promise<Outcome<number>> => {
     const lease = copyLease(given);
     if (lease.domain !== domain) throw new TypeError(`the lease must be on ${domain}, not on ${lease.domain}`);
     return observe([lease], await deliverBatch(lease, stop));

@@ -5,7 +5,7 @@ import { MAX_JUMP, checkLease, copyLease, issuerOf } from '../core/fence.js';
 import { observerOf } from '../core/observer.js';
 import { retryOnError } from '../core/retry.js';
 import { admitToRow, type RowTable } from '../core/row-fence.js';
-import type { FencedLease, Outcome } from '../core/types.js';
+import type { FencedLease, LeaseInput, Outcome } from '../core/types.js';
 import { checkPool, isRetryable, type PostgresPool } from './transaction.js';
 
 /** A row as the driver returns it, keyed by column name. */
@@ -41,7 +41,7 @@ export interface PostgresRows {
    * Starts a tenure by raising the fence of the row with this primary key, and returns the row. Call it first, and base
    * decisions on the returned row. The outcome is `missing` if the row does not exist.
    */
-  open(lease: FencedLease, key: unknown): Promise<Outcome<RowTenure>>;
+  open(lease: LeaseInput, key: unknown): Promise<Outcome<RowTenure>>;
   /**
    * Updates the row with this primary key, and returns the columns in `returning`. One statement compares the token,
    * raises the fence and applies the change. That is safe at every isolation level, and a paused holder cannot leave a
@@ -52,7 +52,7 @@ export interface PostgresRows {
    *
    * Throws other database errors, a TypeError for an invalid lease, and an Error if `fence_token` is null or negative.
    */
-  change(lease: FencedLease, key: unknown, change: RowChange): Promise<Outcome<Row>>;
+  change(lease: LeaseInput, key: unknown, change: RowChange): Promise<Outcome<Row>>;
 }
 
 /**
@@ -82,12 +82,11 @@ export function postgresRows(pool: PostgresPool, options: RowTable): PostgresRow
   };
 
   const change = async (
-    given: FencedLease,
+    given: LeaseInput,
     id: unknown,
     { set, where, returning, values = [] }: RowChange,
   ): Promise<Outcome<Row>> => {
-    checkLease(given);
-    const lease = copyLease(given);
+    const lease = checkLease(given);
     const [t, i, s, k] = [1, 2, 3, 4].map((each) => `$${values.length + each}`);
     const sql =
       `update ${name} set ${set === '' ? '' : `${set}, `}fence_token = ${t}::bigint, fence_issuer = ${i}::text where ${key} = ${k} ` +

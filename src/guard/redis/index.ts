@@ -20,7 +20,7 @@ import { admit, checkLease, copyLease, type Fence, fenceOf, leasesOf, namedIssue
 import { observerOf, type ObserverOptions } from '../core/observer.js';
 import { retryOnError } from '../core/retry.js';
 import { withTenure } from '../core/tenure.js';
-import type { Applied, FencedLease, Rejected, Retry, Stale } from '../core/types.js';
+import type { Applied, FencedLease, LeaseInput, Rejected, Retry, Stale } from '../core/types.js';
 import { checkClient } from './client-check.js';
 import { evaluatorOf, isClusterClient, type RedisArgument, type RedisClient, type Script } from './client.js';
 import { isRedirection, isSlotMoving } from './replies.js';
@@ -44,7 +44,7 @@ export { fenceFaults } from './server-check.js';
 export type { RedisServer } from './server-check.js';
 export { fencedScript } from './script.js';
 export type { FencedScript, RedisCommand, ScriptCall } from './script.js';
-export type { Applied, FencedLease, Missing, Outcome, Rejected, Retry, Stale } from '../core/types.js';
+export type { Applied, FencedLease, LeaseInput, Missing, Outcome, Rejected, Retry, Stale } from '../core/types.js';
 
 /**
  * The outcome of a guarded operation on Redis. `missing` does not occur: the replies show what your commands found.
@@ -106,7 +106,7 @@ export interface RedisFence {
    * Starts a tenure by raising the fence to the lease's token. Call this before you read. Otherwise the previous holder
    * can still write between your first read and your first write.
    */
-  open(lease: FencedLease): Promise<RedisOutcome<RedisTenure>>;
+  open(lease: LeaseInput): Promise<RedisOutcome<RedisTenure>>;
   /**
    * Atomically checks the fence, raises it and runs the commands in order. The outcome's value is the list of replies,
    * as the driver returns them. If the lease is stale or rejected, no command runs. With several leases, one per
@@ -121,14 +121,14 @@ export interface RedisFence {
    * - The driver's error if the connection is lost. The result is unknown, so read the data before you retry.
    */
   run(
-    lease: FencedLease | readonly FencedLease[],
+    lease: LeaseInput | readonly LeaseInput[],
     commands: readonly RedisCommand[],
   ): Promise<RedisOutcome<readonly unknown[]>>;
   /**
    * Atomically checks the fence, raises it and runs a script created by {@link fencedScript}. The outcome's value is
    * the script's return value. If the lease is stale or rejected, the script does not run.
    */
-  run(lease: FencedLease | readonly FencedLease[], call: ScriptCall): Promise<RedisOutcome<unknown>>;
+  run(lease: LeaseInput | readonly LeaseInput[], call: ScriptCall): Promise<RedisOutcome<unknown>>;
   /** Returns the fence of a domain, or undefined if the domain has none. Throws if the stored fence is damaged. */
   fence(domain: string): Promise<Fence | undefined>;
   /**
@@ -142,7 +142,7 @@ export interface RedisFence {
    * it when a token that the cluster never granted has locked all holders out of the domain. Pass the most recently
    * granted lease; an older one lets stale holders write again.
    */
-  reset(lease: FencedLease): Promise<void>;
+  reset(lease: LeaseInput): Promise<void>;
 }
 
 /** A tenure on Redis Cluster. It is a {@link RedisTenure} whose operations may also return `retry`. */
@@ -159,14 +159,14 @@ export interface RedisClusterTenure extends Omit<RedisTenure, 'run'> {
  */
 export interface RedisClusterFence extends Omit<RedisFence, 'open' | 'run'> {
   /** Starts a tenure, like `open` of {@link RedisFence}. It also works while the domain's hash slot moves. */
-  open(lease: FencedLease): Promise<RedisClusterOutcome<RedisClusterTenure>>;
+  open(lease: LeaseInput): Promise<RedisClusterOutcome<RedisClusterTenure>>;
   /** Runs a list of commands, like `run` of {@link RedisFence}. No command runs while the domain's hash slot moves. */
   run(
-    lease: FencedLease | readonly FencedLease[],
+    lease: LeaseInput | readonly LeaseInput[],
     commands: readonly RedisCommand[],
   ): Promise<RedisClusterOutcome<readonly unknown[]>>;
   /** Runs a script, like `run` of {@link RedisFence}. The script does not start while the domain's hash slot moves. */
-  run(lease: FencedLease | readonly FencedLease[], call: ScriptCall): Promise<RedisClusterOutcome<unknown>>;
+  run(lease: LeaseInput | readonly LeaseInput[], call: ScriptCall): Promise<RedisClusterOutcome<unknown>>;
 }
 
 /**
@@ -283,7 +283,7 @@ function createGuard(client: RedisClient, options: ObserverOptions, onRetry: 're
   };
 
   const run = async (
-    given: FencedLease | readonly FencedLease[],
+    given: LeaseInput | readonly LeaseInput[],
     work: readonly RedisCommand[] | ScriptCall,
   ): Promise<RedisClusterOutcome<unknown>> => {
     const leases = leasesOf(given);
@@ -304,8 +304,8 @@ function createGuard(client: RedisClient, options: ObserverOptions, onRetry: 're
     async allowIssuer(domain, cluster) {
       return Number(await operate(domain, ALLOW, [], [namedIssuer(cluster)])) === 1;
     },
-    async reset(lease) {
-      checkLease(lease);
+    async reset(given) {
+      const lease = checkLease(given);
       const { token, issuer, incarnation } = fenceOf(lease);
       await operate(lease.domain, RESET, barrier(lease.domain), [String(token), issuer, incarnation]);
     },

@@ -20,7 +20,7 @@ import { admit, checkLease, type Fence, fenceOf, leasesOf, namedIssuer } from '.
 import { observerOf, type ObserverOptions } from '../core/observer.js';
 import { type Attempt, withRetries } from '../core/retry.js';
 import { openTenure } from '../core/tenure.js';
-import type { Applied, FencedLease, Rejected, Retry, Stale } from '../core/types.js';
+import type { Applied, FencedLease, LeaseInput, Rejected, Retry, Stale } from '../core/types.js';
 import { Bucket, type NextManifest, type Version } from './bucket.js';
 import { checkClient, type S3Client } from './client.js';
 import { type FencedObjects, LostObject, Objects } from './objects.js';
@@ -29,7 +29,7 @@ export type { Fence } from '../core/fence.js';
 export type { GuardEvent, ObserverOptions } from '../core/observer.js';
 export type { S3Client, S3ObjectName, S3PutInput } from './client.js';
 export type { FencedObjects } from './objects.js';
-export type { Applied, FencedLease, Missing, Outcome, Rejected, Retry, Stale } from '../core/types.js';
+export type { Applied, FencedLease, LeaseInput, Missing, Outcome, Rejected, Retry, Stale } from '../core/types.js';
 
 /**
  * The outcome of a guarded operation on S3. `retry` means that concurrent writers replaced the manifest during every
@@ -73,7 +73,7 @@ export interface S3Fence {
    * Starts a tenure by raising the fence to the lease's token. Call this before you read. Otherwise the previous holder
    * can still write between your first read and your first write.
    */
-  open(lease: FencedLease): Promise<S3Outcome<S3Tenure>>;
+  open(lease: LeaseInput): Promise<S3Outcome<S3Tenure>>;
   /**
    * Reads the manifest, checks the fence, runs `work` and replaces the manifest. All puts and deletes of the work
    * become visible at once, or none does. If the lease is stale or rejected, `work` is not called. If `work` throws,
@@ -87,7 +87,7 @@ export interface S3Fence {
    * also throws for other S3 errors and for a corrupt manifest. It throws a RangeError before it calls `work` if the
    * domain is too long for the store. MinIO allows 249 bytes.
    */
-  run<T>(lease: FencedLease, work: S3Work<T>): Promise<S3Outcome<T>>;
+  run<T>(lease: LeaseInput, work: S3Work<T>): Promise<S3Outcome<T>>;
   /**
    * Reads an object of the domain without a lease. The read is not fenced. Resolves to undefined if the object does not
    * exist. Throws if a writer replaces the object during each of five attempts to read it.
@@ -106,7 +106,7 @@ export interface S3Fence {
    * never granted has locked all holders out of the domain. Pass the most recently granted lease; an older one lets
    * stale holders write again.
    */
-  reset(lease: FencedLease): Promise<void>;
+  reset(lease: LeaseInput): Promise<void>;
 }
 
 /** Maximum number of attempts of `read` while writers keep replacing the object. */
@@ -165,7 +165,7 @@ export function s3Fence(client: S3Client, options: S3FenceOptions): S3Fence {
     return again ?? applied;
   };
 
-  const run = async <T>(given: FencedLease, work: S3Work<T>): Promise<S3Outcome<T>> => {
+  const run = async <T>(given: LeaseInput, work: S3Work<T>): Promise<S3Outcome<T>> => {
     const [lease, ...others] = leasesOf(given);
     if (lease === undefined || others.length > 0) {
       throw new TypeError('an operation on S3 takes one lease only: two manifests cannot be replaced at once');
@@ -209,8 +209,8 @@ export function s3Fence(client: S3Client, options: S3FenceOptions): S3Fence {
     fence: async (domain) => (await bucket.read(domain))?.manifest.fence,
     allowIssuer: (domain, cluster) =>
       change(domain, (base) => base && { ...base.manifest.fence, issuer: namedIssuer(cluster) }),
-    async reset(lease) {
-      checkLease(lease);
+    async reset(given) {
+      const lease = checkLease(given);
       const fence = fenceOf(lease);
       await change(lease.domain, () => fence);
     },

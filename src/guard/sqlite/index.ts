@@ -14,13 +14,13 @@
 import { admitAll, checkLease, copyLease, type Fence, fenceOf, leasesOf, namedIssuer } from '../core/fence.js';
 import { observerOf, type ObserverOptions } from '../core/observer.js';
 import { withTenure } from '../core/tenure.js';
-import type { Applied, FencedLease, Rejected, Retry, Stale } from '../core/types.js';
+import type { Applied, FencedLease, LeaseInput, Rejected, Retry, Stale } from '../core/types.js';
 import { checkDatabase, FENCE_TABLE, parseFence, isBusy, requireDurability, type SqliteDatabase } from './file.js';
 
 export type { Fence } from '../core/fence.js';
 export type { GuardEvent, ObserverOptions } from '../core/observer.js';
 export type { SqliteDatabase, SqliteStatement } from './file.js';
-export type { Applied, FencedLease, Missing, Outcome, Rejected, Retry, Stale } from '../core/types.js';
+export type { Applied, FencedLease, LeaseInput, Missing, Outcome, Rejected, Retry, Stale } from '../core/types.js';
 
 /**
  * The result of a guarded SQLite operation. `retry` means that another connection held a lock for longer than this
@@ -55,7 +55,7 @@ export interface SqliteFence<D> {
    * Starts a tenure by raising the fence to the lease's token. Call it before reading any data. Otherwise the previous
    * holder can still write between your first read and your first write.
    */
-  open(lease: FencedLease): SqliteOutcome<SqliteTenure<D>>;
+  open(lease: LeaseInput): SqliteOutcome<SqliteTenure<D>>;
   /**
    * Checks and raises the fence, runs `work` and commits, all in one immediate transaction. If the lease is stale or
    * rejected, `work` is not called. With several leases, one per domain, either all fences are raised or none.
@@ -66,7 +66,7 @@ export interface SqliteFence<D> {
    * Do not catch errors in `work` that end the transaction, such as a full disk or a conflict in `insert or rollback`.
    * Writes after such an error are unguarded and persist, even though `run` then throws.
    */
-  run<T>(lease: FencedLease | readonly FencedLease[], work: SqliteWork<D, T>): SqliteOutcome<T>;
+  run<T>(lease: LeaseInput | readonly LeaseInput[], work: SqliteWork<D, T>): SqliteOutcome<T>;
   /** Returns the domain's fence, or undefined if it has none. Throws if the stored row is invalid. */
   fence(domain: string): Fence | undefined;
   /**
@@ -80,7 +80,7 @@ export interface SqliteFence<D> {
    * invalid, or has accepted a token that the cluster never granted. Pass the most recently granted lease: an older one
    * would let stale holders write.
    */
-  reset(lease: FencedLease): void;
+  reset(lease: LeaseInput): void;
 }
 
 /**
@@ -164,7 +164,7 @@ export function sqliteFence<D extends SqliteDatabase>(db: D, options: ObserverOp
     return { status: 'applied', value, earlierIncarnation };
   };
 
-  const run = <T>(given: FencedLease | readonly FencedLease[], work: SqliteWork<D, T>): SqliteOutcome<T> => {
+  const run = <T>(given: LeaseInput | readonly LeaseInput[], work: SqliteWork<D, T>): SqliteOutcome<T> => {
     const leases = leasesOf(given);
     return observe(leases, transact(leases, work));
   };
@@ -178,8 +178,8 @@ export function sqliteFence<D extends SqliteDatabase>(db: D, options: ObserverOp
     },
     fence: read,
     allowIssuer: (domain, cluster) => Number(update.run(namedIssuer(cluster), domain).changes) > 0,
-    reset(lease) {
-      checkLease(lease);
+    reset(given) {
+      const lease = checkLease(given);
       store(lease.domain, fenceOf(lease));
     },
   };
