@@ -1,6 +1,6 @@
 /** Runs every client through the same faults, on one cluster. */
 import { join, resolve } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { patchedPackage, ProcessCluster } from '../cluster.js';
 import { buildAdapter, goMissing } from '../go/toolchain.js';
 import { installedWheel, pythonMissing } from '../python/environment.js';
@@ -8,6 +8,9 @@ import * as scenarios from './scenarios.js';
 import { Stage, type Subject } from './stage.js';
 
 const ROOT = resolve(import.meta.dirname, '../../..');
+
+// Most of the time goes into waiting for a renewal or an expiry.
+vi.setConfig({ maxConcurrency: 8 });
 
 function typescript(root: string): Subject {
   return {
