@@ -1,8 +1,10 @@
-/** Builds earlier commits from git history. */
+/** Reads and builds earlier commits from git history. */
 import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import type { TestContext } from 'vitest';
 import { Build, ROOT, run } from './build.js';
+import type { Release } from './releases.js';
 
 const CACHE = join(ROOT, '.cache/builds');
 
@@ -16,6 +18,27 @@ export async function findCommit(name: string): Promise<string | undefined> {
   } catch {
     return undefined;
   }
+}
+
+/** Skips the test if this checkout lacks the release's commit. */
+export async function requireRelease({ version, commit }: Release, context: TestContext): Promise<void> {
+  if ((await findCommit(commit)) === undefined) context.skip(`release ${version} is missing: git fetch --unshallow`);
+}
+
+/** Builds a release, or skips the test if this checkout lacks it. */
+export async function buildRelease(release: Release, context: TestContext): Promise<Build> {
+  await requireRelease(release, context);
+  return buildCommit(release.commit);
+}
+
+/** The text of each file that a release has in or under `paths`, by path. Empty if this checkout lacks the release. */
+export async function releasedFiles({ commit }: Release, ...paths: string[]): Promise<Map<string, string>> {
+  const files = new Map<string, string>();
+  if ((await findCommit(commit)) === undefined) return files;
+  const git = async (...args: string[]): Promise<string> => (await run('git', args, { cwd: ROOT })).stdout;
+  for (const path of (await git('ls-tree', '-r', '--name-only', commit, '--', ...paths)).match(/.+/g) ?? [])
+    files.set(path, await git('show', `${commit}:${path}`));
+  return files;
 }
 
 /**

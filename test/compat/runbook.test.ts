@@ -12,10 +12,10 @@ import { FencedDatabase } from '../guard/postgres/database.js';
 import { commandOf, ProcessCluster, type ProcessNode, until } from '../process/cluster.js';
 import { POSTGRES } from '../servers/postgres.js';
 import { type Build, CURRENT, run } from './build.js';
-import { buildCommit, findCommit } from './history.js';
+import { buildRelease } from './history.js';
 import { connectWith } from './load.js';
+import { RELEASES } from './releases.js';
 
-const FIRST_RELEASE = 'f547148';
 const TTL_MS = 3_000;
 const [KIND] = POSTGRES;
 
@@ -87,10 +87,8 @@ test(
   'a guarded table stays right through an upgrade, a restore and a rollback',
   { timeout: 900_000 },
   async (context) => {
-    const commit = await findCommit(FIRST_RELEASE);
-    if (commit === undefined) return context.skip(`commit ${FIRST_RELEASE} is missing: git fetch --unshallow`);
     if (KIND?.bin === undefined) return context.skip(KIND?.name);
-    const old = await buildCommit(commit);
+    const old = await buildRelease(RELEASES[0], context);
     await using db = await FencedDatabase.start(KIND);
     await db.pool.query('create table ledger (id bigserial, domain text, token bigint, holder text)');
     await using cluster = await ProcessCluster.started({ package: old.root });

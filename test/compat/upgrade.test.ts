@@ -1,18 +1,17 @@
-/** A cluster of the first release is upgraded to the current build, one node at a time, under load. */
+/** A cluster of each release is upgraded to the current build, one node at a time, under load. */
+import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { ProcessCluster, type ProcessNode, until } from '../process/cluster.js';
 import { type Build, CURRENT } from './build.js';
-import { buildCommit, findCommit } from './history.js';
+import { buildRelease } from './history.js';
 import { connectWith, Load } from './load.js';
+import { isBefore, RELEASES } from './releases.js';
 
-const FIRST_RELEASE = 'f547148';
 /** The rounds that every worker completes under each leader. */
 const ROUNDS = 5;
 
-test('a rolling upgrade loses no lease and fails no call', { timeout: 900_000 }, async (context) => {
-  const commit = await findCommit(FIRST_RELEASE);
-  if (commit === undefined) return context.skip(`commit ${FIRST_RELEASE} is missing: git fetch --unshallow`);
-  const old = await buildCommit(commit);
+test.for(RELEASES)('a rolling upgrade from $version loses no lease and fails no call', async (release, context) => {
+  const old = await buildRelease(release, context);
 
   await using cluster = await ProcessCluster.started({ package: old.root });
   await using load = new Load();
@@ -45,6 +44,38 @@ test('a rolling upgrade loses no lease and fails no call', { timeout: 900_000 },
       expect((await client.get(domain, 'local')).lease, node.name).toMatchObject({ token, holder, metadata });
     }
   }
+});
+
+const WITH_BACKUPS = RELEASES.filter(({ version }) => !isBefore(version, '0.2.0'));
+
+test.for(WITH_BACKUPS)('the data directory and a backup of $version open', async (release, context) => {
+  const old = await buildRelease(release, context);
+  // A single node has no peer that could send it what it failed to read.
+  await using cluster = await ProcessCluster.started({ nodes: 1, package: old.root });
+  const [node] = cluster.nodes as [ProcessNode];
+  const home = dirname(node.dataDir);
+  const file = join(home, 'old.backup');
+  const endpoints = [node.clientAddress];
+  await using before = connectWith(old, { endpoints });
+  const { domain, token, metadata } = await before.slots('gpu', 3).acquire({ ttlMs: 600_000, metadata: { a: 'b' } });
+  await old.command(['snapshot', 'save', file, '--endpoints', node.clientAddress], home);
+
+  await cluster.kill(node);
+  node.package = CURRENT.root;
+  cluster.start(node);
+  await cluster.untilAllServe();
+  expect((await before.get(domain)).lease).toMatchObject({ token, metadata });
+  await before.close();
+
+  await cluster.kill(node);
+  await cluster.wipe(node);
+  await CURRENT.command(['snapshot', 'restore', file, '--data-dir', node.dataDir, '--hold-ms', '0'], home);
+  cluster.start(node);
+  await cluster.untilAllServe();
+  await using after = connectWith(CURRENT, { endpoints });
+  // Only the backup knows that the name is a semaphore.
+  await expect(after.acquire('gpu')).rejects.toThrow(/slots/);
+  expect((await after.slots('gpu', 3).acquire({ waitMs: 60_000 })).token).toBeGreaterThan(token);
 });
 
 /** Makes `leader` lead, and waits until every worker has completed its rounds within one term of it. */

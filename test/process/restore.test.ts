@@ -2,15 +2,12 @@
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { CURRENT } from '../compat/build.js';
-import { buildCommit, findCommit } from '../compat/history.js';
+import { buildRelease } from '../compat/history.js';
+import { RELEASES } from '../compat/releases.js';
 import { ProcessCluster, type ProcessNode, until } from './cluster.js';
 
-const FIRST_RELEASE = 'f547148';
-
 test('the first release neither opens, creates nor joins a restored cluster', async (context) => {
-  const commit = await findCommit(FIRST_RELEASE);
-  if (commit === undefined) return context.skip(`commit ${FIRST_RELEASE} is missing: git fetch --unshallow`);
-  const old = await buildCommit(commit);
+  const old = await buildRelease(RELEASES[0], context);
   await using cluster = await ProcessCluster.started({ nodes: 2 });
   const [first, second] = cluster.nodes as [ProcessNode, ProcessNode];
   const home = dirname(first.dataDir);

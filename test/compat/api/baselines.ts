@@ -1,6 +1,7 @@
 /** Reads the frozen baselines: one folder for each release. */
-import { readdirSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { isBefore, RELEASES } from '../releases.js';
 import { lostFacts } from './facts.js';
 import { SURFACES } from './surfaces/index.js';
 
@@ -11,11 +12,9 @@ export const DECLARATIONS_FILE = 'declarations.txt';
 /** Only a broken run takes so long, even on a very busy machine. */
 export const TEST_LIMIT_MS = 600_000;
 
-/** The names of the recorded releases. Throws when there is none, because every test would then pass. */
+/** The versions of all releases. Each must have a baseline. */
 export function releases(): string[] {
-  const folders = readdirSync(BASELINES, { withFileTypes: true }).filter((entry) => entry.isDirectory());
-  if (folders.length === 0) throw new Error(`${BASELINES} holds no baseline`);
-  return folders.map(({ name }) => name);
+  return RELEASES.map(({ version }) => version);
 }
 
 export function readBaseline(release: string, file: string): string {
@@ -24,8 +23,10 @@ export function readBaseline(release: string, file: string): string {
 
 /** Observes a surface of the current build. Returns the facts of any release that it no longer shows. */
 export async function breaksOf(surface: keyof typeof SURFACES): Promise<string[]> {
-  const current = await SURFACES[surface](ROOT);
+  const { since, observe } = SURFACES[surface];
+  const current = await observe(ROOT);
   return releases().flatMap((release) => {
+    if (isBefore(release, since)) return [];
     const released = readBaseline(release, `${surface}.txt`).trimEnd().split(/\r?\n/);
     return lostFacts(released, current).map((fact) => `release ${release}: ${fact}`);
   });

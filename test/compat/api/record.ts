@@ -3,7 +3,6 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { BASELINES, DECLARATIONS_FILE, ROOT } from './baselines.js';
-import { exitOf, Workspace } from './harness/workspace.js';
 import { SURFACES } from './surfaces/index.js';
 import { freezeDeclarations } from './types/program.js';
 
@@ -27,13 +26,13 @@ export async function main(args: readonly string[], say: (line: string) => void)
   const root = realpathSync(checkout);
   const files = new Map([[DECLARATIONS_FILE, freezeDeclarations(root)]]);
   const shown = new Set<string>();
-  for (const [name, observe] of Object.entries(SURFACES)) {
+  for (const [name, { observe }] of Object.entries(SURFACES)) {
     const facts = [...new Set(await observe(root))].sort();
     say(`${name}: ${facts.length} facts`);
     files.set(`${name}.txt`, `${facts.join('\n')}\n`);
     for (const fact of facts) shown.add(fact);
   }
-  const untried = await untriedFlags(root, shown);
+  const untried = untriedFlags(shown);
   if (untried.length > 0) {
     say(
       `No scenario in test/compat/api/surfaces uses these flags. Add them, then record again:\n${untried.join('\n')}`,
@@ -50,24 +49,14 @@ export async function main(args: readonly string[], say: (line: string) => void)
   return 0;
 }
 
-/** The flags in the release's help that no scenario has used. The baseline would not protect them. */
-function untriedFlags(root: string, facts: ReadonlySet<string>): Promise<string[]> {
-  return Workspace.use(root, async (workspace) => {
-    const listed = async (words: readonly string[], item: RegExp): Promise<string[]> => {
-      const run = workspace.start([...words, '--help']);
-      await exitOf(run);
-      const items = [...run.stdout.matchAll(item)].map(([, name = '']) => name);
-      if (items.length === 0) throw new Error(`cannot read the help of fencepost ${words.join(' ')}:\n${run.stdout}`);
-      return items.filter((name) => name !== 'help' && name !== '--help');
-    };
-    const untried: string[] = [];
-    for (const command of await listed([], /^ {2}([a-z][\w-]*)/gm))
-      for (const flag of await listed([command], /^ {2}(?:-\w, )?(--[\w-]+)/gm)) {
-        const isSetting = command === 'start' && facts.has(`flag ${flag} takes effect`);
-        if (!isSetting && !facts.has(`${command} accepts ${flag}`)) untried.push(`fencepost ${command} ${flag}`);
-      }
-    return untried;
-  });
+/** The declared flags that no scenario has used, on any command or in either spelling of a duration. */
+function untriedFlags(facts: ReadonlySet<string>): string[] {
+  const text = [...facts].join('\n');
+  const tried = new Set(text.match(/(?<=^flag |^\S+ accepts )--\S+/gm));
+  // `update-pods` needs Kubernetes, and only the chart of the same release calls it.
+  return [...text.matchAll(/^(?!update-pods )(\S+) declares (?!--help )(--\S+)/gm)]
+    .filter(([, , flag = '']) => !tried.has(flag) && !tried.has(`${flag}-ms`))
+    .map(([, command, flag]) => `fencepost ${command} ${flag}`);
 }
 
 function protoImage(root: string): Buffer {

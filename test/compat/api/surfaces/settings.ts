@@ -156,11 +156,11 @@ function textOf(value: unknown): string {
     .join(',');
 }
 
-function flagOf(key: string): string {
+export function flagOf(key: string): string {
   return `--${key.replace(/[A-Z]/g, '-$&').toLowerCase()}`;
 }
 
-function variableOf(key: string): string {
+export function variableOf(key: string): string {
   return `FENCEPOST_${key.replace(/[A-Z]/g, '_$&').toUpperCase()}`;
 }
 

@@ -1,0 +1,19 @@
+/** The releases that the current build must stay compatible with. */
+
+export interface Release {
+  readonly version: string;
+  readonly commit: string;
+}
+
+/** Oldest first. */
+export const RELEASES = [
+  { version: '0.1.0', commit: 'f5471482bbd05d9ff151bac69e74aceaaab07251' },
+  { version: '0.2.0', commit: 'c1168f4814b509097ed450d39c125de3ec410ecc' },
+] as const satisfies readonly Release[];
+
+export type Version = (typeof RELEASES)[number]['version'];
+
+/** Whether `version` is older than `other`. */
+export function isBefore(version: string, other: Version): boolean {
+  return version.localeCompare(other, 'en', { numeric: true }) < 0;
+}
