@@ -104,6 +104,11 @@ export interface Parameters {
    * the cluster also grants under faults afterwards.
    */
   readonly safetyEvents: number;
+  /**
+   * Multiplies `durationMs` and `safetyEvents`. Faults that occur once stay within the first `durationMs`, so a stretched
+   * run shows how the cluster works after them.
+   */
+  readonly stretch: number;
   /** The final phase also waits until all unreleased leases have expired. */
   readonly waitForAllLeases: boolean;
   /** The mean true time between two faults. */
@@ -143,6 +148,11 @@ export function drawParameters(seed: number): Parameters {
   ] as const);
   const replica = { ...drawReplica(random, scale), watch: drawWatch(stream(seed, 'watch')) };
   const clients = { ...drawClients(random, replica), ...drawWatchers(stream(seed, 'watchers')) };
+  const deaf = weighted(stream(seed, 'deaf'), [
+    ['leader', 1],
+    ['follower', 3],
+    ['nobody', 16],
+  ] as const);
   return {
     seed,
     nodes,
@@ -170,7 +180,7 @@ export function drawParameters(seed: number): Parameters {
     wallOffsetsMs: drawWallOffsets(random, nodes),
     ...drawStarts(random, replica),
     durationMs: between(random, 1, 1.6) * clients.ttlMs[0],
-    safetyEvents: chance(stream(seed, 'length'), 100) ? Infinity : 3_200,
+    ...drawLength(seed, deaf),
     waitForAllLeases: chance(random, 300),
     faultEveryMs: skewed(random, 150, 2_500),
     // From less than a heartbeat to more than a lease.
@@ -188,12 +198,18 @@ export function drawParameters(seed: number): Parameters {
       ['roll back all', 120, 0.6],
       ['restore', 150, 0.4],
     ],
-    deaf: weighted(stream(seed, 'deaf'), [
-      ['leader', 1],
-      ['follower', 3],
-      ['nobody', 16],
-    ] as const),
+    deaf,
   };
+}
+
+/**
+ * Short runs heal in the middle of a bootstrap or a first election, and stretched runs make most of the grants. A run
+ * without a limit on its events is not stretched, because it could then take minutes. Nor is one with a deaf
+ * follower, whose check needs a run that ends before its first fault.
+ */
+function drawLength(seed: number, deaf: Parameters['deaf']): Pick<Parameters, 'safetyEvents' | 'stretch'> {
+  if (chance(stream(seed, 'length'), 100)) return { safetyEvents: Infinity, stretch: 1 };
+  return { safetyEvents: 3_200, stretch: deaf !== 'follower' && chance(stream(seed, 'stretch'), 700) ? 3 : 1 };
 }
 
 /** Draws a machine's clock rate. The extremes of the allowed range are favoured, because bugs show there. */

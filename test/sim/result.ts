@@ -25,6 +25,8 @@ export interface RunOptions {
   readonly without?: ReadonlySet<number>;
   /** Overrides the replica parameters that the seed draws. */
   readonly replica?: Partial<ReplicaParameters>;
+  /** Overrides the drawn factor for the length of the safety phase. */
+  readonly stretch?: number;
   /** Return the trace even if the run passes. */
   readonly trace?: boolean;
   /**

@@ -57,7 +57,11 @@ class Run {
     this.#seed = seed;
     this.#options = options;
     const drawn = parametersOf(seed);
-    const parameters = { ...drawn, replica: { ...drawn.replica, ...options.replica } };
+    const parameters = {
+      ...drawn,
+      stretch: options.stretch ?? drawn.stretch,
+      replica: { ...drawn.replica, ...options.replica },
+    };
     this.#world = new World(parameters, options.judges ?? 'all');
     this.#injector = new FaultInjector(this.#world);
     const plan = planFaults(parameters).filter(({ number }) => options.without?.has(number) !== true);
@@ -73,7 +77,7 @@ class Run {
 
   async execute(): Promise<void> {
     const world = this.#world;
-    const { startsMs, firstStartsLast, durationMs, safetyEvents, replica, clients } = world.parameters;
+    const { startsMs, firstStartsLast, durationMs, safetyEvents, stretch, replica, clients } = world.parameters;
     const starts = stream(this.#seed, 'starts');
     for (const [at, member] of world.members.entries()) {
       const ms = between(starts, 0, startsMs);
@@ -81,9 +85,9 @@ class Run {
     }
     world.clients.start();
     await this.#runUntil(
-      durationMs,
+      stretch * durationMs,
       () =>
-        (world.eventsSinceLoss >= safetyEvents || world.lostLeader !== undefined || world.scenarioFinished) &&
+        (world.eventsSinceLoss >= stretch * safetyEvents || world.lostLeader !== undefined || world.scenarioFinished) &&
         this.#injector.mayHeal,
     );
     // Node reports unhandled rejections before the next immediate runs.

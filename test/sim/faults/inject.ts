@@ -315,7 +315,7 @@ export class FaultInjector {
         break;
       case 'swizzle':
         this.#partitioningUntil = Math.max(this.#partitioningUntil, scheduler.now + ms);
-        shapes.swizzle(member.node, Math.min(ms, parameters.durationMs - scheduler.now));
+        shapes.swizzle(member.node, Math.min(ms, parameters.stretch * parameters.durationMs - scheduler.now));
         return;
       case 'clog':
         shapes.stall(ms);

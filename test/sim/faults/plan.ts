@@ -33,12 +33,12 @@ export function planFaults(parameters: Parameters): readonly PlannedFault[] {
 
 function planRepeated(parameters: Parameters): PlannedFault[] {
   const random = stream(parameters.seed, 'faults');
-  const { durationMs, faultEveryMs, faultMs, faultWeights } = parameters;
+  const { durationMs, stretch, faultEveryMs, faultMs, faultWeights } = parameters;
   const plan: PlannedFault[] = [];
   if (faultWeights.every(([, weight]) => weight === 0)) return plan;
   for (let at = 0; ;) {
     at += skewed(random, faultEveryMs / 4, faultEveryMs * 3);
-    if (at >= durationMs) return plan;
+    if (at >= stretch * durationMs) return plan;
     const kind = weighted(random, faultWeights);
     const ms = skewed(random, ...faultMs);
     plan.push({

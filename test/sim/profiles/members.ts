@@ -77,6 +77,7 @@ export function members(random: Random, drawn: Parameters): Parameters {
     durationMs: between(random, 8, 20) * electionMaxMs,
     // A membership change takes many steps, and each sends messages to all members.
     safetyEvents: (nodes > 5 ? 4 : 2) * drawn.safetyEvents,
+    stretch: 1,
     waitForAllLeases: false,
     faultEveryMs: between(random, 0.5, 3) * electionMaxMs,
     faultMs: [0.1 * electionMaxMs, 3 * electionMaxMs],

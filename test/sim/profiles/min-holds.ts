@@ -38,6 +38,7 @@ export function minHolds(random: Random, drawn: Parameters): Parameters {
     upgrades: 1_000,
     durationMs: 3 * ttlMs,
     safetyEvents: Infinity,
+    stretch: 1,
     faultEveryMs: ttlMs / 2,
     faultMs: [replica.heartbeatMs / 2, replica.electionMinMs],
     faultWeights: FAULTS,

@@ -46,6 +46,7 @@ export function scripted(random: Random, drawn: Parameters, scenario: Scenario):
     turnMs: 0,
     durationMs: 3.5 * TTL_MS,
     safetyEvents: Infinity,
+    stretch: 1,
     faultEveryMs: TTL_MS / 2,
     faultWeights: chance(random, 200) ? drawn.faultWeights : [],
     onceFaults: [['plot', 1_000, 0]],

@@ -28,6 +28,7 @@ export function takeover(drawn: Parameters): Parameters {
     },
     durationMs: 2.3 * TTL_MS,
     safetyEvents: Infinity,
+    stretch: 1,
     waitForAllLeases: false,
     faultWeights: [],
     onceFaults: [['transfer before the end', 1_000, 0]],

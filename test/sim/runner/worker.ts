@@ -5,10 +5,8 @@ import type { RunOptions, RunResult } from '../result.js';
 export type CheckerSet = NonNullable<RunOptions['judges']>;
 
 /** {@link RunOptions} in a form that can be sent between processes. */
-export interface WireOptions {
+export interface WireOptions extends Omit<RunOptions, 'without'> {
   readonly without?: readonly number[];
-  readonly trace?: boolean;
-  readonly judges?: CheckerSet;
 }
 
 /** The parent's request to run one seed. */
