@@ -1,5 +1,5 @@
 /**
- * The stale-holder scenario for the guards of database servers. It runs three nodes, the database and two worker
+ * The stale-holder scenario for the guards of database servers. It runs a node, the database and two worker
  * processes. The first worker is paused for longer than its TTL, either between its read and its write or inside an
  * open transaction. With the guard, the data stays correct. Without the guard, the same steps corrupt it.
  */
@@ -74,7 +74,7 @@ export function describeStoppedWorker(worker: string, lockTimeout: string, start
     const workers: Worker[] = [];
 
     beforeAll(async () => {
-      [cluster, stock] = await Promise.all([ProcessCluster.started(), start()]);
+      [cluster, stock] = await Promise.all([ProcessCluster.started({ nodes: 1 }), start()]);
     });
     afterAll(async () => {
       for (const each of workers) await each.end();

@@ -27,7 +27,7 @@ describe.each(POSTGRES)('$name', (kind) => {
 
     beforeAll(async () => {
       [cluster, db, programs] = await Promise.all([
-        ProcessCluster.started(),
+        ProcessCluster.started({ nodes: 1 }),
         FencedDatabase.start(kind, []),
         bundle('outbox', 'guards/outbox-child.ts'),
       ]);

@@ -229,7 +229,7 @@ describe('a stock client generated from lease.proto', () => {
 
 describe('fencepost watch', () => {
   it('prints changes, exits with 0 when its reader closes, and exits with 3 when no node responds', async () => {
-    await using cluster = await ProcessCluster.started();
+    await using cluster = await ProcessCluster.started({ nodes: 1 });
     const endpoints = cluster.nodes.map(({ clientAddress }) => clientAddress);
     await using client = connect({ endpoints });
     const watch = (...more: string[]) => {

@@ -36,11 +36,10 @@ export function describeStaleHolder(name: string, start: (stage: Folders) => Pro
     let home: string;
     beforeAll(async () => {
       [cluster, programs, home] = await Promise.all([
-        ProcessCluster.started(),
+        ProcessCluster.started({ nodes: 1 }),
         bundle('guards', 'guards/worker-child.ts', 'guards/store-server-child.ts'),
         mkdtemp(join(tmpdir(), 'fencepost-guards-')),
       ]);
-      await cluster.untilAllServe();
     });
     afterAll(async () => {
       await cluster[Symbol.asyncDispose]();
@@ -96,11 +95,12 @@ export function describeStaleHolder(name: string, start: (stage: Folders) => Pro
       }
     }
 
-    it('has its late write rejected by the guard', async () => {
+    // Both tests mostly wait for a TTL, and each has its own domain and resource.
+    it.concurrent('has its late write rejected by the guard', async () => {
       expect(await runScenario(true)).toEqual({ late: 'stale', text: 'second ' });
     });
 
-    it('overwrites the write of its successor when there is no guard', async () => {
+    it.concurrent('overwrites the write of its successor when there is no guard', async () => {
       expect(await runScenario(false)).toEqual({ late: 'applied', text: 'first ' });
     });
   });
