@@ -1,5 +1,6 @@
 import { availableParallelism } from 'node:os';
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
+import { FULL_TAG, IN_GATE } from './test/support/gate.js';
 
 /** No sockets, no disk and no module state. */
 const pure = ['test/{base,raft,lease,bootstrap,replica,wire,scenario,sim}/**/*.test.ts'];
@@ -8,6 +9,8 @@ const long = [
   'test/sim/mutants/*.test.ts',
   'test/guard/service-races.test.ts',
   'test/node/access/{changes,matrix}.test.ts',
+  'test/replica/chaos.test.ts',
+  'test/storage/damage.test.ts',
   'test/support/tally.test.ts',
   'test/compat/api/slow.test.ts',
 ];
@@ -19,7 +22,7 @@ const servers = [
   'test/cli/supervise.test.ts',
   'test/deploy/{chart,kubernetes,prometheus,rolling-update,systemd}.test.ts',
   'test/compat/fences.test.ts',
-  'test/compat/api/*sql*.test.ts',
+  'test/compat/api/{clients,sql}.test.ts',
   'test/package/{consumers,guard-docs,install,tarball}.test.ts',
   'test/server/{principal,tls}.test.ts',
   'test/storage/process.test.ts',
@@ -37,6 +40,25 @@ const loaded = [
 ];
 const containers = ['test/container/**/*.test.ts'];
 
+/** The slow files that the gate leaves out. A new file is in the gate until it is listed here. */
+const fullOnly = [
+  // Every ORM, bundler, version of Node, way to install, and kind of deployment.
+  'test/guard/*/{galera,orms}.test.ts',
+  'test/package/{consumers,install}.test.ts',
+  'test/container/compose.test.ts',
+  'test/deploy/rolling-update.test.ts',
+  // Longer forms of what the simulator, the chaos run and the conformance suites check in the gate.
+  'test/{compat/runbook,guard/service-races,replica/chaos,storage/damage}.test.ts',
+  'test/process/{bad-conditions,leader-kill,leader-stall,leases-through-failures,members-kill}.test.ts',
+  'test/process/{client-loss,clocks,lock-set,pipeline,queue,slots-and-cool-downs,watch}.test.ts',
+  'test/process/{*-guard,outbox,guards/*}.test.ts',
+  // Nodes at their limits.
+  'test/process/{all-limits,memory,storm,dashboard/scale}.test.ts',
+  // The model, the test tools, the benchmark and the example workers.
+  'test/{model/model,sim/mutants/quick,support/tally}.test.ts',
+  'test/process/{bench,languages/languages,three-languages}.test.ts',
+];
+
 const BUILD = 'test/support/built.setup.ts';
 
 function project(
@@ -44,7 +66,8 @@ function project(
   timeoutMs: number,
   options: NonNullable<TestProjectInlineConfiguration['test']>,
 ): TestProjectInlineConfiguration {
-  return { extends: true, test: { name, testTimeout: timeoutMs, hookTimeout: timeoutMs, ...options } };
+  const exclude = ['**/node_modules/**', ...(options.exclude ?? []), ...(IN_GATE ? fullOnly : [])];
+  return { extends: true, test: { name, testTimeout: timeoutMs, hookTimeout: timeoutMs, ...options, exclude } };
 }
 
 /** `npm test` runs the projects `quick-*`; `npm run test:all` also runs `slow-*`. See docs/testing/README.md. */
@@ -55,6 +78,7 @@ export default defineConfig({
     maxWorkers: Math.min(availableParallelism() + 1, 6),
     // A test that passes at the second try has found a bug, so no test is repeated.
     retry: 0,
+    tags: [{ name: FULL_TAG, description: 'Left out of the gate. Only the full run has it.' }],
     reporters: ['default', './test/support/tally.ts'],
     projects: [
       // One worker may run many of these files, which saves their imports.
@@ -62,12 +86,12 @@ export default defineConfig({
       // Takes every file that no other project has, so that none is left out.
       project('quick-io', 120_000, {
         include: ['test/**/*.test.ts'],
-        exclude: [...pure, ...long, ...servers, ...processes, ...loaded, ...containers, '**/node_modules/**'],
+        exclude: [...pure, ...long, ...servers, ...processes, ...loaded, ...containers],
         globalSetup: [BUILD],
       }),
       project('quick-cluster', 180_000, { include: failover, globalSetup: [BUILD] }),
       project('slow-long', 240_000, { include: long, globalSetup: [BUILD] }),
-      project('slow-servers', 120_000, { include: servers, exclude: ['**/node_modules/**'], globalSetup: [BUILD] }),
+      project('slow-servers', 120_000, { include: servers, globalSetup: [BUILD] }),
       // After the projects above, whose compilers and simulators would starve real clusters of CPU.
       project('slow-process', 300_000, {
         include: processes,

@@ -6,4 +6,6 @@ checkNode();
 install();
 if (!installServers()) console.error('npm ci failed in test/servers: tests that need its packages will be skipped.');
 build();
-process.exit(vitest(process.argv.slice(2)));
+// The runner takes a filter of tags only on its command line. vitest.config.ts leaves out the whole files.
+const gate = process.env['FENCEPOST_GATE'] === '1' ? ['--tags-filter=!full'] : [];
+process.exit(vitest([...gate, ...process.argv.slice(2)]));

@@ -5,18 +5,19 @@
  */
 import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterAll, beforeAll, beforeEach, describe, expect, it, afterEach } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, it, afterEach, type TestContext } from 'vitest';
 import type { GetStatusAnswer } from '../../src/base/api.js';
 import type { NodeId } from '../../src/base/ids.js';
 import { now } from '../chaos/clock.js';
 import { until } from '../process/cluster.js';
+import { IN_GATE } from '../support/gate.js';
 import { ContainerCluster, FLOOR_BYTES, NODES, others, SMALL } from './cluster.js';
 import { buildImage, docker } from './engine.js';
 import { Load } from './load.js';
 import { Network, NETWORK_MISSING } from './network.js';
 import { delay, drop, PACKETS_MISSING } from './packets.js';
 
-const KILLS = Number(process.env['FENCEPOST_LEADER_KILLS'] ?? 5);
+const KILLS = Number(process.env['FENCEPOST_LEADER_KILLS'] ?? (IN_GATE ? 1 : 5));
 /** The exit code after SIGKILL. */
 const KILLED = 137;
 
@@ -90,12 +91,14 @@ async function write(lease: object, incarnation: string | undefined): Promise<un
   return (await fetch(`${load.resource}/write`, { method: 'POST', body })).json();
 }
 
+async function expectRecovery({ task }: TestContext): Promise<void> {
+  if (task.result?.state !== 'pass') return;
+  await Promise.all([untilHealthy(), load.untilWritten()]);
+  expect(load.violations()).toEqual([]);
+}
+
 describe('a cluster under load', () => {
-  afterEach(async ({ task }) => {
-    if (task.result?.state !== 'pass') return;
-    await Promise.all([untilHealthy(), load.untilWritten()]);
-    expect(load.violations()).toEqual([]);
-  });
+  afterEach(expectRecovery);
 
   it(`survives ${KILLS} leader kills`, { timeout: 180_000 + KILLS * 20_000 }, async () => {
     expect(KILLS, 'FENCEPOST_LEADER_KILLS').toBeGreaterThan(0);
@@ -114,6 +117,10 @@ describe('a cluster under load', () => {
       `from docker kill to new grants for both workers: median ${gaps[KILLS >> 1] ?? 0} ms, most ${Math.max(...gaps)} ms`,
     );
   });
+});
+
+describe('the same cluster', { tags: ['full'] }, () => {
+  afterEach(expectRecovery);
 
   it('grants an expired lease again while the leader is paused, and the resource rejects the old holder', async () => {
     const [, incarnation] = /incarnation +(\w+)/.exec(await cluster.exec('n1', 'fencepost status')) ?? [];

@@ -3,10 +3,13 @@ import { randomUUID } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { conformanceCases, type ConformanceOptions, type GuardSubject } from '../../src/guard/conformance/index.js';
+import { IN_GATE } from '../support/gate.js';
 import { viaJson } from './json.js';
 
 /** Only a hung case reaches this limit. */
 const LIMIT_MS = 180_000;
+/** The race of two holders takes most of the time. The deliberately broken guards lose it within 100 rounds. */
+const DEFAULTS: ConformanceOptions = { limitMs: LIMIT_MS, ...(IN_GATE && { rounds: 100 }) };
 
 /**
  * Registers one test per case. For a skipped case, the test checks that `docs/guards/custom.md` lists the case with the
@@ -15,7 +18,7 @@ const LIMIT_MS = 180_000;
 export function describeConformance(subject: GuardSubject, options: ConformanceOptions = {}): void {
   describe(`conformance of ${subject.name}`, () => {
     const readme = readFileSync('docs/guards/custom.md', 'utf8').replace(/ +/g, ' ');
-    for (const { name, skipped, run } of conformanceCases(subject, { limitMs: LIMIT_MS, ...options })) {
+    for (const { name, skipped, run } of conformanceCases(subject, { ...DEFAULTS, ...options })) {
       if (skipped === undefined) it(name, run, LIMIT_MS + 1_000);
       else
         it(`${name}: is skipped, and the documentation gives the reason`, () => {

@@ -9,6 +9,7 @@ import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import type * as mysql2 from 'mysql2/promise';
+import { inFullRun } from '../support/gate.js';
 import { freePorts } from '../support/ports.js';
 
 export type { Pool, PoolConnection, PoolOptions } from 'mysql2/promise';
@@ -53,7 +54,7 @@ export const MYSQL: MariadbKind = [MYSQLD, DRIVER].every((path) => existsSync(pa
     };
 
 /** Both servers that the guard supports. */
-export const MARIADB_AND_MYSQL: readonly MariadbKind[] = [...MARIADB, MYSQL];
+export const MARIADB_AND_MYSQL: readonly MariadbKind[] = [...MARIADB, ...inFullRun(MYSQL)];
 
 /** Settings that make MySQL start sooner, and keep it from opening the fixed port of its X protocol. */
 const MYSQL_FLAGS = [

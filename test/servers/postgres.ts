@@ -10,6 +10,7 @@ import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import type * as pg from 'pg';
+import { inFullRun } from '../support/gate.js';
 import { freePorts } from '../support/ports.js';
 
 export type { Pool, PoolClient } from 'pg';
@@ -32,13 +33,15 @@ const LIMIT_MS = 60_000;
 /** The log line of a started server. A standby prints the "read-only" form. */
 const READY = /ready to accept (?:read-only )?connections/;
 
-/** Both installations, even if missing. Tests run on each, because the versions support different timeouts. */
+/** The installations, even if missing. Tests run on each, because the versions support different timeouts. */
 export const POSTGRES: readonly PostgresKind[] = [
   kind("Debian's PostgreSQL", debianBin(), 'apt-get install postgresql'),
-  kind(
-    'a newer PostgreSQL',
-    process.env['FENCEPOST_POSTGRES_BIN'],
-    'FENCEPOST_POSTGRES_BIN, a world-readable folder with the binaries of version 17 or later',
+  ...inFullRun(
+    kind(
+      'a newer PostgreSQL',
+      process.env['FENCEPOST_POSTGRES_BIN'],
+      'FENCEPOST_POSTGRES_BIN, a world-readable folder with the binaries of version 17 or later',
+    ),
   ),
 ];
 

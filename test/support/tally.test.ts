@@ -30,11 +30,13 @@ const PASSES = "test('passes', () => {});";
 const FAILS = "test('fails', () => expect(1).toBe(2));";
 
 describe('the summary line', { timeout: 120_000 }, () => {
-  it('counts passed tests', () => {
-    expect(run({ 'a.test.js': PASSES, 'b.test.js': PASSES })).toMatchObject({
-      status: 0,
-      last: '2 passed, 0 failed, 0 skipped',
-    });
+  it('counts passed tests, and follows the files with the slowest first', () => {
+    const waits = "test('waits', () => new Promise((done) => setTimeout(done, 300)));";
+    const { status, last, lines } = run({ 'a.test.js': PASSES, 'b.test.js': waits, 'c.test.js': PASSES });
+    expect({ status, last }).toEqual({ status: 0, last: '3 passed, 0 failed, 0 skipped' });
+    const seconds = lines.flatMap((line) => /^slowest: +([\d.]+) s [abc]\.test\.js$/.exec(line)?.[1] ?? []).map(Number);
+    expect(seconds).toHaveLength(3);
+    expect(seconds).toEqual([...seconds].sort((left, right) => right - left));
   });
 
   it('counts failures', () => {
@@ -62,6 +64,17 @@ describe('the summary line', { timeout: 120_000 }, () => {
     expect(lines).toContain(
       'Nothing may be skipped here (FENCEPOST_FORBID_SKIPS=1): provide what the tests above need.',
     );
+  });
+
+  it.each([
+    ['the gate', '1', '1 passed, 0 failed, 0 skipped'],
+    ['the full run', '0', '1 passed, 1 failed, 1 skipped'],
+  ])('lets only the gate leave out a tagged test: %s', (_, gate, expected) => {
+    const files = {
+      'vitest.config.js': "export default { test: { tags: [{ name: 'full' }] } };",
+      'a.test.js': `${PASSES} describe.skip('long', { tags: ['full'] }, () => { ${PASSES} });`,
+    };
+    expect(run(files, { FENCEPOST_FORBID_SKIPS: '1', FENCEPOST_GATE: gate }).last).toBe(expected);
   });
 
   it('counts a worker that was killed', () => {

@@ -1,11 +1,15 @@
 import type { SerializedError } from 'vitest';
 import type { Reporter, TestCase, TestModule } from 'vitest/node';
+import { FULL_TAG, IN_GATE } from './gate.js';
 
 /** If this variable is 1, as in `.ci/run`, a skipped test fails the run. */
 const FORBID_SKIPS = 'FENCEPOST_FORBID_SKIPS';
+/** The number of files in the list of the slowest. */
+const SLOWEST = 20;
 
 /**
- * Prints `N passed, N failed, N skipped` as the last line of a run, after a list of the failed and skipped tests.
+ * Prints `N passed, N failed, N skipped` as the last line of a run, after the slowest files and the failed and skipped
+ * tests. A test that the gate leaves out is not counted.
  *
  * It counts failures that the runner's own summary hides: a file that cannot be imported, a killed worker and a
  * rejection after the last test. It writes at process exit, so nothing comes after it.
@@ -17,10 +21,11 @@ export default class Tally implements Reporter {
   /** One line for each failure. `.ci/run` repeats them at its end, far below the runner's own report. */
   #failures: string[] = [];
   #skipped: string[] = [];
+  #slowest: string[] = [];
 
   onInit(): void {
     process.once('exit', (code) => {
-      for (const line of [...this.#failures, ...this.#skipped]) process.stdout.write(`${line}\n`);
+      for (const line of [...this.#slowest, ...this.#failures, ...this.#skipped]) process.stdout.write(`${line}\n`);
       const forbidden = this.#skipped.length > 0 && process.env[FORBID_SKIPS] === '1';
       if (forbidden) {
         process.stdout.write(`Nothing may be skipped here (${FORBID_SKIPS}=1): provide what the tests above need.\n`);
@@ -37,12 +42,14 @@ export default class Tally implements Reporter {
     this.#failed = errors.length;
     this.#failures = errors.map((error) => `failed: outside of a test: ${firstLine(error)}`);
     this.#skipped = [];
+    this.#slowest = slowest(modules);
     for (const module of modules) {
       let failures = 0;
       for (const test of module.children.allTests()) {
         const result = test.result();
         if (result.state === 'passed') this.#passed++;
         else if (result.state === 'skipped') {
+          if (IN_GATE && test.tags.includes(FULL_TAG)) continue;
           this.#skipped.push(`skipped: ${nameOf(module, test)} (${result.note ?? 'no reason given'})`);
         } else {
           failures++;
@@ -63,6 +70,18 @@ export default class Tally implements Reporter {
       this.#failed += failures;
     }
   }
+}
+
+/** Returns a line for each of the slowest files, slowest first. A file's time includes its imports and hooks. */
+function slowest(modules: readonly TestModule[]): string[] {
+  return modules
+    .map((module) => {
+      const { collectDuration, duration } = module.diagnostic();
+      return { file: module.relativeModuleId, ms: collectDuration + duration };
+    })
+    .sort((left, right) => right.ms - left.ms)
+    .slice(0, SLOWEST)
+    .map(({ file, ms }) => `slowest: ${(ms / 1_000).toFixed(1).padStart(6)} s ${file}`);
 }
 
 function nameOf(module: TestModule, test: TestCase): string {

@@ -143,22 +143,26 @@ describe.each(POSTGRES)('$name', (kind) => {
 
 const [debian] = POSTGRES;
 
-describe.skipIf(debian?.bin === undefined || !PGBOUNCER.isHere)(`${debian?.name} through ${PGBOUNCER.name}`, () => {
-  let db: FencedDatabase;
-  let pooler: PgBouncer;
-  beforeAll(async () => {
-    if (debian === undefined) throw new Error('no server');
-    db = await FencedDatabase.start(debian);
-    pooler = await PgBouncer.start(db.server);
-  }, 120_000);
-  afterAll(async () => {
-    await pooler[Symbol.asyncDispose]();
-    await db[Symbol.asyncDispose]();
-  });
-  describe.each([
-    ['postgresFence', onPool],
-    ['postgresTransactions', onAdapter],
-  ])('%s', (_, guardOn) => {
-    describeConformance({ name: 'PostgreSQL', create: () => create(db, guardOn, () => pooler.pool()) });
-  });
-});
+describe.skipIf(debian?.bin === undefined || !PGBOUNCER.isHere)(
+  `${debian?.name} through ${PGBOUNCER.name}`,
+  { tags: ['full'] },
+  () => {
+    let db: FencedDatabase;
+    let pooler: PgBouncer;
+    beforeAll(async () => {
+      if (debian === undefined) throw new Error('no server');
+      db = await FencedDatabase.start(debian);
+      pooler = await PgBouncer.start(db.server);
+    }, 120_000);
+    afterAll(async () => {
+      await pooler[Symbol.asyncDispose]();
+      await db[Symbol.asyncDispose]();
+    });
+    describe.each([
+      ['postgresFence', onPool],
+      ['postgresTransactions', onAdapter],
+    ])('%s', (_, guardOn) => {
+      describeConformance({ name: 'PostgreSQL', create: () => create(db, guardOn, () => pooler.pool()) });
+    });
+  },
+);

@@ -25,6 +25,7 @@ import {
   type RedisDriver,
   VALKEY,
 } from '../../servers/redis.js';
+import { inFullRun } from '../../support/gate.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
 
 /** This name hashes to slot 0. `--cluster reshard` moves a node's lowest slot first. */
@@ -55,7 +56,7 @@ const STATES = [
 
 for (const [kind, drivers] of [
   [REDIS, [IOREDIS, NODE_REDIS_4]],
-  [VALKEY, [NODE_REDIS, IOREDIS_5, IOVALKEY]],
+  ...inFullRun([VALKEY, [NODE_REDIS, IOREDIS_5, IOVALKEY]]),
 ] as const) {
   if (kind.missing !== undefined) {
     it.skip(`a ${kind.name} cluster (${kind.missing})`);

@@ -24,6 +24,7 @@ import {
   RedisServer,
   VALKEY,
 } from '../../servers/redis.js';
+import { inFullRun } from '../../support/gate.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
 import { describeConformance } from '../suite.js';
 
@@ -218,7 +219,7 @@ const CLUSTER = {
 for (const [kind, driver, { name, skips, start }, rounds] of [
   [REDIS, IOREDIS, ONE_SERVER, 1_000],
   [REDIS, NODE_REDIS, ONE_SERVER, 1_000],
-  [VALKEY, IOVALKEY, ONE_SERVER, 100],
+  ...inFullRun([VALKEY, IOVALKEY, ONE_SERVER, 100]),
   [REDIS, IOREDIS, CLUSTER, 100],
 ] as const) {
   const title = `${kind.name} through ${driver.name}`;

@@ -11,6 +11,7 @@ import {
   RedisServer,
   VALKEY,
 } from '../../servers/redis.js';
+import { inFullRun } from '../../support/gate.js';
 import { describeStaleHolder } from './frame.js';
 import type { RunningResource } from './resource.js';
 
@@ -44,7 +45,7 @@ async function startCluster(kind: RedisKind, driver: RedisDriver): Promise<Runni
 
 for (const [what, kind, driver, start] of [
   ['Redis', REDIS, NODE_REDIS, startServer],
-  ['Valkey', VALKEY, IOVALKEY, startServer],
+  ...inFullRun(['Valkey', VALKEY, IOVALKEY, startServer]),
   ['Redis Cluster during resharding', REDIS, IOREDIS, startCluster],
 ] as const) {
   const name = `${what} through ${driver.name}`;

@@ -1,0 +1,66 @@
+# shellcheck shell=bash
+# Runs the steps of .ci/run and sums up their results. Every step runs, even after a failure.
+
+logs=$(mktemp -d)
+engine=
+trap '[ -z "$engine" ] || { kill "$engine" && wait "$engine"; } 2>/dev/null; rm -rf "$logs"' EXIT
+
+# stop MESSAGE ends a run that cannot begin.
+stop() {
+  echo "$1"
+  echo '0 passed, 1 failed, 0 skipped'
+  exit 1
+}
+
+# Starts a Docker engine for this run. An engine that already runs belongs to the machine and is left alone.
+start_docker() {
+  docker version &>/dev/null && return
+  dockerd &>"$logs/engine" &
+  engine=$!
+  for _ in $(seq 120); do
+    docker version &>/dev/null && return
+    kill -0 "$engine" 2>/dev/null || break
+    sleep 1
+  done
+  stop "dockerd did not start: $(tail -n 20 "$logs/engine")"
+}
+
+# step NAME COMMAND… runs the command and records its output, exit code and duration.
+step() {
+  local name=$1 start=$SECONDS
+  shift
+  echo "=== $name"
+  "$@" 2>&1 | tee "$logs/$name"
+  echo "$name ${PIPESTATUS[0]} $((SECONDS - start))" >>"$logs/steps"
+}
+
+# Like step, but returns at once. Only one such step may run at a time, and wait_for_background prints its output.
+background_step() {
+  step "$@" >"$logs/background" &
+  background=$!
+}
+
+wait_for_background() {
+  wait "$background"
+  cat "$logs/background"
+}
+
+# Ends with `N passed, N failed, N skipped`: the sum of the test runner's reports, plus one failure for each other step
+# that failed. Returns 0 only if nothing failed.
+summarize() {
+  local passed=0 failed=0 skipped=0 name code seconds step_passed step_failed step_skipped
+  while read -r name code seconds; do
+    read -r step_passed _ step_failed _ step_skipped _ < <(
+      grep -aE '^[0-9]+ passed, [0-9]+ failed, [0-9]+ skipped$' "$logs/$name" | tail -n 1
+    )
+    [ "$code" -eq 0 ] || [ "${step_failed:-0}" -gt 0 ] || step_failed=1
+    passed=$((passed + ${step_passed:-0}))
+    failed=$((failed + ${step_failed:-0}))
+    skipped=$((skipped + ${step_skipped:-0}))
+    echo "$name: exit code $code after $seconds s"
+    grep -aE '^(slowest|failed|skipped): ' "$logs/$name"
+  done <"$logs/steps"
+  echo "whole run: $SECONDS s"
+  echo "$passed passed, $failed failed, $skipped skipped"
+  [ "$failed" -eq 0 ]
+}
