@@ -1,9 +1,11 @@
-/** Type-checks the code blocks of the README and the guards' pages, and runs each on its real resource. */
+/** Type-checks the code blocks of the README and the guards' pages, current and released, and runs each on its resource. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { mkdir, symlink, writeFile } from 'node:fs/promises';
-import { join, relative, resolve } from 'node:path';
+import { basename, join, relative, resolve } from 'node:path';
 import { startTestServer, type TestServer } from 'fencepost/testing';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { releasedFiles } from '../compat/history.js';
+import { RELEASES } from '../compat/releases.js';
 import { createTable, DYNAMODB, DynamoServer, openDynamo } from '../servers/dynamodb.js';
 import { MARIADB, MariadbServer } from '../servers/mariadb.js';
 import { POSTGRES, PostgresServer } from '../servers/postgres.js';
@@ -14,20 +16,41 @@ import { SQLITE } from '../servers/sqlite.js';
 import { type Need, type ExampleSetup, EXAMPLE_SETUPS } from '../support/guard-examples.js';
 import { MailServer } from '../support/mail-server.js';
 import { freePorts } from '../support/ports.js';
-import { snippetsIn, UserProject } from '../support/snippets.js';
+import { blocksIn, snippetsIn, UserProject } from '../support/snippets.js';
 
 /** These pages have tests of their own, which pause a holder: see `test/guard/postgres` and `test/guard/mysql`. */
 const TESTED_ELSEWHERE = ['orms.md', 'mysql-orms.md', 'other-issuers.md'];
-const PAGES = [
-  ...readdirSync('docs/guards')
-    .filter((name) => !TESTED_ELSEWHERE.includes(name))
-    .map((name) => `docs/guards/${name}`),
-  'README.md',
-].map((page) => ({
-  page,
-  text: readFileSync(page, 'utf8'),
-}));
-const TEXT = PAGES.map(({ text }) => text).join('\n');
+const CURRENT_PAGES = [...readdirSync('docs/guards').map((name) => `docs/guards/${name}`), 'README.md'];
+
+/** The pages of the working tree or of one release. */
+interface Edition {
+  readonly name: string;
+  readonly pages: readonly { readonly page: string; readonly text: string }[];
+}
+
+function editionOf(name: string, files: Iterable<readonly [string, string]>): Edition {
+  const pages = [...files].map(([page, text]) => ({ page, text }));
+  return { name, pages: pages.filter(({ page }) => !TESTED_ELSEWHERE.includes(basename(page))) };
+}
+
+function blocksOf({ pages }: Edition, ...languages: readonly string[]): string[] {
+  return pages.flatMap(({ text }) => blocksIn(text, ...languages));
+}
+
+const CURRENT = editionOf(
+  'the working tree',
+  CURRENT_PAGES.map((page) => [page, readFileSync(page, 'utf8')] as const),
+);
+/** A release runs only if it has a block of its own. All its blocks run then, because they share tables and fences. */
+const EDITIONS = [CURRENT];
+for (const release of RELEASES) {
+  // The README of 0.1.0 was the client's manual, which `test/process/client-docs.test.ts` runs.
+  const paths = release.version === '0.1.0' ? ['src/guard/README.md'] : ['docs/guards', 'README.md'];
+  const edition = editionOf(release.version, await releasedFiles(release, ...paths));
+  const known = EDITIONS.flatMap((each) => blocksOf(each, 'js', 'ts', 'sql'));
+  if (blocksOf(edition, 'js', 'ts', 'sql').some((code) => !known.includes(code))) EDITIONS.push(edition);
+}
+
 /** Declarations for drivers without types. */
 const SHIMS = "declare module 'pg';\ndeclare module 'better-sqlite3';\n";
 const NPM = resolve('test/servers/node_modules');
@@ -35,15 +58,6 @@ const NPM = resolve('test/servers/node_modules');
 const DRIVERS = ['@aws-sdk', 'better-sqlite3', 'ioredis', 'mysql2', 'pg'];
 /** Options for AWS clients that call a local server. */
 const AWS = "region: 'local', credentials: { accessKeyId: 'test', secretAccessKey: 'test' }";
-/** The lease that the blocks assume. */
-const GIVEN = `const lease = { domain: 'orders/eu', token: 1_796_000_000_000_040n, cluster: 'prod', incarnation: '${'a'.repeat(32)}' };\n`;
-/** The JavaScript and TypeScript blocks. Other blocks are blanked, which keeps the line numbers. */
-const scripts = PAGES.flatMap(({ page, text }) =>
-  snippetsIn(text.replace(/^```(?!ts\n|js\n)\S+\n.*?^```$/gms, (all) => all.replace(/.+/g, ''))).map((snippet) => ({
-    ...snippet,
-    page,
-  })),
-);
 const [postgres] = POSTGRES;
 const [sqlite] = SQLITE;
 const [mariadb] = MARIADB;
@@ -57,16 +71,26 @@ const missing: Readonly<Record<Need, string | undefined>> = {
 };
 
 /** Wraps a block in a function, because blocks contain `return`. */
-function programOf(code: string, { given, show }: ExampleSetup): string {
+function programOf(code: string, { given, show }: ExampleSetup, lease: string): string {
   if (code.includes('declare const')) return code;
   const [imports, rest] = [/^import .*\n/gm, /^(?!import ).*\n/gm].map((lines) => (code.match(lines) ?? []).join(''));
   return (
-    `/// <reference path="./shims.d.ts" />\n${imports}${given.startsWith('import') ? '' : GIVEN}${given}` +
-    `${given.startsWith('import') ? GIVEN : ''}async function block() {\n${rest}${show}\n}\nawait block();\nprocess.exit();\n`
+    `/// <reference path="./shims.d.ts" />\n${imports}${given.startsWith('import') ? '' : lease}${given}` +
+    `${given.startsWith('import') ? lease : ''}async function block() {\n${rest}${show}\n}\nawait block();\nprocess.exit();\n`
   );
 }
 
-describe("the guards' pages and the README", () => {
+describe.each(EDITIONS)("the guards' pages and the README of $name", (edition) => {
+  // The blocks of a release get the token as JSON has it, so that the guards meet both forms on real resources.
+  const token = edition === CURRENT ? '1_796_000_000_000_040n' : "'1796000000000040'";
+  const lease = `const lease = { domain: 'orders/eu', token: ${token}, cluster: 'prod', incarnation: '${'a'.repeat(32)}' };\n`;
+  /** The JavaScript and TypeScript blocks. Other blocks are blanked, which keeps the line numbers. */
+  const scripts = edition.pages.flatMap(({ page, text }) =>
+    snippetsIn(text.replace(/^```(?!ts\n|js\n)\S+\n.*?^```$/gms, (all) => all.replace(/.+/g, ''))).map((snippet) => ({
+      ...snippet,
+      page,
+    })),
+  );
   let project: UserProject;
   let server: TestServer;
   let database: PostgresServer | undefined;
@@ -79,7 +103,9 @@ describe("the guards' pages and the README", () => {
   const faults = new Map<string, readonly string[]>();
   const staged = scripts
     .map((snippet) => {
-      const order = EXAMPLE_SETUPS.findIndex(({ block }) => snippet.code.includes(block));
+      const order = EXAMPLE_SETUPS.findIndex(({ block, formerly = block }) =>
+        [block, formerly].some((part) => snippet.code.includes(part)),
+      );
       return { ...snippet, order, stage: EXAMPLE_SETUPS[order] };
     })
     .sort((left, right) => left.order - right.order);
@@ -106,7 +132,7 @@ describe("the guards' pages and the README", () => {
       relative(express, resolve('node_modules', file)),
     );
     await writeFile(join(express, 'package.json'), JSON.stringify({ name: 'express', main, types }));
-    const codes = staged.flatMap(({ code, stage }) => (stage === undefined ? [] : [programOf(code, stage)]));
+    const codes = staged.flatMap(({ code, stage }) => (stage === undefined ? [] : [programOf(code, stage, lease)]));
     for (const [at, found] of (await project.typeErrors(codes)).entries()) faults.set(codes[at] ?? '', found);
     await Promise.all([startPostgres(), startMariadb(), startRedis(), startS3(), startDynamo()]);
   }, 180_000);
@@ -130,7 +156,7 @@ describe("the guards' pages and the README", () => {
       create table account (id int, balance bigint); insert into account values (7, 100);
       create table orders (id int, status text); insert into orders values (7, 'paid');
       create table parts (domain text)`);
-    await pool.query(sqlOf('alter table account', 'fence_issuer text'));
+    await pool.query(sqlOf(edition, 'alter table account', 'fence_issuer text'));
   }
 
   async function startMariadb(): Promise<void> {
@@ -142,7 +168,7 @@ describe("the guards' pages and the README", () => {
       create table stock (sku varchar(10) primary key, qty int); insert into stock values ('a', 10);
       create table account (id int primary key, balance bigint); insert into account values (7, 100);
       create table parts (domain varchar(100))`);
-    maria.apply(sqlOf('alter table account', 'fence_issuer varbinary'));
+    maria.apply(sqlOf(edition, 'alter table account', 'fence_issuer varbinary'));
   }
 
   async function startRedis(): Promise<void> {
@@ -150,6 +176,7 @@ describe("the guards' pages and the README", () => {
     const redis = await RedisServer.start();
     running.push(redis);
     instead.set('new Redis({', `new Redis({ port: ${redis.port},`);
+    if (!scripts.some(({ code }) => code.includes('port: 7000'))) return;
     const cluster = await RedisCluster.start(REDIS);
     running.push(cluster);
     instead.set('port: 7000', `port: ${cluster.port}`);
@@ -177,7 +204,7 @@ describe("the guards' pages and the README", () => {
 
   it('have exactly the blocks that this test has setups for', () => {
     const found = EXAMPLE_SETUPS.map(({ block }) => scripts.filter(({ code }) => code.includes(block)).length);
-    expect(found).toEqual(EXAMPLE_SETUPS.map(() => 1));
+    if (edition === CURRENT) expect(found).toEqual(EXAMPLE_SETUPS.map(() => 1));
     expect(staged.filter(({ stage }) => stage === undefined).map(({ page, line }) => `${page}:${line}`)).toEqual([]);
   });
 
@@ -186,11 +213,11 @@ describe("the guards' pages and the README", () => {
     const lacking = stage.needs === undefined ? undefined : missing[stage.needs];
     const withWhat = lacking === undefined ? '' : `, with ${lacking}`;
     it.skipIf(lacking !== undefined)(`${page}:${line} compiles${withWhat}`, () => {
-      expect(faults.get(programOf(code, stage))).toEqual([]);
+      expect(faults.get(programOf(code, stage, lease))).toEqual([]);
     });
     if (code.includes('declare const')) continue;
     it.skipIf(lacking !== undefined)(`${page}:${line} runs${withWhat}`, async () => {
-      let here = programOf(code, stage);
+      let here = programOf(code, stage, lease);
       for (const [said, other] of instead) here = here.replaceAll(said, other);
       expect((await project.run({ language: 'ts', code: here })).trim()).toMatch(stage.prints);
     });
@@ -199,22 +226,20 @@ describe("the guards' pages and the README", () => {
   it.skipIf(missing.postgres !== undefined)('have PostgreSQL blocks that run unchanged', async () => {
     const pool = database?.pool();
     for (const begin of ['begin;', "select fencing.protect('stock'", 'select * from fencing.outbox_set_aside']) {
-      await pool?.query(sqlOf(begin));
+      await pool?.query(sqlOf(edition, begin));
     }
     expect(mails.texts).toEqual(['order 7 is on its way']);
   });
 
   it.skipIf(missing.mariadb !== undefined)('have MariaDB blocks that run unchanged', async () => {
-    for (const begin of ['start transaction;', "call fencing_protect('stock'"]) maria?.apply(sqlOf(begin));
+    for (const begin of ['start transaction;', "call fencing_protect('stock'"]) maria?.apply(sqlOf(edition, begin));
     expect((await maria?.pool().query('select qty from stock'))?.[0]).toEqual([{ qty: 8 }]);
   });
 });
 
 /** Returns the only SQL block that starts with `begin` and contains `part`. */
-function sqlOf(begin: string, part = ''): string {
-  const [block, ...more] = [...TEXT.matchAll(/^```sql\n(.*?)^```$/gms)].filter(
-    ([, sql]) => sql?.startsWith(begin) === true && sql.includes(part),
-  );
-  if (block?.[1] === undefined || more.length > 0) throw new Error(`not one block begins with ${begin}`);
-  return block[1];
+function sqlOf(edition: Edition, begin: string, part = ''): string {
+  const [block, ...more] = blocksOf(edition, 'sql').filter((sql) => sql.startsWith(begin) && sql.includes(part));
+  if (block === undefined || more.length > 0) throw new Error(`not one block begins with ${begin}`);
+  return block;
 }

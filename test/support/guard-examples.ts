@@ -7,6 +7,8 @@ export type Need = 'dynamodb' | 'mariadb' | 'postgres' | 'redis' | 's3' | 'sqlit
 export interface ExampleSetup {
   /** A string that occurs in this block and no other. */
   readonly block: string;
+  /** Identifies the block in the pages of a release where it lacks `block`. */
+  readonly formerly?: string;
   /** The code that runs before the block. */
   readonly given: string;
   /** The code that runs after the block. The program's output must match `prints`. */
@@ -64,6 +66,7 @@ export const EXAMPLE_SETUPS: readonly ExampleSetup[] = [
   },
   {
     block: 'postgresFence(pool, { limitMs: 10_000 }); // at most',
+    formerly: 'postgresFence(new pg.Pool(), {',
     given: SKU,
     show: "console.log(done.status, (await new pg.Pool().query('select qty from stock')).rows[0].qty);",
     prints: /^applied 9$/,

@@ -7,6 +7,7 @@ import { promisify } from 'node:util';
 import ts from 'typescript';
 
 const ROOT = resolve(import.meta.dirname, '../..');
+const BLOCK = /^```(\S*)\n(.*?)^```$/gms;
 const run = promisify(execFile);
 
 /** The file name of the packed package in the folder of {@link UserProject.installed}. */
@@ -22,13 +23,18 @@ export interface Snippet {
 
 /** Returns the fenced JavaScript and TypeScript blocks. Throws for any other language, which would go unchecked. */
 export function snippetsIn(markdown: string): Snippet[] {
-  return [...markdown.matchAll(/^```(\S*)\n(.*?)^```$/gms)].map((found): Snippet => {
+  return [...markdown.matchAll(BLOCK)].map((found): Snippet => {
     const [, language = '', code = ''] = found;
     const line = markdown.slice(0, found.index).split('\n').length;
     if (language !== 'js' && language !== 'ts')
       throw new Error(`line ${line}: a block of ${language || 'no language'}`);
     return { language, code, line };
   });
+}
+
+/** Returns the code of the fenced blocks that are in one of `languages`. */
+export function blocksIn(markdown: string, ...languages: readonly string[]): string[] {
+  return [...markdown.matchAll(BLOCK)].flatMap(([, name = '', code = '']) => (languages.includes(name) ? [code] : []));
 }
 
 /** An empty user project with the package installed. Use with `await using`. */
