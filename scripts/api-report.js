@@ -4,7 +4,7 @@
  * files in `dist`.
  */
 import { join } from 'node:path';
-import { Extractor, ExtractorConfig, ExtractorLogLevel } from '@microsoft/api-extractor';
+import { CompilerState, Extractor, ExtractorConfig, ExtractorLogLevel } from '@microsoft/api-extractor';
 import { build, root } from './prepare.js';
 
 const ENTRIES = {
@@ -28,14 +28,12 @@ const write = process.argv.includes('--write');
 const silent = { logLevel: ExtractorLogLevel.None };
 
 /**
- * Returns the problem with an entry point, or undefined if there is none. The extractor itself prints the errors of
- * individual declarations, such as a missing export or docstring.
  * @param {string} name the name of the report
  * @param {string} entry the entry point's path in `dist`, without extension
- * @returns {string | undefined}
+ * @returns {ExtractorConfig}
  */
-function extract(name, entry) {
-  const config = ExtractorConfig.prepare({
+function configOf(name, entry) {
+  return ExtractorConfig.prepare({
     packageJsonFullPath: join(root, 'package.json'),
     configObjectFullPath: undefined,
     configObject: {
@@ -64,7 +62,18 @@ function extract(name, entry) {
       },
     },
   });
-  const { errorCount, apiReportChanged } = Extractor.invoke(config, {
+}
+
+/**
+ * Returns the problem with an entry point, or undefined if there is none. The extractor itself prints the errors of
+ * individual declarations, such as a missing export or docstring.
+ * @param {string} name the name of the report
+ * @param {string} entry the entry point's path in `dist`, without extension
+ * @returns {string | undefined}
+ */
+function extract(name, entry) {
+  const { errorCount, apiReportChanged } = Extractor.invoke(configOf(name, entry), {
+    compilerState,
     localBuild: write,
     messageCallback: (message) => {
       // Suppress informational messages, such as the bundled compiler version or a copied file.
@@ -78,6 +87,10 @@ function extract(name, entry) {
 }
 
 build();
+// The entry points share one compiler, because loading the declarations takes most of the time.
+const compilerState = CompilerState.create(configOf('fencepost', ENTRIES.fencepost), {
+  additionalEntryPoints: Object.values(ENTRIES).map((entry) => join(root, `dist/${entry}.d.ts`)),
+});
 const problems = Object.entries(ENTRIES).flatMap(([name, entry]) => {
   const problem = extract(name, entry);
   return problem === undefined ? [] : [`${name}: ${problem}`];
