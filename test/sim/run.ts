@@ -4,7 +4,9 @@
  * clients stop and nothing may be left behind.
  */
 import { ERRORS } from '../../src/base/errors.js';
+import type { Domain } from '../../src/base/ids.js';
 import { isIdle } from './checkers/safety/forgotten.js';
+import { Actor } from './clients/actor.js';
 import { FaultInjector } from './faults/inject.js';
 import { planFaults } from './faults/plan.js';
 import type { SimMember } from './member.js';
@@ -24,6 +26,8 @@ const WATCH_SILENCE_MS = 20_000;
 const LISTENING_MS = 10;
 /** Clients begin to stop within this time after they are told to. */
 const STOPPING_MS = 20;
+/** The busy client of a stretched run acquires this many domains at once. */
+const BUSY_DOMAINS = 6;
 /** The number of tasks per iteration of Node's event loop. */
 const TURN_EVERY = 64;
 
@@ -77,19 +81,18 @@ class Run {
 
   async execute(): Promise<void> {
     const world = this.#world;
-    const { startsMs, firstStartsLast, durationMs, safetyEvents, stretch, replica, clients } = world.parameters;
+    const { startsMs, firstStartsLast, stretch, replica, clients } = world.parameters;
     const starts = stream(this.#seed, 'starts');
     for (const [at, member] of world.members.entries()) {
       const ms = between(starts, 0, startsMs);
       world.startLater(member, firstStartsLast && at === 0 ? startsMs + LISTENING_MS : ms);
     }
     world.clients.start();
-    await this.#runUntil(
-      stretch * durationMs,
-      () =>
-        (world.eventsSinceLoss >= stretch * safetyEvents || world.lostLeader !== undefined || world.scenarioFinished) &&
-        this.#injector.mayHeal,
-    );
+    await this.#runWithFaults(1);
+    if (stretch > 1) {
+      this.#startBusyClient();
+      await this.#runWithFaults(stretch);
+    }
     // Node reports unhandled rejections before the next immediate runs.
     await new Promise((resolve) => setImmediate(resolve));
     this.#injector.heal();
@@ -143,6 +146,30 @@ class Run {
       trace: failure !== undefined || this.#options.trace === true ? trace.lines() : [],
       faults: this.#faults,
     };
+  }
+
+  /** Continues the safety phase up to `stretch` times its length. */
+  #runWithFaults(stretch: number): Promise<void> {
+    const world = this.#world;
+    const { durationMs, safetyEvents } = world.parameters;
+    return this.#runUntil(
+      stretch * durationMs,
+      () =>
+        (world.eventsSinceLoss >= stretch * safetyEvents || world.lostLeader !== undefined || world.scenarioFinished) &&
+        this.#injector.mayHeal,
+    );
+  }
+
+  /** Late in a run, the other clients mostly wait for held domains. This one keeps grants in flight when a fault hits. */
+  #startBusyClient(): void {
+    const { clients, parameters } = this.#world;
+    const domains = Array.from({ length: BUSY_DOMAINS }, (_, at) => `busy${at + 1}` as Domain);
+    clients
+      .join('busy', (ports) => new Actor(ports))
+      .cycle(domains, Math.ceil(parameters.clients.ttlMs[0]), parameters.replica.heartbeatMs)
+      .catch((error: unknown) => {
+        this.threw(error);
+      });
   }
 
   /**

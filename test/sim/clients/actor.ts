@@ -15,8 +15,8 @@ import { simWatches } from './watching.js';
 const CALL_MS = 8_000;
 
 /**
- * A client machine that acts only on the orders of a scripted scenario. It sends single calls, or holds leases through
- * the production client.
+ * A client machine that acts only on the orders of a run or its scripted scenario. It sends single calls, or holds leases
+ * through the production client.
  */
 export class Actor implements SimClient {
   /** Always true, because `stop` kills the process. */
@@ -54,6 +54,17 @@ export class Actor implements SimClient {
     } catch (error) {
       if (error instanceof FencepostError) return undefined;
       throw error;
+    }
+  }
+
+  /** Acquires all `domains` at once and releases them, until it is stopped. It pauses for `pauseMs` between the steps. */
+  async cycle(domains: readonly Domain[], ttlMs: number, pauseMs: number): Promise<never> {
+    const pause = (): Promise<void> => new Promise((resolve) => this.#channelPorts.process.after(pauseMs, resolve));
+    for (;;) {
+      await Promise.all(domains.map((domain) => this.hold(domain, ttlMs)));
+      await pause();
+      await Promise.all(this.#leases.splice(0).map((lease) => lease.release()));
+      await pause();
     }
   }
 
