@@ -12,7 +12,8 @@ afterAll(() => {
 });
 
 // Only one worker runs these seeds. State that leaks from one run into the next then makes the two workers differ.
-it.each([...numbers(4, 7)])('seed %i is clean', async (seed) => {
+// The last two fail if the network replays a message from before a rollback of all directories.
+it.each([...numbers(4, 7), 21804207, 21804590])('seed %i is clean', async (seed) => {
   expect((await workers[0].run(seed)).failure).toBeUndefined();
 });
 

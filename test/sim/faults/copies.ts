@@ -53,6 +53,8 @@ export class Copies {
       this.discard();
       for (const member of members) member.kill(KILLED);
       world.rollBack(version);
+      // The erased terms will be used again. Their real messages end with the connections of the stopped processes.
+      world.network.forgetMessages();
       for (const [member, copy] of copies) {
         member.disk.restore(copy);
         world.startLater(member, BACK_MS);

@@ -58,6 +58,11 @@ export class MessageFaults {
     if (parameters.replay > 0) this.#replay(incarnation, part, deliver);
   }
 
+  /** Drops the messages that are kept for replay. */
+  forget(): void {
+    this.#remembered.clear();
+  }
+
   #duplicatesChunk({ packed }: Extract<Part, { readonly type: 'chunk' }>): boolean {
     const { parameters, runtime } = this.#wire;
     if (parameters.chunkTwice === 0 || !this.#wire.chance(parameters.chunkTwice)) return false;

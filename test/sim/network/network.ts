@@ -167,6 +167,11 @@ export class SimNetwork implements Network {
     this.wire.healAll();
   }
 
+  /** No message that was sent so far will be replayed. */
+  forgetMessages(): void {
+    this.#messageFaults.forget();
+  }
+
   /** Ends the random faults. From now on Raft messages arrive once, in order and without latency spikes. */
   endRandomFaults(): void {
     this.wire.parameters = {
