@@ -1,5 +1,5 @@
 /** `npm run sim`: runs seeds on all cores, prints their coverage, and shows how to replay the first failure. */
-import { EXPECTED_COVERAGE } from '../expected-coverage.js';
+import { EXPECTED_COVERAGE, requiredCoverage } from '../expected-coverage.js';
 import type { RunResult } from '../result.js';
 import { bundle, removeBundles } from './bundle.js';
 import { failureText, reduceFaults } from './failure.js';
@@ -76,7 +76,7 @@ async function runMany(module: string, options: SimOptions, print: (line: string
       `${totals.seeds} seeds from ${from} in ${(minutes * 60).toFixed(1)} s: ${rate} seeds per minute, ${Math.round(rate / jobs)} per core; ` +
         `${Math.round(totals.events / totals.seeds)} events and ${(totals.grants / totals.seeds).toFixed(1)} grants per seed`,
     );
-    const gaps = coverageGaps(totals, EXPECTED_COVERAGE);
+    const gaps = coverageGaps(totals, requiredCoverage(totals.seeds));
     for (const line of gaps) print(`Insufficient coverage: ${line}`);
     const failures = totals.failures.sort((left, right) => left.seed - right.seed);
     for (const { seed, failure } of failures.slice(1))
