@@ -11,7 +11,7 @@ const BLOCK = /^```(\S*)\n(.*?)^```$/gms;
 const run = promisify(execFile);
 
 /** The file name of the packed package in the folder of {@link UserProject.installed}. */
-export const TARBALL = 'fencepost.tgz';
+const TARBALL = 'fencepost.tgz';
 
 /** One fenced block of code. */
 export interface Snippet {
