@@ -49,11 +49,13 @@ const fullOnly = [
   'test/deploy/rolling-update.test.ts',
   // Longer forms of what the simulator, the chaos run and the conformance suites check in the gate.
   'test/{compat/runbook,guard/service-races,replica/chaos,storage/damage}.test.ts',
-  'test/process/{bad-conditions,leader-kill,leader-stall,leases-through-failures,members-kill}.test.ts',
+  'test/process/{bad-conditions,leader-kill,leader-stall,leases-through-failures,members,members-kill}.test.ts',
   'test/process/{client-loss,clocks,lock-set,pipeline,queue,slots-and-cool-downs,watch}.test.ts',
   'test/process/{*-guard,outbox,guards/*}.test.ts',
+  // Commands and operating procedures that start many processes.
+  'test/process/{dashboard/dashboard,elect,monitoring,operator-signals,run-job,start,stopping,tls}.test.ts',
   // Nodes at their limits.
-  'test/process/{all-limits,memory,storm,dashboard/scale}.test.ts',
+  'test/process/{all-limits,connections,dashboard/scale,limits,memory,quotas,storm}.test.ts',
   // The model, the test tools, the benchmark and the example workers.
   'test/{model/model,sim/mutants/quick,support/tally}.test.ts',
   'test/process/{bench,languages/languages,three-languages}.test.ts',

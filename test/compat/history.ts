@@ -58,7 +58,9 @@ export async function buildCommit(commit: string): Promise<Build> {
     await run('git', ['archive', '--output', archive, commit], { cwd: ROOT });
     await run('tar', ['-xf', archive], { cwd });
     await run('npm', ['ci', '--include=dev', '--ignore-scripts', '--prefer-offline'], { cwd });
-    await run('npm', ['run', 'build'], { cwd });
+    // `npm run build` would spend most of its time on a type check that does not change the output.
+    await run(process.execPath, ['node_modules/typescript/bin/tsc', '-b', 'src', '--noCheck'], { cwd });
+    await run('npm', ['run', '--if-present', 'postprepare'], { cwd });
     await rename(cwd, target).catch((error: unknown) => {
       // A concurrent run may have finished first. Its build is equivalent.
       if (!existsSync(target)) throw error;

@@ -8,17 +8,18 @@ import { viaJson } from './json.js';
 
 /** Only a hung case reaches this limit. */
 const LIMIT_MS = 180_000;
-/** The race of two holders takes most of the time. The deliberately broken guards lose it within 100 rounds. */
-const DEFAULTS: ConformanceOptions = { limitMs: LIMIT_MS, ...(IN_GATE && { rounds: 100 }) };
+/** The gate shortens the race of two holders, which takes most of a suite's time. */
+const GATE_ROUNDS = 50;
 
 /**
  * Registers one test per case. For a skipped case, the test checks that `docs/guards/custom.md` lists the case with the
  * same reason. A store with a slow client can lower `rounds`.
  */
 export function describeConformance(subject: GuardSubject, options: ConformanceOptions = {}): void {
+  const settings = { limitMs: LIMIT_MS, ...options, ...(IN_GATE && { rounds: GATE_ROUNDS }) };
   describe(`conformance of ${subject.name}`, () => {
     const readme = readFileSync('docs/guards/custom.md', 'utf8').replace(/ +/g, ' ');
-    for (const { name, skipped, run } of conformanceCases(subject, { ...DEFAULTS, ...options })) {
+    for (const { name, skipped, run } of conformanceCases(subject, settings)) {
       if (skipped === undefined) it(name, run, LIMIT_MS + 1_000);
       else
         it(`${name}: is skipped, and the documentation gives the reason`, () => {

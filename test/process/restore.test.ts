@@ -6,7 +6,7 @@ import { buildRelease } from '../compat/history.js';
 import { RELEASES } from '../compat/releases.js';
 import { ProcessCluster, type ProcessNode, until } from './cluster.js';
 
-test('the first release neither opens, creates nor joins a restored cluster', async (context) => {
+test('release 0.1.0 neither opens, creates nor joins a restored cluster', async (context) => {
   const old = await buildRelease(RELEASES[0], context);
   await using cluster = await ProcessCluster.started({ nodes: 2 });
   const [first, second] = cluster.nodes as [ProcessNode, ProcessNode];
