@@ -18,10 +18,10 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} found members whose states differ.'
           description: 'Run fencepost status, which names the member to stop and replace.'
-      # Invalid and denied requests are the client's mistake and do not count.
+      # Requests that are invalid, denied or over a quota concern one client, and do not count.
       - alert: FencepostCallsFailing
         expr: |
-          sum by (namespace, job) (rate(fencepost_rpc_calls_total{result=~"NO_LEADER|LEADER_CHANGED|TOO_MANY_HELD_CALLS|OVERLOADED|QUOTA_EXCEEDED|DISK_FULL|TIMED_OUT|INTERNAL"}[5m]))
+          sum by (namespace, job) (rate(fencepost_rpc_calls_total{result=~"NO_LEADER|LEADER_CHANGED|TOO_MANY_HELD_CALLS|OVERLOADED|DISK_FULL|TIMED_OUT|INTERNAL"}[5m]))
           / sum by (namespace, job) (rate(fencepost_rpc_calls_total[5m])) > 0.05
         for: 5m
         labels:
@@ -29,6 +29,22 @@ groups:
         annotations:
           summary: 'More than 5% of the calls to {{ $labels.job }} fail.'
           description: 'Find the reason in the result label of fencepost_rpc_calls_total.'
+      - alert: FencepostMemoryQuotaFull
+        expr: max by (namespace, job) (fencepost_memory_used_bytes / fencepost_memory_quota_bytes) > 0.98
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $labels.job }} is at its memory quota, where it rejects the new leases of all clients.'
+          description: 'Release leases, or give a larger heap to the node that fencepost status names.'
+      - alert: FencepostQuotaExceeded
+        expr: sum by (namespace, job) (rate(fencepost_rpc_calls_total{result=~"QUOTA_EXCEEDED"}[5m])) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'A client of {{ $labels.job }} keeps exceeding a quota.'
+          description: 'The error of the client names the quota. Release leases, or run fencepost limits set.'
       - alert: FencepostNotScraped
         expr: absent(up{job=~".*fencepost.*"})
         for: 5m
@@ -161,6 +177,13 @@ groups:
         annotations:
           summary: 'The access file of {{ $labels.instance }} is invalid, so the older roles remain in use.'
           description: 'Fix the problems that the log lists; a restart would fail.'
+      - alert: FencepostBearerTokenExpiring
+        expr: min by (namespace, job) (fencepost_bearer_token_expiry_timestamp_seconds) - time() < 14 * 86400
+        labels:
+          severity: warning
+        annotations:
+          summary: 'A bearer token of {{ $labels.job }} expires within 14 days, or has expired.'
+          description: 'Run fencepost health as an operator, and rotate the token that it names.'
       - alert: FencepostStateNotCompared
         expr: |
           sum by (namespace, job) (increase(fencepost_state_comparisons_total{result!="skipped"}[1h])) == 0

@@ -356,6 +356,16 @@ export interface GetStatusAnswer {
   readonly clusterVersion?: { readonly current: number; readonly max: number };
   /** The other members' status, if `allMembers` was set. Absent if there are none or the server is older than this field. */
   readonly peers?: readonly PeerStatus[];
+  /** A digest of the access rules in force, or `none` without an access file. Absent if the server is older. */
+  readonly accessDigest?: string;
+  /** The sender of the call. Absent within `peers`, without an access file, and if the server is older. */
+  readonly caller?: {
+    readonly principal: string;
+    /** The prefixes that it may list and watch, sorted. None starts with another. */
+    readonly readablePrefixes: readonly string[];
+    /** One line for each of its bearer tokens that expires soon or has expired. An operator gets everyone's. */
+    readonly warnings: readonly string[];
+  };
 }
 /** The status of another member, as the responding node obtained it. */
 export type PeerStatus =

@@ -1,4 +1,5 @@
 import { Registry } from 'prom-client';
+import type { GetStatusAnswer } from '../base/api.js';
 import { assert } from '../base/assert.js';
 import type { ConnectionPool } from '../base/connection-pool.js';
 import type { Meter } from '../replica/metrics.js';
@@ -23,11 +24,15 @@ import { createMeter } from './metrics/meter.js';
 import { addProcessMetrics } from './metrics/process.js';
 import { notReadyReasons, notVotingReasons } from './readiness.js';
 
-/** The node's current lifecycle state. */
+/** The node's current state outside its replica. */
 export interface NodeView {
   /** The conditions that the node is waiting for before it can bootstrap or join a cluster. */
   readonly waitingFor: readonly string[];
   readonly stopping: boolean;
+  /** The alarms about files that are not in force. */
+  readonly alarms?: readonly string[];
+  /** Undefined without an access file. */
+  readonly accessDigest?: string | undefined;
 }
 
 /** The parts that exist once the replica's state is loaded. */
@@ -84,7 +89,7 @@ export class Monitor {
     this.#hashScheme = hashScheme;
     this.calls = createCallMeter(this.registry, log);
     this.reporter = {
-      status: () => ({ status: ownStatus(this.#parts.context), version, hashScheme }),
+      status: () => ({ status: this.completeStatus(ownStatus(this.#parts.context)), version, hashScheme }),
       hash: (request) =>
         request.hashScheme === hashScheme
           ? this.#parts.hasher.hashAt(request.index)
@@ -121,9 +126,20 @@ export class Monitor {
     const hasher = new StateHasher(context);
     const comparison = new StateComparison({ context, hasher, hashScheme: this.#hashScheme, peers, log: this.#log });
     this.#attached = { context, hasher, comparison, statuses: new PeerStatuses(context, peers) };
-    addGauges(this.registry, context, () => this.#leaderCommit);
+    addGauges(
+      this.registry,
+      context,
+      () => this.#leaderCommit,
+      () => this.reporter.status().status.alarms.length,
+    );
     addComparisonMetrics(this.registry, comparison);
     comparison.start();
+  }
+
+  /** Adds the state of the node's files to the replica's status. */
+  completeStatus(status: GetStatusAnswer): GetStatusAnswer {
+    const { alarms = [], accessDigest = 'none' } = this.#view();
+    return { ...status, alarms: [...status.alarms, ...alarms], accessDigest };
   }
 
   /** Returns a `dispatch` for client calls that serves GetStatus for all members itself, and passes on all else. */

@@ -36,6 +36,7 @@ import type { Log } from './log.js';
 import { addCertificateGauges } from './metrics/certificates.js';
 import { addConnectionMetrics } from './metrics/connections.js';
 import { Monitor } from './monitor.js';
+import type { PolledFiles } from './polled-files.js';
 import { type NodePorts, systemPorts } from './ports.js';
 import { startTicker } from './ticker.js';
 import { loadTls } from './tls/node-tls.js';
@@ -70,6 +71,7 @@ export class Node {
   readonly #api: ReturnType<typeof serveApi>;
   readonly #transport: Transport;
   readonly #monitor: Monitor;
+  readonly #files: readonly PolledFiles[];
   #directory: DirectoryId | undefined;
   #bootstrap: BootstrapDriver | undefined;
   #waitingFor: string[] = [];
@@ -111,10 +113,13 @@ export class Node {
     const { nodeId: node, cluster } = config;
     const tls = loadTls(config, log);
     const access = loadAccess(config, log);
+    this.#files = [...tls.certificates, access.file].filter((each) => each !== undefined);
     const connections = new Connections(log);
     this.#monitor = new Monitor(config.httpAddress, connections.pools.http, version, log, () => ({
       waitingFor: this.#waitingFor,
       stopping: this.#stopping,
+      alarms: this.#files.flatMap(({ alarm }) => alarm ?? []),
+      accessDigest: access.file?.digest,
     }));
     this.#server = createClientServer(
       config.clientAddress,
@@ -133,6 +138,7 @@ export class Node {
           return state !== undefined && findRequest(state, request)?.type === 'waiting';
         },
         waitingFor: () => this.#waitingFor,
+        completeStatus: (status) => this.#monitor.completeStatus(status),
       },
       (error) => {
         if (error instanceof AssertionFailed) this.#end({ type: 'defect', error });
@@ -201,6 +207,13 @@ export class Node {
   /** The client port; undefined before it is bound. */
   get clientPort(): number | undefined {
     return this.#clientPort;
+  }
+
+  /** Loads the certificates and the access file without waiting for the next polls. Invalid files change nothing. */
+  async reload(): Promise<void> {
+    await Promise.all(this.#files.map((files) => files.poll(true)));
+    for (const { alarm } of this.#files) if (alarm !== undefined) this.#log.warn(alarm);
+    this.#log.info('read the certificates and the access file again; a change of the configuration needs a restart');
   }
 
   /** Keeps serving for `drainMs`, transfers leadership, responds to the open calls, and ends with `stopped`. */

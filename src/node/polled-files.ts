@@ -16,12 +16,12 @@ export interface FileSetting {
 }
 
 /** The result of reading a {@link FileSetting}. */
-export type FileContents = { readonly name: string } & ({ readonly text: string } | { readonly error: string });
+export type FileContents = { readonly name: string } & ({ readonly bytes: Buffer } | { readonly error: string });
 
 /** Reads a file at startup. */
 export function readNow({ name, path }: FileSetting): FileContents {
   try {
-    return { name, text: readFileSync(path, 'utf8') };
+    return { name, bytes: readFileSync(path) };
   } catch (error) {
     return { name, error: errorMessage(error) };
   }
@@ -30,14 +30,22 @@ export function readNow({ name, path }: FileSetting): FileContents {
 /** Reads asynchronously, so that a hung volume cannot block the heartbeats of a running node. */
 export async function read({ name, path }: FileSetting): Promise<FileContents> {
   try {
-    return { name, text: await readFile(path, 'utf8') };
+    return { name, bytes: await readFile(path) };
   } catch (error) {
     return { name, error: errorMessage(error) };
   }
 }
 
+/** Files that a node reloads together. */
+export interface PolledFiles {
+  /** Defined while the files are invalid. Every principal may see it, so it leaves the details to the log. */
+  readonly alarm: string | undefined;
+  /** Reads the files, and loads them if they are new and valid. Unless they are `complete`, two polls must agree. */
+  poll(complete?: boolean): Promise<void>;
+}
+
 /** Polls `files` until the returned function is called. Does not keep the process alive. */
-export function keepPolling(files: { poll(): Promise<void> }, failed: (error: unknown) => void): () => void {
+export function keepPolling(files: PolledFiles, failed: (error: unknown) => void): () => void {
   // The timer restarts when a poll ends, so polls neither overlap nor run back to back.
   const timer = setTimeout(() => {
     files

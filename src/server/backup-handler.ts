@@ -8,6 +8,7 @@ import { failure, type Failure } from '../base/errors.js';
 import type { Domain } from '../base/ids.js';
 import type { Revision } from '../base/revision.js';
 import type { CallResult, Principal } from '../replica/types.js';
+import { BACKUP_DOMAIN } from './access/policy.js';
 import type { BackupPiece, BackupRequest } from '../wire/public/backup.js';
 import { type HandlerContext, notFormed } from './handler.js';
 import { callStatusOf, UNEXPECTED } from './status.js';
@@ -41,7 +42,7 @@ const STALL_MS = 60_000;
 /** The time limit for learning the current revision from the leader. */
 const READ_MS = 5_000;
 /** The response to a linearizable read has a revision that covers every acknowledged change. Any domain will do. */
-const READ: Call = { type: 'get', domain: 'fencepost/backup' as Domain, freshness: 'linearizable' };
+const READ: Call = { type: 'get', domain: BACKUP_DOMAIN as Domain, freshness: 'linearizable' };
 
 type Stream = ServerWritableStream<{ readonly message?: BackupRequest }, BackupPiece>;
 

@@ -12,6 +12,7 @@ import { type ParsedCall, parseRequest, type TtlLimits } from '../wire/public/re
 import type { PublicResponse } from '../wire/public/response-encode.js';
 import type { WireRequest } from '../wire/public/types.js';
 import { type Gate, isLongPoll } from './access/gate.js';
+import type { Identity } from './access/identity.js';
 import { bulkOverload } from './bulk.js';
 import type { AccountOf, ResponseAccount } from './call-account.js';
 import type { CallMeter } from './call-meter.js';
@@ -33,6 +34,8 @@ export interface HandlerContext {
   readonly isWaiting: (request: RequestId) => boolean;
   /** The conditions that the node is waiting for before it can bootstrap or join a cluster, one line each. */
   readonly waitingFor: () => readonly string[];
+  /** Adds what the node knows outside its replica. */
+  readonly completeStatus: (status: GetStatusAnswer) => GetStatusAnswer;
 }
 
 type Respond = sendUnaryData<PublicResponse>;
@@ -80,7 +83,7 @@ function handle(
     return;
   }
   if (!context.calls.attached) {
-    respondBeforeBootstrap(context, call, respond);
+    respondBeforeBootstrap(context, identity, call, respond);
     return;
   }
   const timeoutMs = timeLeftMs(incoming.getDeadline());
@@ -93,7 +96,7 @@ function handle(
     unsubscribe?.();
     guarded(() => {
       const overload = result.type === 'answer' ? bulkOverload(result.answer, account) : undefined;
-      if (overload === undefined) respondWith(context, header, result, respond);
+      if (overload === undefined) respondWith(context, identity, header, result, respond);
       else fail(respond, overload);
     });
   };
@@ -110,11 +113,20 @@ function handle(
   });
 }
 
-function respondWith(context: HandlerContext, header: Header, result: CallResult, respond: Respond): void {
+function respondWith(
+  context: HandlerContext,
+  identity: Identity,
+  header: Header,
+  result: CallResult,
+  respond: Respond,
+): void {
   switch (result.type) {
-    case 'answer':
-      respond(null, { header, answer: result.answer, version: context.version });
+    case 'answer': {
+      let { answer } = result;
+      if (answer.type === 'getStatus') answer = context.access.statusFor(identity, context.completeStatus(answer));
+      respond(null, { header, answer, version: context.version });
       return;
+    }
     case 'failure':
       fail(respond, result.failure);
       return;
@@ -147,7 +159,7 @@ export function notFormed({ node, waitingFor }: HandlerContext): Failure {
 }
 
 /** Responds without a replica. Only GetStatus succeeds. */
-function respondBeforeBootstrap(context: HandlerContext, call: Call, respond: Respond): void {
+function respondBeforeBootstrap(context: HandlerContext, identity: Identity, call: Call, respond: Respond): void {
   if (call.type !== 'getStatus') {
     fail(respond, notFormed(context));
     return;
@@ -168,7 +180,7 @@ function respondBeforeBootstrap(context: HandlerContext, call: Call, respond: Re
     alarms: context.waitingFor(),
     limits: undefined,
   };
-  respond(null, { header, answer, version: context.version });
+  respondWith(context, identity, header, { type: 'answer', answer, revision: ZERO_REVISION }, respond);
 }
 
 /** Returns the response header for use when the replica has not supplied one. */

@@ -56,6 +56,21 @@ it.each(['status', 'health'])('%s advises to replace a member that has lost its 
   expect(out).toContain('run fencepost member replace');
 });
 
+it.each(['status', 'health'])('%s reports access files that differ, and tokens that expire', async (command) => {
+  const caller = { principal: 'token:a', readablePrefixes: [''], warnings: ['a token expires'] };
+  // n3 is older, and reports no digest.
+  const against = (accessDigest: string) =>
+    run(
+      `${command} --endpoints a:1`,
+      through([up('n2', { accessDigest }), up('n3')], status('n1', { accessDigest: 'ab', caller })),
+    );
+  const [same, different] = [await against('ab'), await against('none')];
+  expect(same.out).toContain('warning: a token expires');
+  expect(same.out).not.toContain('access files');
+  expect(different.out).toContain('different access files (n1 has ab, n2 has none)');
+  expect([same.code, different.code]).toEqual([0, command === 'health' ? 1 : 0]);
+});
+
 describe('status without a leader', () => {
   const lost = { leader: undefined, role: 'follower' } as const;
   const empty = (node: string) => up(node, { ...lost, members: [] });

@@ -1,7 +1,7 @@
 /** `fencepost token create`, and the bearer token of the other commands. */
 import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { newBearerToken } from '../../src/node/access/new-token.js';
 import { parsePolicy } from '../../src/node/access/parse.js';
 import { hashOfToken } from '../../src/server/access/policy.js';
@@ -14,11 +14,23 @@ describe('token create', () => {
     const { code, out } = await run(line);
     const [, token = '', entry = ''] = /^token +(fpbt_\S{43})\nentry +(.*)$/.exec(out) ?? [];
     expect(code).toBe(0);
-    expect(parsePolicy(`{"principals": [${entry}]}`)).toEqual({
-      roles: new Map([['token:billing', { operator: false, holder: ['billing/', 'jobs/'], reader: ['orders/'] }]]),
-      tokens: new Map([[hashOfToken(token), 'token:billing']]),
+    expect(parsePolicy('a.json', Buffer.from(`{"principals": [${entry}]}`))).toHaveProperty('policy', {
+      roles: new Map([
+        ['token:billing', { operator: false, backup: false, holder: ['billing/', 'jobs/'], reader: ['orders/'] }],
+      ]),
+      tokens: new Map([[hashOfToken(token), { principal: 'token:billing', expiresAt: Infinity }]]),
     });
     expect((await run(line)).out).not.toContain(token);
+  });
+
+  it('gives an expiry and the backup role, and warns of a prefix without its slash', async () => {
+    vi.setSystemTime('2030-01-01T00:00:00Z');
+    onTestFinished(() => void vi.useRealTimers());
+    const { out, err } = await run('token create job --backup --reader jobs --expires-in 30d --json');
+    expect(JSON.parse(out)).toMatchObject({
+      entry: { backup: true, tokenHashes: [{ expires: '2030-01-31T00:00:00.000Z' }] },
+    });
+    expect(err).toMatch(/^warning: --reader has no final slash/);
   });
 
   it('with --out writes a private file, prints no token and overwrites nothing', async () => {
@@ -35,6 +47,7 @@ describe('token create', () => {
 
   it.each([
     ['token', /the subcommand must be create/],
+    ['token create a --expires-in 0s', /--expires-in must be from 1000 ms/],
     ['token create', /the name is missing/],
     ['token create a/b --holder a/*', /the name must be.*--holder must be the start of a domain/s],
   ])('rejects "%s"', async (line, problem) => {

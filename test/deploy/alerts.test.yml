@@ -52,6 +52,8 @@ tests:
         values: 0+100x40
       - series: 'fencepost_rpc_calls_total{job="fencepost", instance="a", result="OVERLOADED"}'
         values: 0+5x19 200+100x20
+      - series: 'fencepost_rpc_calls_total{job="fencepost", instance="a", result="QUOTA_EXCEEDED"}'
+        values: 0+100x40
     promql_expr_test:
       - expr: count_over_time(ALERTS{alertname="FencepostCallsFailing", alertstate="firing"}[19m])
         eval_time: 19m
@@ -64,6 +66,42 @@ tests:
             exp_annotations:
               summary: 'More than 5% of the calls to fencepost fail.'
               description: 'Find the reason in the result label of fencepost_rpc_calls_total.'
+  - name: FencepostMemoryQuotaFull
+    interval: 1m
+    input_series:
+      - series: 'fencepost_memory_used_bytes{job="fencepost", instance="a"}'
+        values: 90x19 99x20
+      - series: 'fencepost_memory_quota_bytes{job="fencepost", instance="a"}'
+        values: 100x40
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertname="FencepostMemoryQuotaFull", alertstate="firing"}[19m])
+        eval_time: 19m
+        exp_samples: []
+    alert_rule_test:
+      - alertname: FencepostMemoryQuotaFull
+        eval_time: 40m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: fencepost }
+            exp_annotations:
+              summary: 'fencepost is at its memory quota, where it rejects the new leases of all clients.'
+              description: 'Release leases, or give a larger heap to the node that fencepost status names.'
+  - name: FencepostQuotaExceeded
+    interval: 1m
+    input_series:
+      - series: 'fencepost_rpc_calls_total{job="fencepost", instance="a", result="QUOTA_EXCEEDED"}'
+        values: 0 0 5x17 10+5x20
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertname="FencepostQuotaExceeded", alertstate="firing"}[19m])
+        eval_time: 19m
+        exp_samples: []
+    alert_rule_test:
+      - alertname: FencepostQuotaExceeded
+        eval_time: 40m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: fencepost }
+            exp_annotations:
+              summary: 'A client of fencepost keeps exceeding a quota.'
+              description: 'The error of the client names the quota. Release leases, or run fencepost limits set.'
   - name: FencepostNotScraped
     interval: 1m
     input_series:
@@ -364,6 +402,23 @@ tests:
             exp_annotations:
               summary: 'The access file of a is invalid, so the older roles remain in use.'
               description: 'Fix the problems that the log lists; a restart would fail.'
+  - name: FencepostBearerTokenExpiring
+    interval: 1m
+    input_series:
+      - series: 'fencepost_bearer_token_expiry_timestamp_seconds{job="fencepost", instance="a"}'
+        values: 1210800x40
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertname="FencepostBearerTokenExpiring", alertstate="firing"}[19m])
+        eval_time: 19m
+        exp_samples: []
+    alert_rule_test:
+      - alertname: FencepostBearerTokenExpiring
+        eval_time: 40m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: fencepost }
+            exp_annotations:
+              summary: 'A bearer token of fencepost expires within 14 days, or has expired.'
+              description: 'Run fencepost health as an operator, and rotate the token that it names.'
   - name: FencepostStateNotCompared
     interval: 1m
     input_series:

@@ -49,7 +49,9 @@ describe('the alert rules', () => {
   });
 
   it('name only errors that exist', () => {
-    const reasons = /result=~"(.+?)"/.exec(ALERTS)?.[1]?.split('|');
+    const reasons = names(ALERTS, /result=~"(.+?)"/g)
+      .join('|')
+      .split('|');
     expect(Object.keys(ERRORS)).toEqual(expect.arrayContaining(reasons ?? ['none']));
   });
 });
@@ -125,7 +127,7 @@ describe('/metrics of a leader that has granted a lease', () => {
       for (const [, label = ''] of legendFormat.matchAll(/{{(\w+)}}/g)) expect(first, expr).toHaveProperty(label);
     }
     // A healthy cluster fires no alert, so only the selectors can be checked. The reasons are checked above.
-    const rules = ALERTS.replace(/result=~".+?"/, 'result!="OK"');
+    const rules = ALERTS.replace(/result=~".+?"/g, 'result!="OK"');
     const variables = DASHBOARD.templating.list.map((variable) => variable.query).join();
     for (const [selector] of (rules + variables).matchAll(/\b(?:fencepost_\w+|process_\w+|up(?={))(?:{.+?})?/g))
       expect(await query(selector), selector).not.toEqual([]);

@@ -76,6 +76,7 @@ describe('certificate files', () => {
     rmSync(files.keyFile);
     await reload();
     expect(certificates.reloadFailing).toBe(true);
+    expect(certificates.alarm).toContain('files of the peer port are invalid');
     writeCertificateFiles(GOOD, CA, files);
     await reload();
     await reload();

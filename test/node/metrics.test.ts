@@ -18,7 +18,13 @@ async function metered(settings: ClusterSettings = {}) {
       return createMeter(registry, () => undefined);
     },
   });
-  for (const [name, registry] of registries) addGauges(registry, made.cluster.replica(name).context, () => 0);
+  for (const [name, registry] of registries)
+    addGauges(
+      registry,
+      made.cluster.replica(name).context,
+      () => 0,
+      () => 0,
+    );
   await made.cluster.run(100);
   const scrape = async (name = made.leader) => samplesOf((await registries.get(name)?.metrics()) ?? '');
   /** Returns the growth of each of the leader's samples during `work`. */

@@ -32,7 +32,10 @@ const { token, hash } = newBearerToken();
 const SECURITY = withBearer(PLAIN, () => token);
 
 function policyOf(holder: readonly string[], name = 'token:app'): Policy {
-  return { roles: new Map([[name, { operator: false, holder, reader: [] }]]), tokens: new Map([[hash, name]]) };
+  return {
+    roles: new Map([[name, { operator: false, backup: false, holder, reader: [] }]]),
+    tokens: new Map([[hash, { principal: name, expiresAt: Infinity }]]),
+  };
 }
 
 async function serveWithGate(script: Script | undefined, holder: readonly string[]) {

@@ -243,6 +243,7 @@ export function contextOf(
     watches,
     isWaiting,
     waitingFor: () => ['waits for n2', 'waits for n3'],
+    completeStatus: (status) => status,
   };
 }
 

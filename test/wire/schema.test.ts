@@ -117,6 +117,8 @@ const status: Kind<wire.WireGetStatusResponse> = {
   peers: 'PeerStatus[]',
   clusterVersion: 'uint32',
   maxClusterVersion: 'uint32',
+  accessDigest: 'string',
+  caller: 'Caller',
 };
 const limits: Kind<wire.WireLimits> = {
   queueLimit: 'uint32',
@@ -252,6 +254,9 @@ const MESSAGES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   PrefixQuotas: { quotas: 'PrefixQuota[]' } satisfies Kind<wire.WirePrefixQuotas>,
   PrefixQuota: { prefix: 'string', leases: 'uint32', waiters: 'uint32' } satisfies Kind<wire.WirePrefixQuota>,
   GetStatusRequest: { allMembers: 'bool' } satisfies Kind<wire.WireGetStatusRequest>,
+  Caller: { principal: 'string', readablePrefixes: 'string[]', warnings: 'string[]' } satisfies Kind<
+    NonNullable<wire.WireGetStatusResponse['caller']>
+  >,
   PeerStatus: {
     nodeId: 'string',
     status: 'GetStatusResponse',

@@ -6,6 +6,7 @@ import { EXIT } from '../io.js';
 import { printableJson } from '../printable.js';
 import { toned } from '../table.js';
 import {
+  alarmsOf,
   answersOf,
   type ClusterStatus,
   leaderOf,
@@ -13,6 +14,7 @@ import {
   noLeader,
   olderVersion,
   queryCluster,
+  tokenWarningsOf,
   withNextStep,
 } from './status.js';
 
@@ -22,7 +24,7 @@ export const spec: CommandSpec = {
   options: CLUSTER_OPTIONS,
   notes: 'Checks all members, even through one endpoint, and prints one line for each problem.',
   exitCodes:
-    'Exit codes: 0 there is a leader, every member is up, and no node has an alarm; 1 a member is down or a node has an\nalarm; 2 usage error; 3 no endpoint knows a leader, or an endpoint denied the call.',
+    'Exit codes: 0 there is a leader, every member is up, and no node has an alarm; 1 a member is down, a node has an\nalarm, or the access files differ; 2 usage error; 3 no endpoint knows a leader, or an endpoint denied the call.',
   async run(input, io) {
     const where = readEndpoints(input, io);
     input.finish('health');
@@ -49,7 +51,7 @@ function problemsOf(status: ClusterStatus, leader: NodeId | undefined): string[]
     ...(leader === undefined ? [noLeader(status)] : []),
     ...severalClusters(status),
     ...members.flatMap((member) => memberProblem(status, member, fromLeader, leader) ?? []),
-    ...answersOf(status).flatMap(({ node, alarms }) => alarms.map((alarm) => `${node}: ${alarm}`)),
+    ...alarmsOf(status),
   ];
   // Two endpoints may reach one node, and a node that is being replaced is listed twice.
   return [...new Set(problems)];
@@ -89,6 +91,7 @@ function warningsOf(status: ClusterStatus): string[] {
   const { fromLeader, members } = membersOf(nodes, relayed);
   const seen = new Set([...answersOf(status), ...relayed].map(({ node }) => node));
   return [
+    ...tokenWarningsOf(status),
     ...nodes.flatMap((node) => ('error' in node ? [`${node.endpoint} did not respond: ${node.error}`] : [])),
     ...relayed.flatMap((peer) => (peer.type === 'unsupported' ? [olderVersion(peer.node)] : [])),
     ...members

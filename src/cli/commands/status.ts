@@ -104,6 +104,23 @@ export function answersOf({ nodes, relayed }: ClusterStatus): GetStatusAnswer[] 
   ];
 }
 
+/** Returns the alarms of all nodes, and one more if their access files differ. An older node reports no digest. */
+export function alarmsOf(status: ClusterStatus): string[] {
+  const answers = answersOf(status);
+  const lines = answers.flatMap(({ node, alarms }) => alarms.map((alarm) => `${node}: ${alarm}`));
+  const digests = new Map(
+    answers.flatMap(({ node, accessDigest }) => (accessDigest === undefined ? [] : [[node, accessDigest]])),
+  );
+  if (new Set(digests.values()).size < 2) return lines;
+  const each = [...digests].map(([node, digest]) => `${node} has ${digest}`).sort();
+  return [...lines, `the members enforce different access files (${each.join(', ')}); give all the same file`];
+}
+
+/** Returns the warnings about bearer tokens that the endpoints have for this caller. */
+export function tokenWarningsOf(status: ClusterStatus): string[] {
+  return [...new Set(answersOf(status).flatMap(({ caller }) => caller?.warnings ?? []))];
+}
+
 /** Returns the view of the leader with the highest term, or else of a node that knows a leader or the members. */
 function bestInformed(answers: readonly GetStatusAnswer[]): GetStatusAnswer | undefined {
   const newestFirst = answers.toSorted((left, right) => right.term - left.term);
@@ -142,7 +159,7 @@ function show(status: ClusterStatus, leader: NodeId | undefined, io: Io): void {
     io.out(memberTable(known, io.colour));
   }
   const problems = [
-    ...answersOf(status).flatMap(({ node, alarms }) => alarms.map((alarm) => `${node}: ${alarm}`)),
+    ...alarmsOf(status),
     ...nodes.flatMap((node) =>
       'error' in node ? [`${node.endpoint} did not respond: ${withNextStep(node.error)}`] : [],
     ),
@@ -152,6 +169,7 @@ function show(status: ClusterStatus, leader: NodeId | undefined, io: Io): void {
     ...(leader === undefined ? [noLeader(status)] : []),
   ];
   for (const line of problems) io.out(toned(line, 'bad', io.colour));
+  for (const warning of tokenWarningsOf(status)) io.out(toned(`warning: ${warning}`, 'plain', io.colour));
   for (const peer of relayed)
     if (peer.type === 'unsupported') io.out(toned(olderVersion(peer.node), 'plain', io.colour));
 }
@@ -269,5 +287,7 @@ function nodeAsJson(answer: GetStatusAnswer, version = ''): object {
     committedRevision: String(answer.committedRevision),
     appliedRevision: String(answer.appliedRevision),
     alarms: answer.alarms,
+    accessDigest: answer.accessDigest,
+    caller: answer.caller,
   };
 }

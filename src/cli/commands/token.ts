@@ -9,6 +9,8 @@ import type { Input } from '../input.js';
 import { EXIT } from '../io.js';
 import { print } from '../print.js';
 
+const MAX_LIFETIME_MS = 3_650 * 86_400_000;
+
 /** `fencepost token create <name>`. */
 export const spec: CommandSpec = {
   operands: 'create <name>',
@@ -21,7 +23,9 @@ export const spec: CommandSpec = {
       repeatable: true,
     },
     { flag: 'holder', value: 'PREFIX', about: 'may also hold their leases; may be repeated', repeatable: true },
+    { flag: 'backup', about: 'may take backups' },
     { flag: 'operator', about: 'may do everything' },
+    { flag: 'expires-in-ms', value: 'N', about: 'the time until the token expires; by default it never does' },
     {
       flag: 'out',
       value: 'FILE',
@@ -35,7 +39,7 @@ domain. This command calls no cluster and changes no access file.`,
   exitCodes: 'Exit codes: 0 success; 2 usage error, or the file cannot be created.',
   async run(input, io) {
     const { token, hash } = newBearerToken();
-    const entry = readEntry(input, hash);
+    const { entry, warnings } = readEntry(input, hash);
     const out = input.text('out');
     input.finish('token');
     if (out !== undefined) await save(resolve(io.folder, out), token);
@@ -44,32 +48,40 @@ domain. This command calls no cluster and changes no access file.`,
       out === undefined ? ['token', token] : ['file', out],
       ['entry', JSON.stringify(entry)],
     ]);
+    for (const warning of warnings) io.err(`warning: ${warning}`);
     if (!json) io.err('Add the entry to "principals" in the access file of every node. Keep the token secret.');
     return EXIT.ok;
   },
 };
 
 /** Builds the principal's entry, and validates it as a node would. */
-function readEntry(input: Input, hash: string): object {
+function readEntry(input: Input, hash: string): { readonly entry: object; readonly warnings: readonly string[] } {
   if (input.optionalOperand() !== 'create') {
     input.addProblem('the subcommand must be create: fencepost token create <name>');
-    return {};
+    return { entry: {}, warnings: [] };
   }
   const name = input.optionalOperand();
   const holder = input.texts('holder');
   const reader = input.texts('reader');
+  const lifetimeMs = input.integer('expires-in-ms', 1_000, MAX_LIFETIME_MS);
   const entry = {
     name,
-    tokenHashes: [hash],
+    tokenHashes: [lifetimeMs === undefined ? hash : { hash, expires: new Date(Date.now() + lifetimeMs).toISOString() }],
     ...(input.has('operator') && { operator: true }),
+    ...(input.has('backup') && { backup: true }),
     ...(holder.length > 0 && { holder }),
     ...(reader.length > 0 && { reader }),
   };
   if (name === undefined) input.addProblem('the name is missing: fencepost token create <name>');
-  const parsed = parsePolicy(JSON.stringify({ principals: [{ ...entry, name: name ?? 'missing' }] }));
-  for (const problem of 'problems' in parsed ? parsed.problems : [])
-    input.addProblem(problem.replace('principals[0].name', 'the name').replace(/^principals\[0\]\.(\w+)\S*/, '--$1'));
-  return entry;
+  const parsed = parsePolicy('', Buffer.from(JSON.stringify({ principals: [{ ...entry, name: name ?? 'missing' }] })));
+  if ('warnings' in parsed) return { entry, warnings: parsed.warnings.map(aboutArgument) };
+  for (const problem of parsed.problems) input.addProblem(aboutArgument(problem));
+  return { entry, warnings: [] };
+}
+
+/** Replaces the position and the field in a finding with the argument that they came from. */
+function aboutArgument(finding: string): string {
+  return finding.replace(/^\S+ principals\[0\]\.(\w+)\S*/, '--$1').replace(/^--name/, 'the name');
 }
 
 async function save(path: string, token: string): Promise<void> {

@@ -1,22 +1,27 @@
 import { createHash } from 'node:crypto';
+import { basename } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { Gate } from '../../server/access/gate.js';
 import type { Policy } from '../../server/access/policy.js';
+import { expiryWarnings } from '../../server/access/status.js';
 import type { NodeConfig } from '../config/types.js';
 import type { Log } from '../log.js';
-import { type FileContents, type FileSetting, read, readNow } from '../polled-files.js';
+import { type FileContents, type FileSetting, type PolledFiles, read, readNow } from '../polled-files.js';
 import { UsageError } from '../usage-error.js';
 import { DenialLog } from './denial-log.js';
 import { parsePolicy } from './parse.js';
 
-/** A valid file. `sha256` is the digest of its text, with which an operator compares the files of the members. */
+/** A valid file. */
 interface Loaded {
   readonly policy: Policy;
+  readonly warnings: readonly string[];
+  /** The hash of the file, as `sha256sum` prints it. */
   readonly sha256: string;
+  readonly digest: string;
 }
 
 /** The access file of a node, and the gate that enforces its last valid contents. */
-export class AccessFile {
+export class AccessFile implements PolledFiles {
   readonly gate: Gate;
   readonly denials: DenialLog;
   readonly #setting: FileSetting;
@@ -26,7 +31,10 @@ export class AccessFile {
   #seen: FileContents;
   /** The contents that were last loaded or rejected. */
   #checked: FileContents;
+  #loaded: Loaded;
   #reloadFailing = false;
+  /** The warnings at the last check of the expiries. They have been logged. */
+  #expiries = new Set<string>();
 
   /** Reads `config.accessFile`. @throws {@link UsageError} that lists the problems of the file. */
   constructor(config: NodeConfig, log: Log) {
@@ -35,7 +43,7 @@ export class AccessFile {
     this.#log = log;
     this.#seen = readNow(this.#setting);
     this.#checked = this.#seen;
-    const loaded = load(this.#seen);
+    const loaded = load(config.accessFile, this.#seen);
     if ('problems' in loaded) throw new UsageError(`${this.#setting.name} cannot be used`, loaded.problems);
     this.denials = new DenialLog(log);
     this.gate = new Gate({
@@ -45,7 +53,9 @@ export class AccessFile {
         this.denials.add(denial);
       },
     });
-    this.#announce(loaded);
+    this.#loaded = loaded;
+    this.#announce();
+    this.checkExpiries();
   }
 
   /** True while the file is invalid. Its older contents remain in use, and a restart would fail. */
@@ -53,15 +63,41 @@ export class AccessFile {
     return this.#reloadFailing;
   }
 
-  /** Reads the file once, and loads it if it is new, stable and valid. */
-  async poll(): Promise<void> {
+  get alarm(): string | undefined {
+    if (!this.#reloadFailing) return undefined;
+    return 'the access file is invalid and not in force, so the older roles remain in use and a restart would fail; fix the problems that the log lists';
+  }
+
+  /** Identifies the rules in force. The file's format, order and comments do not change it. */
+  get digest(): string {
+    return this.#loaded.digest;
+  }
+
+  /** The earliest expiry among the listed tokens, in Unix milliseconds, or Infinity. */
+  get firstExpiry(): number {
+    return [...this.#loaded.policy.tokens.values()].reduce(
+      (first, { expiresAt }) => Math.min(first, expiresAt),
+      Infinity,
+    );
+  }
+
+  /** Logs each token that is about to expire or has expired once, and ends the streams of the expired ones. */
+  checkExpiries(): void {
+    const current = new Set(expiryWarnings(this.#loaded.policy));
+    const added = [...current].filter((warning) => !this.#expiries.has(warning));
+    this.#expiries = current;
+    for (const warning of added) this.#log.warn(warning);
+    if (added.length > 0) this.gate.recheck();
+  }
+
+  async poll(complete = false): Promise<void> {
     const contents = await read(this.#setting);
     // Two consecutive polls must agree, so that a file that is being written causes no error.
-    const stable = isDeepStrictEqual(contents, this.#seen);
+    const stable = complete || isDeepStrictEqual(contents, this.#seen);
     this.#seen = contents;
     if (!stable || isDeepStrictEqual(contents, this.#checked)) return;
     this.#checked = contents;
-    const loaded = load(contents);
+    const loaded = load(this.#setting.path, contents);
     this.#reloadFailing = 'problems' in loaded;
     if ('problems' in loaded) {
       this.#log.error('the access file cannot be used; its last valid contents remain in use', {
@@ -70,21 +106,38 @@ export class AccessFile {
       });
       return;
     }
-    this.#announce(loaded);
+    this.#loaded = loaded;
+    this.#announce();
     // The denials that this change causes get their own lines, even if the same clients were denied a moment ago.
     this.denials.endInterval();
     this.gate.replace(loaded.policy);
   }
 
-  #announce({ policy, sha256 }: Loaded): void {
-    this.#log.audit('access file loaded', { path: this.#setting.path, principals: policy.roles.size, sha256 });
+  #announce(): void {
+    const { policy, warnings, sha256, digest } = this.#loaded;
+    this.#log.audit('access file loaded', { path: this.#setting.path, principals: policy.roles.size, sha256, digest });
+    for (const warning of warnings) this.#log.warn(warning);
     if (!this.#seesSubjects && [...policy.roles.keys()].some((name) => name.includes('=')))
       this.#log.warn('the access file lists certificate subjects, but this node asks for none: set clientCaFile');
   }
 }
 
-function load(contents: FileContents): Loaded | { readonly problems: readonly string[] } {
+function load(path: string, contents: FileContents): Loaded | { readonly problems: readonly string[] } {
   if ('error' in contents) return { problems: [`the file cannot be read: ${contents.error}`] };
-  const policy = parsePolicy(contents.text);
-  return 'problems' in policy ? policy : { policy, sha256: createHash('sha256').update(contents.text).digest('hex') };
+  const parsed = parsePolicy(basename(path), contents.bytes);
+  return 'problems' in parsed ? parsed : { ...parsed, sha256: hashOf(contents.bytes), digest: digestOf(parsed.policy) };
+}
+
+/** Members of different versions compare digests. Only granted rights count, so a new kind of role changes none. */
+function digestOf({ roles, tokens }: Policy): string {
+  const grants = new Set<string>();
+  for (const [principal, granted] of roles)
+    for (const [role, value] of Object.entries<boolean | readonly string[]>({ ...granted }))
+      for (const scope of [value].flat()) if (scope !== false) grants.add(JSON.stringify([principal, role, scope]));
+  for (const [hash, { principal, expiresAt }] of tokens) grants.add(JSON.stringify([principal, hash, expiresAt]));
+  return hashOf([...grants].sort().join('')).slice(0, 16);
+}
+
+function hashOf(data: string | Buffer): string {
+  return createHash('sha256').update(data).digest('hex');
 }

@@ -7,9 +7,13 @@ import type { Log } from '../log.js';
 import { keepPolling } from '../polled-files.js';
 import { AccessFile } from './access-file.js';
 
+/** A timer for the moment of an expiry would miss a step of the wall clock, and a poll can hang on its volume. */
+const EXPIRY_CHECK_MS = 500;
+
 /** The access control of one node. */
 export interface NodeAccess {
   readonly gate: Gate;
+  readonly file?: AccessFile;
   /** Registers the metrics and starts reloading the file. Returns a function that stops the reloading. */
   start(registry: Registry): () => void;
 }
@@ -29,12 +33,17 @@ export function loadAccess(config: NodeConfig, log: Log): NodeAccess {
   const file = new AccessFile(config, log);
   return {
     gate: file.gate,
+    file,
     start(registry) {
       addMetrics(registry, file);
       const stop = keepPolling(file, (error) => {
         log.error('the access file could not be checked', { error: String(error) });
       });
+      const expiries = setInterval(() => {
+        file.checkExpiries();
+      }, EXPIRY_CHECK_MS).unref();
       return () => {
+        clearInterval(expiries);
         stop();
         file.denials.endInterval();
       };
@@ -62,6 +71,14 @@ function addMetrics(registry: Registry, file: AccessFile | undefined): void {
     collect() {
       this.reset();
       for (const [reason, count] of Object.entries(file?.denials.totals ?? {})) this.inc({ reason }, count);
+    },
+  });
+  new Gauge({
+    name: 'fencepost_bearer_token_expiry_timestamp_seconds',
+    help: 'Unix time of the earliest expiry among the tokens in the access file; +Inf if none expires.',
+    registers: [registry],
+    collect() {
+      this.set((file?.firstExpiry ?? Infinity) / 1_000);
     },
   });
   new Gauge({

@@ -1,18 +1,28 @@
-/** Validates the text of an access file. No message quotes a value, because a token may stand where its hash belongs. */
+/** Validates the text of an access file. No problem quotes a value, because a token may stand where its hash belongs. */
 import { z } from 'zod';
 import { withoutBearerTokens } from '../../base/bearer-token.js';
 import { prefixProblem } from '../../base/domain.js';
-import { errorMessage } from '../../base/error-message.js';
 import { isNodeId } from '../../base/ids.js';
-import { type Policy, type Roles, tokenPrincipal } from '../../server/access/policy.js';
+import { type ListedToken, type Policy, type Roles, tokenPrincipal } from '../../server/access/policy.js';
 import { MAX_SUBJECT_BYTES } from '../../server/principal.js';
+import { type FileRules, parseFile } from '../config/file.js';
+import { parseSetting } from '../config/values.js';
 
 /** Each check scans the prefixes of a role, and one Renew needs up to 1 000 checks. */
 const MAX_PREFIXES = 100;
 /** A file with more problems than this is reported only in part. */
 const MAX_PROBLEMS = 20;
-/** A JSON string, with its colon if it is a key, or a brace. */
-const KEYS_AND_BRACES = /("(?:[^"\\]|\\.)*")(\s*:)?|[{}]/g;
+/** The common attributes of a subject, as OpenSSL spells them. */
+const ATTRIBUTES = ['CN', 'O', 'OU', 'C', 'ST', 'L', 'DC', 'street', 'serialNumber', 'emailAddress'];
+/** Only the last value of a repeated key would count, so an edit of the first one would have no effect. */
+const RULES: FileRules = { contents: 'the form {"principals": []}', repeatedKeys: false };
+
+/** A policy with the likely mistakes in its file, or the problems of an invalid file. */
+export type ParsedPolicy =
+  { readonly policy: Policy; readonly warnings: readonly string[] } | { readonly problems: readonly string[] };
+
+/** Records a finding about the value at `path`. */
+type Report = (path: readonly PropertyKey[], message: string) => void;
 
 const text = (isValid: (value: string) => boolean, error: string) =>
   z.custom<string>((value) => typeof value === 'string' && isValid(value), { error });
@@ -26,15 +36,37 @@ const object = <Shape extends z.ZodRawShape>(shape: Shape) =>
     },
   });
 
-const prefixes = z
-  .array(
-    text(
-      (value) => prefixProblem(value) === undefined,
-      'must be the start of a domain, such as "orders/": segments of [A-Za-z0-9._~:@+=-] separated by single slashes; "" matches every domain',
+/** A YAML list becomes null when its last item is deleted. That revocation must not make the file invalid. */
+const list = <Item extends z.ZodType>(item: Item, what: string) =>
+  z.preprocess((value) => (value === null ? [] : value), z.array(item, { error: `must be a list of ${what}` }));
+
+const flag = z
+  .preprocess((value) => parseSetting('boolean', value), z.boolean({ error: 'must be true or false' }))
+  .default(false);
+
+const token = z.preprocess(
+  (value) => (typeof value === 'string' ? { hash: value } : value),
+  object({
+    hash: text(
+      (value) => /^sha256:[0-9a-f]{64}$/.test(value),
+      'must be "sha256:" and 64 lower-case hex digits: the hash that `fencepost token create` prints, not the token',
     ),
-    { error: 'must be a list of domain prefixes' },
-  )
-  .max(MAX_PREFIXES, { error: `must have at most ${MAX_PREFIXES} prefixes; give the domains a common prefix` })
+    expires: z.iso
+      .datetime({ offset: true, error: 'must be a time with seconds and a zone, such as "2030-01-31T12:00:00Z"' })
+      .optional(),
+  }),
+);
+
+const prefixes = list(
+  text(
+    (value) => prefixProblem(value) === undefined,
+    'must be the start of a domain, such as "orders/": segments of [A-Za-z0-9._~:@+=-] separated by single slashes; "" matches every domain',
+  ),
+  'domain prefixes',
+)
+  .refine(({ length }) => length <= MAX_PREFIXES, {
+    error: `must have at most ${MAX_PREFIXES} prefixes; give the domains a common prefix`,
+  })
   .default([]);
 
 const principal = object({
@@ -47,114 +79,88 @@ const principal = object({
     (value) => isNodeId(value) && withoutBearerTokens(value) === value,
     'must be 1–63 characters of [A-Za-z0-9._-], and not a token',
   ).optional(),
-  tokenHashes: z
-    .array(
-      text(
-        (value) => /^sha256:[0-9a-f]{64}$/.test(value),
-        'must be "sha256:" and 64 lower-case hex digits: the hash that `fencepost token create` prints, not the token',
-      ),
-      { error: 'must be a list of hashes' },
-    )
-    .optional(),
-  operator: z.boolean({ error: 'must be true or false' }).default(false),
+  tokenHashes: list(token, 'hashes').optional(),
+  operator: flag,
+  backup: flag,
   holder: prefixes,
   reader: prefixes,
 });
 
-const file = object({ principals: z.array(principal, { error: 'must be a list of principals' }) });
+const file = object({ principals: list(principal, 'principals') });
 
-/** Returns the policy that `json` describes, or its problems. */
-export function parsePolicy(json: string): Policy | { readonly problems: readonly string[] } {
+/** Parses the access file with the name `name`. Each problem and warning begins with its position. */
+export function parsePolicy(name: string, bytes: Buffer): ParsedPolicy {
+  const parsed = parseFile(name, bytes, RULES);
+  if ('problem' in parsed) return { problems: shown([parsed.problem]) };
+  const listed = parsed.entries.find(({ key }) => key === 'principals');
   const problems: string[] = [];
-  // Some editors on Windows write a byte order mark.
-  const policy = policyOf(principalsIn(json.replace(/^\ufeff/, ''), problems), problems);
-  if (problems.length === 0) return policy;
-  const more = problems.splice(MAX_PROBLEMS).length;
-  if (more > 0) problems.push(`${more} more problems are not shown`);
-  return { problems: problems.map(withoutBearerTokens) };
+  const warnings: string[] = [];
+  const into =
+    (findings: string[]): Report =>
+    (path, message) => {
+      // Finding a position takes a pass over the file.
+      const located = path.length > 0 && findings.length < MAX_PROBLEMS;
+      const position = located ? listed?.locate(path.slice(1).filter((key) => typeof key !== 'symbol')) : undefined;
+      findings.push(`${position ?? name}: ${z.core.toDotPath(path) || 'the file'} ${message}`);
+    };
+  const { data, error } = file.safeParse(Object.fromEntries(parsed.entries.map(({ key, value }) => [key, value])));
+  for (const { path, message } of error?.issues ?? []) into(problems)(path, message);
+  const policy = policyOf(data?.principals ?? [], into(problems));
+  findMistakes(data?.principals ?? [], into(warnings));
+  return problems.length > 0 ? { problems: shown(problems) } : { policy, warnings: shown(warnings) };
 }
 
-function principalsIn(json: string, problems: string[]): readonly z.infer<typeof principal>[] {
-  let content: unknown;
-  try {
-    content = JSON.parse(json);
-  } catch (error) {
-    // The parser's own message may quote a part of a token.
-    const position = /at position (\d+)/.exec(String(error))?.[1];
-    const line = lineAt(json, position === undefined ? unexpectedTokenAt(json) : Number(position));
-    problems.push(
-      `the file is not valid JSON at line ${line}; look for a comment, or a missing or extra comma, quote or bracket`,
-    );
-    return [];
-  }
-  findRepeatedKeys(json, problems);
-  const result = file.safeParse(content);
-  if (result.success) return result.data.principals;
-  for (const { path, message } of result.error.issues)
-    problems.push(`${z.core.toDotPath(path) || 'the file'} ${message}`);
-  return [];
+function shown(findings: readonly string[]): string[] {
+  const more = findings.length - MAX_PROBLEMS;
+  const first = findings.slice(0, MAX_PROBLEMS).map(withoutBearerTokens);
+  return more > 0 ? [...first, `${more} more problems are not shown`] : first;
 }
 
-/**
- * Returns the position of the first unexpected token, or the length of `json` if it has none. `JSON.parse` reports no
- * position for that error, so a binary search finds the longest start of the text that does not cause it.
- */
-function unexpectedTokenAt(json: string): number {
-  let [low, high] = [0, json.length];
-  while (low < high) {
-    const middle = Math.ceil((low + high) / 2);
-    if (hasUnexpectedToken(json.slice(0, middle))) high = middle - 1;
-    else low = middle;
-  }
-  return low;
-}
-
-function hasUnexpectedToken(json: string): boolean {
-  try {
-    JSON.parse(json);
-    return false;
-  } catch (error) {
-    return errorMessage(error).startsWith('Unexpected token');
+function findMistakes(principals: readonly z.infer<typeof principal>[], warn: Report): void {
+  for (const [at, entry] of principals.entries()) {
+    if (entry.subject !== undefined && !canMatch(entry.subject))
+      warn(
+        ['principals', at, 'subject'],
+        'matches no certificate; write it as a denial shows it, such as O=Shop\\, Inc.,CN=billing: the same letter case, commas without spaces between the parts, and a backslash before any of ,+;<>" in a value',
+      );
+    for (const role of ['holder', 'reader'] as const)
+      for (const [index, prefix] of entry[role].entries())
+        if (prefix !== '' && !prefix.endsWith('/'))
+          warn(
+            ['principals', at, role, index],
+            `has no final slash, so it also covers domains such as "${prefix}2/x"; add the slash unless that is intended`,
+          );
   }
 }
 
-/** `JSON.parse` keeps only the last value of a repeated key, so an edit of the first one would have no effect. */
-function findRepeatedKeys(json: string, problems: string[]): void {
-  const objects: Set<unknown>[] = [];
-  for (const { 0: match, 1: quoted = '', 2: colon, index } of json.matchAll(KEYS_AND_BRACES)) {
-    if (match === '{') objects.push(new Set());
-    else if (match === '}') objects.pop();
-    else if (colon !== undefined) {
-      const key: unknown = JSON.parse(quoted);
-      if (objects.at(-1)?.has(key) === true) {
-        problems.push(`line ${lineAt(json, index)} repeats the field ${quoted.slice(0, 80)}; keep only one`);
-        return;
-      }
-      objects.at(-1)?.add(key);
-    }
-  }
-}
-
-function lineAt(json: string, position: number): number {
-  return json.slice(0, position).split('\n').length;
+/** Whether `subject` has the form in which OpenSSL prints one. Other tools use other separators and attribute names. */
+function canMatch(subject: string): boolean {
+  return subject
+    .replace(/\\./g, '_')
+    .split(/,| \+ /)
+    .every((part) => {
+      const [, name, value = ''] = /^([\w.]+)=([^+;<>"]*)$/.exec(part) ?? [];
+      if (name === undefined || /^ | $|\/(?:CN|OU?)=/.test(value) || /^[ES]$/i.test(name)) return false;
+      return ATTRIBUTES.every((known) => known === name || known.toLowerCase() !== name.toLowerCase());
+    });
 }
 
 /** A principal may have no role or no token. Rejecting such a file would keep the rights that the edit took away. */
-function policyOf(principals: readonly z.infer<typeof principal>[], problems: string[]): Policy {
+function policyOf(principals: readonly z.infer<typeof principal>[], reject: Report): Policy {
   const roles = new Map<string, Roles>();
-  const tokens = new Map<string, string>();
+  const tokens = new Map<string, ListedToken>();
   for (const [at, { subject, name, tokenHashes, ...granted }] of principals.entries()) {
     const key = name === undefined ? subject : tokenPrincipal(name);
     const hasToken = name !== undefined;
     if (key === undefined || hasToken === (subject !== undefined) || hasToken !== (tokenHashes !== undefined)) {
-      problems.push(`principals[${at}] must have either subject, or name and tokenHashes`);
+      reject(['principals', at], 'must have either subject, or name and tokenHashes');
       continue;
     }
-    if (roles.has(key)) problems.push(`principals[${at}] repeats an earlier principal; merge the two entries`);
+    if (roles.has(key)) reject(['principals', at], 'repeats an earlier principal; merge the two entries');
     roles.set(key, granted);
-    for (const hash of tokenHashes ?? []) {
-      if (tokens.has(hash)) problems.push(`principals[${at}] repeats a token hash; list each hash once`);
-      tokens.set(hash, key);
+    for (const { hash, expires } of tokenHashes ?? []) {
+      if (tokens.has(hash)) reject(['principals', at], 'repeats a token hash; list each hash once');
+      tokens.set(hash, { principal: key, expiresAt: expires === undefined ? Infinity : Date.parse(expires) });
     }
   }
   return { roles, tokens };

@@ -5,13 +5,17 @@ import { commitIndex, followers, lastIndex, leaderOf, roleName, stableIndex } fr
 import { currentConfiguration } from '../../replica/membership/current.js';
 import { revisionHeadroomUs } from '../../replica/revisions/headroom.js';
 import type { Context } from '../../replica/state.js';
-import { ownStatus } from '../members/own-status.js';
 import { applyLag } from '../readiness.js';
 
 const ROLES = ['leader', 'candidate', 'follower'] as const;
 
 /** Registers the gauges for `context`. {@link applyLag} explains `leaderCommit`. */
-export function addGauges(registry: Registry, context: Readonly<Context>, leaderCommit: () => number): void {
+export function addGauges(
+  registry: Registry,
+  context: Readonly<Context>,
+  leaderCommit: () => number,
+  alarms: () => number,
+): void {
   const { raft } = context;
   const registers = [registry];
   const gauge = (name: string, help: string, read: () => number) =>
@@ -72,11 +76,7 @@ export function addGauges(registry: Registry, context: Readonly<Context>, leader
     'The highest cluster version that this node allows.',
     () => context.options.maxClusterVersion,
   );
-  gauge(
-    'fencepost_alarms',
-    'Current alarms of this node; fencepost status shows their texts.',
-    () => ownStatus(context).alarms.length,
-  );
+  gauge('fencepost_alarms', 'Current alarms of this node; fencepost status shows their texts.', alarms);
   gauge(
     'fencepost_disk_free_bytes',
     'Free space on the file system of the data directory.',

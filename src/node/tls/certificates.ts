@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { NodeId } from '../../base/ids.js';
 import type { NodeConfig } from '../config/types.js';
 import type { Log } from '../log.js';
-import { type FileContents, type FileSetting, read, readNow } from '../polled-files.js';
+import { type FileContents, type FileSetting, type PolledFiles, read, readNow } from '../polled-files.js';
 import { checkMaterial, type TlsMaterial, type PortFiles } from './material.js';
 
 /** A port that can use TLS. The value is also the prefix of the port's settings. */
@@ -15,7 +15,7 @@ interface Source {
 }
 
 /** The current certificates of one port. */
-export class Certificates {
+export class Certificates implements PolledFiles {
   readonly #source: Source;
   readonly #log: Log;
   #material: TlsMaterial;
@@ -64,13 +64,17 @@ export class Certificates {
     return this.#rejection !== undefined;
   }
 
-  /** Reads the files once, and loads them if they are new, stable and valid. */
-  async poll(): Promise<void> {
+  get alarm(): string | undefined {
+    if (!this.reloadFailing) return undefined;
+    return `the certificate files of the ${this.port} port are invalid, so the older certificates remain in use and a restart would fail; fix the problems that the log lists`;
+  }
+
+  async poll(complete = false): Promise<void> {
     const { port, places, member } = this.#source;
     const { cert, key, ca } = places;
     const files = { cert: await read(cert), key: await read(key), ca: ca && (await read(ca)) };
     // Two consecutive polls must agree, because a half-written bundle can look complete.
-    const stable = isDeepStrictEqual(files, this.#seen);
+    const stable = complete || isDeepStrictEqual(files, this.#seen);
     this.#seen = files;
     if (!stable || (!this.reloadFailing && isDeepStrictEqual(files, this.#loaded))) return;
     // Rejected files are validated again at each poll, because a certificate can become valid with time.

@@ -56,7 +56,7 @@ export function checkMaterial(
 }
 
 function textIn(file: FileContents, problems: string[]): string | undefined {
-  if ('text' in file) return file.text;
+  if ('bytes' in file) return file.bytes.toString();
   problems.push(`${file.name} cannot be read: ${file.error}`);
   return undefined;
 }

@@ -1,11 +1,12 @@
 /** Enforces the access file. Every handler asks the gate before a call reaches the replica. */
 import type { EventEmitter } from 'node:events';
-import type { Call } from '../../base/api.js';
+import type { Call, GetStatusAnswer } from '../../base/api.js';
 import { type DenialReason, failure, type Failure } from '../../base/errors.js';
 import type { Principal } from '../../replica/types.js';
 import { callerOf } from '../principal.js';
 import { identify, type Identity, type IncomingCall } from './identity.js';
 import { type Action, missingRole, type MissingRole, type Policy } from './policy.js';
+import { statusFor } from './status.js';
 
 /** One denied call, for the audit log. It contains no secret. */
 export interface Denial {
@@ -58,6 +59,11 @@ export class Gate {
     return failure(denial.reason, denial.why);
   }
 
+  /** Returns `status` as `identity` may see it. */
+  statusFor({ principal }: Identity, status: GetStatusAnswer): GetStatusAnswer {
+    return this.#options === undefined ? status : statusFor(this.#options.policy, principal.name, status);
+  }
+
   /**
    * Checks a streaming call now and after each change of the policy, and returns its principal if it is allowed now.
    * Calls `end` at most once, when the call is denied; it must then stop sending and end the stream with that error.
@@ -89,7 +95,7 @@ export class Gate {
     return unsubscribe;
   }
 
-  /** Calls `listener` after each change of the policy. Returns a function that unsubscribes. */
+  /** Calls `listener` after each change of the policy, and each expiry. Returns a function that unsubscribes. */
   onChange(listener: () => void): () => void {
     if (this.#options !== undefined) this.#listeners.add(listener);
     return () => {
@@ -100,6 +106,11 @@ export class Gate {
   /** Replaces the policy, and ends the open streams and long polls that it denies. */
   replace(policy: Policy): void {
     this.#options &&= { ...this.#options, policy };
+    this.recheck();
+  }
+
+  /** Ends the open streams and long polls that are no longer allowed. */
+  recheck(): void {
     for (const listener of this.#listeners) listener();
   }
 }
@@ -107,21 +118,29 @@ export class Gate {
 function denialOf(policy: Policy, identity: Identity, action: Action): Pick<Denial, 'reason' | 'why'> | undefined {
   const { principal, tokenHash, problem = 'the call has no bearer token and no client certificate' } = identity;
   if (!principal.authenticated) return { reason: 'UNAUTHENTICATED', why: problem };
-  if (tokenHash !== undefined && policy.tokens.get(tokenHash) !== principal.name)
-    return {
-      reason: 'UNAUTHENTICATED',
-      why: `this bearer token of ${principal.name} was removed from the access file`,
-    };
+  const invalid = tokenHash === undefined ? undefined : tokenProblem(policy, tokenHash, principal);
+  if (invalid !== undefined)
+    return { reason: 'UNAUTHENTICATED', why: `this bearer token of ${principal.name} ${invalid}` };
   const roles = policy.roles.get(principal.name);
   if (roles === undefined) return { reason: 'PERMISSION_DENIED', why: `${principal.name} is not in the access file` };
   const missing = missingRole(roles, action);
   return missing && { reason: 'PERMISSION_DENIED', why: `${principal.name} ${lacks(missing, action)}` };
 }
 
+function tokenProblem({ tokens }: Policy, hash: string, { name }: Principal): string | undefined {
+  const token = tokens.get(hash);
+  if (token?.principal !== name) return 'was removed from the access file';
+  if (Date.now() < token.expiresAt) return undefined;
+  return `expired at ${new Date(token.expiresAt).toISOString()}; ask an operator for a new one`;
+}
+
 function lacks({ role, domain }: MissingRole, { type }: Action): string {
-  if (role === 'any') return 'has no role';
+  // Clients open a pipeline and read the domain before their first acquire, so these denials must fit an acquire too.
+  if (type === 'pipeline') return 'lacks the holder role';
+  if (type === 'get')
+    return `lacks the holder role to acquire ${JSON.stringify(domain)}, and the reader role to read it`;
+  if (type === 'invalidRequest') return 'has no role for any domain';
   if (domain === undefined) return `lacks the ${role} role, which ${type} needs`;
   const what = type === 'list' || type === 'watch' ? 'every domain with the prefix ' : '';
-  // A client reads a domain before its first acquire, so the role that it really needs may be `holder`.
-  return `lacks the ${role === 'reader' ? 'reader or holder' : role} role for ${what}${JSON.stringify(domain)}`;
+  return `lacks the ${role} role for ${what}${JSON.stringify(domain)}`;
 }

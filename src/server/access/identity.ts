@@ -38,7 +38,7 @@ export function identify(call: IncomingCall, policy: Policy, encrypted: boolean)
   const token = BEARER.exec(String(header))?.[1];
   if (token === undefined) return unproven('the authorization header must be "Bearer" and a token');
   const tokenHash = hashOfToken(token);
-  const name = policy.tokens.get(tokenHash);
+  const name = policy.tokens.get(tokenHash)?.principal;
   if (name === undefined) return unproven('the bearer token is not in the access file');
   return { principal: { name, authenticated: true }, from, tokenHash };
 }

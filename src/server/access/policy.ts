@@ -5,18 +5,29 @@ import type { Call } from '../../base/api.js';
 /** The roles of one principal. Prefixes are compared as bytes, and '' matches every domain. */
 export interface Roles {
   readonly operator: boolean;
+  readonly backup: boolean;
   /** The prefixes under which the principal may hold leases. It may also read there. */
   readonly holder: readonly string[];
   /** The prefixes under which the principal may read. */
   readonly reader: readonly string[];
 }
 
+/** A bearer token that the access file lists. */
+export interface ListedToken {
+  readonly principal: string;
+  /** The Unix time in milliseconds from which the token is denied, or Infinity. */
+  readonly expiresAt: number;
+}
+
+/** A backup reads this domain to learn the current revision. The leader checks that read if it is forwarded. */
+export const BACKUP_DOMAIN = 'fencepost/backup';
+
 /** The validated contents of an access file. */
 export interface Policy {
   /** The roles by principal name: a certificate subject, or the result of {@link tokenPrincipal}. */
   readonly roles: ReadonlyMap<string, Roles>;
-  /** The principal names by the result of {@link hashOfToken}. */
-  readonly tokens: ReadonlyMap<string, string>;
+  /** The tokens by the result of {@link hashOfToken}. */
+  readonly tokens: ReadonlyMap<string, ListedToken>;
 }
 
 /** Something that a client asks for. */
@@ -31,8 +42,8 @@ export type Action =
 
 /** The role that a principal lacks for an action. */
 export interface MissingRole {
-  readonly role: keyof Roles | 'any';
-  /** The domain or prefix for which a `reader` or `holder` role is missing. */
+  readonly role: keyof Roles;
+  /** The domain or prefix for which a `reader` or `holder` role is missing. Absent if any prefix would do. */
   readonly domain?: string;
 }
 
@@ -67,7 +78,7 @@ export function missingRole(roles: Roles, action: Action): MissingRole | undefin
     case 'verify':
       return missingReader(roles, action.lease.domain);
     case 'get':
-      return missingReader(roles, action.domain);
+      return roles.backup && action.domain === BACKUP_DOMAIN ? undefined : missingReader(roles, action.domain);
     case 'list':
     case 'listSemaphores':
     case 'watch':
@@ -75,15 +86,16 @@ export function missingRole(roles: Roles, action: Action): MissingRole | undefin
     case 'getStatus':
     case 'pipeline':
     case 'invalidRequest':
-      return roles.holder.length + roles.reader.length > 0 ? undefined : { role: 'any' };
+      return roles.holder.length + roles.reader.length > 0 ? undefined : { role: 'reader' };
     case 'forceRelease':
     case 'transferLeadership':
     case 'changeLimits':
     case 'changeSemaphore':
     case 'changeMembers':
     case 'getStateHash':
-    case 'saveSnapshot':
       return { role: 'operator' };
+    case 'saveSnapshot':
+      return roles.backup ? undefined : { role: 'backup' };
   }
 }
 

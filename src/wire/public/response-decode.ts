@@ -251,6 +251,8 @@ export function readStatus(message: WireGetStatusResponse): PublicResponse & { r
       ...(message.clusterVersion > 0 && {
         clusterVersion: { current: message.clusterVersion, max: message.maxClusterVersion },
       }),
+      ...(message.accessDigest !== '' && { accessDigest: message.accessDigest }),
+      ...(message.caller !== null && { caller: message.caller }),
       ...(message.peers.length > 0 && { peers: message.peers.map(readPeer) }),
     },
     version: message.version,

@@ -162,6 +162,8 @@ function wireStatus(header: Header | undefined, answer: GetStatusAnswer, version
     limits: answer.limits ?? null,
     clusterVersion: answer.clusterVersion?.current ?? 0,
     maxClusterVersion: answer.clusterVersion?.max ?? 0,
+    accessDigest: answer.accessDigest ?? '',
+    caller: answer.caller ?? null,
     peers: (answer.peers ?? []).map((peer) => ({
       nodeId: peer.node,
       status: peer.type === 'answered' ? wireStatus(header, peer.status, peer.version) : null,

@@ -362,6 +362,12 @@ export interface WireGetStatusResponse {
   readonly peers: readonly WirePeerStatus[];
   readonly clusterVersion: number;
   readonly maxClusterVersion: number;
+  readonly accessDigest: string;
+  readonly caller: {
+    readonly principal: string;
+    readonly readablePrefixes: readonly string[];
+    readonly warnings: readonly string[];
+  } | null;
 }
 /** PeerStatus. */
 export interface WirePeerStatus {

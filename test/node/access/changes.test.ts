@@ -4,9 +4,11 @@ import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import type { Call, GetStatusAnswer } from '../../../src/base/api.js';
 import { type Client, connect, type ConnectOptions } from '../../../src/client/index.js';
 import { withBearer } from '../../../src/client/rpc/bearer.js';
+import type { Reply } from '../../../src/client/rpc/channel.js';
 import { PLAIN } from '../../../src/client/rpc/tls.js';
 import { openGrpcChannel } from '../../../src/client/rpc/unary-channel.js';
 import { newBearerToken } from '../../../src/node/access/new-token.js';
@@ -17,7 +19,9 @@ import { type AccessCluster, type AccessNode, ADMIN, startCluster } from './kit.
 const TTL_MS = 6_000;
 const WAIT = { waitMs: 600_000 };
 const { token, hash } = newBearerToken();
-const app = (holder: readonly string[], tokenHashes = [hash]): object[] => [{ name: 'app', tokenHashes, holder }];
+const app = (holder: readonly string[], tokenHashes: unknown[] = [hash]): object[] => [
+  { name: 'app', tokenHashes, holder },
+];
 
 let cluster: AccessCluster;
 
@@ -156,6 +160,73 @@ describe('a change of the access file', () => {
   });
 });
 
+it('the expiry of a token ends its waits and watches', async () => {
+  const lifetimeMs = 600_000;
+  await loadOnBoth(app(['a/'], [{ hash, expires: new Date(Date.now() + lifetimeMs) }]));
+  const { results } = await queueUp('a/expired', onBothTransports(cluster.follower));
+  const { next } = await observing(clientAt(cluster.follower), 'a/');
+  const now = Date.now;
+  const clock = vi.spyOn(Date, 'now').mockImplementation(() => now() + lifetimeMs);
+  onTestFinished(() => {
+    clock.mockRestore();
+  });
+  const denial = { code: 'UNAUTHENTICATED', message: expect.stringContaining('expired at') as string };
+  expect(await Promise.all([next, ...results])).toMatchObject([denial, denial, denial]);
+});
+
+describe('the status', () => {
+  async function send({ address }: AccessNode, bearer: string, call: Call): Promise<Reply> {
+    const channel = openGrpcChannel(
+      address,
+      withBearer(PLAIN, () => bearer),
+    );
+    const reply = await new Promise<Reply>((resolve) => channel.send(call, 20_000, resolve));
+    channel.close();
+    return reply;
+  }
+
+  async function statusAt(node: AccessNode, bearer: string): Promise<GetStatusAnswer> {
+    const reply = await send(node, bearer, { type: 'getStatus', allMembers: true });
+    return reply.type === 'answer' && reply.answer.type === 'getStatus' ? reply.answer : expect.unreachable();
+  }
+
+  it('names the caller, and shows nothing of other teams in quotas, alarms, warnings or peers', async () => {
+    const tokenHashes = [{ hash: newBearerToken().hash, expires: '2020-01-01T00:00:00Z' }];
+    await loadOnBoth([...app(['b/c/', 'a/', 'a/x/']), { name: 'secret', tokenHashes }]);
+    const prefixQuotas = ['a/x/', 'b/', 'secret/'].map((prefix) => ({ prefix, leases: 100, waiters: 100 }));
+    await send(cluster.leader, ADMIN.token, { type: 'changeLimits', change: { prefixQuotas } });
+    for (const { lines } of [cluster.follower, cluster.other])
+      await until('the quotas', () => JSON.stringify(lines).includes('secret/'));
+    const own = await statusAt(cluster.leader, token);
+    expect(own.caller).toEqual({ principal: 'token:app', readablePrefixes: ['a/', 'b/c/'], warnings: [] });
+    expect(own.limits?.prefixQuotas).toEqual(prefixQuotas.slice(0, 2));
+    expect(JSON.stringify(own)).not.toContain('secret');
+    const all = await statusAt(cluster.leader, ADMIN.token);
+    expect(all.caller).toMatchObject({
+      readablePrefixes: [''],
+      warnings: [expect.stringContaining('token:secret expired')],
+    });
+    expect(all.limits?.prefixQuotas).toEqual(prefixQuotas);
+    expect(all.alarms.join()).toContain('secret/');
+  });
+
+  it('has the digest of each member, and an alarm while a file is not in force', async () => {
+    const { leader, follower } = cluster;
+    await loadOnBoth(app(['a/']));
+    writeFileSync(follower.config.accessFile, '{');
+    const alarm = 'the access file is invalid and not in force';
+    await until('the alarm', async () => (await statusAt(follower, token)).alarms.join().includes(alarm), {
+      everyMs: 100,
+    });
+    const { accessDigest, peers } = await statusAt(leader, token);
+    expect(accessDigest).toMatch(/^[0-9a-f]{16}$/);
+    expect(peers).toMatchObject([{ status: { accessDigest } }, { status: { accessDigest: 'none' } }]);
+    expect(JSON.stringify(peers)).toContain(alarm);
+    await follower.load(app(['b/']));
+    expect(JSON.stringify(await statusAt(leader, token))).not.toContain(alarm);
+  });
+});
+
 describe('a member without an access file', () => {
   it('serves local reads to anyone, but a leader with a file denies what it forwards', async () => {
     const client = clientAt(cluster.other, { bearerToken: ADMIN.token });
@@ -176,7 +247,7 @@ describe('the command line', () => {
     expect(await cli('run b/run -- true', environment)).toMatchObject({ code: 0 });
     const denied = await cli('acquire a/cli --wait-ms 600000', environment);
     expect(denied.code).toBe(3);
-    expect(denied.err).toMatch(/^PERMISSION_DENIED: acquire: token:app lacks the reader or holder role for "a\/cli"/);
+    expect(denied.err).toMatch(/^PERMISSION_DENIED: acquire: token:app lacks the holder role to acquire "a\/cli"/);
     expect(await cli('run a/run --wait-ms 600000 -- true', environment)).toMatchObject({
       code: 125,
       err: expect.stringContaining('PERMISSION_DENIED') as string,

@@ -6,6 +6,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { NodeId } from '../../../src/base/ids.js';
 import { AccessFile } from '../../../src/node/access/access-file.js';
 import { DENIAL_INTERVAL_MS, DenialLog, MAX_DENIAL_LINES } from '../../../src/node/access/denial-log.js';
+import { checkNamedFiles } from '../../../src/node/config/named-files.js';
 import { newBearerToken } from '../../../src/node/access/new-token.js';
 import { loadAccess } from '../../../src/node/access/node-access.js';
 import { parsePolicy } from '../../../src/node/access/parse.js';
@@ -18,6 +19,7 @@ import { configOf } from '../config/kit.js';
 
 const { token, hash } = newBearerToken();
 const APP = { name: 'app', tokenHashes: [hash], reader: [''] };
+const expiring = (expires: unknown): object => ({ ...APP, tokenHashes: [{ hash, expires }] });
 const CONFIG = configOf('n1' as NodeId, '', '127.0.0.1:1', '127.0.0.1:2');
 const fileOf = (...principals: unknown[]): string => JSON.stringify({ principals }, undefined, 2);
 
@@ -28,8 +30,8 @@ function capturedLog() {
   return { lines, log: { ...createLog('error', {}), warn: note('warn'), error: note('error'), audit: note('audit') } };
 }
 
-function open(text: string, more: Partial<NodeConfig> = {}) {
-  const path = join(temporaryFolder(), 'access.json');
+function open(text: string | Buffer, more: Partial<NodeConfig> = {}, name = 'access.json') {
+  const path = join(temporaryFolder(), name);
   writeFileSync(path, text);
   const { lines, log } = capturedLog();
   const file = new AccessFile({ ...CONFIG, accessFile: path, ...more }, log);
@@ -49,16 +51,20 @@ function open(text: string, more: Partial<NodeConfig> = {}) {
 
 describe('an access file', () => {
   it.each([
-    ['nothing', '', /not valid JSON/],
-    ['half of its text', fileOf(APP).slice(0, 60), /not valid JSON at line 5/],
-    ['a comma after the last entry', fileOf(APP).replace('}\n  ]', '},\n  ]'), /not valid JSON at line 12;/],
-    ['a comment', fileOf(APP).replace('[', '[\r\n// the shop'), /not valid JSON at line 3;/],
-    ['a bare token', `{"principals": [${token}]}`, /not valid JSON/],
-    ['a list at the top', '[]', /the file must be an object; its fields are principals/],
+    ['nothing', '', /access is empty/],
+    ['half of its text', fileOf(APP).slice(0, 60), /access:5:\d+: the file is not JSON/],
+    ['a bare token', `{"principals": [${token}]}`, /not JSON/],
+    ['a token as an alias', `principals: *${token}`, /Unresolved alias/],
+    ['a list at the top', '[]', /must contain one JSON object or YAML mapping of the form \{"principals"/],
+    ['a no-break space', 'principals:\n\u00a0 - subject: CN=a', /access:2:1: unexpected character U\+00A0/],
+    ['a blank prefix', 'principals:\n- subject: CN=a\n  holder:\n  -\n', /access:4:\d+: .*holder\[0\] must be/],
+    ['an expiry without a zone', fileOf(expiring('2030-01-01T00:00:00')), /expires must be a time/],
+    ['an expiry on no real day', fileOf(expiring('2030-02-30T00:00:00Z')), /expires must be a time/],
+    ['a blank expiry', fileOf(expiring(null)), /expires must be a time/],
     ['no principals', '{}', /principals must be a list/],
     ['a misspelt role', fileOf({ ...APP, holders: ['a'] }), /principals\[0\] has the unknown field "holders"/],
     ['a token as a field', fileOf({ ...APP, [token]: 1 }), /unknown field "fpbt_\*\*\*"/],
-    ['a token as its hash', fileOf({ ...APP, tokenHashes: [token] }), /tokenHashes\[0\] must be .* not the token/],
+    ['a token as its hash', fileOf({ ...APP, tokenHashes: [token] }), /tokenHashes\[0\].hash must be .* not the token/],
     ['a token as its name', fileOf({ ...APP, name: token }), /name must be .* not a token/],
     ['one prefix for a list', fileOf({ ...APP, holder: 'a/' }), /holder must be a list/],
     ['a wildcard', fileOf({ ...APP, holder: ['a/*'] }), /holder\[0\] must be the start of a domain/],
@@ -72,18 +78,78 @@ describe('an access file', () => {
     ['only roles', fileOf({ operator: true }), /either subject, or name and tokenHashes/],
     ['a principal twice', fileOf({ subject: 'CN=a' }, { subject: 'CN=a' }), /\[1\] repeats an earlier principal/],
     ['a hash twice', fileOf(APP, { ...APP, name: 'b' }), /\[1\] repeats a token hash/],
-    ['a field twice', '{"principals":[{"subject":"CN=\\"{","operator":false,\n"operator":true}]}', /line 2 repeats/],
+    [
+      'a field twice',
+      '{"principals":[{"subject":"CN=\\"{","operator":false,\n"operator":true}]}',
+      /access:2:1: this field is repeated/,
+    ],
     ['endless problems', fileOf(...Array<number>(30).fill(1)), /10 more problems/],
   ])('with %s is rejected, and no message shows a token', (_, text, problem) => {
-    const parsed = parsePolicy(text);
+    const parsed = parsePolicy('access', Buffer.from(text));
     const problems = 'problems' in parsed ? parsed.problems.join('; ') : '';
     expect(problems).toMatch(problem);
     expect(problems).not.toContain(token.slice(0, 9));
   });
 
-  it('may have a byte order mark, and principals without roles or tokens', () => {
-    const parsed = parsePolicy(`\ufeff${fileOf({ subject: 'O=Shop,CN=a' }, { name: 'b', tokenHashes: [] })}`);
-    expect('roles' in parsed && [...parsed.roles.keys()]).toEqual(['O=Shop,CN=a', 'token:b']);
+  const yaml = `# Apps.\nprincipals:\n- name: app\n  reader: ['']\n  operator: false\n  tokenHashes:\n  - ${hash}\n`;
+
+  it.each([
+    ['a byte order mark', 'a.json', `\ufeff${fileOf(APP)}`],
+    ['UTF-16', 'a.json', Buffer.from(`\ufeff${fileOf(APP)}`, 'utf16le')],
+    ['a comment and a trailing comma', 'a.json', fileOf(APP).replace('}\n  ]', '}, // the shop\n]')],
+    ['principals without roles or tokens', 'a.json', fileOf({ subject: 'CN=a' }, { name: 'b', tokenHashes: [] }, APP)],
+    ['YAML', 'a.yaml', yaml],
+    ['bare carriage returns', 'a.yaml', yaml.replaceAll('\n', '\r')],
+    ['a list whose last item was taken out', 'a.yaml', `${yaml}  holder:\n  # - a/\n`],
+  ])('with %s equals the clean file', (_, name, text) => {
+    const { file, ask } = open(text, {}, name);
+    expect([ask(), file.digest]).toEqual(['allowed', open(fileOf(APP)).file.digest]);
+  });
+
+  it('has a digest that changes with every right, but not with their order', () => {
+    const digestOf = (change: object): string => open(fileOf({ ...APP, ...change })).file.digest;
+    const changes = [
+      {},
+      { name: 'b' },
+      { backup: true },
+      { holder: [''] },
+      { tokenHashes: [] },
+      expiring('2030-01-01T00:00:00Z'),
+    ];
+    expect(new Set(changes.map(digestOf)).size).toBe(changes.length);
+    expect(digestOf({ holder: ['a/', 'b/'] })).toBe(digestOf({ holder: ['b/', 'a/'] }));
+  });
+
+  it('causes a warning for each subject that cannot match', () => {
+    const warns = (subject: string): boolean =>
+      open(fileOf({ subject }), { clientCaFile: 'ca.pem' }).lines.some(({ level }) => level === 'warn');
+    const wrong = [
+      'O=Shop, CN=a',
+      'cn=a',
+      'O=Shop/CN=a',
+      'CN=a ',
+      'O=Shop, Inc.',
+      'O="Shop"',
+      'CN=a,E=a@b',
+      'CN=a+OU=b',
+    ];
+    const right = ['O=Shop\\, Inc.,CN=a b', 'CN=a + OU=b', 'CN=*.a/b,emailAddress=a@b', '1.2.3=a=b', 'CN=a\\ '];
+    expect([...wrong, ...right].filter(warns)).toEqual(wrong);
+  });
+
+  it('causes a warning in config check for a prefix without its slash', () => {
+    const { path } = open(`${yaml}  holder: [a/, billing]`, {}, 'a.yaml');
+    expect(checkNamedFiles({ ...CONFIG, accessFile: path })).toEqual({
+      problems: [],
+      warnings: [expect.stringContaining('a.yaml:8:16: principals[0].holder[1] has no final slash')],
+    });
+  });
+
+  it('that is known to be complete is loaded at the first poll', async () => {
+    const { path, file, ask } = open(fileOf());
+    writeFileSync(path, fileOf(APP));
+    await file.poll(true);
+    expect(ask()).toBe('allowed');
   });
 
   it('that is invalid or missing prevents the start', () => {
@@ -107,7 +173,7 @@ describe('an access file', () => {
     expect([ask(), file.reloadFailing]).toEqual(['the bearer token is not in the access file', false]);
     expect(lines).toMatchObject([
       { level: 'audit', message: 'access file loaded', principals: 1 },
-      { level: 'error', faults: expect.stringContaining('not valid JSON') as string },
+      { level: 'error', faults: expect.stringContaining('not JSON') as string },
       { level: 'error', faults: expect.stringContaining('ENOENT') as string },
       { level: 'audit', message: 'access file loaded', principals: 0 },
       { level: 'audit', message: 'access denied' },
@@ -157,6 +223,20 @@ describe('a bearer token', () => {
     for (const peer of ['::1:5', '::ffff:127.0.0.1:5']) expect(ask(undefined, peer)).toBe('allowed');
     for (const peer of ['192.0.2.1:5', 'unknown']) expect(ask(undefined, peer)).toMatch(/only over TLS or loopback/);
     expect(open(fileOf(APP), { clientCertFile: 'cert.pem' }).ask(undefined, '192.0.2.1:5')).toBe('allowed');
+  });
+
+  it('is denied from its expiry on, after one warning', () => {
+    onTestFinished(() => void vi.useRealTimers());
+    vi.setSystemTime('2030-01-01T00:00:00Z');
+    const { file, ask, lines } = open(fileOf(expiring('2030-02-01T02:00:00+02:00')));
+    expect(lines).toHaveLength(1);
+    vi.setSystemTime('2030-01-31T23:59:59.999Z');
+    file.checkExpiries();
+    file.checkExpiries();
+    expect(ask()).toBe('allowed');
+    expect(lines.slice(1).map(({ message }) => message)).toEqual([expect.stringContaining('token:app expires at')]);
+    vi.setSystemTime(file.firstExpiry);
+    expect(ask()).toContain('expired at 2030-02-01T00:00:00.000Z');
   });
 
   it('needs its scheme, and its hash is no substitute', () => {

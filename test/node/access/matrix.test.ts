@@ -27,6 +27,7 @@ const ROLES = {
   holder: { holder: ['other/', 'orders/'] },
   reader: { reader: ['orders/'] },
   elsewhere: { holder: ['orders/us/', 'billing/'], reader: ['orders-'] },
+  backup: { backup: true },
   roleless: {},
 };
 type Name = keyof typeof ROLES | 'unlisted';
@@ -148,7 +149,7 @@ describe.each(['tokens', 'certificates'])('with %s', (kind) => {
       if (node !== 'other' && 'freshness' in call)
         await note(`local ${call.type}`, send(unary, { ...call, freshness: 'local' }), who, ok);
     }
-    if (node !== 'other') await note('backup', save(address, security), OPERATORS);
+    if (node !== 'other') await note('backup', save(address, security), [...OPERATORS, 'backup']);
     const [list] = MATRIX.list;
     const mixed: Call = { type: 'renew', leases: [lease, { ...lease, domain: 'billing/a' as Domain }] };
     await note('unary mixed renewal', send(unary, mixed), OPERATORS);

@@ -66,6 +66,12 @@ describe('a file', () => {
   it.each<[string, string, string | Buffer]>([
     ['YAML', 'a.yaml', YAML_TEXT],
     ['YAML with a BOM, CRLF and a start marker', 'a.YML', `\ufeff---\n${YAML_TEXT}`.replaceAll('\n', '\r\n')],
+    ['YAML with bare carriage returns', 'a.yaml', YAML_TEXT.replaceAll('\n', '\r')],
+    [
+      'no-break spaces in a comment, quotes and a name',
+      'a.yaml',
+      `#\u00a0\n$schema: ["\u00a0", a\u00a0b]\n${YAML_TEXT}`,
+    ],
     ['YAML without an extension', 'a', YAML_TEXT],
     ['JSON under a YAML name', 'a.yaml', JSON_TEXT.replaceAll('  ', '\t')],
     ['comments', 'a.conf', `// One.\n${JSON_TEXT.replace('"form"', '/* Two. */ "form"')}`],
@@ -96,6 +102,10 @@ describe('a file', () => {
     ['a.json', changed({ cluster: 7 }), 'not 7; put the name in quotes'],
     ['a.json', changed({ members: 'localhost:7201' }), 'members[0] must be {"nodeId"'],
     ['a.yaml', ' \n', 'a.yaml is empty'],
+    ['a.yaml', 'form: no\rcluster:\u00a0a', 'a.yaml:2:9: unexpected character U+00A0 (a no-break space)'],
+    ['a.yaml', 'members:\n\u00a0\u00a0- a', 'a.yaml:2:1: unexpected character U+00A0'],
+    ['a.yaml', 'dataDir: /data\u00a0# mine', 'a.yaml:1:15: unexpected character U+00A0'],
+    ['a.yaml', 'hold: 30\u202fs', 'a.yaml:1:9: unexpected character U+202F'],
     ['a.yaml', '- a', 'a.yaml:1:1: the file must contain one JSON object or YAML mapping'],
     ['a.yaml', 'members:\n\t- a', 'a.yaml:2:1: the file is not valid YAML: Tabs'],
     ['a.yaml', 'form: no\nform: yes', 'a.yaml:2:1: the file is not valid YAML: Map keys must be unique'],

@@ -1,0 +1,47 @@
+/** Decides what a principal sees of a node's status. */
+import type { GetStatusAnswer } from '../../base/api.js';
+import type { Policy } from './policy.js';
+
+/** The alert rules warn equally early, about tokens and about certificates. */
+const EXPIRY_WARNING_MS = 14 * 86_400_000;
+/** The part of the alarm about differing limits that lists the configured quotas and the cluster's. */
+const QUOTAS_IN_ALARM = /(?<=prefixQuotas) \S+, not \S+\b/;
+
+/** Returns one line for each token that expires soon or has expired: those of `only`, or else everyone's. */
+export function expiryWarnings({ tokens }: Policy, only?: string): string[] {
+  const now = Date.now();
+  return [...tokens.values()]
+    .filter(({ principal, expiresAt }) => principal === (only ?? principal) && expiresAt - now < EXPIRY_WARNING_MS)
+    .map(
+      ({ principal, expiresAt }) =>
+        `a bearer token of ${principal} ${now < expiresAt ? 'expires' : 'expired'} at ${new Date(expiresAt).toISOString()}; give its clients a new one, and remove it from the access file`,
+    );
+}
+
+/** Adds the caller to `status`, and removes the prefixes of other teams. */
+export function statusFor(policy: Policy, principal: string, status: GetStatusAnswer): GetStatusAnswer {
+  // The principal may have been removed while its call was in flight.
+  const { operator = false, holder = [], reader = [] } = policy.roles.get(principal) ?? {};
+  const granted = operator ? [''] : [...new Set([...holder, ...reader])].sort();
+  const readablePrefixes = granted.filter((own) => !granted.some((other) => other !== own && own.startsWith(other)));
+  return {
+    ...(granted.includes('') ? status : restricted(status, readablePrefixes)),
+    caller: { principal, readablePrefixes, warnings: expiryWarnings(policy, operator ? undefined : principal) },
+  };
+}
+
+function restricted(status: GetStatusAnswer, readable: readonly string[]): GetStatusAnswer {
+  const { limits, alarms, peers } = status;
+  // A quota on the start of a readable prefix limits the caller too, and reveals no name.
+  const applies = (prefix: string): boolean => readable.some((own) => prefix.startsWith(own) || own.startsWith(prefix));
+  return {
+    ...status,
+    alarms: alarms.map((alarm) => alarm.replace(QUOTAS_IN_ALARM, '')),
+    limits: limits && { ...limits, prefixQuotas: limits.prefixQuotas.filter(({ prefix }) => applies(prefix)) },
+    ...(peers && {
+      peers: peers.map((peer) =>
+        peer.type === 'answered' ? { ...peer, status: restricted(peer.status, readable) } : peer,
+      ),
+    }),
+  };
+}
