@@ -9,7 +9,7 @@ import { NewerFormat } from '../wire/codec/newer-format.js';
 import type { NodeConfig } from './config/types.js';
 import { createLog, type Log } from './log.js';
 import { type Ending, Node } from './node.js';
-import { onStopSignals } from './signals.js';
+import { onReloadSignals, onStopSignals } from './signals.js';
 import { notifyStarted } from './systemd.js';
 
 /** Exit codes of `fencepost start`. */
@@ -57,6 +57,7 @@ export async function runNode(config: NodeConfig, warnings: readonly string[]): 
     finish(ending);
   };
   const node = new Node(config, ownVersion(), log, end);
+  onReloadSignals(log, () => node.reload());
   log.info('starting', {
     ...config,
     apiHosts: config.apiHosts.join(','),

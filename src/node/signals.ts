@@ -1,5 +1,7 @@
-/** The signals that stop a node. */
+/** The signals that a node handles. */
 import { constants } from 'node:os';
+import { isatty } from 'node:tty';
+import type { Log } from './log.js';
 
 const SIGNALS = ['SIGTERM', 'SIGINT'] as const;
 
@@ -20,6 +22,29 @@ export function onStopSignals(stop: (signal: NodeJS.Signals) => void): () => voi
   };
   for (const signal of SIGNALS) process.on(signal, take);
   return off;
+}
+
+/**
+ * Calls `reload` on SIGHUP, and ignores the two user signals, which log rotation often sends. Without a handler,
+ * SIGUSR1 would open Node's debugger to every local user, and the other two would end the process.
+ */
+export function onReloadSignals(log: Log, reload: () => Promise<void>): void {
+  const hadTerminal = isatty(process.stderr.fd);
+  process.on('SIGHUP', (signal) => {
+    // This is a real hang-up. The log has nowhere to go, and Node aborts if it exits normally without its terminal.
+    if (hadTerminal && !isatty(process.stderr.fd)) {
+      process.removeAllListeners(signal);
+      dieBy(signal);
+    }
+    log.info('reloading', { signal });
+    reload().catch((error: unknown) => {
+      log.error('the files could not be reloaded', { error: String(error) });
+    });
+  });
+  for (const signal of ['SIGUSR1', 'SIGUSR2'])
+    process.on(signal, () => {
+      log.info('ignored a signal; SIGHUP reloads the files, and SIGTERM stops the node', { signal });
+    });
 }
 
 /** Ends this process as `signal` would have. The caller must have removed its handlers. */

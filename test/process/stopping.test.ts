@@ -61,6 +61,17 @@ async function waiterAt(node: ProcessNode, domain: string) {
   return { told };
 }
 
+it('a node reloads on SIGHUP, ignores SIGUSR1 and SIGUSR2, and opens no debugger', async () => {
+  const node = await cluster.untilLeader();
+  for (const signal of ['SIGUSR1', 'SIGUSR2', 'SIGHUP'] as const) {
+    cluster.signal(node, signal);
+    await until(`the line about ${signal}`, () => node.log.includes(`"signal":"${signal}"`));
+  }
+  await until('the reload', () => node.log.includes('read the certificates and the access file again'));
+  await untilReadyz(node);
+  expect(node.log).not.toMatch(/debugger|inspector/i);
+});
+
 describe('a node that gets SIGTERM', () => {
   it('causes no client error and no lost lease in a rolling restart under load', async () => {
     await using work = await Work.on(cluster.nodes);
