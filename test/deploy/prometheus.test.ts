@@ -52,7 +52,7 @@ describe('the alert rules', () => {
     const reasons = names(ALERTS, /result=~"(.+?)"/g)
       .join('|')
       .split('|');
-    expect(Object.keys(ERRORS)).toEqual(expect.arrayContaining(reasons ?? ['none']));
+    expect(Object.keys(ERRORS)).toEqual(expect.arrayContaining(reasons));
   });
 });
 
