@@ -221,8 +221,24 @@ class Transactions<Tx> {
 
   /** Returns the value of an SQL expression of type `json`. */
   async #select(tx: Tx, json: string): Promise<unknown> {
-    return reportIn(await this.#adapter.execute(tx, `select '${REPORT_PREFIX}' || ${json}::text as report`));
+    const result = await this.#adapter.execute(tx, `select '${REPORT_PREFIX}' || ${json}::text as report`);
+    checkDriver(result);
+    return reportIn(result);
   }
+}
+
+/**
+ * Rejects postgres.js before version 4. After the server has ended a transaction, that driver sends the transaction's
+ * next statement over a new connection. It commits there unfenced, or joins another transaction and passes its triggers.
+ *
+ * The driver does not tell its version. Its result does, even under Drizzle: version 4 made these properties accessors
+ * of the class.
+ */
+function checkDriver(result: unknown): void {
+  if (Array.isArray(result) && ['state', 'statement', 'columns'].every((name) => Object.hasOwn(result, name)))
+    throw new TypeError(
+      'postgres.js 3 can send a statement outside its transaction, past the fence: run npm install postgres@4',
+    );
 }
 
 /** Returns the SQL for a JSON array. `json_build_array` would not do, because a function takes at most 100 arguments. */

@@ -15,7 +15,7 @@ import { UserProject } from '../../support/snippets.js';
 import { until } from '../../support/until.js';
 
 const NPM = resolve('test/servers/node_modules');
-const PACKAGES = ['pg', 'drizzle-orm', 'kysely', 'knex', 'typeorm', 'sequelize', 'postgres', '@prisma'];
+const PACKAGES = ['pg', 'drizzle-orm', 'kysely', 'knex', 'typeorm', 'sequelize', 'postgres', 'postgres3', '@prisma'];
 const PAGE = await readFile('docs/guards/orms.md', 'utf8');
 
 /** Returns the first block of `language` after `marker`. */
@@ -169,6 +169,22 @@ describe.skipIf(newer?.bin === undefined || !PGBOUNCER.isHere)(
       );
       await expect(run(outside)).rejects.toThrow(/FT002/);
       expect(await stored()).toBe(9);
+    });
+
+    it.each([
+      ['directly', blockAfter('### postgres.js\n').replace("'postgres'", "'postgres3'"), 'db'],
+      [
+        'under Drizzle',
+        `import postgres from 'postgres3';\nconst pool = postgres(process.env.DATABASE_URL, { prepare: false });
+        ${blockAfter('### Drizzle\n').replace('node-postgres', 'postgres-js')}`,
+        'pool',
+      ],
+    ])('reject postgres.js 3 %s, before the work runs', async (_, recipe, driver) => {
+      const code = `process.env.DATABASE_URL = '${pooler.url('app')}';\n${recipe}
+        const lease = { domain: 'orders/eu', token: 1n, cluster: 'prod', incarnation: 'a' };
+        await fence.run(lease, () => console.log('ran')).catch((error) => console.log(error.message));
+        await ${driver}.end();`;
+      expect(await project.run({ language: 'ts', code })).toMatch(/^postgres.js 3 .*npm install postgres@4\n$/);
     });
 
     describe.each(LIBRARIES)('$name', ({ name, code }) => {
