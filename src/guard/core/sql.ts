@@ -6,8 +6,6 @@ import { withTimeout } from './timeout.js';
 /** The default of the option `limitMs`: the minimum lease TTL. */
 export const DEFAULT_LIMIT_MS = 3_000;
 const MAX_LIMIT_MS = 3_600_000;
-/** The server's timer starts before the work does, by the time that its response takes to arrive. */
-const TIMER_SKEW_MS = 50;
 const ISOLATIONS = ['read committed', 'repeatable read', 'serializable'];
 
 /** Throws a TypeError that lists every problem if an option is invalid. `minLimitMs` depends on the database. */
@@ -38,31 +36,49 @@ export class WorkTimeoutError extends Error {
   readonly code = 'WORK_TIMEOUT';
 }
 
+/** Returns the error for work that exceeded `workMs`, its share of `limitMs`. */
+export function workTimeout(workMs: number, limitMs: number, options?: ErrorOptions): WorkTimeoutError {
+  const share = workMs <= limitMs / 2 ? ', of which the work gets only a share on this server' : '';
+  const message = `the guarded work did not finish within ${workMs} ms (limitMs is ${limitMs}${share}): nothing was written`;
+  return new WorkTimeoutError(message, options);
+}
+
+/** The server's own timer for a transaction. */
+export interface ServerTimer {
+  /** A `performance.now()` from before the statement that started the timer. */
+  readonly notBefore: number;
+  /** Whether the timer may have caused `error`. */
+  explains(error: unknown): boolean;
+  /** Runs an empty statement in the transaction. */
+  ping(): Promise<unknown>;
+}
+
 /**
  * Runs the work of a transaction. Rejects with a {@link WorkTimeoutError} after `workMs`, its share of `limitMs`. The
- * server has the same limit and may report it first. `isServerTimeout` identifies that report, so that the caller gets
- * one kind of error.
+ * server has the same limit and enforces it first if the event loop is blocked. The caller then gets the same error.
  */
 export function runWork<T>(
   work: () => Promise<T> | T,
   workMs: number,
   limitMs: number,
-  isServerTimeout: (error: unknown) => boolean = () => false,
+  server: ServerTimer,
 ): Promise<T> {
-  const timedOut = (options?: ErrorOptions): WorkTimeoutError => {
-    const share = workMs <= limitMs / 2 ? ', of which the work gets only a share on this server' : '';
-    const message = `the guarded work did not finish within ${workMs} ms (limitMs is ${limitMs}${share}): nothing was written`;
-    return new WorkTimeoutError(message, options);
+  // An earlier timeout comes from a lower limit of the session, and keeps its own error.
+  const late = (): boolean => performance.now() - server.notBefore >= workMs;
+  const throwIfTimeout = (cause: unknown): void => {
+    if (late() && server.explains(cause)) throw workTimeout(workMs, limitMs, { cause });
   };
   const call = async (): Promise<T> => {
-    const startedAt = performance.now();
+    let value: T;
     try {
-      return await work();
-    } catch (cause) {
-      // An earlier timeout comes from a lower limit of the session, and keeps its own error.
-      const late = performance.now() - startedAt >= workMs - TIMER_SKEW_MS;
-      throw late && isServerTimeout(cause) ? timedOut({ cause }) : cause;
+      value = await work();
+    } catch (error) {
+      throwIfTimeout(error);
+      throw error;
     }
+    // A failed commit would leave the result unknown. A failed ping shows that nothing was written.
+    if (late()) await server.ping().catch(throwIfTimeout);
+    return value;
   };
-  return withTimeout(call(), workMs, timedOut);
+  return withTimeout(call(), workMs, () => workTimeout(workMs, limitMs));
 }

@@ -37,6 +37,7 @@ import {
   errnoOf,
   isTimeout,
   literal,
+  mayBeTimeLimit,
   isRetryable,
   type MysqlPool,
   type MysqlWork,
@@ -123,7 +124,7 @@ export interface MysqlFence {
    * full issuer such as `etcd:prod`. The fence keeps its token, so the new issuer must grant higher ones; bootstrap a
    * cluster with `--floor`. Returns false if the domain has no fence.
    *
-   * This is an operator action and needs the privilege to call `fencing_allow_issuer`. `note` must not be empty; it is
+   * This is an operator action and needs the privileges of the schema's owner. `note` must not be empty; it is
    * recorded in `fencing_history` as the reason.
    */
   allowIssuer(domain: string, cluster: string, note: string): Promise<boolean>;
@@ -131,7 +132,7 @@ export interface MysqlFence {
    * Sets the fence to this lease, even if that lowers it. Use it only after the fence has accepted a token that the
    * cluster never granted. Pass the most recently granted lease: an older one would let stale holders write.
    *
-   * This is an operator action and needs the privilege to call `fencing_reset`. `note` must not be empty; it is
+   * This is an operator action and needs the privileges of the schema's owner. `note` must not be empty; it is
    * recorded in `fencing_history` as the reason.
    */
   reset(lease: LeaseInput, note: string): Promise<void>;
@@ -191,6 +192,7 @@ async function runAttempt<T>(
   let reusable = false;
   let begun = false;
   try {
+    const timer = { notBefore: performance.now(), explains: mayBeTimeLimit, ping: () => rowsOf(connection, 'do 0') };
     const [row] = await rowsOf(connection, begin);
     begun = true;
     const entered = row as unknown as EnterResult & { readonly work_ms: number | string };
@@ -201,7 +203,7 @@ async function runAttempt<T>(
       return rejection;
     }
     const workMs = Number(entered.work_ms);
-    const value = await runWork(() => work(handle.tx), workMs, limitMs).finally(() => {
+    const value = await runWork(() => work(handle.tx), workMs, limitMs, timer).finally(() => {
       handle.close();
     });
     if (handle.failure !== undefined) throw handle.failure;

@@ -206,11 +206,23 @@ export function isTimeout(error: unknown): boolean {
   return TIMEOUTS.includes(errnoOf(error) ?? 0);
 }
 
+/** The statement timeouts of MariaDB and MySQL, and MySQL's idle timeout. */
+const TIME_LIMITS = [1969, 3024, 4031];
+
+/** Whether a time limit may have caused the error. At its idle limit, MariaDB closes the connection without a reason. */
+export function mayBeTimeLimit(error: unknown): boolean {
+  return (
+    TIME_LIMITS.includes(errnoOf(error) ?? 0) || (error instanceof Error && 'fatal' in error && error.fatal === true)
+  );
+}
+
 /** The error number for both a missing procedure and a missing savepoint. */
 export const DOES_NOT_EXIST = 1305;
 
 /** The account may not call a procedure. The server also reports this for a missing one that it was not granted. */
 const EXECUTE_DENIED = 1370;
+/** The account may not use a table. The operator's procedures run with the privileges of their caller. */
+const TABLE_DENIED = 1142;
 const MIGRATE = 'run fencepost fence migrate --grant USER as the owner of the database';
 
 /** Awaits a query. Throws a {@link SetupError} if procedures or privileges are missing. */
@@ -223,7 +235,8 @@ export async function withSetupAdvice<T>(response: PromiseLike<T>): Promise<T> {
       const message = `the fencing procedures in this database are missing or outdated: ${MIGRATE}`;
       throw new SetupError('NOT_MIGRATED', message, error);
     }
-    if (codes.has(String(EXECUTE_DENIED))) {
+    const fencesDenied = codes.has(String(TABLE_DENIED)) && /fencing_(?:fence|history)\b/.test(String(error));
+    if (codes.has(String(EXECUTE_DENIED)) || fencesDenied) {
       const message = `this account may not call the fencing procedures, or they are missing: ${MIGRATE}. Only the owner may call reset and allowIssuer`;
       throw new SetupError('NOT_GRANTED', message, error);
     }

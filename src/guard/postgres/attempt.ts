@@ -1,6 +1,6 @@
 /** Runs one attempt of a guarded transaction on a connection from a `pg` pool. */
 import type { Attempt } from '../core/retry.js';
-import { NoRowMatchedError, runWork, WorkTimeoutError } from '../core/sql.js';
+import { NoRowMatchedError, runWork, workTimeout, WorkTimeoutError } from '../core/sql.js';
 import type { FencedLease } from '../core/types.js';
 import { earlierIncarnationOf, enterCall, type EnterResult, LOCK_TIMEOUT, rejectionOf } from './enter.js';
 import {
@@ -16,8 +16,10 @@ import {
   workContinuedError,
 } from './transaction.js';
 
-/** The SQLSTATEs of `statement_timeout`, `idle_in_transaction_session_timeout` and `transaction_timeout`. */
-const SERVER_TIMEOUTS = ['57014', '25P03', '25P04'];
+/** The SQLSTATE of `statement_timeout`. */
+const STATEMENT_TIMEOUT = '57014';
+/** The SQLSTATEs of `idle_in_transaction_session_timeout` and `transaction_timeout`, which close the connection. */
+const TRANSACTION_TIMEOUTS = ['25P03', '25P04'];
 
 /** Builds the queries that begin the transaction and lock the fences. */
 export function beginQueries(leases: readonly FencedLease[], limitMs: number, isolation: string): readonly string[] {
@@ -38,20 +40,28 @@ export async function runAttempt<T>(
 ): Promise<Attempt<T>> {
   const connection = await pool.connect();
   const handle = new TransactionHandle(connection);
+  let loss: Error | undefined;
   const lost = (error: Error): void => {
+    loss ??= error;
     handle.failure ??= error;
   };
+  // The driver reports the server's reason only once. Later statements fail without a code.
+  const timedOut = (error: unknown): boolean =>
+    [error, loss, handle.failure].some((each) => TRANSACTION_TIMEOUTS.includes(codeOf(each) ?? ''));
   connection.on('error', lost);
   // Unless the connection is known to be clean, it is destroyed. That rolls back whatever it is doing.
   let reusable = false;
   let begun = false;
+  let workMs = limitMs;
   try {
-    let entered: readonly EnterResult[] = [];
+    const notBefore = performance.now();
     let earlier: string | undefined;
     for (const statements of begin) {
       // The driver returns an array of results for a multi-statement query.
       const results = (await withSetupAdvice(connection.query(statements))) as unknown as readonly PostgresResult[];
-      entered = Object.values(results.at(-1)?.rows[0] ?? {}).map((json) => JSON.parse(String(json)) as EnterResult);
+      const entered = Object.values(results.at(-1)?.rows[0] ?? {}).map(
+        (json) => JSON.parse(String(json)) as EnterResult,
+      );
       const rejection = rejectionOf(entered);
       if (rejection !== undefined) {
         await connection.query('rollback');
@@ -59,15 +69,14 @@ export async function runAttempt<T>(
         return rejection;
       }
       earlier ??= earlierIncarnationOf(entered);
+      workMs = Math.min(...entered.map(({ work_ms: ms }) => ms));
     }
     begun = true;
-    const workMs = Math.min(...entered.map(({ work_ms: ms }) => ms));
-    const value = await runWork(
-      () => work(handle.tx),
-      workMs,
-      limitMs,
-      (error) => SERVER_TIMEOUTS.includes(codeOf(error) ?? ''),
-    );
+    const value = await runWork(() => work(handle.tx), workMs, limitMs, {
+      notBefore,
+      explains: (error) => codeOf(error) === STATEMENT_TIMEOUT || timedOut(error),
+      ping: () => connection.query('select'),
+    });
     handle.close();
     if (handle.fatal !== undefined) throw handle.fatal;
     const { command } = await connection.query('commit');
@@ -91,6 +100,8 @@ export async function runAttempt<T>(
     // The wait for a single fence used the whole limit, so it is not retried. With several fences the waits are
     // shorter, because the limit of those already locked is running.
     if (!begun && codeOf(error) === LOCK_TIMEOUT) return { status: 'again', cause: error, last: singleDomain };
+    // At the stricter levels, the limit can also expire between the two transactions.
+    if (!begun && begin.length > 1 && timedOut(error)) throw workTimeout(workMs, limitMs, { cause: error });
     throw error;
   } finally {
     handle.close();

@@ -280,6 +280,15 @@ describe.each(MARIADB_AND_MYSQL)('$name', (kind) => {
         expect(await qty()).toBe(6);
       });
 
+      it('work that blocks the event loop until the server closes the connection times out', async () => {
+        const slow = mysqlFence(pool, { limitMs: 2_000 }).run(lease(5), async (tx) => {
+          await tx.query(set(5));
+          Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1_500);
+        });
+        await expect(slow).rejects.toMatchObject({ code: 'WORK_TIMEOUT' });
+        expect(await qty()).toBe(10);
+      });
+
       it('the server ends a statement that takes too long, and the transaction is rolled back', async () => {
         const slow = patient({ limitMs: 2_000 }).run(lease(5), async (tx) => {
           await tx.query(set(5));

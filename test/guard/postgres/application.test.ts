@@ -80,6 +80,28 @@ describe.each(POSTGRES)('$name', (kind) => {
       await expect(slow).rejects.toMatchObject({ code: 'WORK_TIMEOUT', cause: { code: '57014' } });
     });
 
+    it('throws the same error when work that blocked the event loop returns', async () => {
+      const slow = postgresFence(db.pool, { limitMs: 300 }).run(lease(5), async (tx) => {
+        await tx.query('update stock set qty = 0');
+        block(600);
+      });
+      await expect(slow).rejects.toMatchObject({ code: 'WORK_TIMEOUT' });
+      expect(await qty()).toBe(10);
+    });
+
+    it.each(['read committed', 'serializable'] as const)(
+      'throws the same error when the server ends the transaction before the work starts, at %s',
+      async (isolation) => {
+        const pool = db.server.pool().on('connect', (client) => {
+          const query = client.query.bind(client);
+          const ended = new Promise((resolve) => client.once('end', resolve));
+          Object.assign(client, { query: (text: string) => query(text).finally(() => ended) });
+        });
+        const fence = postgresFence(pool, { limitMs: 600, isolation });
+        await expect(fence.open(lease(5))).rejects.toMatchObject({ code: 'WORK_TIMEOUT' });
+      },
+    );
+
     it('ends a paused transaction at its own limit although the role has a higher one', async () => {
       const setting = major >= 17 ? 'transaction_timeout' : 'idle_in_transaction_session_timeout';
       const paused = await db.server.pool({ options: `-c ${setting}=1h` }).connect();
