@@ -1,4 +1,4 @@
--- Fencing for MySQL 8.0.29 and later and MariaDB 10.6 and later, with InnoDB, for clients in any language. Version 2.
+-- Fencing for MySQL 8.0.29 and later and MariaDB 10.6 and later, with InnoDB, for clients in any language. Version 3.
 --
 -- `fencepost fence migrate` applies this file to the database that holds the guarded tables. So can any client that
 -- supports `delimiter`. The file is idempotent and keeps existing grants. It fails if a newer version is installed.
@@ -70,10 +70,10 @@ delimiter //
 drop procedure if exists fencing_install //
 create procedure fencing_install()
 begin
-  if exists (select 1 from fencing_settings s where s.version > 2) then
+  if exists (select 1 from fencing_settings s where s.version > 3) then
     signal sqlstate '45000' set message_text = 'this database has a newer version of fencing: apply the newer file';
   end if;
-  insert into fencing_settings (version) values (2) on duplicate key update version = 2;
+  insert into fencing_settings (version) values (3) on duplicate key update version = 3;
 end //
 call fencing_install() //
 drop procedure fencing_install //
@@ -522,6 +522,7 @@ fencing_reset(
   p_domain varchar(255) character set utf8mb4, p_token bigint, p_note text character set utf8mb4,
   p_issuer varchar(512) character set utf8mb4, p_incarnation varchar(512) character set utf8mb4
 )
+sql security invoker
 begin
   declare v_token bigint;
   declare v_issuer varbinary(512);
@@ -547,6 +548,7 @@ create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
 fencing_allow_issuer(
   p_domain varchar(255) character set utf8mb4, p_issuer varchar(512) character set utf8mb4, p_note text character set utf8mb4
 )
+sql security invoker
 begin
   declare v_token bigint;
   declare v_issuer varbinary(512);
@@ -566,6 +568,11 @@ begin
 end /*!999999 " */ //
 
 delimiter ;
+
+-- The operator's procedures run with the privileges of their caller, because EXECUTE on the whole database would
+-- otherwise let an application lower a fence. MySQL has kept those of version 2, and ALTER keeps their grants.
+alter procedure fencing_reset sql security invoker;
+alter procedure fencing_allow_issuer sql security invoker;
 
 set session sql_mode = @fencing_mode;
 

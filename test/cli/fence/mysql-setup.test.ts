@@ -7,6 +7,8 @@ import { issue } from '../../../src/cli/cert/authority.js';
 import { serverOf, versionProblem } from '../../../src/guard/mysql/admin/server.js';
 import { mysql } from '../../../src/guard/mysql/admin/store.js';
 import { mysqlFence } from '../../../src/guard/mysql/index.js';
+import { releasedFiles, requireRelease } from '../../compat/history.js';
+import { RELEASES } from '../../compat/releases.js';
 import { D, lease, MIGRATION } from '../../guard/mysql/database.js';
 import { MARIADB, MARIADB_AND_MYSQL, MariadbServer, MYSQL } from '../../servers/mariadb.js';
 import { filesIn, SERVER, TEST_CA, UNTRUSTED_CA, writeCertificateFiles } from '../../support/certificates.js';
@@ -96,11 +98,29 @@ describe.each(MARIADB_AND_MYSQL)('on $name', (kind) => {
       await expect(pool.query('update fencing_fence set token = 1')).rejects.toThrow(/denied/);
     });
 
+    it('upgrades version 2, after which EXECUTE on the whole database allows no operator action', async (context) => {
+      await requireRelease(RELEASES[1], context);
+      const files = await releasedFiles(RELEASES[1], 'src/guard/mysql/fencing.sql', 'src/guard/mysql/protect.sql');
+      server.apply('create database wide; create user wide; grant select, execute on wide.* to wide');
+      server.apply([...files.values()].join(''), 'wide');
+      const guard = guardOf('wide', 'wide');
+      await guard.open(lease(6));
+      await guard.reset(lease(5), 'version 2 allows this');
+      expect(await fence(`migrate --at ${at('wide')}`)).toMatchObject({ code: 0 });
+      await expect(guard.reset(lease(4), 'no')).rejects.toMatchObject({ code: 'NOT_GRANTED' });
+      await expect(guard.allowIssuer(D, 'other', 'no')).rejects.toMatchObject({ code: 'NOT_GRANTED' });
+      expect(await guard.open(lease(4))).toEqual({ status: 'stale', fence: 5n });
+    });
+
     it('works for an owner who has privileges only on the database', async () => {
       server.apply(`create database owned; create user owner, worker; grant all on owned.* to owner with grant option;
         create table owned.stock (qty int); grant insert on owned.stock to worker`);
       const store = await mysql.open(at('owned', 'owner'), { folder: FOLDER, timeoutMs: 60_000 });
+      const problems = async () => (await doctor(at('owned'))).faults.filter((each) => each.startsWith('account-'));
+      await store.migrate();
+      expect(await problems()).toEqual(["account-writes-fences 'owner'@'%'"]);
       await store.migrate('worker').finally(() => store.close());
+      expect(await problems()).toEqual([]);
       const as = (user: string, sql: string) => server.apply(sql, 'owned', [server.client, `--user=${user}`]);
       as('owner', as('owner', `call fencing_protect_sql('stock', '${D}')`));
       const insert = 'insert into stock values (1)';

@@ -38,12 +38,21 @@ const accountsSql = ({ product }: Server): string => `
       as writes
   from rights r join unlocked o on o.grantee = r.grantee group by 1 order by 1`;
 
+/** Finds the owner of the procedures, if another account was granted them. Otherwise the application uses the owner. */
+const SEPARATE_OWNER = `
+  select r.definer as owner from information_schema.routines r
+  where r.routine_schema = database() and r.routine_name = 'fencing_advance' and exists (select 1 from mysql.procs_priv p
+    where p.db = database() and p.routine_name in ('fencing_advance', 'fencing_enter')
+      and hex(concat(p.user, '@', p.host)) <> hex(r.definer))`;
+
 /** Reports superusers, and accounts that can drop a trigger, truncate a protected table or write fences directly. */
 export async function diagnoseAccounts(connection: MysqlConnection, server: Server): Promise<readonly Finding[]> {
-  return (await connection.query(accountsSql(server))).flatMap(findingsOf);
+  const [row] = await connection.query(SEPARATE_OWNER);
+  const owner = row && String(row['owner']).replace(/^(.*)@(.*)$/s, "'$1'@'$2'");
+  return (await connection.query(accountsSql(server))).flatMap((account) => findingsOf(account, owner));
 }
 
-function findingsOf({ account, ...privileges }: Row): readonly Finding[] {
+function findingsOf({ account, ...privileges }: Row, owner: string | undefined): readonly Finding[] {
   const can = (privilege: string): boolean => Number(privileges[privilege]) === 1;
   if (can('superuser'))
     return [
@@ -56,6 +65,8 @@ function findingsOf({ account, ...privileges }: Row): readonly Finding[] {
             'has SUPER, or a privilege to set any definer such as SET USER, and can bypass fencing: revoke it',
           ),
     ];
+  if (account === owner)
+    return [note('account-owner', account, 'owns the procedures and can reset fences: applications must not use it')];
   const findings: Finding[] = [];
   if (can('triggers'))
     findings.push(
@@ -78,7 +89,7 @@ function findingsOf({ account, ...privileges }: Row): readonly Finding[] {
       fault(
         'account-writes-fences',
         account,
-        'can write to fencing_fence directly, bypassing the procedures: grant privileges per table instead of on the whole database, or lock the account',
+        'can write to fencing_fence, and so reset any fence: grant privileges per table instead of on the whole database, or lock the account',
       ),
     );
   return findings;
