@@ -1,4 +1,4 @@
--- Fencing for PostgreSQL 14 and later, for clients in any language. Version 3.
+-- Fencing for PostgreSQL 14 and later, for clients in any language. Version 4.
 --
 -- This file is idempotent: it creates missing objects and upgrades older ones. It fails if a newer version is
 -- installed. To make tables reject unfenced writes, also apply protect.sql:
@@ -29,10 +29,10 @@ create table if not exists fencing.settings (
 );
 do $$
 begin
-  if exists (select from fencing.settings s where s.version > 3) then
+  if exists (select from fencing.settings s where s.version > 4) then
     raise exception 'this database has a newer version of fencing than this file: apply the newer file';
   end if;
-  insert into fencing.settings (version) values (3) on conflict (only_row) do update set version = 3;
+  insert into fencing.settings (version) values (4) on conflict (only_row) do update set version = 4;
 end
 $$;
 
@@ -288,12 +288,18 @@ $$;
 -- For operators: raises or lowers a fence, for example after it accepted a token that was never granted. Lowering it
 -- lets every holder of a token at or above the new value write again. `note` gives the reason. Returns the previous
 -- token.
+--
+-- The functions for operators run with the rights of their caller, who must be their owner or a member of that role.
+-- EXECUTE is not enough: default privileges, or a restore without privileges, give it to the application too.
 create or replace function fencing.reset(
   domain text, token bigint, note text, issuer text default null, incarnation text default null
-) returns bigint language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
+) returns bigint language plpgsql set search_path = pg_catalog, pg_temp as $$
 declare
   old fencing.fence;
 begin
+  if not pg_has_role((select p.proowner from pg_proc p where p.oid = 'fencing.reset'::regproc), 'usage') then
+    raise insufficient_privilege using message = 'permission denied: only the owner of fencing.reset may call it';
+  end if;
   if reset.token is null or reset.token < 1 or coalesce(btrim(note), '') = '' then
     raise exception 'reset: token must be 1 to 2^63 - 1, and note must not be empty' using errcode = '22023';
   end if;
@@ -312,10 +318,13 @@ $$;
 -- For operators: makes the fence accept tokens only from this issuer (such as `fencepost:prod` or `etcd:prod`). The
 -- fence keeps its token, so the new issuer must grant higher ones. Returns false if there is no fence.
 create or replace function fencing.allow_issuer(domain text, issuer text, note text) returns boolean
-language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
+language plpgsql set search_path = pg_catalog, pg_temp as $$
 declare
   old fencing.fence;
 begin
+  if not pg_has_role((select p.proowner from pg_proc p where p.oid = 'fencing.allow_issuer'::regproc), 'usage') then
+    raise insufficient_privilege using message = 'permission denied: only the owner of fencing.allow_issuer may call it';
+  end if;
   if coalesce(allow_issuer.issuer, '') = '' or coalesce(btrim(note), '') = '' then
     raise exception 'allow_issuer: issuer and note must not be empty' using errcode = '22023';
   end if;
@@ -350,6 +359,17 @@ begin
   loop
     execute format('grant %s to %I', object, grant_access.role);
   end loop;
+end
+$$;
+
+-- The functions that an upgrade adds belong to the role that runs it, such as a superuser. The older functions run as
+-- their own owner, who could not call them.
+do $$
+declare
+  owner regrole := (select p.proowner from pg_catalog.pg_proc p where p.oid = 'fencing.try_advance'::regproc);
+begin
+  execute pg_catalog.format('alter function fencing.full_issuer owner to %s', owner);
+  execute pg_catalog.format('alter function fencing.grant_access owner to %s', owner);
 end
 $$;
 

@@ -102,7 +102,7 @@ export interface PostgresFence {
    * the new cluster must issue higher ones; bootstrap it with `--floor`. Returns false if the domain has no fence.
    * `cluster` may also be a full issuer, such as `etcd:prod`.
    *
-   * This is an operator action and needs the privilege to call `fencing.allow_issuer`. `note` must not be empty; it is
+   * This is an operator action and needs the rights of the schema's owner. `note` must not be empty; it is
    * recorded in `fencing.history` as the reason.
    */
   allowIssuer(domain: string, cluster: string, note: string): Promise<boolean>;
@@ -110,7 +110,7 @@ export interface PostgresFence {
    * Sets the fence to this lease, even if that lowers it. Use it only after the fence has accepted a token that the
    * cluster never granted. Pass the most recently granted lease: an older one would let stale holders write.
    *
-   * This is an operator action and needs the privilege to call `fencing.reset`. `note` must not be empty; it is
+   * This is an operator action and needs the rights of the schema's owner. `note` must not be empty; it is
    * recorded in `fencing.history` as the reason.
    */
   reset(lease: LeaseInput, note: string): Promise<void>;

@@ -8,8 +8,8 @@
 
 do $$
 begin
-  if (select s.version from fencing.settings s) is distinct from 3 then
-    raise exception 'this file needs version 3 of fencing: apply fencing.sql of the same package first';
+  if (select s.version from fencing.settings s) is distinct from 4 then
+    raise exception 'this file needs version 4 of fencing: apply fencing.sql of the same package first';
   end if;
 end
 $$;
@@ -82,9 +82,25 @@ create or replace function fencing.check_row() returns trigger
 language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
 declare
   relation text := format('%I.%I', tg_table_schema, tg_table_name);
-  before_domain text := case when tg_argv[1] = 'domain' then tg_argv[2] else to_jsonb(old) ->> tg_argv[2] end;
-  after_domain text := case when tg_argv[1] = 'domain' then tg_argv[2] else to_jsonb(new) ->> tg_argv[2] end;
+  before_domain text;
+  after_domain text;
+  reader text;
 begin
+  if tg_argv[1] = 'domain' then
+    before_domain := tg_argv[2];
+    after_domain := tg_argv[2];
+  else
+    -- to_jsonb and casts would run code that a type's creator chose, with this function's rights. So only built-in
+    -- types, whose OIDs are below 16384, go through to_jsonb. format calls the type's output function, which only a
+    -- superuser can define.
+    select case when coalesce(nullif(t.typbasetype, 0), t.oid) < 16384
+        then $sql$select to_jsonb(($1).%1$I) #>> '{}', to_jsonb(($2).%1$I) #>> '{}'$sql$
+        else $sql$select nullif(format('%%s', ($1).%1$I), ''), nullif(format('%%s', ($2).%1$I), '')$sql$ end
+      into reader from pg_attribute a join pg_type t on t.oid = a.atttypid
+      where a.attrelid = tg_relid and a.attname = tg_argv[2]::name and a.attnum > 0;
+    -- If the column was renamed or dropped, the row has no domain.
+    if found then execute format(reader, tg_argv[2]) into before_domain, after_domain using old, new; end if;
+  end if;
   if tg_op <> 'INSERT' then perform fencing.judge(tg_argv[0], relation, tg_op, before_domain); end if;
   if tg_op <> 'DELETE' and (tg_op = 'INSERT' or after_domain is distinct from before_domain) then
     perform fencing.judge(tg_argv[0], relation, tg_op, after_domain);
@@ -93,10 +109,20 @@ begin
 end
 $$;
 
--- Returns the table and all its partitions, if it has any.
+-- Returns the table, its partitions and the tables that inherit from it. An inheriting table that is protected with
+-- other settings is left out, so that a change to its parent cannot weaken it.
 create or replace function fencing.tables_of(relation regclass) returns setof regclass
 language sql stable set search_path = pg_catalog, pg_temp as $$
-  select relation union select t.relid from pg_partition_tree(relation) t
+  with recursive settings as (
+    select t.tgrelid, t.tgargs from pg_trigger t
+    where t.tgfoid in ('fencing.check_statement'::regproc, 'fencing.check_row'::regproc)
+  ), family(member) as (
+    select relation::oid
+    union select c.oid from family f join pg_inherits i on i.inhparent = f.member join pg_class c on c.oid = i.inhrelid
+    where c.relispartition or not exists (select s.tgargs from settings s where s.tgrelid = c.oid
+      except select s.tgargs from settings s where s.tgrelid = relation)
+  )
+  select f.member::regclass from family f
 $$;
 
 -- Removes the protection from a table. Returns false if it had none. The caller must own the table.
@@ -124,15 +150,16 @@ $$;
 --
 -- Mode 'observe' allows all writes, and records in fencing.observed those that 'enforce' would reject. Call the
 -- function again to change the settings. The caller must own the table, which is locked briefly. The triggers fire even
--- if session_replication_role is replica.
+-- if session_replication_role is replica, except on a table that a subscription writes to. Logical replication
+-- advances no fence, so they would stop it.
 create or replace function fencing.protect(
   relation regclass, domain text default null, domain_column name default null, mode text default null
 ) returns void language plpgsql set search_path = pg_catalog, pg_temp as $$
 declare
-  each regclass;
+  each record;
+  tables regclass[];
   args text := format('%L, %L, %L', mode, case when domain is null then 'column' else 'domain' end,
     coalesce(domain, domain_column));
-  by_row boolean;
 begin
   if mode is null or mode not in ('observe', 'enforce') then
     raise exception 'protect: mode must be ''observe'' or ''enforce''' using errcode = '22023';
@@ -151,23 +178,31 @@ begin
       domain_column, relation using errcode = '0A000';
   end if;
   perform fencing.unprotect(relation);
-  -- Statement triggers fire only for the table that a statement names, not for its partitions or its parent. Such
-  -- tables therefore need row triggers.
-  by_row := protect.domain is null or exists (select from pg_class c where c.oid = relation and c.relkind = 'p')
-    or exists (select from pg_inherits i where i.inhrelid = relation);
-  if by_row then
-    execute format('create trigger fencing_rows after insert or update or delete on %s '
-      'for each row execute function fencing.check_row(%s)', relation, args);
-  else
-    execute format('create trigger fencing_writes before insert or update or delete on %s '
-      'for each statement execute function fencing.check_statement(%s)', relation, args);
-  end if;
-  for each in select fencing.tables_of(relation) loop
-    execute format('create trigger fencing_truncate before truncate on %s '
-      'for each statement execute function fencing.check_statement(%s)', each, args);
-    execute format('alter table %s enable always trigger fencing_truncate', each);
-    execute format('alter table %s enable always trigger %I', each,
-      case when by_row then 'fencing_rows' else 'fencing_writes' end);
+  tables := array(select fencing.tables_of(relation));
+  for each in select c.oid::regclass as of, c.relkind, c.relispartition from pg_class c where c.oid = any(tables) loop
+    -- Statement triggers fire only for the table that a statement names, not for its partitions or its parent. Such
+    -- tables therefore need row triggers. A partition gets a copy of its parent's.
+    if protect.domain is not null and each.relkind <> 'p'
+      and not exists (select from pg_inherits i where i.inhrelid = each.of) then
+      execute format('create trigger fencing_writes before insert or update or delete on %s '
+        'for each statement execute function fencing.check_statement(%s)', each.of, args);
+    elsif each.of = relation or not each.relispartition then
+      execute format('create trigger fencing_rows after insert or update or delete on %s '
+        'for each row execute function fencing.check_row(%s)', each.of, args);
+    end if;
+    -- Before PostgreSQL 16, a foreign table cannot have this trigger.
+    if each.relkind <> 'f' or current_setting('server_version_num')::integer >= 160000 then
+      execute format('create trigger fencing_truncate before truncate on %s '
+        'for each statement execute function fencing.check_statement(%s)', each.of, args);
+    end if;
+  end loop;
+  for each in
+    select t.tgrelid::regclass as of, t.tgname as name from pg_trigger t
+    where t.tgrelid = any(tables) and t.tgfoid in ('fencing.check_statement'::regproc, 'fencing.check_row'::regproc)
+      and not exists (select from pg_subscription_rel s
+        where s.srrelid = t.tgrelid or s.srrelid in (select pg_partition_ancestors(t.tgrelid)))
+  loop
+    execute format('alter table only %s enable always trigger %I', each.of, each.name);
   end loop;
 end
 $$;

@@ -3,8 +3,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { postgres } from '../../../src/guard/postgres/admin/store.js';
 import { FencedDatabase } from '../../guard/postgres/database.js';
-import { newPool, POSTGRES } from '../../servers/postgres.js';
-import { addressOf, doctor } from './support.js';
+import { newPool, POSTGRES, PostgresServer } from '../../servers/postgres.js';
+import { until } from '../../support/until.js';
+import { addressOf, doctor, fence } from './support.js';
 
 const { version: VERSION } = postgres.migration();
 const PROTECT = "select fencing.protect('stock', domain => 'orders/eu', mode => 'enforce')";
@@ -38,7 +39,7 @@ const FAULTS: readonly (readonly [make: string[], repair: string[], found: strin
   ],
   [
     ['create table heir () inherits (stock)'],
-    ["select fencing.protect('heir', domain => 'orders/eu', mode => 'enforce')"],
+    [PROTECT],
     ['trigger-missing public.heir', 'truncate-unprotected public.heir'],
   ],
   [
@@ -51,10 +52,17 @@ const FAULTS: readonly (readonly [make: string[], repair: string[], found: strin
     ['truncate fencing.observation'],
     ['observed public.stock', 'trigger-missing public.stock'],
   ],
+  [['create table parts (id int)', 'alter table stock inherit parts'], [PROTECT], ['trigger-missing public.stock']],
   [
-    ["create subscription s connection 'dbname=nowhere' publication p with (connect = false)"],
-    ['alter subscription s set (slot_name = none)', 'drop subscription s'],
-    ['subscription s'],
+    // Before version 4 of the schema, the grant was enough.
+    ['alter function fencing.reset security definer', 'grant execute on function fencing.reset to app'],
+    [postgres.migration().sql],
+    ['role-resets app'],
+  ],
+  [
+    ['grant update (token) on fencing.fence to app'],
+    ['revoke update on fencing.fence from app'],
+    ['role-writes-fences app'],
   ],
   [['create role boss login superuser'], ['drop role boss'], ['role-superuser boss']],
   [['create role bosses superuser', 'grant bosses to app'], ['drop role bosses'], ['role-superuser app']],
@@ -103,17 +111,6 @@ const FAULTS: readonly (readonly [make: string[], repair: string[], found: strin
     ['alter role app reset synchronous_commit'],
     ['asynchronous-commit role app'],
   ],
-  [['alter role app reset idle_in_transaction_session_timeout'], [TIMEOUT], ['no-timeout app']],
-  [
-    ["alter role app in database postgres set idle_in_transaction_session_timeout = '0s'"],
-    ['alter role app in database postgres reset idle_in_transaction_session_timeout'],
-    ['no-timeout app'],
-  ],
-  [
-    ['alter role app reset idle_in_transaction_session_timeout'],
-    ["alter system set idle_in_transaction_session_timeout = '1min'", RELOAD],
-    ['no-timeout app'],
-  ],
   [
     ['update fencing.settings set version = 0'],
     [`update fencing.settings set version = ${VERSION}`],
@@ -152,7 +149,7 @@ describe.each(POSTGRES)('fence doctor on $name', (kind) => {
     };
 
     beforeAll(async () => {
-      db = await FencedDatabase.start(kind, []);
+      db = await FencedDatabase.start(kind, ['wal_level=logical']);
       at = addressOf(db.server);
       await all(['create role app login', 'grant usage on schema fencing to app']);
       await db.pool.query('grant execute on function fencing.advance, fencing.enter to app');
@@ -179,6 +176,77 @@ describe.each(POSTGRES)('fence doctor on $name', (kind) => {
       await all(repair);
       // The fix clears every finding, so the findings had no other cause.
       expect(await doctor(at)).toMatchObject({ code: 0, faults: [] });
+    });
+
+    it.each([
+      ['alter role app reset idle_in_transaction_session_timeout', TIMEOUT],
+      [
+        "alter role app in database postgres set idle_in_transaction_session_timeout = '0s'",
+        'alter role app in database postgres reset idle_in_transaction_session_timeout',
+      ],
+      [
+        'alter role app reset idle_in_transaction_session_timeout',
+        "alter system set idle_in_transaction_session_timeout = '1min'",
+      ],
+    ])('notes a missing timeout after %s, until %s', async (make, repair) => {
+      await all([make]);
+      expect((await doctor(at)).notes).toContain('no-timeout app');
+      await all([repair, RELOAD]);
+      expect((await doctor(at)).notes).not.toContain('no-timeout app');
+    });
+
+    it('accepts the documented setup, but not an application with the rights of the owner', async () => {
+      await all(['create role owner login', 'create role worker login', 'create database shop owner owner']);
+      const as = (role: string) => `postgres://${role}@127.0.0.1:${db.server.connection.port}/shop`;
+      await fence(`migrate --at ${as('owner')}`);
+      await db.server.pool({ user: 'owner', database: 'shop' }).query(`create table stock (); ${PROTECT}`);
+      expect(await doctor(as('owner'))).toMatchObject({ code: 1, faults: ['role-owner owner'] });
+      await fence(`migrate --grant worker --at ${as('owner')}`);
+      for (const role of ['owner', 'worker']) {
+        const { code, notes } = await doctor(as(role));
+        expect(code).toBe(0);
+        expect(notes).toContain('role-owner owner');
+      }
+      await all(['grant owner to worker']);
+      expect(await doctor(as('owner'))).toMatchObject({ code: 1, faults: ['role-owner worker'] });
+    });
+
+    it('does not take a logical replica without a slot for a standby', async () => {
+      const replica = await db.server.pool({ connectionString: `${at}?replication=database` }).connect();
+      const { faults } = await doctor(at);
+      replica.release(true);
+      expect(faults).toEqual([]);
+    });
+
+    it('reports a foreign table that inherits from a protected one', async () => {
+      await db.pool.query(`create foreign data wrapper unused; create server unused foreign data wrapper unused;
+        create foreign table far () inherits (stock) server unused`);
+      expect((await doctor(at)).faults).toContain('trigger-missing public.far');
+      await all([PROTECT]);
+      expect((await doctor(at)).faults).toEqual([]);
+    });
+
+    it('gives a subscriber advice that lets replication pass and still rejects local writes', async () => {
+      await all(['create publication p for table stock']);
+      await using subscriber = await PostgresServer.start(kind, ['wal_retrieve_retry_interval=100ms']);
+      const [copy, there] = [subscriber.pool(), addressOf(subscriber)];
+      await copy.query(`${postgres.migration().sql}
+        create table stock (id int, domain text, qty int) partition by list (id);
+        create table rest partition of stock default; ${PROTECT}`);
+      await copy.query(`create subscription s connection '${at}' publication p`);
+      const holds = (count: number) =>
+        until(`${count} rows`, async () => (await copy.query('select from stock')).rowCount === count);
+      try {
+        expect(await doctor(there)).toMatchObject({ code: 1, faults: ['subscription s'] });
+        await copy.query(PROTECT);
+        expect(await doctor(there)).toMatchObject({ code: 0, notes: ['role-superuser postgres', 'subscription s'] });
+        await holds(2);
+        await db.write('truncate stock; insert into stock values (3)', 5);
+        await holds(1);
+        await expect(copy.query('delete from rest')).rejects.toMatchObject({ code: 'FT002' });
+      } finally {
+        await copy.query('drop subscription s');
+      }
     });
 
     it('reports an asynchronous standby, but not a synchronous one', async () => {
@@ -224,11 +292,11 @@ describe.each(POSTGRES)('fence doctor on $name', (kind) => {
       await db.pool.query('alter role app reset idle_in_transaction_session_timeout');
       const can = await db.one("select current_setting('server_version_num')::int >= 170000");
       if (can !== true) return;
-      expect(await doctor(at)).toMatchObject({ code: 1, faults: ['no-timeout app'] });
+      expect((await doctor(at)).notes).toContain('no-timeout app');
       await db.pool.query("alter role app set transaction_timeout = '30s'");
       const limited = await doctor(at);
       await db.pool.query('alter role app reset transaction_timeout');
-      expect(limited).toMatchObject({ code: 0, faults: [] });
+      expect(limited.notes).not.toContain('no-timeout app');
     });
   });
 });

@@ -123,6 +123,70 @@ describe.each(POSTGRES)('$name', (kind) => {
       },
     );
 
+    it.each(['domain', 'domain_column'])('covers the tables that inherit from the table, by %s', async (by) => {
+      await db.pool.query('create table child () inherits (stock); create table grandchild () inherits (child, stock)');
+      for (const mode of ['observe', 'enforce'])
+        await db.pool.query(`select fencing.protect('stock', ${by} => $1, mode => $2)`, [
+          by === 'domain' ? D : 'domain',
+          mode,
+        ]);
+      for (const sql of [
+        "insert into child values (3, 'orders/eu', 1)",
+        "insert into grandchild values (4, 'orders/eu', 1)",
+        'delete from stock where id = 4',
+      ]) {
+        await refused(db.pool.query(sql), 'FT002');
+        expect(await db.write(sql, 5)).toBe(1);
+      }
+      await refused(db.pool.query('truncate grandchild'), 'FT002');
+      await db.pool.query("select fencing.unprotect('stock')");
+      expect(await db.one('select count(*)::int from fencing.protected')).toBe(0);
+    });
+
+    it('keeps the protection of an inheriting table that has its own settings', async () => {
+      await db.pool.query(`create table child () inherits (stock);
+        select fencing.protect('child', domain => 'orders/us', mode => 'enforce');
+        select fencing.protect('stock', domain => 'orders/eu', mode => 'observe');
+        select fencing.unprotect('stock')`);
+      await refused(db.write('insert into child values (3)', 5), 'FT002');
+      await db.write('insert into child values (3)', 5, 'orders/us');
+    });
+
+    it('accepts a row that has no form in jsonb', async () => {
+      await db.pool.query(`alter table stock add doc json;
+        select fencing.protect('stock', domain_column => 'domain', mode => 'enforce')`);
+      expect(await db.write(String.raw`update stock set doc = '["\u0000", 1e999999]' where id = 1`, 5)).toBe(1);
+    });
+
+    it("runs no cast of a column's type, because the trigger has the rights of the schema's owner", async () => {
+      await db.pool.query("create type region as enum ('orders/eu')");
+      for (const target of ['json', 'text'])
+        await db.pool.query(`
+          create function as_${target}(region) returns ${target} language plpgsql as $$ begin raise 'a cast ran'; end $$;
+          create cast (region as ${target}) with function as_${target} as implicit`);
+      await db.pool.query(`create table parts (domain region, other region);
+        select fencing.protect('parts', domain_column => 'domain', mode => 'enforce')`);
+      const insert = "insert into parts values ('orders/eu', 'orders/eu')";
+      await refused(db.pool.query(insert), 'FT002');
+      expect(await db.write(insert, 5)).toBe(1);
+    });
+
+    it.each([
+      ['bigint', '7', '7'],
+      ['timestamp', '2026-01-02 03:04:05', '2026-01-02T03:04:05'],
+      ['jsonb', '"orders/eu"', D],
+    ])('reads a domain column of type %s', async (type, value, domain) => {
+      await db.pool.query(`create table parts ("Odd %s" ${type});
+        select fencing.protect('parts', domain_column => 'Odd %s', mode => 'enforce')`);
+      expect(await db.write(`insert into parts values ('${value}')`, 5, domain)).toBe(1);
+    });
+
+    it('finds no domain in a row whose column was renamed', async () => {
+      await db.pool.query(`select fencing.protect('stock', domain_column => 'domain', mode => 'enforce');
+        alter table stock rename domain to region`);
+      await refused(db.write('update stock set qty = 0 where id = 1', 5), 'FT002');
+    });
+
     it('in observe mode allows every write, and records those that enforce mode would reject', async () => {
       await db.pool.query("select fencing.protect('stock', domain => 'orders/eu', mode => 'observe')");
       await db.advance(6);

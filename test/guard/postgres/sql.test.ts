@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { postgres } from '../../../src/guard/postgres/admin/store.js';
 import { until } from '../../process/cluster.js';
 import { type PoolClient, POSTGRES } from '../../servers/postgres.js';
 import { D, FencedDatabase, MIGRATION, MIGRATIONS, refused } from './database.js';
@@ -20,9 +21,9 @@ describe.each(POSTGRES)('$name', (kind) => {
       await db.advance(7);
       await Promise.all([db.pool.query(MIGRATION), db.pool.query(MIGRATION)]);
       expect(await db.one('select fencing.highest($1)', [D])).toBe('7');
-      await db.pool.query('update fencing.settings set version = 4');
+      await db.pool.query('update fencing.settings set version = 5');
       await expect(db.pool.query(MIGRATION)).rejects.toThrow(/newer version/);
-      await db.pool.query('update fencing.settings set version = 3');
+      await db.pool.query('update fencing.settings set version = 4');
     });
 
     it('upgrades a version 1 database and keeps its fences, notes and protected tables', async () => {
@@ -43,7 +44,38 @@ describe.each(POSTGRES)('$name', (kind) => {
       await old.query("begin; select fencing.advance('orders/eu', 7); update stock set qty = 1; commit");
       const facts = `select version, note, qty, to_regproc('fencing.note_claim') as helper
         from fencing.settings, fencing.history, stock`;
-      expect((await old.query(facts)).rows).toEqual([{ version: 3, note: 'wrong client', qty: 1, helper: null }]);
+      expect((await old.query(facts)).rows).toEqual([{ version: 4, note: 'wrong client', qty: 1, helper: null }]);
+    });
+
+    // These dumps hold the schemas of releases 0.1.0 and 0.2.0.
+    it.each([1, 4])("lets a superuser upgrade another role's schema and tables of data format %i", async (format) => {
+      const name = `format_${format}`;
+      await db.pool.query(`create role ${name} login`);
+      await db.pool.query(`create database ${name} owner ${name}`);
+      const connect = (user: string) => db.server.pool({ database: name, user });
+      await connect(name).query(readFileSync(`test/compat/fixtures/format-${format}/fences/postgres/dump.sql`, 'utf8'));
+      await connect('postgres').query(postgres.migration().sql);
+      const owner = connect(name);
+      await owner.query('alter table stock add doc json');
+      const insert = String.raw`insert into stock values ('new', '', '"\u0000"')`;
+      await refused(owner.query(insert), 'FT002');
+      await owner.query(`select fencing.advance('new', 5, 'prod'); ${insert}; select fencing.reset('new', 4, 'test')`);
+      await owner.query(postgres.migration().sql);
+    });
+
+    it("keeps the operator's functions from a role that has every grant but is not the owner", async () => {
+      await db.pool.query('create role keeper login; create role worker login');
+      await db.pool.query('create database generous owner keeper');
+      await db.server.pool({ database: 'generous', user: 'keeper' }).query(`
+        alter default privileges grant all on functions to worker;
+        alter default privileges grant all on tables to worker;
+        ${postgres.migration().sql}
+        select fencing.grant_access('worker'), fencing.advance('a', 5)`);
+      const worker = db.server.pool({ database: 'generous', user: 'worker' });
+      const calls = ["reset('a', 1, 'why')", "allow_issuer('a', 'other', 'why')", 'outbox_retry(gen_random_uuid())'];
+      for (const call of calls) await refused(worker.query(`select fencing.${call}`), '42501');
+      await db.pool.query('grant keeper to worker');
+      for (const call of calls) await worker.query(`select fencing.${call}`);
     });
 
     describe('advance', () => {

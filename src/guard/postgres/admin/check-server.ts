@@ -1,13 +1,17 @@
 /** The `fence doctor` checks for PostgreSQL settings that can lose a committed raise or leave a fence locked. */
-import { fault } from '../../admin/findings.js';
+import { fault, note } from '../../admin/findings.js';
 import type { Finding } from '../../admin/store.js';
 import type { PostgresConnection } from './connection.js';
 
-/** Counts standbys that are connected or have a slot. Backups and logical replicas are never promoted: not counted. */
+/**
+ * Counts standbys that are connected or have a slot. Backups and logical replicas are never promoted: not counted. Only
+ * a logical replica connects to a database, and it may not have its slot yet.
+ */
 const DURABILITY = `
   select pg_is_in_recovery() as standby, current_setting('fsync') as fsync,
     current_setting('full_page_writes') as full_page_writes, current_setting('synchronous_standby_names') as names,
     (select count(*)::int from pg_stat_replication r where r.state is distinct from 'backup'
+      and not exists (select from pg_stat_activity a where a.pid = r.pid and a.datid is not null)
       and not exists (select from pg_replication_slots s where s.active_pid = r.pid))
     + (select count(*)::int from pg_replication_slots s where s.slot_type = 'physical' and not s.temporary) as standbys`;
 
@@ -92,10 +96,10 @@ export async function diagnoseServer(connection: PostgresConnection): Promise<re
   }
   for (const { role } of await connection.query(LIMITS))
     findings.push(
-      fault(
+      note(
         'no-timeout',
         role,
-        "can advance fences but has no transaction timeout, so a paused client can keep a fence locked: run alter role … set idle_in_transaction_session_timeout = '10s' (this package's guard sets its own limits; other clients do not)",
+        "has no transaction timeout. The guards set their own, but a paused client that calls fencing.advance itself can keep a fence locked: for such clients, run alter role … set idle_in_transaction_session_timeout = '10s'",
       ),
     );
   return findings;
