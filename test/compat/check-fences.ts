@@ -7,12 +7,16 @@ import { type Guard, leaseOf, type StoreKind } from './stores/store.js';
 /** `fencepost fence` loads its driver from the project in the current folder. */
 const DRIVERS = join(ROOT, 'test/servers');
 
-/** Restores a fixture's store and checks that the current guards enforce everything in it. */
-export async function checkStore(fixture: Fixture, kind: StoreKind, { migrate = false } = {}): Promise<void> {
+/** Restores a fixture's store and checks that the guards of `build` enforce everything in it. */
+export async function checkStore(
+  fixture: Fixture,
+  kind: StoreKind,
+  { migrate = false, build = CURRENT } = {},
+): Promise<void> {
   const expected = fixture.stores[kind.name];
   const [first] = fixture.fences;
   if (expected === undefined || first === undefined) throw new Error(`the fixture has no fences in ${kind.name}`);
-  await using store = await kind.start(CURRENT);
+  await using store = await kind.start(build);
   await store.restore(join(fixture.folder, 'fences', kind.name));
   if (migrate) await CURRENT.command(['fence', 'migrate', '--at', store.address ?? ''], DRIVERS);
 

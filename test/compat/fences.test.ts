@@ -2,7 +2,9 @@
 import { describe, expect, test } from 'vitest';
 import { POSTGRES } from '../servers/postgres.js';
 import { checkStore } from './check-fences.js';
+import { buildRelease } from './history.js';
 import { readFixtures } from './manifest.js';
+import { RELEASES } from './releases.js';
 import { STORES } from './stores/index.js';
 import { leveldb } from './stores/leveldb.js';
 import { postgres } from './stores/postgres.js';
@@ -26,6 +28,18 @@ for (const fixture of readFixtures()) {
           await checkStore(fixture, kind, { migrate });
         });
       }
+    }
+  });
+}
+
+for (const release of RELEASES) {
+  describe(`the guards of release ${release.version}`, { timeout: 600_000, tags: ['full'] }, () => {
+    for (const kind of STORES.filter(({ migrates }) => migrates === true)) {
+      test(`work on the current schema of ${kind.name}`, async (context) => {
+        if (kind.missing !== undefined) context.skip(kind.missing);
+        const oldest = readFixtures()[0] ?? expect.fail('no fixture');
+        await checkStore(oldest, kind, { migrate: true, build: await buildRelease(release, context) });
+      });
     }
   });
 }
