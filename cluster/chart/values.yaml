@@ -14,8 +14,8 @@ form: true
 ipv6: false
 # Serves the JSON API and the dashboard on port 7401, with the TLS and access rules of the client port.
 api: true
-# Further settings as environment variables, such as FENCEPOST_LOG_LEVEL: debug. Do not repeat a variable that the
-# chart sets, such as NODE_OPTIONS.
+# Further settings as environment variables, such as FENCEPOST_LOG_LEVEL: debug. They replace the chart's own values.
+# NODE_OPTIONS is added after the chart's heap limit.
 env: {}
 
 # The default suits about 100 000 leases. The heap limit is 70 % of the memory limit.
@@ -34,6 +34,8 @@ tls:
   # A cert-manager issuer that provides its CA, such as { name: fencepost-ca, kind: Issuer }. Without one, each member
   # needs a secret of its own name with the files that `fencepost cert` creates.
   issuerRef: {}
+  # The DNS domain of the Kubernetes cluster, for the full names in that issuer's certificates.
+  clusterDomain: cluster.local
 
 # The name of a secret whose key access.json is the access file. Without it, every client may call everything.
 accessSecret: ''

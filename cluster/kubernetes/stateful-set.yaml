@@ -80,7 +80,7 @@ spec:
             - { name: FENCEPOST_PEER_CERT_FILE, value: /etc/fencepost/$(FENCEPOST_NODE_ID)/peer.pem }
             - { name: FENCEPOST_PEER_KEY_FILE, value: /etc/fencepost/$(FENCEPOST_NODE_ID)/peer-key.pem }
             # The rest of the memory limit is for LevelDB, buffers and V8's young generation.
-            - { name: NODE_OPTIONS, value: --max-old-space-size=1433 }
+            - { name: NODE_OPTIONS, value: "--max-old-space-size=1433" }
           ports:
             - { name: client, containerPort: 7101 }
             - { name: peer, containerPort: 7201 }

@@ -85,6 +85,19 @@ it('gives a node settings that it accepts, and a heap within the memory limit', 
   expect(one('StatefulSet')).toHaveProperty('spec.template.spec.containers.0.resources.limits.memory', '8192Mi');
 });
 
+it('sets a variable once if both the chart and env name it', () => {
+  const env = {
+    NODE_OPTIONS: '--title=a,b',
+    FENCEPOST_FORM: 'false',
+    FENCEPOST_MEMBERS: 'a=a:1',
+    FENCEPOST_PEER_KEY_FILE: 'key',
+  };
+  const set = render({ env }).one('StatefulSet');
+  const defaults = environmentOf(render({}).one('StatefulSet'));
+  expect(environmentOf(set)).toEqual({ ...defaults, ...env, NODE_OPTIONS: '--max-old-space-size=1433 --title=a,b' });
+  expect(set.spec.template.spec.containers[0].env).toHaveLength(Object.keys(defaults).length);
+});
+
 it('can turn the API port off', () => {
   const { all, one } = render({ api: false });
   expect(environmentOf(one('StatefulSet'))['FENCEPOST_API_ADDRESS']).toBe('none');
@@ -97,7 +110,9 @@ it('asks cert-manager for a certificate for each secret that a pod mounts', () =
   const secrets = (of: unknown) => [...new Set(JSON.stringify(of).match(/"secretName":"[^"]+"/g))].sort();
   expect(secrets(certificates)).toEqual(secrets([one('StatefulSet'), one('CronJob')]));
   expect(certificates.find(({ metadata }) => metadata.name === 'locks-1')?.spec).toMatchObject({
-    dnsNames: ['locks-1.locks', 'locks-1.locks.shop.svc'],
+    dnsNames: ['locks-1.locks', 'locks'].flatMap((host) =>
+      ['', '.shop', '.shop.svc', '.shop.svc.cluster.local'].map((suffix) => host + suffix),
+    ),
     uris: ['fencepost://node/locks-1'],
   });
   for (const manifest of all) if (manifest.kind !== 'Certificate') checkSchema(manifest);

@@ -1,13 +1,16 @@
-/** Installs the chart on a real control plane, and runs its updater. The test plays the kubelet. */
-import { spawn } from 'node:child_process';
+/** Installs the chart on a real control plane, and runs its updater and its runbook. The test plays the kubelet. */
+import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { ControlPlane, helm, NO_KUBERNETES } from '../servers/control-plane.js';
 import { parseManifests } from '../servers/kubernetes.js';
 import { until } from '../support/until.js';
 
 const PODS = '/api/v1/namespaces/default/pods';
+const SET = '/apis/apps/v1/namespaces/default/statefulsets/locks';
 const PATIENT = { limitMs: 90_000, everyMs: 100 };
 
 interface Pod {
@@ -77,9 +80,89 @@ test('an update never takes a second member down', { timeout: 600_000 }, async (
   await untilSaid('all pods are up to date');
 
   expect(log.match(/^evicted .*/gm)).toEqual([0, 2, 2, 0].map((at) => `evicted locks-${at}`));
+
+  // Alerts compare the two revisions.
+  const isRolledOut = async () => {
+    const { status } = await plane.call<{ status: Record<string, unknown> }>('GET', SET);
+    return status['currentRevision'] === status['updateRevision'] && status['currentReplicas'] === 3;
+  };
+  install('three');
+  for (const at of [2, 1, 0]) {
+    await until(
+      `the new locks-${at}`,
+      async () => (await images()).filter((image) => image === 'three').length === 3 - at,
+      PATIENT,
+    );
+    expect(await isRolledOut()).toBe(false);
+    await setReady(at, true);
+  }
+  await until('the end of the rollout', isRolledOut, PATIENT);
+
   updater.kill('SIGTERM');
   expect(await once(updater, 'exit')).toEqual([0, null]);
 });
+
+/** Stands in for kubectl and the kubelet. It saves each pod, and runs its commands in the folder of its only claim. */
+const KUBECTL = String.raw`
+fencepost() { node "$main" "$@"; }
+kubectl() {
+  case $1 in
+    create) echo --- >> pods.yaml; claim=$(tee -a pods.yaml | sed -n 's/.*claimName: \([^ ]*\).*/\1/p') ;;
+    exec) (while [ "$1" != -- ]; do shift; done; shift; cd "$claim" && "$@") ;;
+  esac
+}
+`;
+
+test(
+  'the restore runbook works with restricted pods that mount one claim each',
+  { timeout: 600_000 },
+  async (context) => {
+    context.skip(NO_KUBERNETES !== undefined, NO_KUBERNETES);
+    const cwd = mkdtempSync(join(tmpdir(), 'fencepost-runbook-'));
+    onTestFinished(() => {
+      rmSync(cwd, { recursive: true });
+    });
+    const claims = [0, 1, 2].map((at) => join(cwd, `data-fencepost-${at}`));
+    for (const claim of claims) mkdirSync(join(claim, 'data/old'), { recursive: true });
+    cpSync('test/storage/backup/fixtures', join(cwd, 'backups'), { recursive: true });
+    const runbook = readFileSync('docs/operations/kubernetes.md', 'utf8').split('\n## Restore')[1] ?? '';
+    const steps = [...runbook.matchAll(/```sh\n(.*?)```/gs)].map(([, code = '']) => code.replace(/^ {3}/gm, ''));
+    const given = {
+      main: resolve('dist/cli/main.js'),
+      image: 'one',
+      backup: 'format-1.backup',
+      floor: `${Date.now()}000`,
+    };
+    const said = execFileSync('sh', ['-ec', KUBECTL + steps.join('')], { cwd, env: { ...process.env, ...given } });
+    expect(String(said).match(/^restored fencepost-\d$/gm)).toHaveLength(3);
+    for (const claim of claims)
+      expect(readdirSync(claim)).toEqual(['data', expect.stringMatching(/^data\.\d+$/), 'restore.backup']);
+
+    await using plane = await ControlPlane.start();
+    const labels = { 'pod-security.kubernetes.io/enforce': 'restricted' };
+    await plane.call('PATCH', '/api/v1/namespaces/default', { metadata: { labels } });
+    const admit = (pod: object) => plane.call('POST', `${PODS}?dryRun=All&fieldValidation=Strict`, pod);
+    const lax = { metadata: { name: 'lax' }, spec: { containers: [{ name: 'lax', image: 'one' }] } };
+    await until(
+      'the security level',
+      async () => JSON.stringify(await admit(lax).catch(String)).includes('violates PodSecurity'),
+      PATIENT,
+    );
+    for (const pod of parseManifests(readFileSync(join(cwd, 'pods.yaml'), 'utf8'))) await admit(pod);
+
+    const release = ['locks', 'cluster/chart', '--kubeconfig', plane.kubeconfig];
+    helm('install', ...release, '--set', 'image=one,form=false');
+    await plane.call('PATCH', `${SET}/scale?fieldManager=kubectl`, { spec: { replicas: 0 } });
+    const flags = /`helm upgrade fencepost cluster\/chart (.*?)`/.exec(runbook)?.[1] ?? '';
+    helm('upgrade', ...release, ...flags.split(' '));
+    expect(await plane.call('GET', SET)).toHaveProperty('spec.replicas', 3);
+    await until(
+      'the members',
+      async () => (await plane.call<{ items: Pod[] }>('GET', PODS)).items.length === 3,
+      PATIENT,
+    );
+  },
+);
 
 test("the manifest applies over the first release's StatefulSet", { timeout: 600_000 }, async (context) => {
   context.skip(NO_KUBERNETES !== undefined, NO_KUBERNETES);

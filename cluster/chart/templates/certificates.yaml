@@ -12,7 +12,14 @@ spec:
   secretName: {{ $pod }}
   issuerRef: {{ toJson $.Values.tls.issuerRef }}
   commonName: {{ $pod }}
-  dnsNames: [{{ $pod }}.{{ $name }}, {{ $pod }}.{{ $name }}.{{ $.Release.Namespace }}.svc]
+  dnsNames:
+    {{- range list (printf "%s.%s" $pod $name) $name }}
+    - {{ . | quote }}
+    - {{ . }}.{{ $.Release.Namespace }}
+    - {{ . }}.{{ $.Release.Namespace }}.svc
+    {{- /* An upgrade with --reuse-values lacks the values that its chart has added. */}}
+    - {{ . }}.{{ $.Release.Namespace }}.svc.{{ default "cluster.local" $.Values.tls.clusterDomain }}
+    {{- end }}
   ipAddresses: [127.0.0.1]
   uris: ['fencepost://node/{{ $pod }}']
   usages: [digital signature, server auth, client auth]

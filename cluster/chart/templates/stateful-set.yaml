@@ -1,6 +1,6 @@
 {{- $name := .Release.Name -}}
 {{- $ordinals := until (int .Values.replicas) -}}
-{{- $host := ternary "[::]" "0.0.0.0" .Values.ipv6 -}}
+{{- $env := default dict .Values.env -}}
 # The members, with mutual TLS. For the prerequisites, see docs/operations/kubernetes.md.
 apiVersion: apps/v1
 kind: StatefulSet
@@ -48,36 +48,15 @@ spec:
         - name: fencepost
           {{- include "fencepost.containerDefaults" . | nindent 10 }}
           env:
-            - name: FENCEPOST_NODE_ID
-              valueFrom:
-                fieldRef: { fieldPath: metadata.name }
-            - { name: FENCEPOST_CLUSTER, value: {{ .Values.cluster | quote }} }
-            - name: FENCEPOST_MEMBERS
-              value: >-
-                {{- range $ordinals }}
-                {{ $name }}-{{ . }}={{ $name }}-{{ . }}.{{ $name }}:7201{{ if ne . (last $ordinals) }},{{ end }}
-                {{- end }}
-            # Does nothing once the cluster exists.
-            - { name: FENCEPOST_FORM, value: {{ .Values.form | quote }} }
-            - { name: FENCEPOST_DATA_DIR, value: /var/lib/fencepost/data }
-            - { name: FENCEPOST_CLIENT_ADDRESS, value: '{{ $host }}:7101' }
-            - { name: FENCEPOST_PEER_ADDRESS, value: '{{ $host }}:7201' }
-            - { name: FENCEPOST_HTTP_ADDRESS, value: '{{ $host }}:7301' }
-            - { name: FENCEPOST_API_ADDRESS, value: {{ ternary "none" (printf "'%s:7401'" $host) (not .Values.api) }} }
-            {{- if .Values.tls.requireClientCertificates }}
-            - { name: FENCEPOST_CLIENT_CA_FILE, value: /etc/fencepost/$(FENCEPOST_NODE_ID)/ca.pem }
+            {{- /* Server-side apply rejects a repeated name, so a variable of `env` removes the chart's entry. */}}
+            {{- $settings := include "fencepost.settings" . }}
+            {{- range keys $env }}
+            {{- $settings = regexReplaceAll (printf `(?m)^(#.*\n)*- (\{ )?name: %s\b.*(\n  .*)*\n?` (regexQuoteMeta .)) $settings "" }}
             {{- end }}
-            - { name: FENCEPOST_CLIENT_CERT_FILE, value: /etc/fencepost/$(FENCEPOST_NODE_ID)/server.pem }
-            - { name: FENCEPOST_CLIENT_KEY_FILE, value: /etc/fencepost/$(FENCEPOST_NODE_ID)/server-key.pem }
-            - { name: FENCEPOST_PEER_CA_FILE, value: /etc/fencepost/$(FENCEPOST_NODE_ID)/peer-ca.pem }
-            - { name: FENCEPOST_PEER_CERT_FILE, value: /etc/fencepost/$(FENCEPOST_NODE_ID)/peer.pem }
-            - { name: FENCEPOST_PEER_KEY_FILE, value: /etc/fencepost/$(FENCEPOST_NODE_ID)/peer-key.pem }
-            {{- if .Values.accessSecret }}
-            - { name: FENCEPOST_ACCESS_FILE, value: /etc/fencepost/access/access.json }
-            {{- end }}
+            {{- $settings | nindent 12 }}
             # The rest of the memory limit is for LevelDB, buffers and V8's young generation.
-            - { name: NODE_OPTIONS, value: --max-old-space-size={{ div (mul .Values.memoryMiB 7) 10 }} }
-            {{- range $variable, $value := .Values.env }}
+            - { name: NODE_OPTIONS, value: {{ printf "--max-old-space-size=%d %v" (div (mul .Values.memoryMiB 7) 10) (get $env "NODE_OPTIONS") | trim | quote }} }
+            {{- range $variable, $value := omit $env "NODE_OPTIONS" }}
             {{- /* A values file gives floats, which Go would print with an exponent. */}}
             - { name: {{ $variable | quote }}, value: {{ ternary (int64 $value) $value (kindIs "float64" $value) | quote }} }
             {{- end }}

@@ -2,8 +2,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { errorMessage } from '../../base/error-message.js';
 import type { CommandSpec } from '../command.js';
 import { EXIT } from '../io.js';
-import { type ApiAccess, evict, getPod, getStatefulSet } from '../kubernetes/api.js';
-import { nextUpdate } from '../kubernetes/next-update.js';
+import { type ApiAccess, completeUpdate, evict, getPod, getStatefulSet } from '../kubernetes/api.js';
+import { nextUpdate, UP_TO_DATE } from '../kubernetes/next-update.js';
 import { printable } from '../printable.js';
 
 const SERVICE_ACCOUNT = '/var/run/secrets/kubernetes.io/serviceaccount';
@@ -52,7 +52,10 @@ async function updateOnce(access: ApiAccess, name: string): Promise<string> {
   const set = await getStatefulSet(access, name);
   const pods = await Promise.all(Array.from({ length: set.spec.replicas }, (_, at) => getPod(access, `${name}-${at}`)));
   const next = nextUpdate(set, pods);
-  if ('wait' in next) return next.wait;
+  if ('wait' in next) {
+    if (next.wait === UP_TO_DATE) await completeUpdate(access, name, set);
+    return next.wait;
+  }
   const pod = next.evict.metadata.name;
   return (await evict(access, next.evict))
     ? `evicted ${pod}`

@@ -13,6 +13,7 @@ const STATEFUL_SET = z.object({
   spec: z.object({ replicas: z.number(), updateStrategy: z.object({ type: z.string() }) }),
   status: z.object({
     observedGeneration: z.number().default(0),
+    currentRevision: z.string().optional(),
     updateRevision: z.string().default(''),
     availableReplicas: z.number().default(0),
   }),
@@ -59,8 +60,22 @@ export async function evict(access: ApiAccess, { metadata: { name, uid } }: Pod)
     metadata: { name },
     deleteOptions: { preconditions: { uid } },
   };
-  const { status } = await call(access, '/api/v1', `pods/${name}/eviction`, [404, 409, 429], eviction);
+  const { status } = await call(access, '/api/v1', `pods/${name}/eviction`, [404, 409, 429], {
+    method: 'POST',
+    body: eviction,
+  });
   return status < 300;
+}
+
+/**
+ * Records that all pods run the update's revision. With OnDelete, older controllers never do that, so alerts report an
+ * unfinished update forever (https://github.com/kubernetes/kubernetes/issues/73492).
+ */
+export async function completeUpdate(access: ApiAccess, name: string, { status }: StatefulSet): Promise<void> {
+  if (status.currentRevision === status.updateRevision) return;
+  const body = { status: { currentRevision: status.updateRevision } };
+  // The role of release 0.2.0 forbids this call. The update has succeeded regardless.
+  await call(access, '/apis/apps/v1', `statefulsets/${name}/status`, [403], { method: 'PATCH', body });
 }
 
 async function call(
@@ -68,7 +83,7 @@ async function call(
   group: string,
   path: string,
   expected: readonly number[],
-  payload?: object,
+  payload?: { readonly method: 'POST' | 'PATCH'; readonly body: object },
 ): Promise<{ readonly status: number; readonly body: string }> {
   // Kubernetes rotates the token, so the files are read for every call.
   const read = async (file: string): Promise<string> => (await readFile(join(directory, file), 'utf8')).trim();
@@ -78,14 +93,17 @@ async function call(
     port,
     ca,
     path: `${group}/namespaces/${namespace}/${path}`,
-    method: payload === undefined ? 'GET' : 'POST',
-    headers: { authorization: `Bearer ${token}`, 'content-type': 'application/json' },
+    method: payload?.method ?? 'GET',
+    headers: {
+      authorization: `Bearer ${token}`,
+      'content-type': payload?.method === 'PATCH' ? 'application/merge-patch+json' : 'application/json',
+    },
     signal: AbortSignal.timeout(TIMEOUT_MS),
   };
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
     request(options, resolve)
       .on('error', reject)
-      .end(payload === undefined ? undefined : JSON.stringify(payload));
+      .end(payload === undefined ? undefined : JSON.stringify(payload.body));
   });
   const [status, body] = [response.statusCode ?? 0, await text(response)];
   if (status >= 300 && !expected.includes(status)) throw new Error(`${path} returned status ${status}: ${body.trim()}`);

@@ -4,6 +4,9 @@ import type { Pod, StatefulSet } from './api.js';
 /** The pod to evict, or the reason to evict none. */
 export type NextUpdate = { readonly evict: Pod } | { readonly wait: string };
 
+/** The reason to evict no pod once an update is complete. */
+export const UP_TO_DATE = 'all pods are up to date';
+
 /** Returns the next step. `pods` are in ordinal order, with undefined for one that does not exist. */
 export function nextUpdate({ metadata, spec, status }: StatefulSet, pods: readonly (Pod | undefined)[]): NextUpdate {
   if (spec.updateStrategy.type !== 'OnDelete') return { wait: 'nothing to do: the update strategy is not OnDelete' };
@@ -17,7 +20,7 @@ export function nextUpdate({ metadata, spec, status }: StatefulSet, pods: readon
   if (present.filter(isReady).length < spec.replicas || status.availableReplicas < spec.replicas)
     return { wait: 'waiting until all pods are available' };
   const last = outdated.at(-1);
-  return last === undefined ? { wait: 'all pods are up to date' } : { evict: last };
+  return last === undefined ? { wait: UP_TO_DATE } : { evict: last };
 }
 
 function isReady({ status }: Pod): boolean {
