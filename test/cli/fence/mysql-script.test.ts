@@ -24,7 +24,7 @@ describe('statementsOf', () => {
   it('returns every procedure, table and view of the migration files whole', () => {
     const sql = MIGRATION;
     const statements = statementsOf(sql);
-    const starts = [...sql.matchAll(/^(?:create|drop|call|set) .*$/gm)].map(([line]) =>
+    const starts = [...sql.matchAll(/^(?:alter|create|drop|call|set) .*$/gm)].map(([line]) =>
       line.replace(/(?:;| \/\/)$/, ''),
     );
     expect(statements.map((each) => each.split('\n')[0]?.replace(/;$/, ''))).toEqual(starts);
