@@ -56,7 +56,7 @@ interface Index {
   readonly services: readonly string[];
   /** File name → the bytes of its descriptor and of all that it imports. */
   readonly files: ReadonlyMap<string, readonly Uint8Array[]>;
-  /** Full name of a message, enum, service or method → its file's name. */
+  /** Full name of any declaration → its file's name. */
   readonly symbols: ReadonlyMap<string, string>;
 }
 
@@ -130,16 +130,24 @@ function filesOrError(index: Index, file: string | undefined, what: string): obj
   return { fileDescriptorResponse: { fileDescriptorProto: found } };
 }
 
-interface MessageDescriptor {
+/** The lists in which a descriptor declares names. */
+const DECLARATIONS = ['messageType', 'nestedType', 'enumType', 'field', 'oneofDecl', 'service', 'method'] as const;
+
+interface Descriptor extends Partial<Record<(typeof DECLARATIONS)[number] | 'value', readonly Descriptor[]>> {
   readonly name: string;
-  readonly nestedType: readonly MessageDescriptor[];
-  readonly enumType: readonly { readonly name: string }[];
 }
-interface FileDescriptor extends Omit<MessageDescriptor, 'nestedType'> {
+interface FileDescriptor extends Descriptor {
   readonly package: string;
   readonly dependency: readonly string[];
-  readonly messageType: readonly MessageDescriptor[];
-  readonly service: readonly { readonly name: string; readonly method: readonly { readonly name: string }[] }[];
+  readonly service: readonly Descriptor[];
+}
+
+/** Returns the full names that `parent` declares. An enum's values are in the same scope as the enum. */
+function symbolsIn(scope: string, parent: Descriptor): string[] {
+  return DECLARATIONS.flatMap((list) => parent[list] ?? []).flatMap((child) => [
+    ...[child, ...(child.value ?? [])].map(({ name }) => `${scope}.${name}`),
+    ...symbolsIn(`${scope}.${child.name}`, child),
+  ]);
 }
 
 function readIndex(set: Uint8Array): Index {
@@ -149,24 +157,10 @@ function readIndex(set: Uint8Array): Index {
   const raw = rawFiles(set);
   const bytes = new Map(descriptors.map(({ name }, at) => [name, raw[at]] as const));
   const byName = new Map(descriptors.map((file) => [file.name, file] as const));
-  const symbols = new Map<string, string>();
-  const services: string[] = [];
-  const addMessage = (scope: string, message: MessageDescriptor, file: string): void => {
-    const full = `${scope}.${message.name}`;
-    symbols.set(full, file);
-    for (const each of message.enumType) symbols.set(`${full}.${each.name}`, file);
-    for (const nested of message.nestedType) addMessage(full, nested, file);
-  };
-  for (const file of descriptors) {
-    for (const message of file.messageType) addMessage(file.package, message, file.name);
-    for (const each of file.enumType) symbols.set(`${file.package}.${each.name}`, file.name);
-    for (const service of file.service) {
-      const full = `${file.package}.${service.name}`;
-      services.push(full);
-      symbols.set(full, file.name);
-      for (const method of service.method) symbols.set(`${full}.${method.name}`, file.name);
-    }
-  }
+  const symbols = new Map(
+    descriptors.flatMap((file) => symbolsIn(file.package, file).map((symbol) => [symbol, file.name] as const)),
+  );
+  const services = descriptors.flatMap((file) => file.service.map(({ name }) => `${file.package}.${name}`));
   const closure = (name: string, seen = new Set<string>()): Set<string> => {
     if (seen.has(name)) return seen;
     seen.add(name);
