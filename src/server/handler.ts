@@ -7,12 +7,13 @@ import { failure, type Failure } from '../base/errors.js';
 import type { NodeId, RequestId } from '../base/ids.js';
 import { DEFAULT_CALL_MS, MAX_CALL_MS } from '../base/limits.js';
 import { ZERO_REVISION } from '../base/revision.js';
-import type { CallResult } from '../replica/types.js';
+import type { CallId, CallResult } from '../replica/types.js';
 import { type ParsedCall, parseRequest, type TtlLimits } from '../wire/public/request-parse.js';
 import type { PublicResponse } from '../wire/public/response-encode.js';
 import type { WireRequest } from '../wire/public/types.js';
 import { type Gate, isLongPoll } from './access/gate.js';
 import type { Identity } from './access/identity.js';
+import { ApiCall } from './api/call.js';
 import { bulkOverload } from './bulk.js';
 import type { AccountOf, ResponseAccount } from './call-account.js';
 import type { CallMeter } from './call-meter.js';
@@ -37,6 +38,11 @@ export interface HandlerContext {
   /** Adds what the node knows outside its replica. */
   readonly completeStatus: (status: GetStatusAnswer) => GetStatusAnswer;
 }
+
+/** The polls of one Acquire start at least this far apart, however early the leader ends them. */
+const MIN_POLL_MS = 100;
+/** The leader ends a poll 250 ms before its deadline. With less than this left, the client gets `queued`. */
+const LAST_POLL_MS = 500;
 
 type Respond = sendUnaryData<PublicResponse>;
 
@@ -86,7 +92,6 @@ function handle(
     respondBeforeBootstrap(context, identity, call, respond);
     return;
   }
-  const timeoutMs = timeLeftMs(incoming.getDeadline());
   const onResult = (header: Header, result: CallResult): void => {
     // This runs inside the replica's step. A response of the wrong type is a bug and ends the node.
     // A response that cannot be sent only fails its call.
@@ -101,16 +106,40 @@ function handle(
     });
   };
   let unsubscribe: (() => void) | undefined;
-  const id = context.calls.open(identity.principal, timeoutMs, call, { onResult });
+  const timeLeft = (): number => timeLeftMs(incoming.getDeadline());
+  let id: CallId;
+  let nextPoll: NodeJS.Timeout | undefined;
+  const open = (): void => {
+    const openedAt = performance.now();
+    id = context.calls.open(identity.principal, timeLeft(), call, {
+      onResult: (header, result) => {
+        if (isQueued(result) && incoming instanceof ApiCall && incoming.waits && timeLeft() > LAST_POLL_MS)
+          nextPoll = setTimeout(guarded, Math.max(0, openedAt + MIN_POLL_MS - performance.now()), open);
+        // An earlier poll has queued the request, so no error may claim that the call had no effect.
+        else if (nextPoll !== undefined && result.type === 'failure')
+          onResult(header, { ...result, failure: { ...result.failure, outcome: 'unknown' } });
+        else onResult(header, result);
+      },
+    });
+  };
+  const cancel = (): void => {
+    clearTimeout(nextPoll);
+    context.calls.cancel(id);
+  };
+  open();
   if (isLongPoll(call))
     unsubscribe = access.whenDenied(identity, call, (ended) => {
-      context.calls.cancel(id);
+      cancel();
       fail(respond, { ...ended, outcome: 'unknown' });
     });
   incoming.on('cancelled', () => {
     unsubscribe?.();
-    context.calls.cancel(id);
+    cancel();
   });
+}
+
+function isQueued(result: CallResult): boolean {
+  return result.type === 'answer' && result.answer.type === 'acquire' && result.answer.outcome.type === 'queued';
 }
 
 function respondWith(

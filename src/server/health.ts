@@ -33,6 +33,8 @@ interface CheckResponse {
   readonly status: number;
 }
 
+/** The handler of Check. It responds before it returns. */
+type Check = (call: { request: CheckRequest }, respond: sendUnaryData<CheckResponse>) => void;
 type Watch = ServerWritableStream<CheckRequest, CheckResponse>;
 
 function method(name: string, messages: 'Check' | 'List', responseStream: boolean): MethodDefinition<object, object> {
@@ -60,6 +62,16 @@ export interface Health {
   /** Sets the status of a service, and sends it to its watchers. */
   readonly setHealth: (service: string, serving: boolean) => void;
   readonly unaryMethods: readonly ServedMethod[];
+}
+
+/** Whether the health check among `methods` reports the node as serving. */
+export function isServing(methods: readonly ServedMethod[]): boolean {
+  const check = methods.find(({ definition }) => definition === SERVICE.Check)?.handler as Check | undefined;
+  let serving = false;
+  check?.({ request: { service: '' } }, (_, response) => {
+    serving = response?.status === SERVING;
+  });
+  return serving;
 }
 
 /** Registers the health service. */

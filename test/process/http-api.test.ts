@@ -29,6 +29,16 @@ it('the curl example takes, renews and releases a lease through a follower', asy
   );
 });
 
+it('the curl example waits for longer than one poll', { tags: ['full'] }, async (context) => {
+  if (spawnSync('sh', ['-c', 'command -v curl && command -v jq']).status !== 0) context.skip('needs curl and jq');
+  await post(url + ACQUIRE, { domain: 'reports/weekly', holder: 'first', ttlMs: 15_000 });
+  const script = [...readFileSync('docs/http-api.md', 'utf8').matchAll(/^```sh\n(.*?)^```$/gms)]
+    .map(([, code]) => code)
+    .join('');
+  const { stdout } = await promisify(execFile)('sh', ['-ec', script.replace('127.0.0.1:7401', follower.apiAddress)]);
+  expect(stdout).toMatch(/"ttlMs": 15000\s+}\n$/);
+});
+
 it('accepts the names of apiHosts only', async () => {
   const statusFor = async (host: string) => (await post(url + STATUS, {}, { ...JSON_TYPE, host })).status;
   expect([await statusFor('locks.test'), await statusFor('other.test')]).toEqual([200, 403]);

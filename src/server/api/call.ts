@@ -1,6 +1,7 @@
 import { EventEmitter } from 'node:events';
 import { TLSSocket } from 'node:tls';
 import type { IncomingCall } from '../access/identity.js';
+import type { ErrorStatus } from './errors.js';
 import type { Exchange } from './exchange.js';
 
 /**
@@ -26,6 +27,16 @@ export class ApiCall extends EventEmitter implements IncomingCall {
 
   get cancelled(): boolean {
     return this.exchange.closed;
+  }
+
+  /** Whether the URL has `wait=true`, which asks the node to repeat an Acquire while it is queued. */
+  get waits(): boolean {
+    return /[?&]wait=true(?:&|$)/.test(this.exchange.request.url ?? '');
+  }
+
+  /** Ends the call with an error. See {@link Exchange.fail}. */
+  fail(status: ErrorStatus, httpStatus?: number): void {
+    this.exchange.fail(status, httpStatus);
   }
 
   getDeadline(): number {

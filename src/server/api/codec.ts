@@ -1,4 +1,5 @@
 /** Converts between protobuf's canonical JSON and its binary form, which is the only form that the handlers know. */
+import { gunzipSync } from 'node:zlib';
 import {
   createFileRegistry,
   type DescMessage,
@@ -12,6 +13,7 @@ import {
 import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt';
 import { errorMessage } from '../../base/error-message.js';
 import { MAX_METADATA_BYTES, MAX_RENEW_LEASES } from '../../base/limits.js';
+import { MAX_REQUEST_BYTES } from '../call-account.js';
 import { servedDescriptors } from '../schema.js';
 
 /** No valid request has this many JSON values. Parsing the 300 000 that fit into a request would stall the node. */
@@ -44,6 +46,10 @@ export function requestFromJson(type: DescMessage, body: Buffer): Buffer | { rea
   } catch (error) {
     return { problem: `the body is not JSON in UTF-8: ${errorMessage(error)}` };
   }
+  // The library would read an array as a map from its indices.
+  for (const { fieldKind, jsonName } of type.fields)
+    if (fieldKind === 'map' && Array.isArray((json as Record<string, unknown> | null)?.[jsonName]))
+      return { problem: `${jsonName} is an array; it must be an object, such as {"key": "value"}` };
   try {
     const { buffer, byteOffset, byteLength } = toBinary(type, fromJson(type, json));
     return Buffer.from(buffer, byteOffset, byteLength);
@@ -51,6 +57,28 @@ export function requestFromJson(type: DescMessage, body: Buffer): Buffer | { rea
     const fields = type.fields.map(({ jsonName }) => jsonName).join(', ');
     const expected = fields === '' ? 'without fields' : `with the fields ${fields}`;
     return { problem: `${errorMessage(error)}; ${type.name} is an object ${expected}` };
+  }
+}
+
+/** Maps field names to their JSON form. It omits the names that `body` contains, which an error must quote unchanged. */
+export function jsonNames(type: DescMessage, body: Buffer, names = new Map<string, string>()): Map<string, string> {
+  for (const { name, jsonName, message } of type.fields) {
+    if (name !== jsonName && !body.includes(name)) names.set(name, jsonName);
+    if (message !== undefined) jsonNames(message, body, names);
+  }
+  return names;
+}
+
+/** Decompresses a message, or returns what is wrong with it. The Connect protocol leaves an empty message as it is. */
+export function gunzip(message: Buffer): Buffer | { readonly problem: string } {
+  try {
+    return message.length === 0 ? message : gunzipSync(message, { maxOutputLength: MAX_REQUEST_BYTES });
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'ERR_BUFFER_TOO_LARGE'
+      ? {
+          problem: `the body has more than ${MAX_REQUEST_BYTES} bytes after decompression; send fewer leases at a time`,
+        }
+      : { problem: `the body is not valid gzip: ${errorMessage(error)}` };
   }
 }
 

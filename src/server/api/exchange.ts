@@ -6,7 +6,7 @@ import { failure, type Failure, type Outcome } from '../../base/errors.js';
 import type { Backlog, ConnectionAccount, Direction } from '../backlog.js';
 import { responseOverload } from '../call-account.js';
 import { callStatusOf } from '../status.js';
-import { connectError, type ErrorStatus } from './errors.js';
+import { type ConnectError, connectError, type ErrorStatus } from './errors.js';
 
 /** A chunk can have one byte, but takes this much heap and a callback. A body of 1 MiB needs far fewer than the limit. */
 const CHUNK_OVERHEAD_BYTES = 512;
@@ -27,6 +27,8 @@ export interface ApiConnection {
 export class Exchange {
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
+  /** The JSON names that errors use in place of the names of the `.proto` files. */
+  fieldNames: ReadonlyMap<string, string> | undefined;
   readonly #connection: ApiConnection;
   readonly #held: Record<Direction, number> = { requests: 0, responses: 0 };
   readonly #listeners: (() => void)[] = [];
@@ -75,22 +77,27 @@ export class Exchange {
     for (const listener of this.#listeners) listener();
   }
 
-  /** Calls `received` with the size of the whole body, or rejects the request if the body has more than `maxBytes`. */
-  readBody(maxBytes: number, received: (bytes: number) => void): void {
+  /**
+   * Calls `received` with the size of the whole body, or `tooLarge` if it has more than `maxBytes`. Decompression may
+   * multiply the size by `expansion`, so the body counts as that large, up to `maxBytes`.
+   */
+  readBody(maxBytes: number, expansion: number, received: (bytes: number) => void, tooLarge: () => void): void {
     let length = 0;
+    const size = (): number => Math.min(maxBytes, length * expansion);
     this.request.on('data', (chunk: Buffer) => {
       if (length > maxBytes || this.#closed || this.#connection.tcp.destroyed) return;
+      const before = size();
       length += chunk.length;
       this.#chunks.push(chunk);
-      this.#add('requests', chunk.length + CHUNK_OVERHEAD_BYTES);
-      if (length > maxBytes) this.reject(413, `the body has more than ${maxBytes} bytes; send fewer leases at a time`);
+      this.#add('requests', size() - before + CHUNK_OVERHEAD_BYTES);
+      if (length > maxBytes) tooLarge();
     });
     this.request.once('end', () => {
       if (length > maxBytes || this.#closed || this.#connection.tcp.destroyed) return;
       // The idle timeout must not end a long poll. Node.js sets it again after the response.
       this.request.socket.setTimeout(0);
       this.#connection.pool.active(this.#connection.tcp);
-      received(length);
+      received(size());
     });
   }
 
@@ -122,9 +129,15 @@ export class Exchange {
     this.#add('responses', bytes.length);
   }
 
+  /** Converts a status, and names its fields as the request did. */
+  errorOf(status: ErrorStatus): ConnectError {
+    const details = status.details.replace(/\w+/g, (word) => this.fieldNames?.get(word) ?? word);
+    return connectError({ ...status, details });
+  }
+
   /** Sends an error in the form of a unary call. `httpStatus` replaces the status that belongs to its code. */
   fail(status: ErrorStatus, httpStatus?: number): void {
-    const error = connectError(status);
+    const error = this.errorOf(status);
     const headers = {
       ...error.headers,
       ...(error.httpStatus === 401 && { 'www-authenticate': 'Bearer' }),

@@ -30,7 +30,19 @@ export interface ApiPage {
   readonly contentType: string;
   /** Whether the page needs the same access as GetStatus. */
   readonly restricted: boolean;
+  /** Returns the HTTP status. The default is 200. */
+  readonly status?: () => number;
   readonly body: () => string | Buffer | Promise<string | Buffer>;
+}
+
+/** The health check for clients that can only send GET and read a status. */
+export function healthPage(serving: () => boolean): ApiPage {
+  return {
+    contentType: 'application/json',
+    restricted: false,
+    status: () => (serving() ? 200 : 503),
+    body: () => JSON.stringify({ status: serving() ? 'SERVING' : 'NOT_SERVING' }),
+  };
 }
 
 /** Responds with `page`. If its body throws, the error goes to `report` and the response is INTERNAL. */
@@ -45,7 +57,12 @@ export async function servePage(
       ? access.check(access.identify(new ApiCall(exchange)), { type: 'getStatus' })
       : undefined;
     if (denial !== undefined) exchange.fail(callStatusOf(denial));
-    else exchange.send(200, { ...SECURITY_HEADERS, 'content-type': page.contentType }, Buffer.from(await page.body()));
+    else
+      exchange.send(
+        page.status?.() ?? 200,
+        { ...SECURITY_HEADERS, 'content-type': page.contentType },
+        Buffer.from(await page.body()),
+      );
   } catch (error) {
     report(error);
     exchange.fail(callStatusOf(UNEXPECTED));

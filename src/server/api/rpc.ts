@@ -11,18 +11,28 @@ import type { ServedMethod } from '../call-meter.js';
 import { type Intake, INTAKE_FULL } from '../intake.js';
 import { callStatusOf, UNEXPECTED } from '../status.js';
 import { ApiCall } from './call.js';
-import { requestFromJson, responseToJson, schema } from './codec.js';
+import { gunzip, jsonNames, requestFromJson, responseToJson, schema } from './codec.js';
 import type { ErrorStatus } from './errors.js';
 import type { Exchange } from './exchange.js';
-import { ApiStream, ENVELOPE_BYTES, openEnvelope } from './stream.js';
+import { ApiStream, ENVELOPE_BYTES, JSON_LINES, openEnvelope } from './stream.js';
 
 /** The longest delay of a Node.js timer. */
 const MAX_TIMER_MS = 2 ** 31 - 1;
+/** The highest compression ratio of gzip. */
+const GZIP_EXPANSION = 1_032;
 const ONE_ENVELOPE =
   'the body of a streaming call must be one envelope: a zero byte, the length of the message in 4 big-endian bytes, and the message';
 
 /** A handler as this port calls it. The handler of a stream ignores `respond`. */
 type Handler = (call: ApiCall, respond: (error: ErrorStatus | null, response?: unknown) => void) => void;
+
+/** The form of a request. */
+interface Format {
+  readonly contentType: string;
+  readonly json: boolean;
+  readonly enveloped: boolean;
+  readonly gzip: boolean;
+}
 
 /** The parts of the server that an RPC uses. */
 export interface RpcContext {
@@ -35,8 +45,7 @@ export class Rpc {
   readonly #method: ServedMethod;
   readonly #types: DescMethod;
   readonly #context: RpcContext;
-  /** The content types of JSON and of binary messages. */
-  readonly #contentTypes: readonly [string, string];
+  readonly #contentTypes: readonly string[];
 
   constructor(method: ServedMethod, context: RpcContext) {
     const { path, responseStream } = method.definition;
@@ -48,8 +57,8 @@ export class Rpc {
     this.#method = method;
     this.#types = types;
     this.#context = context;
-    const prefix = responseStream ? 'application/connect+' : 'application/';
-    this.#contentTypes = [`${prefix}json`, `${prefix}proto`];
+    const others = responseStream ? ['connect+json', 'connect+proto'] : ['proto'];
+    this.#contentTypes = ['json', ...others].map((type) => `application/${type}`);
   }
 
   /** Checks the headers, reads the body and runs the call. */
@@ -58,80 +67,101 @@ export class Rpc {
     // A page of another site can send only form and text types without a CORS preflight, which this port never allows.
     const contentType = mediaTypeOf(headers['content-type'] ?? '');
     if (!this.#contentTypes.includes(contentType)) {
-      const [json, binary] = this.#contentTypes;
-      exchange.response.setHeader('accept-post', `${json}, ${binary}`);
-      const found = JSON.stringify(contentType);
-      exchange.reject(415, `Content-Type is ${found}; this method needs ${json} (or ${binary} for binary protobuf)`);
+      exchange.response.setHeader('accept-post', this.#contentTypes.join(', '));
+      exchange.reject(
+        415,
+        `Content-Type is ${JSON.stringify(contentType)}; this method needs ${this.#contentTypes.join(' or ')}`,
+      );
       return;
     }
-    const encoding = headers['content-encoding'] ?? headers['connect-content-encoding'] ?? 'identity';
-    if (encoding !== 'identity') {
-      const details = 'compressed requests are not supported; the only encoding is identity';
-      exchange.fail({ ...callStatusOf(failure('INVALID_REQUEST', details)), code: status.UNIMPLEMENTED });
-      return;
-    }
+    const enveloped = contentType.includes('connect+');
+    const encoding = String(
+      headers['content-encoding'] ?? headers['connect-content-encoding'] ?? 'identity',
+    ).toLowerCase();
+    const format = { contentType, enveloped, json: contentType.endsWith('json'), gzip: encoding === 'gzip' };
     const { 'connect-protocol-version': version = '1', 'connect-timeout-ms': timeout } = headers;
-    if (version !== '1') exchange.reject(400, `Connect-Protocol-Version is ${JSON.stringify(version)}; it must be 1`);
-    else if (timeout !== undefined && !/^\d{1,10}$/.test(String(timeout)))
-      exchange.reject(400, `Connect-Timeout-Ms is ${JSON.stringify(timeout)}; it must be 1 to 10 digits`);
-    else {
-      const deadline = Date.now() + Number(timeout ?? Infinity);
-      exchange.readBody(MAX_REQUEST_BYTES + (this.#method.definition.responseStream ? ENVELOPE_BYTES : 0), (size) => {
-        this.#open(exchange, contentType, deadline, size);
+    const call = this.#callOf(exchange, format, Date.now() + Number(timeout ?? Infinity));
+    if (!format.gzip && encoding !== 'identity') {
+      exchange.response.setHeader(enveloped ? 'connect-accept-encoding' : 'accept-encoding', 'gzip');
+      call.fail({
+        ...invalid(`the encoding is ${JSON.stringify(encoding)}; it must be gzip or identity`),
+        code: status.UNIMPLEMENTED,
       });
-    }
+    } else if (version !== '1')
+      call.fail(invalid(`Connect-Protocol-Version is ${JSON.stringify(version)}; it must be 1`));
+    else if (timeout !== undefined && !/^\d{1,10}$/.test(String(timeout)))
+      call.fail(invalid(`Connect-Timeout-Ms is ${JSON.stringify(timeout)}; it must be 1 to 10 digits`));
+    else this.#read(call, format);
   }
 
-  #open(exchange: Exchange, contentType: string, deadline: number, size: number): void {
-    const { definition } = this.#method;
-    const json = contentType === this.#contentTypes[0];
-    const encode = (response: unknown): Buffer => {
-      const bytes = definition.responseSerialize(response);
-      return json ? responseToJson(this.#types.output, bytes) : bytes;
-    };
-    const streams = definition.responseStream;
-    const failed = (error: unknown): void => {
-      this.#context.report(error);
-      fail(callStatusOf(UNEXPECTED));
-    };
-    const call = streams
-      ? new ApiStream(exchange, deadline, { contentType, encode, failed })
-      : new ApiCall(exchange, deadline);
-    const fail = (error: ErrorStatus): void => {
-      if (streams) call.emit('error', error);
-      else exchange.fail(error);
-    };
-    endAtDeadline(call, fail);
-    const decodeAndRun = (): void => {
-      const decoded = this.#decode(exchange.takeBody(), json);
-      if ('problem' in decoded) {
-        fail(callStatusOf(failure('INVALID_REQUEST', decoded.problem)));
-        return;
-      }
-      call.request = decoded.request;
-      (this.#method.handler as unknown as Handler)(call, (error, response) => {
-        if (error === null) exchange.send(200, { 'content-type': contentType }, encode(response));
-        else fail(error);
-      });
-    };
+  #callOf(exchange: Exchange, format: Format, deadline: number): ApiCall {
+    if (!this.#method.definition.responseStream) return new ApiCall(exchange, deadline);
+    const stream: ApiCall = new ApiStream(exchange, deadline, {
+      contentType: format.enveloped ? format.contentType : JSON_LINES,
+      encode: (message) => this.#encode(message, format),
+      failed: (error) => {
+        this.#failed(stream, error);
+      },
+    });
+    return stream;
+  }
+
+  #read(call: ApiCall, format: Format): void {
+    const { exchange } = call;
     const { intake } = this.#context;
-    if (!intake.hasRoom(exchange.peer, size)) {
-      fail(callStatusOf(INTAKE_FULL));
-      return;
-    }
-    intake.submit(exchange.peer, size, () => {
+    const run = (): void => {
       try {
-        if (!call.cancelled && !exchange.response.writableEnded) decodeAndRun();
+        if (!call.cancelled && !exchange.response.writableEnded) this.#run(call, format);
       } catch (error) {
-        failed(error);
+        this.#failed(call, error);
       }
+    };
+    const received = (size: number): void => {
+      endAtDeadline(call);
+      if (intake.hasRoom(exchange.peer, size)) intake.submit(exchange.peer, size, run);
+      else call.fail(callStatusOf(INTAKE_FULL));
+    };
+    const maxBytes = MAX_REQUEST_BYTES + (format.enveloped ? ENVELOPE_BYTES : 0);
+    exchange.readBody(maxBytes, format.gzip ? GZIP_EXPANSION : 1, received, () => {
+      call.fail(invalid(`the body has more than ${maxBytes} bytes; send fewer leases at a time`), 413);
     });
   }
 
-  #decode(body: Buffer, json: boolean): { readonly request: unknown } | { readonly problem: string } {
+  #run(call: ApiCall, format: Format): void {
+    const decoded = this.#decode(call.exchange, format);
+    if ('problem' in decoded) {
+      call.fail(invalid(decoded.problem));
+      return;
+    }
+    call.request = decoded.request;
+    (this.#method.handler as unknown as Handler)(call, (error, response) => {
+      if (error === null)
+        call.exchange.send(200, { 'content-type': format.contentType }, this.#encode(response, format));
+      else call.fail(error);
+    });
+  }
+
+  #failed(call: ApiCall, error: unknown): void {
+    this.#context.report(error);
+    call.fail(callStatusOf(UNEXPECTED));
+  }
+
+  #encode(response: unknown, { json }: Format): Buffer {
+    const bytes = this.#method.definition.responseSerialize(response);
+    return json ? responseToJson(this.#types.output, bytes) : bytes;
+  }
+
+  #decode(
+    exchange: Exchange,
+    { json, enveloped, gzip }: Format,
+  ): { readonly request: unknown } | { readonly problem: string } {
     const { definition } = this.#method;
-    const message = definition.responseStream ? openEnvelope(body) : body;
-    if (message === undefined) return { problem: ONE_ENVELOPE };
+    const body = exchange.takeBody();
+    const sent = enveloped ? openEnvelope(body, gzip) : { message: body, compressed: gzip };
+    if (sent === undefined) return { problem: ONE_ENVELOPE };
+    const message = sent.compressed ? gunzip(sent.message) : sent.message;
+    if ('problem' in message) return message;
+    if (json) exchange.fieldNames = jsonNames(this.#types.input, message);
     const bytes = json ? requestFromJson(this.#types.input, message) : message;
     if ('problem' in bytes) return bytes;
     try {
@@ -144,7 +174,7 @@ export class Rpc {
 }
 
 /** Drops the parameter `charset=utf-8`. A pattern for the whole header would take quadratic time on a long run of spaces. */
-function mediaTypeOf(header: string): string {
+export function mediaTypeOf(header: string): string {
   const parts = header.toLowerCase().split(';');
   return parts
     .map((part) => part.trim())
@@ -152,12 +182,18 @@ function mediaTypeOf(header: string): string {
     .join('; ');
 }
 
-function endAtDeadline(call: ApiCall, fail: (error: ErrorStatus) => void): void {
+function invalid(problem: string): ErrorStatus {
+  return callStatusOf(failure('INVALID_REQUEST', problem));
+}
+
+function endAtDeadline(call: ApiCall): void {
   const leftMs = call.getDeadline() - Date.now();
   if (leftMs > MAX_TIMER_MS) return;
   const timer = setTimeout(
     () => {
-      fail(callStatusOf(failure('TIMED_OUT', 'the call reached the deadline that its Connect-Timeout-Ms header set')));
+      call.fail(
+        callStatusOf(failure('TIMED_OUT', 'the call reached the deadline that its Connect-Timeout-Ms header set')),
+      );
     },
     Math.max(0, leftMs),
   );

@@ -7,15 +7,19 @@ import { failure } from '../../base/errors.js';
 import type { Gate } from '../access/gate.js';
 import type { Backlog } from '../backlog.js';
 import type { ServedMethod } from '../call-meter.js';
+import { isServing } from '../health.js';
 import { Listener, type ListenerOptions } from '../listener.js';
 import { callStatusOf, UNEXPECTED } from '../status.js';
 import { type ApiConnection, Exchange } from './exchange.js';
-import { crossSiteProblem } from './origin.js';
-import { type ApiPage, servePage } from './pages.js';
+import { hostProblem, originProblem } from './origin.js';
+import { type ApiPage, healthPage, servePage } from './pages.js';
 import { Rpc, type RpcContext } from './rpc.js';
+import { closeVanished } from './vanished.js';
 
 /** A connection without a running call is closed after this many milliseconds without traffic. */
 const IDLE_MS = 30_000;
+/** The interval of the checks for clients that vanished without closing their connections. */
+const VANISHED_CHECK_MS = 10_000;
 /** A client may send requests without reading the responses, and each of them would keep a response in memory. */
 const MAX_OPEN_REQUESTS = 16;
 
@@ -46,6 +50,8 @@ export class ApiServer {
   readonly #options: ApiOptions;
   readonly #shared: SharedParts;
   readonly #rpcs: ReadonlyMap<string, Rpc>;
+  readonly #pages: ApiOptions['pages'];
+  readonly #vanishedCheck: NodeJS.Timeout;
   readonly #listener: Listener;
   readonly #connections = new Map<Socket, OpenConnection>();
   #closing = false;
@@ -54,6 +60,10 @@ export class ApiServer {
     this.#options = options;
     this.#shared = shared;
     this.#rpcs = new Map(shared.methods.map((method) => [method.definition.path, new Rpc(method, shared)]));
+    this.#pages = new Map(options.pages).set(
+      '/health',
+      healthPage(() => isServing(shared.methods)),
+    );
     const http = createServer({ keepAliveTimeout: IDLE_MS }, (request, response) => {
       this.#open(request, response);
     });
@@ -64,6 +74,12 @@ export class ApiServer {
       http.emit('connection', socket);
     };
     this.#listener = new Listener({ port: 'API', pool, acceptor, connected, report });
+    this.#vanishedCheck = setInterval(() => {
+      const sending = [...this.#connections.values()].filter(({ exchanges }) =>
+        [...exchanges].some(({ response }) => response.headersSent),
+      );
+      closeVanished(sending.map(({ tcp }) => tcp)).catch(report);
+    }, VANISHED_CHECK_MS).unref();
   }
 
   /** Binds and resolves with the port. Rejects with an error that names the address. */
@@ -73,6 +89,7 @@ export class ApiServer {
 
   /** Stops accepting connections, gives open calls `graceMs` to finish, then ends them. */
   close(graceMs: number): Promise<void> {
+    clearInterval(this.#vanishedCheck);
     return this.#listener.close(graceMs, () => {
       this.#closing = true;
       for (const [socket, { exchanges }] of this.#connections) if (exchanges.size === 0) socket.destroySoon();
@@ -81,6 +98,8 @@ export class ApiServer {
 
   #track(socket: Socket, tcp: Socket): void {
     const { pool, backlog } = this.#shared;
+    // A waiting Acquire sends nothing, so only keepalive notices that its client has vanished.
+    tcp.setKeepAlive(true, VANISHED_CHECK_MS);
     const holding = backlog.open(() => {
       pool.shed(tcp);
     });
@@ -122,13 +141,17 @@ export class ApiServer {
 
   #route(exchange: Exchange): void {
     const { request, response } = exchange;
-    const problem = crossSiteProblem(request, this.#options.hosts);
+    const [path = ''] = (request.url ?? '').split('?');
+    const page = this.#pages.get(path);
+    const target = this.#rpcs.get(path) ?? page;
+    const { hosts } = this.#options;
+    // The dashboard's scripts must load behind any proxy, so that they can show why its calls are rejected.
+    const problem =
+      hostProblem(request, hosts) ?? (page?.restricted === false ? undefined : originProblem(request, hosts));
     if (problem !== undefined) {
       exchange.fail(callStatusOf(failure('PERMISSION_DENIED', problem)));
       return;
     }
-    const [path = ''] = (request.url ?? '').split('?');
-    const target = this.#rpcs.get(path) ?? this.#options.pages.get(path);
     if (target === undefined) {
       const details = `${JSON.stringify(path)} is not served here; the methods are ${[...this.#rpcs.keys()].join(', ')}`;
       exchange.fail({ ...callStatusOf(failure('INVALID_REQUEST', details)), code: status.UNIMPLEMENTED }, 404);

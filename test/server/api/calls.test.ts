@@ -1,8 +1,11 @@
 /** Unary calls on the API port give the same results as on the gRPC port. */
+import { runInNewContext } from 'node:vm';
+import { gzipSync } from 'node:zlib';
 import { Code, ConnectError } from '@connectrpc/connect';
 import { afterEach, describe, expect, it } from 'vitest';
 import type { Call } from '../../../src/base/api.js';
 import { ERRORS, failure, type Reason } from '../../../src/base/errors.js';
+import { mediaTypeOf } from '../../../src/server/api/rpc.js';
 import { until } from '../../support/until.js';
 import { ANSWERING, ANSWERS, CALLS, clientOf, endAll, HEADER, sendCall, serve, SILENT, TOKEN } from '../kit.js';
 import { buf } from '../stock-client.js';
@@ -11,11 +14,13 @@ import { ACQUIRE, connectCall, JSON_TYPE, post, STATUS, withApi } from './kit.js
 afterEach(endAll);
 
 const MINIMAL = { domain: 'a', holder: 'b' };
+const GZIP = { ...JSON_TYPE, 'content-encoding': 'gzip' };
 
 describe.each([
-  ['JSON', false],
-  ['binary', true],
-])('a stock Connect client with %s messages', (_, binary) => {
+  ['JSON', {}],
+  ['binary', { binary: true }],
+  ['compressed', { binary: true, gzip: true }],
+])('a stock Connect client with %s messages', (_, options) => {
   it('gets every response that a gRPC client gets, for the same call', async () => {
     let [answer] = ANSWERS;
     const { url, address, events } = await withApi(
@@ -27,7 +32,7 @@ describe.each([
     expect(new Set(ANSWERS.map(({ type }) => type))).toEqual(new Set(Object.keys(CALLS)));
     for (answer of ANSWERS) {
       const call: Call = CALLS[answer.type];
-      expect({ response: await connectCall(url, call, { binary }) }).toEqual(await sendCall(client, call));
+      expect({ response: await connectCall(url, call, options) }).toEqual(await sendCall(client, call));
       const [http, grpc] = events.splice(0).map((event) => ({ ...event, id: 0 }));
       expect(http).toEqual(grpc);
     }
@@ -100,10 +105,13 @@ describe('a JSON body', () => {
     ['[]', /AcquireRequest is an object with the fields domain, requestId/],
     ['null', /AcquireRequest is an object/],
     ['{"domain":"a","holder":"b","ttl":15}', /"ttl" is unknown.*ttlMs/],
-    ['{"domain":"a","holder":"b","ttlMs":"15s"}', /ttl_ms.*"15s"/],
-    ['{"domain":"a","holder":"b","ttlMs":4294976296}', /ttl_ms.*out of range/],
+    ['{"domain":"a","holder":"b","ttlMs":"15s"}', /ttlMs.*"15s"/],
+    ['{"domain":"a","holder":"b","ttlMs":4294976296}', /ttlMs.*out of range/],
     ['{"domain":"a","holder":"\\ud800"}', /holder/],
-    ['{"domain":"a//b","ttlMs":1}', /domain must be segments.*holder has 0 bytes.*ttl_ms is 1/],
+    ['{"domain":"a//b","ttlMs":1}', /domain must be segments.*holder has 0 bytes.*ttlMs is 1/],
+    ['{"domain":"a","holder":"b","ttl_ms":1,"waitMs":99999999}', /^(?=.*ttl_ms is 1)(?=.*waitMs is 9)/],
+    ['{"domain":"a","holder":"b","metadata":[]}', /metadata is an array/],
+    ['{"domain":"a","holder":"b","metadata":["x"]}', /metadata is an array/],
     [`{"metadata":${'['.repeat(100_000)}${']'.repeat(100_000)}}`, /more than 8192 JSON values/],
     [`{"metadata":[${'{},'.repeat(300_000)}{}]}`, /more than 8192 JSON values/],
     [`{"seenRevision":"${'9'.repeat(1_000_000)}"}`, /a string has more than 32768 bytes/],
@@ -130,15 +138,72 @@ describe('a request that is no call', () => {
     ['an unknown path', '/v1/acquire', JSON_TYPE, 'POST', 404, /the methods are.*LeaseService\/Acquire/],
     ['a bidirectional method', '/fencepost.v1.LeaseService/Pipeline', JSON_TYPE, 'POST', 404, /not served here/],
     ['GET', ACQUIRE, {}, 'GET', 405, /needs the HTTP method POST/],
-    ['compression', ACQUIRE, { ...JSON_TYPE, 'content-encoding': 'gzip' }, 'POST', 501, /identity/],
+    ['Brotli', ACQUIRE, { ...JSON_TYPE, 'content-encoding': 'br' }, 'POST', 501, /gzip or identity/],
+    ['broken gzip', ACQUIRE, GZIP, 'POST', 400, /not valid gzip/],
     ['a timeout with a unit', ACQUIRE, { ...JSON_TYPE, 'connect-timeout-ms': '5s' }, 'POST', 400, /digits/],
     ['another version', ACQUIRE, { ...JSON_TYPE, 'connect-protocol-version': '2' }, 'POST', 400, /must be 1/],
-    ['a watch without envelopes', '/fencepost.v1.LeaseService/Watch', JSON_TYPE, 'POST', 415, /connect\+json/],
+    ['a watch without a type', '/fencepost.v1.LeaseService/Watch', {}, 'POST', 415, /connect\+json/],
   ])('is rejected for %s', async (_, path, headers, method, status, message) => {
     const { url, events } = await withApi(await serve(ANSWERING));
     const reply = await post(url + path, method === 'GET' ? '' : MINIMAL, headers, { method });
     expect([reply.status, reply.headers['fencepost-outcome'], events]).toEqual([status, 'not-done', []]);
     expect(reply.json?.['message']).toMatch(message);
+  });
+});
+
+it('limits the size of a body after decompression', async () => {
+  const { url } = await withApi(await serve(ANSWERING));
+  const send = (bytes: number) => post(url + STATUS, gzipSync(' '.repeat(bytes)), GZIP);
+  expect((await send(2 ** 20)).status).toBe(200);
+  expect((await send(2 ** 20 + 1)).json?.['message']).toContain('more than 1048576 bytes after decompression');
+});
+
+it('parses a padded Content-Type in linear time', () => {
+  const header = `a${' '.repeat(5_000_000)}b`;
+  // A quadratic parser would need hours, and the test's own timeout cannot interrupt it.
+  const parse = () => mediaTypeOf(`${header} ; charset=utf-8`) === header;
+  expect(runInNewContext('parse()', { parse }, { timeout: 20_000 })).toBe(true);
+});
+
+describe('an Acquire with ?wait=true', () => {
+  const WAITING = { ...MINIMAL, waitMs: 60_000 };
+  const WAIT = `${ACQUIRE}?wait=true`;
+
+  /** Reports the request as queued `polls` times, and then lets `last` respond. */
+  async function queuedFor(polls: number, last: typeof ANSWERING) {
+    const answer = ANSWERS.find((each) => each.type === 'acquire' && each.outcome.type === 'queued');
+    let left = polls;
+    return withApi(
+      await serve((event, calls) => {
+        if (answer === undefined || left-- <= 0) last(event, calls);
+        else calls.answer(event.id, HEADER, { type: 'answer', answer, revision: HEADER.revision });
+      }),
+    );
+  }
+
+  it('repeats the same request until the grant, which a plain Acquire does not', async () => {
+    const { url, events } = await queuedFor(3, ANSWERING);
+    expect((await post(url + ACQUIRE, WAITING)).json).toHaveProperty('queued');
+    expect((await post(url + WAIT, WAITING)).json).toHaveProperty('granted');
+    const [, first, ...later] = events.flatMap((event) => (event.type === 'call' ? [event.call] : []));
+    expect(later).toEqual([first, first]);
+  });
+
+  it('reports an unknown outcome for an error after the request was queued', async () => {
+    const { url } = await queuedFor(1, ({ id }, calls) => {
+      calls.answer(id, HEADER, { type: 'failure', failure: failure('OVERLOADED', 'busy') });
+    });
+    expect((await post(url + WAIT, WAITING)).headers['fencepost-outcome']).toBe('unknown');
+  });
+
+  it('stops when its client disconnects', async () => {
+    const { url, events, calls } = await queuedFor(1, SILENT);
+    const stop = new AbortController();
+    const call = post(url + WAIT, WAITING, JSON_TYPE, { signal: stop.signal });
+    await until('the second poll', () => events.length === 2);
+    stop.abort();
+    await expect(call).rejects.toThrow(/abort/);
+    await until('the cancellation', () => calls.size === 0);
   });
 });
 
@@ -173,7 +238,10 @@ it('serves the health check', async () => {
   const { url, server, reported } = await withApi(await serve(ANSWERING));
   const check = async (body: object) => (await post(`${url}/grpc.health.v1.Health/Check`, body)).json;
   expect(await check({})).toEqual({ status: 'NOT_SERVING' });
+  const get = async () => (await post(`${url}/health`, '', {}, { method: 'GET' })).status;
+  expect(await get()).toBe(503);
   server.setServing(true);
+  expect(await get()).toBe(200);
   expect(await check({})).toEqual({ status: 'SERVING' });
   expect(await check({ service: 'other' })).toMatchObject({ code: 'not_found' });
   const malformed = await post(`${url}/grpc.health.v1.Health/Check`, Buffer.of(0x0a, 0xff, 0xff), {

@@ -52,6 +52,13 @@ it('charges each chunk for its heap, and not only for its bytes', async () => {
   await until('the charge', () => server.backlog.requests > 400_000);
 });
 
+it('charges a compressed body for the size that it may reach', async () => {
+  const { apiPort, server } = await withApi(await serve(ANSWERING));
+  const socket = await socketTo(apiPort);
+  socket.write(head(501).replace('host:', 'content-encoding: gzip\r\nhost:') + ' '.repeat(500));
+  await until('the charge', () => server.backlog.requests > 500_000);
+});
+
 it('rejects a large request while the queue for decoding is full', async () => {
   const { url, events } = await withApi(await serve(ANSWERING));
   const full = vi.spyOn(Intake.prototype, 'hasRoom').mockReturnValue(false);

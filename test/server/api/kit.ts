@@ -13,7 +13,7 @@ import {
   toBinary,
 } from '@bufbuild/protobuf';
 import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt';
-import { createConnectTransport } from '@connectrpc/connect-node';
+import { compressionGzip, createConnectTransport } from '@connectrpc/connect-node';
 import type { Call } from '../../../src/base/api.js';
 import type { WatchCall } from '../../../src/base/watch.js';
 import type { ApiOptions } from '../../../src/server/api/server.js';
@@ -91,17 +91,19 @@ function methodAt(path: string): DescMethod {
 
 export interface ConnectOptions {
   readonly binary?: boolean;
+  readonly gzip?: boolean;
   readonly headers?: Record<string, string>;
   readonly tls?: RequestOptions;
   readonly timeoutMs?: number;
   readonly signal?: AbortSignal;
 }
 
-function transportOf(baseUrl: string, { binary = false, tls }: ConnectOptions) {
+function transportOf(baseUrl: string, { binary = false, gzip = false, tls }: ConnectOptions) {
   return createConnectTransport({
     baseUrl,
     httpVersion: '1.1',
     useBinaryFormat: binary,
+    ...(gzip && { sendCompression: compressionGzip, compressMinBytes: 0 }),
     nodeOptions: { ...tls, agent: false },
   });
 }

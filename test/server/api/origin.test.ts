@@ -57,6 +57,33 @@ describe('Host and Origin', () => {
     expect([reply.status, events.length]).toEqual([status, status === 200 ? 1 : 0]);
   });
 
+  it.each([
+    ['127.0.0.1:7401', 'https://locks.test', 'same-origin', undefined],
+    ['localhost', 'http://localhost:8080', 'same-origin', undefined],
+    ['127.0.0.1:7401', 'https://rebound.test', 'same-origin', 'apiHosts'],
+    ['rebound.test', 'https://locks.test', 'same-origin', 'apiHosts'],
+    ['127.0.0.1:7401', 'null', 'same-origin', 'apiHosts'],
+    ['localhost', 'http://localhost:3000', 'same-site', 'other sites'],
+    ['127.0.0.1:7401', 'https://locks.test', 'cross-site', 'other sites'],
+    ['127.0.0.1:7401', 'http://locks.test', undefined, '$http_host'],
+  ])('%s and %s from a proxy, with Sec-Fetch-Site %s, give the error: %s', async (host, origin, site, advice) => {
+    const { url, events } = await withApi(await serve(ANSWERING), { hosts });
+    const headers = { ...JSON_TYPE, host, origin, ...(site !== undefined && { 'sec-fetch-site': site }) };
+    const { json } = await post(url + ACQUIRE, BODY, headers);
+    expect([json?.['message'], events.length]).toEqual(
+      advice === undefined ? [undefined, 1] : [expect.stringContaining(advice), 0],
+    );
+  });
+
+  it.each([
+    [false, 200],
+    [true, 403],
+  ])('may differ only for a page without data (restricted: %s)', async (restricted, status) => {
+    const pages = new Map([['/', { contentType: 'text/html', restricted, body: () => 'page' }]]);
+    const { url } = await withApi(await serve(ANSWERING), { pages });
+    expect((await post(url, '', { origin: 'http://other.test' }, { method: 'GET' })).status).toBe(status);
+  });
+
   it('are checked for pages too, and the error names the setting', async () => {
     const pages = new Map([['/', { contentType: 'text/html', restricted: false, body: () => 'page' }]]);
     const { url } = await withApi(await serve(ANSWERING), { pages });

@@ -16,10 +16,10 @@ const CALL: WatchCall = { prefix: 'orders/', startRevision: 7 as Revision };
 const GRANTED: WatchUpdate = { type: 'events', events: [{ revision: LEASE.token, type: 'granted', lease: LEASE }] };
 const STREAM_TYPE = { 'content-type': 'application/connect+json' };
 
-describe.each([false, true])('a stock Connect client (binary: %s)', (binary) => {
+describe.each([false, true])('a stock Connect client (binary and compressed: %s)', (binary) => {
   it('reads the updates in order, and then the end of the stream', async () => {
     const { url, watches, events } = await withApi(await serve(ANSWERING));
-    const messages = connectWatch(url, CALL, { binary });
+    const messages = connectWatch(url, CALL, { binary, gzip: binary });
     let next = messages.next();
     await until('the watch', () => watches.size === 1);
     expect(events).toMatchObject([{ type: 'watch', call: CALL, principal: { name: 'addr:127.0.0.1' } }]);
@@ -44,12 +44,44 @@ describe.each([false, true])('a stock Connect client (binary: %s)', (binary) => 
   });
 });
 
+describe('a watch with a plain JSON request', () => {
+  it('sends a line for each message, and one for its error', async () => {
+    const { url, watches } = await withApi(await serve(ANSWERING));
+    const reply = post(url + WATCH_METHOD.path, { prefix: 'orders/' });
+    await until('the watch', () => watches.size === 1);
+    watches.perform({ type: 'watchUpdate', id: 1, header: HEADER, update: GRANTED });
+    watches.perform({ type: 'watchFailed', id: 1, failure: failure('NO_LEADER', 'no leader') });
+    const { headers, bytes } = await reply;
+    expect(headers['content-type']).toBe('application/x-ndjson');
+    expect(
+      bytes
+        .toString()
+        .trimEnd()
+        .split('\n')
+        .map((line): unknown => JSON.parse(line)),
+    ).toMatchObject([
+      { events: { events: [{ granted: { token: String(LEASE.token) } }] } },
+      { error: { code: 'unavailable' } },
+    ]);
+  });
+
+  it('is rejected with an HTTP status', async () => {
+    const { url } = await withApi(await serve(ANSWERING));
+    expect((await post(url + WATCH_METHOD.path, { startRevision: -1 })).status).toBe(400);
+  });
+});
+
 describe('a watch', () => {
   it.each([
     ['a bare message', Buffer.from('{}'), {}, /one envelope/],
     ['two envelopes', Buffer.concat([envelope({}), envelope({})]), {}, /one envelope/],
     ['an unknown field', envelope({ domain: 'a' }), {}, /prefix, startRevision/],
-    ['an invalid field', envelope({ startRevision: '-1' }), {}, /start_revision/],
+    ['an invalid field', envelope({ startRevision: '-1' }), {}, /startRevision is -1/],
+    ['Brotli', envelope({}), { 'connect-content-encoding': 'br' }, /unimplemented/],
+    ['a compressed message without an encoding', envelope({}).fill(1, 0, 1), {}, /one envelope/],
+    ['a timeout with a unit', envelope({}), { 'connect-timeout-ms': '5s' }, /digits/],
+    ['another version', envelope({}), { 'connect-protocol-version': '2' }, /must be 1/],
+    ['a large body', Buffer.alloc(2 ** 20 + 6), {}, /the body has more than/],
     ['its deadline', envelope({}), { 'connect-timeout-ms': '20' }, /deadline_exceeded/],
   ])('ends with an error in the last envelope for %s', async (_, body, headers, message) => {
     const { url, watches } = await withApi(await serve(ANSWERING));
