@@ -8,7 +8,7 @@ import { byId, render } from './views/dom.js';
 import { renderDomain } from './views/domain.js';
 import { renderFeed } from './views/feed.js';
 import { renderLeases } from './views/leases.js';
-import { sentence } from './views/parts.js';
+import { sentence, userText } from './views/parts.js';
 
 /** The page is drawn at most this often, however many events arrive. */
 const DRAW_EVERY_MS = 100;
@@ -43,6 +43,7 @@ function draw(): void {
   drawnAt = performance.now();
   const { status, activity, denial } = session.cluster;
   const hasToken = bearerToken !== undefined;
+  render('principal', denial === undefined && status?.caller !== undefined && userText(status.caller.principal));
   byId('sign-out').hidden = !hasToken;
   byId('dashboard').hidden = denial !== undefined || status === undefined;
   if (denial !== undefined) {

@@ -1,7 +1,8 @@
 /** The dashboard's formats, URLs and chart geometry. */
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { compact, count, duration, endLabel, timeOf } from '../../src/dashboard/model/format.js';
+import { printable as printableInCli } from '../../src/cli/printable.js';
+import { compact, count, duration, endLabel, printable, timeOf } from '../../src/dashboard/model/format.js';
 import { axisTop, pathsOf } from '../../src/dashboard/model/plot.js';
 import { hashOf, parseRoute } from '../../src/dashboard/model/route.js';
 
@@ -48,4 +49,9 @@ it('interrupts a line where nothing was measured', () => {
     [4, 1],
   ] as const;
   expect(pathsOf(points, { from: 0, to: 4, top: 2 }).line).toBe('M0.00 100.00L25.00 0.00M100.00 50.00m-1 0h2');
+});
+
+it('escapes the same characters as the CLI', () => {
+  const all = Array.from({ length: 0x10000 }, (_, unit) => String.fromCharCode(unit));
+  expect(all.filter((unit) => printable(unit) !== printableInCli(unit))).toEqual([]);
 });

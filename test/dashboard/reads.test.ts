@@ -7,25 +7,49 @@ import { LeasePage, PAGE_ROWS } from '../../src/dashboard/model/lease-page.js';
 
 const NAMES = Array.from({ length: 5_000 }, (_, at) => `d${String(at).padStart(4, '0')}`);
 
-describe('a search', () => {
-  async function searched(contains: string, after = '', names = NAMES) {
-    const lists: string[] = [];
-    const api = {
-      list: ({ pageToken, pageSize, freshness }: ListRequest) => {
-        lists.push(freshness);
-        const rest = names.filter((name) => name > pageToken);
-        const domains = rest.slice(0, pageSize).map((name) => ({ name }));
-        return Promise.resolve({ domains, nextPageToken: rest.length > pageSize ? (rest[pageSize - 1] ?? '') : '' });
-      },
-      get: (name: string) => Promise.resolve({ name, queueLength: 1 }),
-    };
-    const page = new LeasePage({ api, freshness: () => 'FRESHNESS_LINEARIZABLE' }, { prefix: '', contains, after });
-    const step = (): Promise<number> => page.step(new AbortController().signal);
-    do await step();
-    while (page.scan === 'running');
-    return { page, lists, step };
-  }
+async function searched(contains: string, after = '', names = NAMES) {
+  const lists: string[] = [];
+  const api = {
+    list: ({ pageToken, pageSize, freshness }: ListRequest) => {
+      lists.push(freshness);
+      const rest = names.filter((name) => name > pageToken);
+      const domains = rest.slice(0, pageSize).map((name) => ({ name }));
+      return Promise.resolve({ domains, nextPageToken: rest.length > pageSize ? (rest[pageSize - 1] ?? '') : '' });
+    },
+    semaphores: (prefix: string, pageToken: string) => {
+      const [name, more] = NAMES.filter((each) => each.startsWith(prefix) && each > pageToken);
+      return Promise.resolve({
+        semaphores: name === undefined ? [] : [{ name, slots: 1_000 }],
+        nextPageToken: more === undefined ? '' : (name ?? ''),
+      });
+    },
+    get: (name: string) => Promise.resolve({ name, queueLength: 1 }),
+  };
+  const page = new LeasePage({ api, freshness: () => 'FRESHNESS_LINEARIZABLE' }, { prefix: '', contains, after });
+  const step = (): Promise<number> => page.step(new AbortController().signal);
+  do await step();
+  while (page.scan === 'running');
+  return { page, lists, step };
+}
 
+it('the table has one row for a semaphore, wherever a page ends', async () => {
+  const names = NAMES.slice(0, 40);
+  const slots = names.flatMap((name, at) =>
+    at % 7 === 0 ? Array.from({ length: 1_000 }, (_, slot) => `${name}#${slot}`) : [],
+  );
+  const listed = [...names.slice(1), ...slots].sort();
+  const found: unknown[] = [];
+  let after = '';
+  do {
+    const { page, lists } = await searched('', after, listed);
+    expect(lists.length).toBeLessThan(6);
+    found.push(...(page.rows ?? []).map(({ name }) => [name, page.semaphores.some((each) => each.name === name)]));
+    after = page.next;
+  } while (after !== '');
+  expect(found).toEqual(names.map((name, at) => [name, at % 7 === 0]));
+});
+
+describe('a search', () => {
   it('yields every match once across its pages', async () => {
     const found: string[] = [];
     let after = '';

@@ -1,7 +1,7 @@
 /** The read-only calls of the JSON API, on the node that served the page. */
 import type { Activity } from '../../base/activity.js';
 import { encodeEnvelope, EnvelopeReader } from './envelopes.js';
-import type { Domain, Freshness, ListResponse, Status, WatchResponse } from './types.js';
+import type { Domain, Freshness, ListResponse, ListSemaphoresResponse, Status, WatchResponse } from './types.js';
 
 /** GetStatus waits up to 2 s for a silent member, and a read waits as long for a leader. */
 const TIMEOUT_MS = 6_000;
@@ -26,7 +26,9 @@ export class ApiError extends Error {
 
 /** Whether the access rules rejected a call. A retry would only add to the audit log. */
 export function isDenial(error: unknown): error is ApiError {
-  return error instanceof ApiError && (error.code === 'permission_denied' || error.code === 'unauthenticated');
+  // No token helps if the node rejects the headers that a proxy sends.
+  if (!(error instanceof ApiError) || /^the (?:Host|Origin) header /.test(error.message)) return false;
+  return error.code === 'permission_denied' || error.code === 'unauthenticated';
 }
 
 /** The parameters of List. */
@@ -55,6 +57,10 @@ export class Api {
 
   list(request: ListRequest, signal: AbortSignal): Promise<ListResponse> {
     return this.#json('fencepost.v1.LeaseService/List', request, signal);
+  }
+
+  semaphores(prefix: string, pageToken: string, signal: AbortSignal): Promise<ListSemaphoresResponse> {
+    return this.#json('fencepost.v1.ClusterService/ListSemaphores', { prefix, pageToken }, signal);
   }
 
   async get(domain: string, freshness: Freshness, signal: AbortSignal): Promise<Domain> {

@@ -35,6 +35,17 @@ export interface ListResponse {
   readonly nextPageToken?: string;
 }
 
+export interface Semaphore {
+  readonly name: string;
+  readonly slots: number;
+  readonly taken?: number;
+}
+
+export interface ListSemaphoresResponse {
+  readonly semaphores?: readonly Semaphore[];
+  readonly nextPageToken?: string;
+}
+
 export interface Ended {
   readonly lease: Pick<Lease, 'domain' | 'token'>;
   readonly reason?: string;
@@ -77,6 +88,7 @@ export interface Status {
   readonly alarms?: readonly string[];
   readonly version?: string;
   readonly clusterVersion?: number;
+  readonly caller?: { readonly principal: string; readonly readablePrefixes?: readonly string[] };
   readonly peers?: readonly { readonly nodeId: string; readonly status?: Status; readonly error?: string }[];
 }
 

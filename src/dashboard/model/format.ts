@@ -33,6 +33,26 @@ export function timeOf(unixMs: string | undefined): number | undefined {
   return Number(unixMs ?? 0) > 0 ? Number(unixMs) : undefined;
 }
 
+/** Control characters, line and paragraph separators, and the marks that reorder text. The CLI escapes the same. */
+const UNSAFE = /[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu;
+const SHORT: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\t': '\\t' };
+/** U+2800 is the empty Braille pattern. */
+const BLANK = /^[\s\p{Default_Ignorable_Code_Point}\u2800]*$/u;
+
+function escaped(unit: string): string {
+  return SHORT[unit] ?? `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`;
+}
+
+/** Writes each unsafe character as an escape. */
+export function printable(text: string): string {
+  return text.replace(UNSAFE, escaped);
+}
+
+/** Quotes and escapes a text that would show as nothing. */
+export function visible(text: string): string {
+  return BLANK.test(text) ? `"${text.replace(/./gs, escaped)}"` : text;
+}
+
 /** The meaning of a colour. */
 export type Tone = 'good' | 'info' | 'warn' | 'bad' | 'plain';
 

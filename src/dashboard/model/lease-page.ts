@@ -1,5 +1,6 @@
-/** Loads one page of the lease table and keeps it current. The page never holds more than {@link PAGE_ROWS} domains. */
-import type { Domain, Freshness } from '../api/types.js';
+/** Loads one page of the lease table and keeps it current. The page never holds more than {@link PAGE_ROWS} rows. */
+import { ApiError } from '../api/client.js';
+import type { Domain, Freshness, Semaphore } from '../api/types.js';
 import { type Problem, problemOf, REFRESH_MS, type Source } from './reads.js';
 import type { Loop } from './task.js';
 
@@ -9,6 +10,14 @@ const SCAN_ROWS = 1_000;
 const MIN_SCAN_PAUSE_MS = 25;
 /** The matches of a long scan are refreshed with one Get each, so that happens less often. */
 const MATCH_REFRESH_MS = 5_000;
+
+/** In byte order, a semaphore's slots follow its name directly, and none follows this one. */
+const LAST_SLOT = '#999';
+
+/** A domain, or a semaphore with all its slots. */
+export interface Row extends Domain {
+  readonly isSemaphore?: boolean;
+}
 
 /** The domains of one page: the first ones after `after` that have the prefix and contain the string. */
 export interface Query {
@@ -24,7 +33,9 @@ export interface Query {
 export class LeasePage implements Loop {
   readonly query: Query;
   /** Undefined before the first response. */
-  rows: readonly Domain[] | undefined;
+  rows: readonly Row[] | undefined;
+  /** The use of the semaphores among the rows, as far as it is known. */
+  semaphores: readonly Semaphore[] = [];
   /** The `after` of the next page, or '' if there is none. */
   next = '';
   /** The state of a search that needs several batches. */
@@ -60,10 +71,49 @@ export class LeasePage implements Loop {
   }
 
   async #list(signal: AbortSignal): Promise<number> {
-    const { domains, next } = await this.#read(PAGE_ROWS, this.query.after, this.#source.freshness(), signal);
-    this.rows = domains;
-    this.next = next;
-    return REFRESH_MS;
+    const folds = !this.query.prefix.includes('#');
+    const found = new Map<string, Row>();
+    let { after } = this.query;
+    // Only the domain after the last row shows whether that row is a semaphore.
+    do {
+      const { domains, next } = await this.#read(PAGE_ROWS + 1, after, this.#source.freshness(), signal);
+      for (const domain of domains) {
+        const [name = '', slot] = domain.name.split('#');
+        const row = folds && slot !== undefined ? { ...found.get(name), name, isSemaphore: true } : domain;
+        found.set(row.name, row);
+      }
+      after = folds ? next.replace(/#\d+$/, LAST_SLOT) : next;
+    } while (after !== '' && found.size <= PAGE_ROWS);
+    const rows = [...found.values()].slice(0, PAGE_ROWS);
+    const names = rows.filter((row) => row.isSemaphore === true).map(({ name }) => name);
+    this.semaphores = await this.#readSemaphores(names, signal);
+    this.rows = rows;
+    const last = found.size > PAGE_ROWS ? rows.at(-1) : undefined;
+    this.next = `${last?.name ?? ''}${last?.isSemaphore === true ? LAST_SLOT : ''}`;
+    // ListSemaphores scans all semaphores on the leader.
+    return names.length === 0 ? REFRESH_MS : 2 * REFRESH_MS;
+  }
+
+  /** Reads the semaphores from the first to the last of the sorted `names`. */
+  async #readSemaphores(names: readonly string[], signal: AbortSignal): Promise<Semaphore[]> {
+    const [first, last] = [names[0], names.at(-1)];
+    const found: Semaphore[] = [];
+    if (first === undefined || last === undefined || this.#source.freshness() === 'FRESHNESS_LOCAL') return found;
+    let prefix = first;
+    while (!last.startsWith(prefix)) prefix = prefix.slice(0, -1);
+    // A page token must be a valid name, and the page starts after it.
+    let after = first.replace(/\/?.$/, '');
+    try {
+      do {
+        const { semaphores = [], nextPageToken = '' } = await this.#source.api.semaphores(prefix, after, signal);
+        found.push(...semaphores.filter(({ name }) => names.includes(name)));
+        after = nextPageToken;
+      } while (after !== '' && after < last);
+    } catch (error) {
+      // A cluster before version 3 rejects the call, but its leases can still be shown.
+      if (!(error instanceof ApiError)) throw error;
+    }
+    return found;
   }
 
   async #search(signal: AbortSignal): Promise<number> {

@@ -9,7 +9,7 @@ const REJECTED_RETRY_MS = 30_000;
 
 /** The calls that a loop needs, and the consistency that it should ask for. */
 export interface Source {
-  readonly api: Pick<Api, 'list' | 'get'>;
+  readonly api: Pick<Api, 'list' | 'get' | 'semaphores'>;
   readonly freshness: () => Freshness;
 }
 

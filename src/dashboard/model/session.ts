@@ -37,10 +37,16 @@ export class Session {
     this.follower = this.#select();
   }
 
+  /** The prefix that the page reads. Without one in the route, it is the first that the principal may read. */
+  get prefix(): string {
+    return this.route.prefix || (this.cluster.status?.caller?.readablePrefixes?.[0] ?? '');
+  }
+
   resume(): void {
     if (this.#state !== 'paused' || this.cluster.denial !== undefined) return;
     this.#state = 'starting';
     this.#tasks.cluster.start(this.cluster, () => {
+      if (this.prefix !== this.page.query.prefix) this.navigate(this.route);
       if (this.cluster.denial !== undefined) this.pause();
       else if (this.#state === 'starting' && this.cluster.status !== undefined) {
         this.#state = 'running';
@@ -59,8 +65,9 @@ export class Session {
   navigate(route: Route): void {
     const before = this.route;
     this.route = route;
-    if (route.prefix !== before.prefix || route.contains !== before.contains) this.firstPage();
-    if (route.domain !== before.domain || (route.domain === '' && route.prefix !== before.prefix)) {
+    const moved = this.prefix !== this.page.query.prefix;
+    if (moved || route.contains !== before.contains) this.firstPage();
+    if (route.domain !== before.domain || (route.domain === '' && moved)) {
       this.follower = this.#select();
       this.#runSelection();
     }
@@ -95,19 +102,19 @@ export class Session {
   }
 
   #showPage(after: string): void {
-    this.page = new LeasePage(this.#source, { ...this.route, after });
+    this.page = new LeasePage(this.#source, { ...this.route, prefix: this.prefix, after });
     this.#runPage();
     this.#changed();
   }
 
   /** Replaces the selection and the feed. Returns the watch that fills both. */
   #select(): Follower {
-    const { domain, prefix } = this.route;
+    const { domain } = this.route;
     const selection = domain === '' ? undefined : new Selection(this.#source, domain);
     const feed = new Feed();
     this.selection = selection;
     this.feed = feed;
-    return new Follower(this.#api, selection?.name ?? prefix, selection === undefined ? 'recent' : 'history', {
+    return new Follower(this.#api, selection?.name ?? this.prefix, selection === undefined ? 'recent' : 'history', {
       events: (events) => {
         for (const event of events) {
           if (selection?.history.covers(event) === false) continue;

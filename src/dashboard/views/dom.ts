@@ -1,4 +1,5 @@
-/** Builds and updates the DOM. A string always becomes a text node, so no holder or label can become markup. */
+/** Builds and updates the DOM. A string always becomes escaped text, so no holder can add markup or reorder a row. */
+import { printable } from '../model/format.js';
 
 /** A child of an element. `false` and undefined add nothing. */
 export type Child = Node | string | false | undefined;
@@ -18,9 +19,10 @@ export function h(name: string, attributes: Attributes = {}, ...children: Child[
   for (const [key, value] of Object.entries(attributes)) {
     if (value === undefined) continue;
     if (key.startsWith('--')) element.style.setProperty(key, value);
-    else element.setAttribute(key, value);
+    else element.setAttribute(key, printable(value));
   }
-  element.append(...children.filter((child) => child !== false && child !== undefined));
+  for (const child of children)
+    if (child !== false && child !== undefined) element.append(typeof child === 'string' ? printable(child) : child);
   return element;
 }
 

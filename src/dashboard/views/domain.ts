@@ -69,7 +69,9 @@ function labels(metadata: Metadata, limit: number): Element {
   return h(
     'ul.labels',
     {},
-    ...pairs.slice(0, limit).map(([key, value]) => h('li', {}, h('bdi.muted', {}, key), ' ', h('bdi', {}, value))),
+    ...pairs
+      .slice(0, limit)
+      .map(([key, value]) => h('li', {}, h('span.muted', {}, userText(key)), ' ', userText(value))),
     pairs.length > limit && h('li', {}, `${count(pairs.length - limit)} more`),
   );
 }

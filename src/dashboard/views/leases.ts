@@ -1,11 +1,22 @@
 /** The table of leases, with its search status and page buttons. */
-import type { Domain } from '../api/types.js';
+import type { Semaphore } from '../api/types.js';
 import { count } from '../model/format.js';
-import type { LeasePage } from '../model/lease-page.js';
+import type { LeasePage, Row } from '../model/lease-page.js';
 import type { Route } from '../model/route.js';
 import type { Session } from '../model/session.js';
 import { byId, type Child, h, render } from './dom.js';
-import { blank, domainLink, emptyState, sentence, staleBadge, timeLeft, token, userText, vacancy } from './parts.js';
+import {
+  blank,
+  domainLink,
+  emptyState,
+  prefixLink,
+  sentence,
+  staleBadge,
+  timeLeft,
+  token,
+  userText,
+  vacancy,
+} from './parts.js';
 
 const DOMAIN = /^[\w.~:@+=-]+(\/[\w.~:@+=-]+)*(#\d+)?$/;
 const SCAN_ACTIONS = { running: 'Stop', stopped: 'Continue', done: 'Search again' } as const;
@@ -16,8 +27,15 @@ export function renderLeases({ page, route, earlierPages, cluster }: Session): v
   const loading = rows === undefined && problem === undefined;
   byId('leases').setAttribute('aria-busy', String(loading || scan === 'running'));
   render('leases-state', staleBadge(cluster.stale || problem?.kind === 'unavailable'));
+  const own = (cluster.status?.caller?.readablePrefixes ?? []).filter((prefix) => prefix !== '');
+  byId('own-prefixes').hidden = own.length === 0;
+  render(
+    'own-prefixes',
+    'Your prefixes:',
+    ...own.map((prefix) => (prefix === page.query.prefix ? h('b', {}, prefix) : prefixLink(route, prefix))),
+  );
   if (!loading) {
-    render('lease-rows', ...(rows ?? []).map((domain) => row(route, domain)));
+    render('lease-rows', ...(rows ?? []).map((domain) => row(route, domain, page.semaphores)));
     render('lease-notice', notice(page, route));
   }
   render('page-status', statusOf(page, earlierPages.length + 1));
@@ -28,13 +46,21 @@ export function renderLeases({ page, route, earlierPages, cluster }: Session): v
   byId('next').setAttribute('aria-disabled', String(page.next === ''));
 }
 
-function row(route: Route, domain: Domain): Element {
+function holder(route: Route, domain: Row, semaphores: readonly Semaphore[]): Element {
+  const { name, lease, isSemaphore = false } = domain;
+  if (!isSemaphore) return lease === undefined ? vacancy(domain) : userText(lease.holder);
+  const use = semaphores.find((each) => each.name === name);
+  const text = use === undefined ? 'slots' : `${count(use.taken ?? 0)} of ${count(use.slots)} slots taken`;
+  return h('span.badge.accent', {}, prefixLink(route, `${name}#`, text));
+}
+
+function row(route: Route, domain: Row, semaphores: readonly Semaphore[]): Element {
   const { name, lease, queueLength = 0 } = domain;
   return h(
     name === route.domain ? 'tr.selected' : 'tr',
     { 'data-key': name },
     h('th', { scope: 'row' }, domainLink(route, name)),
-    h('td.holder', {}, lease === undefined ? vacancy(domain) : userText(lease.holder)),
+    h('td.holder', {}, holder(route, domain, semaphores)),
     h('td.fencing', {}, lease === undefined ? blank() : token(lease.token)),
     h('td.time-left', {}, timeLeft(domain)),
     h('td.number.queue', {}, queueLength === 0 ? blank() : h('span.badge.accent', {}, `${count(queueLength)} waiting`)),
@@ -43,10 +69,7 @@ function row(route: Route, domain: Domain): Element {
 
 function notice({ rows, problem, scan, query }: LeasePage, route: Route): Child {
   const { prefix, contains, after } = query;
-  if (problem?.kind === 'denied') {
-    const title = prefix === '' ? 'You may not list all domains' : 'You may not list this prefix';
-    return emptyState(title, `Enter a prefix that your roles cover, such as “orders/”. ${sentence(problem)}`);
-  }
+  if (problem?.kind === 'denied') return emptyState('You may not list this prefix', sentence(problem));
   if (rows === undefined) return problem && emptyState('The leases could not be read', sentence(problem));
   if (rows.length > 0) return undefined;
   if (scan === 'running' || scan === 'stopped') return emptyState('No match so far');

@@ -1,6 +1,6 @@
 /** Small elements that several views use. */
 import type { Domain } from '../api/types.js';
-import { clock, duration, type Label } from '../model/format.js';
+import { clock, duration, type Label, visible } from '../model/format.js';
 import type { Problem } from '../model/reads.js';
 import { hashOf, type Route } from '../model/route.js';
 import { type Child, h } from './dom.js';
@@ -21,13 +21,17 @@ export function token(digits: string): Element {
   return h('span.token', {}, h('span.muted', {}, digits.slice(0, -TOKEN_TAIL)), digits.slice(-TOKEN_TAIL));
 }
 
-/** Shows a string that a client chose. `bdi` keeps its right-to-left controls from reordering the text around it. */
+/** Shows a string that a client chose. `bdi` keeps its right-to-left letters from reordering the text around it. */
 export function userText(text: string): Element {
-  return h('bdi', { title: text }, text);
+  return h('bdi', { title: text }, visible(text));
 }
 
 export function domainLink(route: Route, domain: string, text = domain): Element {
   return h('a.domain', { href: hashOf({ ...route, domain }), title: domain }, text);
+}
+
+export function prefixLink(route: Route, prefix: string, text = prefix): Element {
+  return h('a', { href: hashOf({ ...route, prefix }) }, text);
 }
 
 export function time(unixMs: number | undefined): Element {

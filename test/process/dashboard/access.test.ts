@@ -18,7 +18,7 @@ it('asks for a token over TLS, and shows a principal only its own prefix', async
   context.skip(chromiumMissing !== undefined, chromiumMissing);
   const accessFile = join(temporaryFolder(), 'access.json');
   const operator = { name: 'ops', tokenHashes: [hashOfToken(OPERATOR)], operator: true };
-  const reader = { name: 'shop', tokenHashes: [hashOfToken(READER)], reader: ['orders/'] };
+  const reader = { name: 'shop', tokenHashes: [hashOfToken(READER)], reader: ['orders/', 'stock/'] };
   writeFileSync(accessFile, JSON.stringify({ principals: [operator, reader] }));
   const { certFile, keyFile, caFile } = writeCertificateFiles(await issue(TEST_CA, SERVER));
   const config = { accessFile, clientCertFile: certFile, clientKeyFile: keyFile };
@@ -45,12 +45,15 @@ it('asks for a token over TLS, and shows a principal only its own prefix', async
 
   await signIn(READER);
   await tab.untilText('#health', /^Healthy$/);
-  await tab.untilText('#lease-notice', /^You may not list all domains Enter a prefix .* token:shop lacks the reader/);
-  await tab.untilText('#feed-notice', /^You may not watch/);
-  await page.getByLabel('Domain prefix').fill('orders/');
+  await tab.untilText('#principal', /^token:shop$/);
   await untilDomains(tab, ['orders/eu']);
   await tab.untilText('.event', /^orders\/eu .* granted/);
   await expectNoOverflow(tab);
+  await page.getByRole('link', { name: 'stock/' }).click();
+  await tab.untilText('#feed', /live .* stock\/… No recent event/);
+  await page.getByLabel('Domain prefix').fill('payroll/');
+  await tab.untilText('#lease-notice', /^You may not list this prefix .* token:shop lacks the reader/);
+  await tab.untilText('#feed-notice', /^You may not watch/);
   await page.goto(`${url}#prefix=orders/&domain=payroll/run`);
   await tab.untilText('#domain-body', /^You may not read this domain/);
 

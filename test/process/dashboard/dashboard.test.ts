@@ -149,6 +149,10 @@ describe.skipIf(chromiumMissing !== undefined)(`the dashboard (${chromiumMissing
 
   it('shows the slots of a semaphore together', async () => {
     for (const holder of ['first', 'second']) await take('gpu', holder, { slots: 3 });
+    await show('prefix=gp');
+    await tab.untilText('#lease-rows tr', /^gpu 2 of 3 slots taken[ –]*$/);
+    await tab.page.getByRole('link', { name: '2 of 3 slots taken' }).click();
+    await untilDomains(tab, ['gpu#0', 'gpu#1']);
     await show('domain=gpu');
     await tab.untilText('#current', /Slots gpu#0 gpu#1$/);
     await tab.page.locator('#current').getByRole('link', { name: 'gpu#1' }).click();
@@ -194,6 +198,15 @@ describe.skipIf(chromiumMissing !== undefined)(`the dashboard (${chromiumMissing
     await show(new URLSearchParams({ domain: MARKUP, prefix: MARKUP }).toString());
     await tab.untilText('#domain', /^<img src=.* could not be read/);
     expect(await tab.page.locator('main :is(img, script)').count()).toBe(0);
+  });
+
+  it('shows blank holders and control characters', async () => {
+    await take('odd/blank', ' ');
+    await take('odd/reversed', 'a\u202eb', { metadata: [['key', 'a\u202eb']] });
+    await show('prefix=odd/&domain=odd/reversed');
+    await tab.untilText('#lease-rows .holder', /^"\\u0020"\na\\u202eb$/);
+    for (const place of ['.labels', '.lane', '.event']) await tab.untilText(place, /a\\u202eb/);
+    expect(await tab.page.content()).not.toContain('\u202e');
   });
 
   it('runs under a policy that rejects markup from strings and inline styles', async () => {

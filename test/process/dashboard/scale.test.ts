@@ -60,7 +60,7 @@ it('keeps its size and its requests bounded at 100 000 leases', async (context) 
     await untilDomains(tab, pageFrom(0));
   });
   // A refresh of the table reads only its own rows.
-  expect((await page.waitForRequest('**/List')).postDataJSON()).toMatchObject({ pageSize: 15, pageToken: '' });
+  expect((await page.waitForRequest('**/List')).postDataJSON()).toMatchObject({ pageSize: 16, pageToken: '' });
   await timed('next page', async () => {
     await page.locator('#next').click();
     await untilDomains(tab, pageFrom(15));
