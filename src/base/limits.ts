@@ -159,8 +159,15 @@ export const DISK_FLOOR_BYTES = 512 * 1024 * 1024;
 export const MAX_BOOTSTRAP_CLOCK_SPREAD_MS = 10_000;
 /** Bootstrap fails if the wall clock is more than this (20 years) after the build date. */
 export const MAX_CLOCK_AFTER_BUILD_MS = 20 * 365.25 * 86_400_000;
-/** A floor may be at most this far (10 years) ahead of the clock, so that revisions remain safe integers. */
-export const MAX_FLOOR_AHEAD_US = 10 * 365.25 * 86_400_000_000;
+/** A floor may be at most this far (20 years) ahead of the clock. That covers every revision that a clock can cause. */
+export const MAX_FLOOR_AHEAD_US = MAX_CLOCK_AFTER_BUILD_MS * 1_000;
+/**
+ * The least distance from a floor or a backup that is ahead of the clock to the new base: one day. It covers a clock in
+ * the wrong time zone, or ten days of 100 000 entries a second.
+ */
+export const RECOVERY_MARGIN_US = 86_400_000_000;
+/** Within its term, a leader does not follow wall clocks that jump further ahead than this (30 days). */
+export const MAX_FOLLOWED_JUMP_MS = 30 * 86_400_000;
 /** A leader may warn when its next revision comes within this (one hour) of the wall clock. */
 export const MIN_REVISION_HEADROOM_US = 3_600_000_000;
 

@@ -5,8 +5,9 @@ import type { Revision } from '../base/revision.js';
 import { encodeUtf8 } from '../base/utf8.js';
 import type { MemberAddress } from '../raft/types.js';
 import type { FormRequest, Genesis, Time } from '../replica/types.js';
-import { clockProblem, clocksApart, restoreProblem, statesDiffer } from './messages.js';
-import type { BootstrapOptions, RestoredStart } from './options.js';
+import { baseOf, baseProblem } from './base.js';
+import { clocksApart, statesDiffer } from './messages.js';
+import type { BootstrapOptions } from './options.js';
 
 /** One member's contribution to the Genesis record. */
 export type Terms = Pick<FormRequest, 'initialMembersDigest' | 'unixUs' | 'stateDigest' | 'floor' | 'holdMs'>;
@@ -56,10 +57,10 @@ export function decideGenesis(options: BootstrapOptions, time: Time, peers: read
     apartMs > MAX_BOOTSTRAP_CLOCK_SPREAD_MS ? clocksApart('two members', apartMs) : baseProblem(clock, floor, restored);
   if (problem !== undefined) return { genesis: undefined, message: problem };
   const members = [options.self, ...peers.map(({ hello: { node, directory } }) => ({ node, directory }))];
-  const base = Math.max(clock, floor ?? 0) as Revision;
+  const base = baseOf(clock, floor, restored);
   const origin = restored === undefined ? '' : `; it is restored from a backup and grants nothing for ${holdMs} ms`;
   return {
-    message: `a new incarnation of cluster "${cluster}" begins at revision ${base}, decided by ${base === clock ? 'the clock' : 'the floor'}${origin}`,
+    message: `a new incarnation of cluster "${cluster}" begins at revision ${base}, decided by ${base === clock ? 'the clock' : 'the floor or the backup, with a margin'}${origin}`,
     genesis: {
       incarnation: options.incarnation,
       cluster,
@@ -71,15 +72,6 @@ export function decideGenesis(options: BootstrapOptions, time: Time, peers: read
       stateDigest: restored?.digest ?? '',
     },
   };
-}
-
-/** Returns the reason why no incarnation may begin at this clock, in Unix microseconds, and this floor. */
-export function baseProblem(
-  clockUs: number,
-  floor: Revision | undefined,
-  restored: Pick<RestoredStart, 'revision' | 'latestUnixMs'> | undefined,
-): string | undefined {
-  return clockProblem(clockUs, floor) ?? (restored && restoreProblem(clockUs, floor, restored));
 }
 
 function highestFloor(floors: readonly (Revision | undefined)[]): Revision | undefined {

@@ -1,15 +1,8 @@
 /** The messages of a node that bootstraps or waits to be added. Each states the problem and the next step. */
 import type { Incarnation, NodeId } from '../base/ids.js';
-import {
-  BUILD_DATE_UNIX_MS,
-  MAX_CLOCK_AFTER_BUILD_MS,
-  MAX_FLOOR_AHEAD_US,
-  MAX_BOOTSTRAP_CLOCK_SPREAD_MS,
-} from '../base/limits.js';
-import type { Revision } from '../base/revision.js';
+import { MAX_BOOTSTRAP_CLOCK_SPREAD_MS } from '../base/limits.js';
 import type { Member, MemberAddress } from '../raft/types.js';
 import type { FormRequest, Genesis } from '../replica/types.js';
-import type { RestoredStart } from './options.js';
 
 /** The settings of the waiting node. */
 export interface WaitingNode {
@@ -25,42 +18,6 @@ export function clocksApart(whose: string, apartMs: number): string {
     `the wall clocks of ${whose} are ${Math.round(apartMs / 1_000)} s apart, but bootstrap allows at most ${MAX_BOOTSTRAP_CLOCK_SPREAD_MS / 1_000} s ` +
     'because tokens start at the clock: set the clocks, then start again'
   );
-}
-
-/**
- * Rejects an implausible clock or floor. A clock that is behind would issue old tokens again. A clock or floor far in
- * the future would put tokens above those of any later bootstrap, or beyond the safe integers.
- */
-export function clockProblem(clockUs: number, floor: Revision | undefined): string | undefined {
-  const clockMs = clockUs / 1_000;
-  if (clockMs < BUILD_DATE_UNIX_MS)
-    return 'the wall clock is before the date of this release: set the clock, then start again';
-  if (clockMs > BUILD_DATE_UNIX_MS + MAX_CLOCK_AFTER_BUILD_MS)
-    return 'the wall clock is more than 20 years after the date of this release: set the clock, then start again';
-  if (floor !== undefined && floor > clockUs + MAX_FLOOR_AHEAD_US)
-    return `the floor ${floor} is more than 10 years ahead of the clock ${clockUs}: give a floor that was read from a guarded resource`;
-  return undefined;
-}
-
-/**
- * Rejects a clock and floor that cannot be above all tokens of a backup's cluster. The backup's revision is only a
- * check and never becomes the base, because the backup knows nothing about the tokens that were issued after it.
- */
-export function restoreProblem(
-  clockUs: number,
-  floor: Revision | undefined,
-  { revision, latestUnixMs }: Pick<RestoredStart, 'revision' | 'latestUnixMs'>,
-): string | undefined {
-  const next =
-    'Correct the clock, or give --floor with the highest token that the old cluster may have issued. ' +
-    `The floor must exceed ${revision} and the floor that "fencepost fence doctor" prints for each resource`;
-  if (Math.max(clockUs, floor ?? 0) <= revision) {
-    const given = floor === undefined ? 'no floor was given' : `neither is the floor ${floor}`;
-    return `the clock ${clockUs} is not above revision ${revision} of the backup, and ${given}, so tokens would be issued again. ${next}`;
-  }
-  const behindMs = latestUnixMs - clockUs / 1_000;
-  if (behindMs <= MAX_BOOTSTRAP_CLOCK_SPREAD_MS || (floor ?? 0) > revision) return undefined;
-  return `the clock is ${Math.round(behindMs / 1_000)} s behind the time of the backup, so tokens may be issued again. ${next}`;
 }
 
 /** Reports a peer whose initial state differs from this node's. A digest is '' for an empty state. */

@@ -7,6 +7,7 @@ import type { BootId, DirectoryId, Incarnation } from '../base/ids.js';
 import { MAX_TTL_MS } from '../base/limits.js';
 import { type BootstrapOptions, createBootstrap } from '../bootstrap/machine.js';
 import { findRequest } from '../lease/lookup.js';
+import { RolledBack } from '../raft/rollback.js';
 import { limitsAlarm } from '../replica/limits.js';
 import type { Store } from '../replica/ports.js';
 import { createReplica, type Replica } from '../replica/replica.js';
@@ -17,6 +18,7 @@ import { CallTable } from '../server/call-table.js';
 import { type ClientServer, createClientServer } from '../server/client-server.js';
 import { WatchTable } from '../server/watch-table.js';
 import { DirectoryRefused } from '../storage/refused.js';
+import { retireDirectory, retirementOf } from '../storage/retired.js';
 import { isClientCall } from '../transport/snapshot-pace.js';
 import type { Transport } from '../transport/transport.js';
 import { entryCodec } from '../wire/record/command.js';
@@ -334,7 +336,8 @@ export class Node {
         },
         failed: (cause, error) => {
           this.#failed = true;
-          this.#end({ type: cause === 'disk' ? 'disk' : 'defect', error });
+          if (error instanceof RolledBack) this.#retire(retirementOf(error));
+          else this.#end({ type: cause === 'disk' ? 'disk' : 'defect', error });
         },
       },
     });
@@ -356,6 +359,18 @@ export class Node {
     this.#timers.push(ticker.stop, watchDisk(this.#config.dataDir, this.#ports, this.#log, dispatch, this.#end));
     const { base } = genesis.history;
     this.#log.audit('started as a cluster member', { cluster, incarnation: genesis.incarnation, base, directory });
+  }
+
+  #retire(message: string): void {
+    this.#stopping = true;
+    this.#server.setServing(false);
+    void retireDirectory(this.#config.dataDir, message)
+      .catch((error: unknown) => {
+        this.#log.error('the data directory could not be marked as retired', { error: errorMessage(error) });
+      })
+      .then(() => {
+        this.#end({ type: 'refused', message });
+      });
   }
 
   #dispatch(event: Event): void {

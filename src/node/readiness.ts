@@ -27,6 +27,8 @@ export function notReadyReasons(context: Readonly<Context>, leaderCommit: number
   // A heartbeat's commit index is capped at this member's match index. An append follows every broken connection.
   else if (leaderCommit === 0 && roleName(raft) !== 'leader')
     reasons.push('applied: the leader has not sent its commit index yet');
+  else if (!raft.matched && roleName(raft) !== 'leader')
+    reasons.push("applied: this member's log has not matched the leader's yet");
   if (lag > MAX_READY_LAG)
     reasons.push(`applied: ${lag} committed entries have not been applied yet, more than ${MAX_READY_LAG}`);
   if (watchdog.stalled) reasons.push('disk: a write has taken longer than the election timeout');

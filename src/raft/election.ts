@@ -1,5 +1,6 @@
 import { assert } from '../base/assert.js';
 import { nextInt } from '../base/random.js';
+import { backoff } from './backoff.js';
 import { configurationFor, currentConfiguration, isListed, isVoter, openConfigurations } from './configuration.js';
 import { becomeLeader } from './leader.js';
 import { isUpToDate, lastPosition } from './log.js';
@@ -18,7 +19,7 @@ export function tickElection(raft: Raft): void {
   const { timer, early } = raft;
   assert(raft.role.type !== 'leader', 'a leader ticked its election timer');
   timer.elapsed++;
-  if (timer.elapsed >= timer.timeout) {
+  if (timer.elapsed >= timer.timeout * backoff(raft)) {
     if (mayCampaign(raft)) startPreVote(raft, false);
     else {
       // The leader has timed out even though this node cannot campaign. A voter tries again on the next tick.

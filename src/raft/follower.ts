@@ -4,6 +4,7 @@ import { adopt } from './configuration.js';
 import { appendEntry, areConsecutive, firstUnknown, lastAtOrBelow, lastIndexOf, termAt } from './log.js';
 import { truncateLog, installSnapshot, isInstalling, sendWhenDurable, sendWhenTermDurable } from './persist.js';
 import { hearLeader } from './role.js';
+import { checkAcknowledged, checkCommitted } from './rollback.js';
 import { emit, type Raft } from './state.js';
 import type { Append, AppendReply, Heartbeat, HeartbeatReply, InstallSnapshot, Position } from './types.js';
 
@@ -15,12 +16,16 @@ export function onAppend(raft: Raft, message: Append): void {
   hearLeader(raft, message.from);
   const { prev, entries } = message;
   if (!areConsecutive(prev, entries, message.term)) return;
+  // Two logs that agree at one index agree up to it, so the last committed position in the message is enough.
+  const committed = Math.min(entries.length, raft.commit - prev.index);
+  checkCommitted(raft, message.from, (committed > 0 ? entries[committed - 1] : undefined) ?? prev);
   const hint = conflictHint(raft, prev);
   if (hint !== undefined) {
     // A conflict waits for the disk like an acknowledgement. Otherwise the leader could see `durable` fall.
     sendWhenDurable(raft, appendReply(raft, message, { type: 'conflict', hint }));
     return;
   }
+  raft.matched = true;
   const first = firstUnknown(raft.log, prev, entries);
   const newEntries = entries.slice(first - prev.index - 1);
   // Only a real conflict truncates the log. A late duplicate must not remove entries that were acknowledged since.
@@ -41,10 +46,6 @@ export function onAppend(raft: Raft, message: Append): void {
 function conflictHint(raft: Raft, prev: Position): Position | undefined {
   const { log, commit } = raft;
   if (prev.index < log.compactionPoint.index || termAt(log, prev.index) === prev.term) return undefined;
-  assert(
-    prev.index > commit,
-    () => `the leader has a different entry at ${prev.index}, at or below the commit index ${commit}`,
-  );
   const index = Math.max(commit, lastAtOrBelow(log, prev.index, prev.term));
   return { index, term: termAt(log, index) ?? 0 };
 }
@@ -55,8 +56,8 @@ function conflictHint(raft: Raft, prev: Position): Position | undefined {
  */
 export function onHeartbeat(raft: Raft, message: Heartbeat): void {
   hearLeader(raft, message.from);
-  // `commit` exceeds the log only if this node was rolled back. Its entries may then differ from the leader's.
-  if (message.commit <= lastIndexOf(raft.log)) raiseCommit(raft, message.commit);
+  checkAcknowledged(raft, message);
+  raiseCommit(raft, message.commit);
   sendWhenTermDurable(raft, heartbeatReply(raft, message, message.round));
 }
 
@@ -67,10 +68,12 @@ export function onHeartbeat(raft: Raft, message: Heartbeat): void {
 export function onInstallSnapshot(raft: Raft, message: InstallSnapshot): void {
   hearLeader(raft, message.from);
   const { meta } = message;
+  checkCommitted(raft, message.from, meta);
   if (meta.index > raft.commit && isInstalling(raft)) {
     emit(raft, { type: 'snapshotRejected', meta });
     return;
   }
+  raft.matched = true;
   if (meta.index <= raft.commit || termAt(raft.log, meta.index) === meta.term) {
     raiseCommit(raft, meta.index);
     emit(raft, { type: 'snapshotRejected', meta });

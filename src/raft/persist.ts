@@ -8,6 +8,7 @@ import type { HardState, Message, SnapshotMeta } from './types.js';
 export function createPersistence(lastIndex: number, term: number): Persistence {
   return {
     seq: 0,
+    submittedAt: 0,
     inFlight: undefined,
     submittedTo: lastIndex,
     stable: lastIndex,
@@ -82,6 +83,7 @@ export function flushWrite(raft: Raft): void {
     () => `the truncation at ${truncateFrom ?? 0} does not follow the last submitted entry ${submittedTo}`,
   );
   persistence.seq++;
+  persistence.submittedAt = raft.ticks;
   persistence.inFlight = { seq: persistence.seq, term: raft.hard.term, install: install !== undefined, end };
   const entries = entriesIn(log, submittedTo, end);
   emit(raft, { type: 'persist', write: { seq: persistence.seq, hard: raft.hard, truncateFrom, entries, install } });

@@ -57,10 +57,11 @@ export function createRaft(options: RaftOptions, restored: Restored): Raft {
     applied: snapshot.index,
     snapshot,
     persistence: createPersistence(lastIndexOf(log), hard.term),
-    timer: { elapsed: 0, timeout: drawTimeout(random, options), heardAt: undefined },
+    timer: { elapsed: 0, terms: 0, timeout: drawTimeout(random, options), heardAt: undefined },
     early: { dueAt: undefined, term: undefined, lastAt: undefined },
     attempt: 0,
     removed: false,
+    matched: false,
     stalled: false,
     diskLow: false,
   };

@@ -24,6 +24,7 @@ export function becomeFollower(raft: Raft, term: number, leader: Member | undefi
   assert(term >= raft.hard.term, () => `cannot become a follower of term ${term} in term ${raft.hard.term}`);
   if (term > raft.hard.term) {
     setHard(raft, { term, vote: undefined });
+    raft.timer.terms++;
     raft.timer.heardAt = undefined;
     raft.early.dueAt = undefined;
   }
@@ -38,10 +39,10 @@ export function becomeFollower(raft: Raft, term: number, leader: Member | undefi
 /** Records a message from the leader of the current term. */
 export function hearLeader(raft: Raft, leader: Member): void {
   const { term } = raft.hard;
-  assert(raft.role.type !== 'leader', () => `${leader.node} leads term ${term}, which this member leads`);
   assert(
     raft.leader === undefined || sameMember(raft.leader, leader),
-    () => `${leader.node} leads term ${term}, which ${raft.leader?.node ?? 'nobody'} leads`,
+    () =>
+      `${leader.node} leads term ${term}, which ${raft.leader?.node ?? 'nobody'} leads: a member that was started from a copy may have voted twice (see docs/operations/rollback.md)`,
   );
   becomeFollower(raft, term, leader);
   raft.timer.elapsed = 0;

@@ -68,6 +68,8 @@ export interface HeldMessage {
 export interface Persistence {
   /** The sequence number of the latest write. */
   seq: number;
+  /** The tick at which the latest write was submitted. */
+  submittedAt: number;
   inFlight: { readonly seq: number; readonly term: number; readonly install: boolean; end: number } | undefined;
   /** Entries up to this index are durable or in the write in flight. Later entries wait for the next write. */
   submittedTo: number;
@@ -86,6 +88,8 @@ export interface Persistence {
 export interface Timer {
   elapsed: number;
   timeout: number;
+  /** The number of terms that this member has entered since its backoff last ended; see `backoff.ts`. */
+  terms: number;
   /** The tick of the current leader's last message. Undefined if there was none, or if its process has exited. */
   heardAt: number | undefined;
 }
@@ -125,6 +129,8 @@ export interface Raft {
   attempt: number;
   /** A leader has reported that this member is unlisted. The member does not campaign until a leader contacts it. */
   removed: boolean;
+  /** A leader's append or snapshot has matched the log since the start. Until then, the directory may be an old copy. */
+  matched: boolean;
   stalled: boolean;
   diskLow: boolean;
 }

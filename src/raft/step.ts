@@ -1,4 +1,5 @@
 import { assert } from '../base/assert.js';
+import { endBackoff } from './backoff.js';
 import { advanceCommit } from './commit.js';
 import { trimConfigurations } from './configuration.js';
 import { onPeerDown, onStalled, onVoteReply, tickElection } from './election.js';
@@ -91,6 +92,7 @@ function dispatch(raft: Raft, input: Input): void {
 
 /** Releases the messages that waited for a write. A candidate's vote for itself is one of them, and counts only now. */
 function onWritten(raft: Raft, seq: number): void {
+  endBackoff(raft);
   for (const message of completeWrite(raft, seq)) {
     if (!sameMember(message.to, raft.options.self)) {
       send(raft, message);

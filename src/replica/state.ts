@@ -347,6 +347,8 @@ export interface SnapshotState {
 
 /** The start times of the writes in flight, by name, and whether the Raft core was told of a disk stall. */
 export interface WatchdogState {
+  /** Set if the last write was slow: the number of such writes in a row, and the last one's duration and end. */
+  slow: { readonly count: number; readonly ms: number; readonly at: number } | undefined;
   readonly writes: Map<string, number>;
   lastStepAt: number | undefined;
   stalled: boolean;

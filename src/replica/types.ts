@@ -323,6 +323,8 @@ export interface ReplicaOptions {
   readonly tickMs: number;
   /** The highest cluster version that this member allows. */
   readonly maxClusterVersion: number;
+  /** The `floor` setting, which acknowledges the alarm of `revisions/headroom.ts`. */
+  readonly floor?: Revision;
   /** See the Raft option of this name. */
   readonly immediateCommit?: boolean;
   /** The heap that leases and waiters may take on this node, in bytes. See `health/memory.ts`. */

@@ -14,6 +14,7 @@ import {
   UNFINISHED_RESTORE_FILE,
   type RestoreInfo,
 } from './restore.js';
+import { RETIRED_FILE } from './retired.js';
 
 /** Name of the identity file in a data directory. */
 export const IDENTITY_FILE = 'IDENTITY';
@@ -37,8 +38,13 @@ export type DirectoryState =
   | { readonly type: 'empty'; readonly restored?: RestoreInfo }
   /** The directory has an id, but no votes or entries. It may bootstrap or join a cluster, and is safe to delete. */
   | { readonly type: 'new'; readonly directory: DirectoryId; readonly restored?: RestoreInfo }
-  /** The directory holds a member's data. */
-  | { readonly type: 'member'; readonly identity: MemberIdentity; readonly restored?: undefined };
+  /** The directory holds a member's data. `retired.ts` explains `retired`. */
+  | {
+      readonly type: 'member';
+      readonly identity: MemberIdentity;
+      readonly retired?: true;
+      readonly restored?: undefined;
+    };
 
 /** Names that an empty directory may contain: the file system's own, and an IDENTITY that a crash left half written. */
 const IGNORED_NAMES = new Set(['lost+found', `${IDENTITY_FILE}.tmp`]);
@@ -69,7 +75,7 @@ export async function inspectDirectory(
     return { type, directory };
   }
   await checkMemberFiles(path, names, files);
-  return { type: 'member', identity };
+  return { type: 'member', identity, ...(names.includes(RETIRED_FILE) && { retired: true }) };
 }
 
 /**

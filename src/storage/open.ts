@@ -26,6 +26,7 @@ import { MarkFile, readMark } from './mark.js';
 import { nodeStorage, type StoragePorts } from './ports.js';
 import { WriteQueue } from './queue.js';
 import { DirectoryRefused, REPLACE_MEMBER } from './refused.js';
+import { retiredError } from './retired.js';
 import { LevelStore } from './store.js';
 
 interface DirectoryContents {
@@ -49,6 +50,7 @@ export async function openStore(
   if (state.type !== 'member') {
     throw new DirectoryRefused(path, 'holds no member', 'Bootstrap the cluster or add this node to it first');
   }
+  if (state.retired) throw await retiredError(path, files);
   // A killed process may have left the rename of IDENTITY unsynced. A later power loss would then turn the directory
   // back into a `new` one, and the member would lose its votes and log.
   await files.syncDirectory(path);

@@ -66,14 +66,14 @@ describe('bootstrap', () => {
     const floor = ((START_UNIX_MS + 20 * 366 * 86_400_000) * 1_000) as Revision;
     const far = new BootstrapFixture(['n1'], { floor });
     far.run(3_000);
-    expect(far.member('n1').refused).toContain('more than 10 years ahead');
+    expect(far.member('n1').refused).toContain('more than 20 years ahead');
   });
 
-  it('uses the floor as the base when the floor is ahead of the clock', () => {
+  it('adds a day to a floor that is ahead of the clock', () => {
     const floor = ((START_UNIX_MS + 86_400_000) * 1_000) as Revision;
     const fixture = new BootstrapFixture(['n1'], { floor });
     fixture.run(1_000);
-    expect(fixture.member('n1').formed?.history.base).toBe(floor);
+    expect(fixture.member('n1').formed?.history.base).toBeGreaterThanOrEqual(floor + 86_400_000_000);
   });
 
   it('rejects a different cluster name and a different member list', () => {

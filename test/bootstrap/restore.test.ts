@@ -17,6 +17,7 @@ import { BootstrapFixture } from './fixture.js';
 
 const NAMES = ['n1', 'n2', 'n3'];
 const HOUR_MS = 3_600_000;
+const DAY_US = 24 * HOUR_MS * 1_000;
 /** A backup that was saved a minute ago, from a cluster that was bootstrapped an hour ago. */
 const BACKUP: RestoredStart = {
   digest: 'a'.repeat(64),
@@ -73,9 +74,38 @@ describe('members that restored one backup', () => {
   it('use the highest floor and the longest freeze that any of them was given', () => {
     const floor = ((START_UNIX_MS + HOUR_MS) * 1_000) as Revision;
     const byRestore = cluster(BACKUP, { n2: { restored: { ...BACKUP, floor } }, n3: { holdMs: 20_000 } });
-    expect(outcome(byRestore)).toMatchObject({ history: { base: floor }, holdMs: 20_000 });
-    const bySetting = cluster(BACKUP, { n3: { floor }, n2: { restored: { ...BACKUP, holdMs: 30_000 } } });
-    expect(outcome(bySetting)).toMatchObject({ history: { base: floor }, holdMs: 30_000 });
+    const bySetting = cluster(BACKUP, { n3: { floor }, n2: { restored: { ...BACKUP, holdMs: 20_000 } } });
+    for (const genesis of [outcome(byRestore), outcome(bySetting)]) {
+      expect(genesis?.holdMs).toBe(20_000);
+      expect(genesis?.history.base).toBeGreaterThanOrEqual(floor + DAY_US);
+    }
+  });
+
+  it('add no margin to a floor that the clock has passed, so a rollback stays safe', () => {
+    const floor = ((START_UNIX_MS - 1_000) * 1_000) as Revision;
+    expect(outcome(cluster({ ...BACKUP, floor }))?.history.base).toBe(outcome(cluster())?.history.base);
+  });
+
+  it('get a higher base from a second attempt with the same floor', () => {
+    const backup = { ...BACKUP, floor: ((START_UNIX_MS + HOUR_MS) * 1_000) as Revision };
+    const [first, second] = [outcome(cluster(backup)), outcome(setClocks(cluster(backup), 60_000))];
+    expect(second?.history.base).toBe((first?.history.base ?? NaN) + 60_000_000);
+  });
+
+  it('add the margin if the cluster was ahead of the clock when an old backup was saved', () => {
+    const genesis = outcome(cluster({ ...BACKUP, latestUnixMs: START_UNIX_MS - 3 * HOUR_MS }));
+    expect(genesis?.history.base).toBeGreaterThan((START_UNIX_MS + 2 * HOUR_MS) * 1_000 + DAY_US);
+  });
+
+  it.each([12, 20, 25])('begin above a backup that is %i years ahead of the clock', (years) => {
+    const revision = (START_UNIX_MS * 1_000 + years * 366 * DAY_US) as Revision;
+    for (const floor of [revision - 5, revision + 1_000] as Revision[])
+      expect(outcome(cluster({ ...BACKUP, revision, floor }))?.history.base).toBeGreaterThan(floor + DAY_US);
+  });
+
+  it('do not follow the date that one wrong clock gave the backup', () => {
+    const backup = { ...BACKUP, latestUnixMs: 2 * START_UNIX_MS, floor: BACKUP.revision };
+    expect(outcome(cluster(backup))?.history.base).toBeLessThan(START_UNIX_MS * 1_000 + 2 * DAY_US);
   });
 
   it('wait for --form', () => {
@@ -91,15 +121,13 @@ describe('a restore with clocks that were set back', () => {
   it.each([
     ["below the backup's revision", -2 * HOUR_MS, `is not above revision ${BACKUP.revision} of the backup`],
     ["above the backup's revision, but before it was saved", -HOUR_MS / 2, 's behind the time of the backup'],
-  ])('%s asks for a floor, and accepts only one above the backup', (_, aheadMs, problem) => {
-    for (const floor of [undefined, BACKUP.revision]) {
-      const fixture = setClocks(cluster(BACKUP, { n2: { floor } }), aheadMs);
-      expect(outcome(fixture)).toBeUndefined();
-      expect(fixture.member('n1').refused).toContain(problem);
-      expect(fixture.member('n1').refused).toContain('give --floor');
-    }
-    const floor = (START_UNIX_MS * 1_000) as Revision;
-    expect(outcome(setClocks(cluster(BACKUP, { n2: { floor } }), aheadMs))?.history.base).toBe(floor);
+  ])('%s asks for a floor, and then begins above the true time', (_, aheadMs, problem) => {
+    const fixture = setClocks(cluster(), aheadMs);
+    expect(outcome(fixture)).toBeUndefined();
+    expect(fixture.member('n1').refused).toContain(problem);
+    expect(fixture.member('n1').refused).toContain('give --floor');
+    const floored = setClocks(cluster(BACKUP, { n2: { floor: BACKUP.revision } }), aheadMs);
+    expect(outcome(floored)?.history.base).toBeGreaterThan((START_UNIX_MS + HOUR_MS) * 1_000);
   });
 });
 

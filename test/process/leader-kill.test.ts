@@ -19,7 +19,7 @@ describe('the leader-kill check', () => {
     await using broken = await patchedPackage(
       {
         file: 'bootstrap/agreement.js',
-        text: 'const base = Math.max(clock, floor ?? 0);',
+        text: 'const base = baseOf(clock, floor, restored);',
         replacement: 'const base = 1;',
       },
       // An Advance would make up for the missing base.

@@ -313,9 +313,33 @@ describe('a member whose log has shrunk', () => {
     expect(core.has('logShrank')).toBe(false);
   });
 
-  it('ignores a commit index beyond the end of its log', () => {
+  it('stops at a commit index beyond the end of its log', () => {
     const core = new Core(B, fresh(VOTERS, { hard: { term: 1, vote: A }, entries: entries(1, 1) }));
-    core.receive({ type: 'heartbeat', from: A, to: B, term: 1, commit: 9, round: 0 });
-    expect(core.raft.commit).toBe(0);
+    expect(() => core.receive({ type: 'heartbeat', from: A, to: B, term: 1, commit: 9, round: 0 })).toThrow(
+      'it was started from a copy',
+    );
+  });
+});
+
+describe('a leader that lacks committed entries', () => {
+  const snapshot = { ...fresh(VOTERS).snapshot, index: 6, term: 1 };
+  const head = { from: C, to: B, term: 2, request: 1 };
+  const append = (index: number, term: number, ...terms: number[]): Message => ({
+    type: 'append',
+    ...head,
+    prev: { index, term },
+    entries: entries(index + 1, ...terms),
+    commit: 0,
+  });
+
+  it.each<[string, Message]>([
+    ['another previous entry', append(5, 2)],
+    ['entries that replace them', append(4, 1, 1, 2, 2)],
+    ['entries that replace compacted ones', append(1, 1, 2)],
+    ['a snapshot', { type: 'installSnapshot', ...head, meta: { ...snapshot, index: 5, term: 2 } }],
+  ])('stops a follower to which it sends %s', (_, message) => {
+    const log = { snapshot, compactionPoint: { index: 4, term: 1 }, entries: entries(5, 1, 1) };
+    const core = new Core(B, fresh(VOTERS, { hard: { term: 1, vote: A }, ...log }));
+    expect(() => core.receive(message)).toThrow('after a rollback of another member');
   });
 });

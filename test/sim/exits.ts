@@ -1,5 +1,6 @@
 /** What the supervisor and the operator do when a member's process exits by itself. */
 import { createRandom, nextUint32 } from '../../src/base/random.js';
+import { RolledBack } from '../../src/raft/rollback.js';
 import type { OperatedWorld, Restore } from './faults/restore.js';
 import type { SimMember } from './member.js';
 import type { Violation } from './observation.js';
@@ -10,6 +11,7 @@ import type { Scheduler } from './scheduler.js';
 /** The parts of the simulated world that an exit affects. */
 interface SupervisedWorld extends OperatedWorld {
   readonly scheduler: Scheduler;
+  readonly checksDisabled: boolean;
   readonly restore: Restore | undefined;
   readonly report: (violation: Violation) => void;
   asserted(error: Error): void;
@@ -29,7 +31,10 @@ export function handleExit(world: SupervisedWorld, member: SimMember, ending: Ex
       world.startLater(member, restartMs);
       return;
     case 'assertion':
-      world.asserted(ending.error);
+      if (ending.error instanceof RolledBack && world.checksDisabled) {
+        world.coverage.count('member left after a rollback');
+        member.gone = true;
+      } else world.asserted(ending.error);
       return;
     case 'disk': {
       const injected = 'code' in ending.error && (ending.error.code === 'EIO' || ending.error.code === 'ENOSPC');

@@ -1,3 +1,4 @@
+import { OPERATOR_SCENARIOS } from './faults/scripted/operator.js';
 import { SCENARIOS } from './faults/scripted/scenarios.js';
 
 /** The faults and rare paths that must occur in a long batch. A counter at zero means an untested path. */
@@ -49,6 +50,7 @@ export const EXPECTED_COVERAGE: readonly string[] = [
   'damage harmless',
   'directory rolled back',
   'log shrank alarm',
+  'member left after a rollback',
   'directory cloned',
   'second process refused',
   'clone let in',
@@ -233,7 +235,7 @@ export const EXPECTED_COVERAGE: readonly string[] = [
   'at the end of a lease: renew',
   'at the end of a lease: replace',
   'at the end of a lease: repeat and release',
-  ...SCENARIOS.map(({ name }) => name),
+  ...[...SCENARIOS, ...OPERATOR_SCENARIOS].map(({ name }) => name),
 ];
 
 /** These occur in at most about one seed of 200, so a few thousand seeds can miss one by chance. */
@@ -248,6 +250,7 @@ const RAREST: readonly string[] = [
   'hand-over before long leases end',
   'renewed while an expiry is open',
   'formed again under a holder',
+  'log shrank alarm',
 ];
 const RAREST_SEEDS = 10_000;
 

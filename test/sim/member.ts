@@ -52,6 +52,8 @@ export class SimMember implements Server {
   corrupted = false;
   /** The process starts with `--form`. Without that flag, a node with an empty disk waits to be added. */
   mayBootstrap: boolean;
+  /** The `members` setting of the next process. */
+  addresses: readonly MemberAddress[];
   /** The `--floor` of the next process. */
   floor: Revision | undefined;
   /** The backup that the operator restores into an empty directory before a process starts on it. */
@@ -70,6 +72,7 @@ export class SimMember implements Server {
     this.mayBootstrap = mayBootstrap;
     this.machine = machine;
     this.disk = disk;
+    this.addresses = ports.addresses;
     this.#ports = ports;
   }
 
@@ -219,12 +222,12 @@ export class SimMember implements Server {
     const directory = found.type === 'member' ? found.directory : await this.disk.prepare();
     if (this.#state !== state) return;
     this.#directory = directory;
-    const { parameters, random, network, addresses } = this.#ports;
+    const { parameters, random, network } = this.#ports;
     const bootstrap = createBootstrap({
       self: { node: this.node, directory },
       boot: state.boot,
       cluster: CLUSTER,
-      members: addresses,
+      members: this.addresses,
       form: this.mayBootstrap,
       floor: this.floor,
       holdMs: parameters.holdMs,
@@ -293,7 +296,7 @@ export class SimMember implements Server {
     const options = {
       maxClusterVersion,
       self: member,
-      addresses: this.#ports.addresses,
+      addresses: this.addresses,
       ...parameters.replica,
       limits: parameters.limits,
       seed: nextUint32(random),

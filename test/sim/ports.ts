@@ -53,6 +53,8 @@ export interface Disk {
   fail(code: 'EIO' | 'ENOSPC'): void;
   /** Keeps all writes from completing until `resume` is called. */
   stall(): void;
+  /** Adds `ms` to each later sync. */
+  delaySyncs(ms: number): void;
   resume(): void;
   /**
    * Calls `run` in a task of its own once `count` more write operations have begun, in any process. Replaces an earlier

@@ -40,6 +40,11 @@ export class Resource {
     return this.#fences.get(domain) ?? 0;
   }
 
+  /** The highest fence of any domain, or 0. */
+  get highestFence(): number {
+    return Math.max(0, ...this.#fences.values());
+  }
+
   /** Checks the token, raises the fence and writes, atomically. Returns whether the write was accepted. */
   write(write: Write, at: number): boolean {
     const fence = this.fence(write.domain);

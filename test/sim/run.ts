@@ -5,6 +5,7 @@
  */
 import { ERRORS } from '../../src/base/errors.js';
 import type { Domain } from '../../src/base/ids.js';
+import { notReadyReasons } from '../../src/node/readiness.js';
 import { isIdle } from './checkers/safety/forgotten.js';
 import { Actor } from './clients/actor.js';
 import { FaultInjector } from './faults/inject.js';
@@ -115,7 +116,9 @@ class Run {
     if (world.parameters.waitForAllLeases)
       await this.#expectWithin('every lease, wait and cool-down has ended', lastMs, () => this.#empty());
     await this.#expectStableLeader();
+    const applied = world.leader()?.replica?.context.applied ?? 0;
     await this.#expectWithin('every member has applied the same entries', bound, () => this.#converged());
+    this.#expectNoneStuck(applied);
     // A watcher whose connection was dropped silently receives nothing until the client times out.
     await this.#expectWithin(
       'every watcher has seen every change',
@@ -251,6 +254,24 @@ class Run {
       });
     }
     network.heal();
+  }
+
+  /**
+   * STUCK: a member that reports itself ready must catch up, even after it was started from a copy. A rolling restart
+   * would otherwise count on it, and lose the quorum.
+   */
+  #expectNoneStuck(applied: number): void {
+    const world = this.#world;
+    const commit = world.leader()?.replica?.context.applied ?? 0;
+    for (const member of world.members.filter((each) => this.#isActiveMember(each))) {
+      const context = member.replica?.context;
+      if (context === undefined || context.applied >= Math.min(applied, commit)) continue;
+      if (notReadyReasons(context, commit).length === 0)
+        world.report({
+          code: 'STUCK',
+          text: `${member.node} is ready, but stays at entry ${context.applied} of ${commit}`,
+        });
+    }
   }
 
   /** Whether the machine is still a member and still has its disk. */

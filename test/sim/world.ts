@@ -50,6 +50,7 @@ export class World {
   readonly parameters: Parameters;
   readonly scheduler = new Scheduler();
   readonly coverage = new Coverage();
+  readonly resource = new Resource(this.coverage);
   readonly trace = new Trace(() => this.scheduler.now);
   readonly stepTriggers = new StepTriggers(this.scheduler);
   readonly members: readonly SimMember[];
@@ -60,7 +61,7 @@ export class World {
   failure: RunResult['failure'];
   /**
    * A rolled-back or cloned directory has joined the cluster. Its member may break earlier promises, so no guarantee
-   * holds from here on.
+   * holds from here on. Only STUCK still counts.
    */
   checksDisabled = false;
   /** All directories were put back to copies. Only the checks that need no complete history run from here on. */
@@ -148,7 +149,7 @@ export class World {
           return ++this.#runs;
         },
         decided: (incarnation) => {
-          this.#bootstrapChecker.decided(incarnation);
+          this.#bootstrapChecker.decided(incarnation, this.members.slice(0, nodes));
         },
         ended: (member, ending) => {
           handleExit(this, member, ending);
@@ -160,7 +161,7 @@ export class World {
       runtime,
       { ...parameters.clients, codecs },
       () => this.members,
-      new Resource(this.coverage),
+      this.resource,
       this.report,
       this.#watches,
     );
@@ -195,11 +196,6 @@ export class World {
   /** The number of events since the run began, or since all directories were last lost or rolled back. */
   get eventsSinceLoss(): number {
     return this.scheduler.count - this.#eventsBeforeLoss;
-  }
-
-  /** The highest revision that any log has held. */
-  get revision(): number {
-    return this.#revision;
   }
 
   /** Sets every member's wall clock to the true time. */
@@ -302,7 +298,7 @@ export class World {
     if (this.#judges === 'checks' && by === 'relation') return;
     if (this.#judges === 'harm' && (by === 'relation' || !HARM.has(violation.code))) return;
     if (this.rolledBack && !AFTER_ROLLBACK.has(violation.code)) return;
-    if (this.checksDisabled) {
+    if (this.checksDisabled && violation.code !== 'STUCK') {
       this.coverage.count('broken by a copy of a directory');
       return;
     }

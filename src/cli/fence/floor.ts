@@ -54,7 +54,7 @@ export function beyondMaxFloor(fences: readonly StoredFence[], limit: bigint): r
       fault(
         'fence-beyond-floor',
         domain,
-        `token ${token} is more than ten years ahead of the clock: no cluster granted it, and none will exceed it. Use fencepost fence reset to set the fence to the token of the most recently granted lease`,
+        `token ${token} is more than 20 years ahead of the clock: no cluster granted it, and none will exceed it. Use fencepost fence reset to set the fence to the token of the most recently granted lease`,
       ),
     );
 }

@@ -1,6 +1,6 @@
 /** Inspects a backup file, and restores it into a data directory. */
 import { type Revision, ZERO_REVISION } from '../../base/revision.js';
-import { baseProblem } from '../../bootstrap/agreement.js';
+import { baseProblem } from '../../bootstrap/base.js';
 import { CorruptState } from '../../lease/load.js';
 import { type CarriedOver, CarryOver } from '../../storage/backup/carry-over.js';
 import {

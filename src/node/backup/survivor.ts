@@ -1,5 +1,6 @@
 /** Makes a backup from the data directory of a stopped member. */
 import { stat } from 'node:fs/promises';
+import type { NodeId } from '../../base/ids.js';
 import { CorruptState } from '../../lease/load.js';
 import { allRecords } from '../../lease/records.js';
 import { type State, summaryOf } from '../../lease/state.js';
@@ -43,22 +44,33 @@ export async function recoverMember(survivor: string, file: string, options: Res
 async function saveSurvivor(survivor: string, file: string): Promise<VerifiedBackup> {
   const owner = await withRecoveryAdvice(survivor, () => ownerOf(survivor, nodeFiles));
   const loaded = await withRecoveryAdvice(survivor, () => readMember(survivor, owner));
-  const { genesis, snapshot, entries } = loaded;
+  const { genesis, snapshot } = loaded;
   if (genesis.stateDigest !== '' && snapshot.index === genesis.history.start)
     throw new DirectoryRefused(survivor, "has not received the cluster's state yet", USE_ANOTHER_SOURCE);
-  const state = await withRecoveryAdvice(survivor, () => replay(loaded));
+  const { header, state } = await withRecoveryAdvice(survivor, () => survivorState(loaded, owner.node, Date.now()));
+  return await writeBackup(file, pieces(header, state));
+}
+
+/** Returns the state after a member's whole log, and the header of its backup. */
+export function survivorState(
+  loaded: Loaded,
+  node: NodeId,
+  savedAtUnixMs: number,
+): { readonly header: BackupHeader; readonly state: State } {
+  const { genesis } = loaded;
+  const state = replay(loaded);
   const header: BackupHeader = {
     cluster: genesis.cluster,
     incarnation: genesis.incarnation,
-    node: owner.node,
+    node,
     origin: 'survivor',
     revision: state.revision,
-    savedAtUnixMs: Date.now(),
+    savedAtUnixMs,
     holdMs: state.holding ? genesis.holdMs : 0,
-    members: latestConfiguration({ snapshot, entries }).addresses,
+    members: latestConfiguration(loaded).addresses,
     summary: encodeSummary(summaryOf(state)),
   };
-  return await writeBackup(file, pieces(header, state));
+  return { header, state };
 }
 
 function latestConfiguration({

@@ -165,7 +165,8 @@ export const FIELDS: { readonly [K in keyof NodeConfig]: Field<NodeConfig[K]> } 
     kind: 'text',
     schema: revision,
     fallback: ZERO_REVISION,
-    about: 'at bootstrap: all tokens will be higher than this revision; a string in JSON',
+    about:
+      'at bootstrap: all tokens will be higher than this revision; later: acknowledges a revision ahead of the clock; a string in JSON',
     protective: true,
   },
   holdMs: {

@@ -36,6 +36,7 @@ export function replicaOptions(config: NodeConfig, directory: DirectoryId): Repl
     electionMaxMs,
     tickMs,
     maxClusterVersion: config.maxClusterVersion,
+    floor: config.floor,
     memoryQuotaBytes: memoryQuota(config.memoryQuotaBytes),
     diskFloorBytes,
     maxAppendBytes: MAX_APPEND_BYTES,

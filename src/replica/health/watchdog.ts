@@ -1,15 +1,21 @@
 /**
  * Detects stalls of the disk and the event loop. A stall is a write, or a gap between steps, that exceeds the maximum
  * election timeout. A stalled leader steps down, so that a healthy member can take over. A node does not campaign while
- * its disk is stalled.
+ * its disk is stalled. While elections back off, no healthier member has been found, so a write may take longer too.
  */
+import { backoff } from '../../raft/backoff.js';
 import { step } from '../../raft/raft.js';
 import type { Effect as RaftEffect } from '../../raft/types.js';
 import { type Context, log, type WatchdogState } from '../state.js';
 
+/** This many slow writes in a row raise an alarm. */
+const SLOW_WRITES = 3;
+/** An idle node makes no write that could end the alarm, so it also ends after this time. */
+const SLOW_ALARM_MS = 60_000;
+
 /** Returns a watchdog with no writes in flight. */
 export function createWatchdog(): WatchdogState {
-  return { writes: new Map(), lastStepAt: undefined, stalled: false };
+  return { writes: new Map(), lastStepAt: undefined, stalled: false, slow: undefined };
 }
 
 /** Records that a write was submitted to the store. */
@@ -22,9 +28,23 @@ export function writeAge({ watchdog, time }: Context, name: string): number {
   return time.nowMs - (watchdog.writes.get(name) ?? time.nowMs);
 }
 
-/** Records that a write is durable. */
+/** Records that a write is durable. It was slow if an election, which needs two in a row, could have timed out. */
 export function writeEnded(context: Context, name: string): void {
-  context.watchdog.writes.delete(name);
+  const { watchdog, options, time } = context;
+  const ms = writeAge(context, name);
+  watchdog.writes.delete(name);
+  const count = (watchdog.slow?.count ?? 0) + 1;
+  watchdog.slow = 2 * ms < options.electionMinMs ? undefined : { count, ms, at: time.nowMs };
+  if (count === SLOW_WRITES) for (const text of slowDiskAlarm(context)) log(context, 'warn', text);
+}
+
+/** Returns the alarm about slow writes, if there is one. */
+export function slowDiskAlarm({ watchdog: { slow }, options, time }: Context): readonly string[] {
+  if (slow === undefined || slow.count < SLOW_WRITES || time.nowMs - slow.at > SLOW_ALARM_MS) return [];
+  return [
+    `the disk is slow: syncs take ${Math.round(slow.ms)} ms, at least half of the election timeout of ${options.electionMinMs} ms, ` +
+      'which delays grants and elections; use a faster disk, or raise electionMinMs and electionMaxMs',
+  ];
 }
 
 /**
@@ -48,11 +68,12 @@ export function watchDisk(context: Context): RaftEffect[] {
   const { watchdog, options, time, raft } = context;
   // The map keeps insertion order, so its first value is the oldest write.
   const [oldest] = watchdog.writes.values();
-  const stalled = oldest !== undefined && time.nowMs - oldest > options.electionMaxMs;
+  const limitMs = options.electionMaxMs * backoff(raft);
+  const stalled = oldest !== undefined && time.nowMs - oldest > limitMs;
   if (stalled === watchdog.stalled) return [];
   watchdog.stalled = stalled;
   if (stalled) {
-    const text = `a write to the disk has taken more than ${options.electionMaxMs} ms: this node will not lead until the write completes`;
+    const text = `a write to the disk has taken more than ${limitMs} ms: this node will not lead until the write completes`;
     context.alarms.set('stall', text);
     log(context, 'warn', text);
   } else {

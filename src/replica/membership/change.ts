@@ -89,6 +89,7 @@ function nextOf(context: Context, { call, found }: MemberWork): MemberStep {
     since: index,
     lastIndex: lastIndex(raft),
     followers: followers(raft),
+    rolledBack: [...context.rolledBack.values()].map(({ member }) => member),
   };
   return nextStep(facts, call, found);
 }

@@ -26,6 +26,8 @@ export interface MemberFacts {
   /** The last index of the leader's log. */
   readonly lastIndex: number;
   readonly followers: readonly FollowerView[];
+  /** The members that have lost acknowledged entries. One of an older release keeps running. */
+  readonly rolledBack: readonly Member[];
 }
 
 /** The next step of a change. `progress` is one line for the operator. */
@@ -119,6 +121,8 @@ function replace(facts: MemberFacts, address: MemberAddress, found: Identity | u
   const directory = directoryAt(facts, address, found);
   if (typeof directory !== 'string') return directory;
   const next: Member = { node, directory };
+  if (facts.rolledBack.some((member) => sameMember(member, next)))
+    return reject('MEMBER_REFUSED', `${node} still runs on a copy of its data directory: start it with an empty one`);
   const addresses = withAddress(facts, address);
   const voter = voters.find((member) => member.node === node);
   const others = without(learners, node);

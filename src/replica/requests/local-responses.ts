@@ -20,6 +20,7 @@ import { deadlineOf } from '../expiry/clock.js';
 import { coolDownLeftMs } from '../expiry/cool-down.js';
 import { historyAlarms } from '../health/alarms.js';
 import { directoryAlarms } from '../health/failure-detector.js';
+import { slowDiskAlarm } from '../health/watchdog.js';
 import { limitsAlarm, sharedLimits } from '../limits.js';
 import { currentConfiguration, listedMembers } from '../membership/current.js';
 import { loggedRevisionOf, revisionOf } from '../revisions/mapping.js';
@@ -123,6 +124,7 @@ function status(context: Context): GetStatusAnswer {
     members: memberViews(context),
     alarms: [
       ...context.alarms.values(),
+      ...slowDiskAlarm(context),
       ...historyAlarms(context),
       ...notMemberAlarm(context),
       ...directoryAlarms(context),

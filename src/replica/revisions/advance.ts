@@ -10,7 +10,7 @@ import type { Revision } from '../../base/revision.js';
 import { afterRound } from '../expiry/renewal.js';
 import { proposeInternal } from '../requests/propose.js';
 import type { Context, Leadership } from '../state.js';
-import { AGREEMENT_MS, CHECK_EVERY_MS, checkClocks, majorityClock } from './clocks.js';
+import { AGREEMENT_MS, CHECK_EVERY_MS, checkClocks, isHugeJump, jumpMs, majorityClock } from './clocks.js';
 import { awaitsHandshakes, nextEntryVersion, raiseClusterVersion } from './cluster-version.js';
 
 /** The least time between two Advances of one leader. */
@@ -40,9 +40,7 @@ export function followClocks(context: Context, leadership: Leadership): void {
   if (nowMs - revisions.checkedAt < CHECK_EVERY_MS) return;
   revisions.checkedAt = nowMs;
   checkClocks(context, leadership);
-  // Before the first Advance, the expected time is infinite.
-  const expectedUnixMs = revisions.advancedTo / 1_000 + (nowMs - revisions.advancedAt);
-  if (majorityClock(context, leadership).unixMs > expectedUnixMs + AGREEMENT_MS) advanceAgain(context, leadership);
+  if (jumpMs(context, leadership) > AGREEMENT_MS) advanceAgain(context, leadership);
 }
 
 /**
@@ -59,7 +57,7 @@ export function continueAdvance(context: Context, leadership: Leadership): boole
   const mayWait = nowMs - revisions.wantedSince < context.options.electionMinMs;
   if (nextEntryVersion(context) < ADVANCE_VERSION) {
     if (mayWait && awaitsHandshakes(context)) return false;
-  } else {
+  } else if (!isHugeJump(context, leadership)) {
     const { unixMs, reported, settled } = majorityClock(context, leadership);
     if (!reported || (mayWait && !settled)) return false;
     const to = (unixMs * 1_000) as Revision;

@@ -2,7 +2,12 @@
  * The wall clocks of the voters, as the leader knows them from heartbeat replies. The leader uses only a time that a
  * majority has reached, so a minority of wrong clocks cannot move the revision into the future.
  */
-import { BUILD_DATE_UNIX_MS, MAX_BOOTSTRAP_CLOCK_SPREAD_MS, MAX_CLOCK_AFTER_BUILD_MS } from '../../base/limits.js';
+import {
+  BUILD_DATE_UNIX_MS,
+  MAX_BOOTSTRAP_CLOCK_SPREAD_MS,
+  MAX_CLOCK_AFTER_BUILD_MS,
+  MAX_FOLLOWED_JUMP_MS,
+} from '../../base/limits.js';
 import { keyOf } from '../../raft/member.js';
 import { quorumValue, voterSetsOf } from '../../raft/quorum.js';
 import type { HeartbeatReply, MemberKey, Message } from '../../raft/types.js';
@@ -50,15 +55,32 @@ export function majorityClock(context: Context, { revisions }: Leadership): Majo
   return { unixMs, reported: heard === 1, settled };
 }
 
+/** Returns how far a majority of the clocks was set forward since the last Advance; -Infinity before the first one. */
+export function jumpMs(context: Context, leadership: Leadership): number {
+  const { advancedTo, advancedAt } = leadership.revisions;
+  return majorityClock(context, leadership).unixMs - advancedTo / 1_000 - (context.time.nowMs - advancedAt);
+}
+
+/**
+ * Whether the clocks have jumped too far to be followed. A revision never falls, so an error of a few seconds would
+ * move the tokens for good. A leader that has had no plausible time yet has nothing to compare with.
+ */
+export function isHugeJump(context: Context, leadership: Leadership): boolean {
+  return leadership.revisions.advancedTo > 0 && jumpMs(context, leadership) > MAX_FOLLOWED_JUMP_MS;
+}
+
 /** Starts, updates or ends the alarm about the clocks of the members that respond. */
-export function checkClocks(context: Context, { revisions }: Leadership): void {
+export function checkClocks(context: Context, leadership: Leadership): void {
+  const { revisions } = leadership;
   const { time, options } = context;
   const clocks = [{ node: options.self.node, unixMs: time.unixMs }];
   for (const { member, active } of followers(context.raft)) {
     const reading = active ? revisions.clocks.get(keyOf(member)) : undefined;
     if (reading !== undefined) clocks.push({ node: member.node, unixMs: reading.unixMs + time.nowMs - reading.at });
   }
-  const problem = clockProblem(clocks);
+  const problem = isHugeJump(context, leadership)
+    ? `the wall clocks have jumped ${Math.round(jumpMs(context, leadership) / 86_400_000)} days ahead, and tokens will follow only at the next election (restart this node if the new time is right)`
+    : clockProblem(clocks);
   if (problem === undefined) {
     context.alarms.delete('clock');
     return;

@@ -1,5 +1,5 @@
 /** Watches the distance between the revision and the wall clock. A restore or a rollback relies on the clock being ahead. */
-import { MAX_BOOTSTRAP_CLOCK_SPREAD_MS, MIN_REVISION_HEADROOM_US } from '../../base/limits.js';
+import { MAX_BOOTSTRAP_CLOCK_SPREAD_MS, MIN_REVISION_HEADROOM_US, RECOVERY_MARGIN_US } from '../../base/limits.js';
 import { lastIndex } from '../../raft/view.js';
 import { type Context, type Leadership, log } from '../state.js';
 import { revisionOf } from './mapping.js';
@@ -13,6 +13,9 @@ export function revisionHeadroomUs(context: Readonly<Context>): number {
  * Warns if a new bootstrap or a rollback might go below the tokens already issued. The revision is always close to the
  * clock after a bootstrap or an Advance. The alarm therefore needs less than an hour of headroom, and also revisions that
  * have used more than half of the time since then. A revision that is ahead of the clock meets both conditions.
+ *
+ * Only time cures the cause, which may take years. An operator acknowledges the alarm with a `floor` setting that covers
+ * the revision, so the acknowledgement itself protects the next bootstrap.
  */
 export function checkHeadroom(context: Context, { revisions }: Leadership): void {
   // Until its first Advance, a leader does not know when the revision was last set.
@@ -23,7 +26,9 @@ export function checkHeadroom(context: Context, { revisions }: Leadership): void
   // The revision was set from other members' clocks, which may be a little ahead of this one.
   const toleranceUs = MAX_BOOTSTRAP_CLOCK_SPREAD_MS * 1_000;
   const justSet = Math.abs(sinceUs) < toleranceUs && headroomUs > -toleranceUs;
-  if (justSet || headroomUs >= MIN_REVISION_HEADROOM_US || headroomUs >= Math.abs(sinceUs) / 2) {
+  const { floor = 0 } = context.options;
+  const acknowledged = floor >= nowUs && nowUs - headroomUs < floor + RECOVERY_MARGIN_US;
+  if (acknowledged || justSet || headroomUs >= MIN_REVISION_HEADROOM_US || headroomUs >= Math.abs(sinceUs) / 2) {
     context.alarms.delete('headroom');
     return;
   }
@@ -32,7 +37,10 @@ export function checkHeadroom(context: Context, { revisions }: Leadership): void
   const text =
     `the next revision is ${headroomUs < 0 ? `${seconds} s ahead of` : `only ${seconds} s behind`} the wall clock ` +
     '(caused by a floor, or by clocks that were fast or are now behind): bootstrapping this cluster again needs --floor, ' +
-    'and a rollback of its data directories may issue tokens again';
+    'and a rollback of its data directories may issue tokens again' +
+    (headroomUs < 0
+      ? `; to acknowledge this, restart each member with the setting floor "${context.lease.revision}"`
+      : '');
   context.alarms.set('headroom', text);
   if (!known) log(context, 'warn', text);
 }

@@ -40,6 +40,7 @@ function factsOf({ voters = 'n1/a n2/a n3/a', learners = '', heard, match = 5_00
     roster: { ...roster, addresses: nodes.map((node) => ({ node, peerAddress: `${node}:1` })) },
     since,
     lastIndex: 5_000,
+    rolledBack: [],
     followers: all.slice(1).map((member) => ({
       member,
       match,

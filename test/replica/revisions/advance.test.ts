@@ -208,6 +208,38 @@ it('the alarm about a wrong clock lasts until the clock is set', async () => {
   expect(await alarmsOf(cluster, leader)).toBe('');
 });
 
+it('clocks that jump years ahead within a term raise an alarm, and move no token', async () => {
+  const { cluster, leader } = await scene();
+  for (const node of cluster.nodes.values()) node.wallOffsetMs = 12 * YEAR_MS;
+  await cluster.run(3_000);
+  await cluster.answered(
+    cluster.call(leader, acquireOf('d', { seenRevision: Math.floor(nowUs(cluster)) as Revision })),
+  );
+  expect(await alarmsOf(cluster, leader)).toContain('have jumped 4380 days ahead');
+  expect(await someGrants(cluster)).toBeLessThan(nowUs(cluster));
+  for (const node of cluster.nodes.values()) node.wallOffsetMs = 0;
+  await cluster.run(1_500);
+  expect(await alarmsOf(cluster, leader)).toBe('');
+});
+
+it('the floor that the alarm names acknowledges a revision in the future, but not a later jump', async () => {
+  const { cluster } = await scene();
+  const alarmAfterRestart = async (aheadMs: number, floor = 0) => {
+    for (const [name, node] of cluster.nodes) {
+      cluster.kill(name);
+      node.wallOffsetMs = aheadMs;
+      cluster.start(name, { floor: floor as Revision });
+    }
+    await someGrants(cluster);
+    for (const node of cluster.nodes.values()) node.wallOffsetMs = 0;
+    await cluster.run(1_500);
+    return await alarmsOf(cluster, await cluster.untilLeader());
+  };
+  const floor = Number(/setting floor "(\d+)"/.exec(await alarmAfterRestart(YEAR_MS))?.[1]);
+  expect(await alarmAfterRestart(0, floor)).toBe('');
+  expect(await alarmAfterRestart(2 * YEAR_MS, floor)).toContain('ahead of the wall clock');
+});
+
 describe('a client that has seen a higher revision than the leader', () => {
   it('is rejected, and gets a higher token once the leader has caught up with the clock', async () => {
     const { cluster, leader } = await scene();

@@ -15,6 +15,8 @@ const SHORT_BYTES = 20;
 
 /** A leader must follow clocks that are this far ahead of its last Advance, and has this long to notice them. */
 const FOLLOW_MS = 2_100;
+/** A leader must not follow clocks that are this far ahead of its last Advance. */
+const HUGE_MS = 30 * 86_400_000;
 
 /** One leader's last Advance, and the clocks that were reported to it. Other times are on its monotonic clock. */
 interface Following {
@@ -40,7 +42,7 @@ interface Rollback {
  *
  * - VERSION: a leader raises the cluster version although a member does not allow it.
  * - ADVANCE: a leader moves the revision to a time that no majority of the voters' clocks has reached, or does not follow
- *   a majority of clocks that was set forward.
+ *   a majority of clocks that was set forward, or follows a huge jump.
  * - ROLLBACK: after a rollback of all directories, a new entry grants a token that is not above all earlier ones.
  */
 export class RevisionChecker implements Observer {
@@ -108,7 +110,13 @@ export class RevisionChecker implements Observer {
     if (command.type === 'advance') {
       this.#coverage.count('revision advanced');
       const following = this.#followingOf(leadership);
-      following.advance = { unixMs: Math.max(command.to / 1_000, following.advance?.unixMs ?? 0), at: time.nowMs };
+      const lastMs = following.advance?.unixMs ?? 0;
+      if (lastMs > 0 && command.to / 1_000 > lastMs + HUGE_MS)
+        this.#report({
+          code: 'ADVANCE',
+          text: `${node} follows a jump of the clocks from ${lastMs} ms to ${command.to} µs`,
+        });
+      following.advance = { unixMs: Math.max(command.to / 1_000, lastMs), at: time.nowMs };
       following.behindSince = undefined;
       if (command.to <= majorityClockMs(configuration, (voter) => this.#clocks.get(voter.node)) * 1_000) return;
       this.#report({
@@ -149,7 +157,7 @@ export class RevisionChecker implements Observer {
     const reachedMs = majorityClockMs(configuration, (voter) => clocks.get(keyOf(voter)));
     const behindMs = reachedMs - advance.unixMs - (time.nowMs - advance.at);
     // A leader that wants an Advance may be unable to propose it.
-    const isBehind = behindMs > FOLLOW_MS && leadership.revisions.wantedSince === undefined;
+    const isBehind = behindMs > FOLLOW_MS && behindMs < HUGE_MS && leadership.revisions.wantedSince === undefined;
     following.behindSince = isBehind ? (following.behindSince ?? time.nowMs) : undefined;
     if (time.nowMs - (following.behindSince ?? Infinity) <= FOLLOW_MS) return;
     this.#report({ code: 'ADVANCE', text: `${node} stays ${Math.round(behindMs)} ms behind a majority of the clocks` });

@@ -103,6 +103,10 @@ export class ByteDisk implements Disk {
     this.#device.fault = code;
   }
 
+  delaySyncs(ms: number): void {
+    this.#device.syncDelayMs = ms;
+  }
+
   stall(): void {
     this.#device.stall();
   }

@@ -45,6 +45,8 @@ export class Device {
   /** The current process, or the next one if none is running. */
   process: DiskProcess = new DiskProcess(this);
   stalled = false;
+  /** The time that each sync takes on top of its drawn latency. */
+  syncDelayMs = 0;
   /** The error with which the next write to complete will fail. */
   fault: FaultCode | undefined;
   /** Is called just before a write takes effect, while the disk is still as the previous write left it. */
@@ -204,7 +206,8 @@ export class DiskProcess {
     this.#inFlight.add(inFlight);
     if (operation.writes) device.countdown.began();
     inFlight.cancel = device.runtime.scheduler.after(
-      device.draw(device.latency[operation.latencyKind]),
+      device.draw(device.latency[operation.latencyKind]) +
+        (operation.latencyKind === 'syncMs' ? device.syncDelayMs : 0),
       inFlight.finish,
     );
   }

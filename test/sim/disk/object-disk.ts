@@ -117,6 +117,10 @@ export class ObjectDisk implements Disk {
     this.#device.fault = code;
   }
 
+  delaySyncs(ms: number): void {
+    this.#device.syncDelayMs = ms;
+  }
+
   stall(): void {
     this.#device.stall();
   }

@@ -140,8 +140,12 @@ export class FaultInjector {
         injectSequence(world, kind, member, ms, random);
         return;
       case 'plot':
-        startScenario(world, random, (other) => {
-          this.inject({ ...fault, kind: other });
+        startScenario(world, random, {
+          copies: this.#copies,
+          lostDisks: this.#lostDisks,
+          inject: (other) => {
+            this.inject({ ...fault, kind: other });
+          },
         });
         return;
       case 'transfer':

@@ -1,4 +1,5 @@
 import type { Random } from '../../../src/base/random.js';
+import type { Revision } from '../../../src/base/revision.js';
 import type { SimMember } from '../member.js';
 import { isQuiet, canLoseDisk } from '../membership.js';
 import { between, chance, pick } from '../random.js';
@@ -83,7 +84,7 @@ export class LostDisks {
   bootstrapAgain(random: Random): void {
     if (!this.#mayLoseAll()) return;
     this.#world.coverage.count('cluster formed again');
-    this.#loseAll(random, undefined);
+    this.loseAll(random, undefined);
   }
 
   /** Saves a backup from `member` now and another after `ms`. Then wipes every disk, and restores the second backup. */
@@ -101,14 +102,16 @@ export class LostDisks {
     world.coverage.count('backup restored');
     // The new machines have slow clocks, which a floor must make up for.
     if (chance(random, 200)) for (const { machine } of world.members) machine.jumpWall(-SLOW_CLOCK_MS);
-    this.#loseAll(random, new Restore(world, backup, chance(random, 300) ? older : undefined));
+    this.loseAll(random, new Restore(world, backup, chance(random, 300) ? older : undefined));
   }
 
   #mayLoseAll(): boolean {
     return !this.#world.rolledBack && !this.#world.members.some(({ gone }) => gone);
   }
 
-  #loseAll(random: Random, restore: Restore | undefined): void {
+  /** Wipes every disk, and starts the members with the operator's `restore` and `floor`. */
+  loseAll(random: Random, restore: Restore | undefined, floor?: Revision): void {
+    if (!this.#mayLoseAll()) return;
     const { members, parameters } = this.#world;
     this.#copies.discard();
     for (const member of members) member.kill({ lose: 'unsynced', inFlight: 'lost' });
@@ -121,7 +124,7 @@ export class LostDisks {
       member.wiped = false;
       member.corrupted = false;
       member.mayBootstrap = at < parameters.nodes;
-      member.floor = undefined;
+      member.floor = floor;
       member.backup = restore?.stateFor(at);
       this.#world.startLater(member, between(random, 0, withinMs));
       if (chance(random, 700)) this.#diskTriggers.atRandomWrite(member, random);

@@ -1,8 +1,10 @@
 /** An operator who saves a backup and restores it after all disks are lost. */
 import { SNAPSHOT_CHUNK_BYTES } from '../../../src/base/limits.js';
 import { type Revision, ZERO_REVISION } from '../../../src/base/revision.js';
+import { allRecords } from '../../../src/lease/records.js';
 import type { StateRecord } from '../../../src/lease/types.js';
 import { revisionOfSnapshot } from '../../../src/node/backup/revisions.js';
+import { survivorState } from '../../../src/node/backup/survivor.js';
 import { CarryOver } from '../../../src/storage/backup/carry-over.js';
 import type { BackupHeader } from '../../../src/storage/format/backup.js';
 import type { RestoredState } from '../../../src/storage/format/restore.js';
@@ -12,14 +14,14 @@ import { FREEZE_TTLS } from '../checkers/holds.js';
 import type { Coverage } from '../coverage.js';
 import type { SimMember } from '../member.js';
 import type { Parameters } from '../parameters.js';
+import type { Resource } from '../resource.js';
 
 /** The parts of the simulated world that the operator sees and changes. */
 export interface OperatedWorld {
   readonly parameters: Parameters;
   readonly members: readonly SimMember[];
   readonly coverage: Coverage;
-  /** The highest revision that any log has held. */
-  readonly revision: number;
+  readonly resource: Resource;
   startLater(member: SimMember, ms: number): void;
 }
 
@@ -61,6 +63,18 @@ export async function saveBackup({ store, replica, machine, node }: SimMember): 
   };
 }
 
+/** Does what `fencepost recover` does with the directory from which this member has just started. */
+export function recoverBackup({ store, node, machine }: SimMember): Backup | undefined {
+  if (store === undefined) return undefined;
+  const { header, state } = survivorState(store.loaded, node, Math.floor(machine.wallMs));
+  return { header, records: [...allRecords(state)] };
+}
+
+/** Returns the floor that `fencepost fence doctor` would print. An operator knows of no token that reached no fence. */
+export function fenceFloor({ resource }: OperatedWorld): Revision | undefined {
+  return resource.highestFence === 0 ? undefined : (resource.highestFence as Revision);
+}
+
 /** One restore of a whole cluster, with the operator's mistakes and their corrections. */
 export class Restore {
   /** The revision of the backup. */
@@ -91,10 +105,10 @@ export class Restore {
 
   /** Does what the message of a failed bootstrap advises. Returns false if this restore gave no cause for it. */
   followAdvice(message: string): boolean {
-    const { members, parameters, coverage, revision: issued } = this.#world;
+    const { members, parameters, coverage } = this.#world;
     if (message.includes('give --floor')) {
       coverage.count('restore rejected for its clock');
-      for (const member of members) member.floor = (Math.max(issued, this.#state.revision) + 1) as Revision;
+      for (const member of members) member.floor = fenceFloor(this.#world) ?? this.#state.revision;
       return true;
     }
     const mistaken = members[parameters.nodes - 1];

@@ -11,7 +11,7 @@ import { patchesOf, type Mutant } from './mutant.js';
 const NOT_A_KILL = ['HUNG', 'DIED', 'BROKEN'];
 
 /** The stack frames of `src/base/assert.ts`. They are matched by name, because a mutant's bundle has no source map. */
-const ASSERTING = ['assert', 'unreachable', 'violation', 'AssertionFailed'];
+const ASSERTING = ['assert', 'unreachable', 'violation', 'AssertionFailed', 'RolledBack'];
 
 /** Returns the names of the functions that a mutant changes, as stack traces show them. */
 export function patchedFunctions(each: Mutant): ReadonlySet<string> {

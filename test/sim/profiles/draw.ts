@@ -2,9 +2,10 @@
  * Chooses the profile of a seed. A profile focuses a run on one area, to reach rules that matter for only a few
  * milliseconds. It overrides some of the values from `drawParameters` and keeps the rest.
  */
+import { OPERATOR_SCENARIOS } from '../faults/scripted/operator.js';
 import { SCENARIOS } from '../faults/scripted/scenarios.js';
 import { drawParameters, type Parameters } from '../parameters.js';
-import { chance, stream, weighted } from '../random.js';
+import { chance, pick, stream, weighted } from '../random.js';
 import { repeatedBootstrap } from './bootstrap.js';
 import { hardOnDisks } from './disks.js';
 import { elections } from './elections.js';
@@ -29,6 +30,8 @@ const PROFILES = [
 
 /** Seeds per thousand that change the membership. This is drawn independently of the profiles above. */
 const MEMBERS = 90;
+/** Of a thousand general seeds, this many run a scenario with an operator instead. */
+const OPERATOR = 120;
 /** Seeds per thousand that use long leases. */
 const TAKEOVER = 4;
 /** Of a thousand seeds that have minimum holds, this many focus on them. */
@@ -51,7 +54,7 @@ export function parametersOf(seed: number): Parameters {
   if (drawn.clients.minHolds > 0 && chance(random, MIN_HOLDS)) return minHolds(random, drawn);
   switch (weighted(random, PROFILES)) {
     case 'everything':
-      return drawn;
+      return chance(random, OPERATOR) ? scripted(random, drawn, pick(random, OPERATOR_SCENARIOS)) : drawn;
     case 'forming':
       return repeatedBootstrap(random, drawn);
     case 'transfer':

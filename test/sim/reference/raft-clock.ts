@@ -37,10 +37,15 @@ export function noticeGap(model: RaftModel, nowMs: number, electionMaxMs: number
 export function noticeDisk(model: RaftModel, nowMs: number, electionMaxMs: number): void {
   let oldest = nowMs;
   for (const at of model.pendingWrites.values()) oldest = Math.min(oldest, at);
-  const stalled = nowMs - oldest > electionMaxMs;
+  const stalled = nowMs - oldest > electionMaxMs * backoff(model);
   if (stalled === model.stalled) return;
   model.stalled = stalled;
   if (stalled && model.role !== 'follower') follow(model, model.term, undefined);
+}
+
+/** Timeouts grow from the third term in a row without a quick write under a leader. */
+function backoff({ terms }: RaftModel): number {
+  return [1, 1, 1, 2, 4][terms] ?? 8;
 }
 
 /** Advances the model by `count` ticks. */
@@ -56,7 +61,7 @@ export function passTicks(model: RaftModel, count: number): void {
       continue;
     }
     model.elapsed++;
-    if (model.elapsed >= model.timeout) {
+    if (model.elapsed >= model.timeout * backoff(model)) {
       if (mayCampaign(model)) askPreVotes(model, false);
       else {
         follow(model, model.term, undefined);
@@ -84,6 +89,7 @@ export function writeDone(model: RaftModel, seq: number, fail: (text: string) =>
     return;
   }
   model.write = undefined;
+  if (model.leader !== undefined && model.ticks - model.wroteAt < model.minTicks / 2) model.terms = 0;
   model.stable = write.end;
   model.facts.stable = Math.max(model.facts.stable, write.end);
   model.durable = { term: write.term, vote: write.vote };

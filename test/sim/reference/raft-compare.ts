@@ -50,6 +50,7 @@ function adoptState(model: RaftModel, context: Readonly<Context>, fail: (text: s
   model.truncateFrom = raft.persistence.truncateFrom;
   model.elapsed = raft.timer.elapsed;
   model.timeout = raft.timer.timeout;
+  model.terms = raft.timer.terms;
   model.random.state = raft.random.state;
 }
 
@@ -82,6 +83,7 @@ export function takeWrite(model: RaftModel, write: Persist, nowMs: number, fail:
     end ??= model.submitted;
   }
   model.seq = write.seq;
+  model.wroteAt = model.ticks;
   model.write = {
     seq: write.seq,
     term: write.hard.term,

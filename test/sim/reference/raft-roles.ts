@@ -8,6 +8,7 @@ import { type Campaign, currentElectorate, openElectorates, type RaftModel } fro
 export function follow(model: RaftModel, term: number, leader: string | undefined): void {
   if (term > model.term) {
     model.term = term;
+    model.terms++;
     model.vote = undefined;
     model.hardStateDirty = true;
     model.heardAt = undefined;

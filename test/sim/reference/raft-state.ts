@@ -101,6 +101,9 @@ export interface RaftModel {
   ticks: number;
   elapsed: number;
   timeout: number;
+  /** The terms since the last quick write under a leader, and the tick at which the last write began. */
+  terms: number;
+  wroteAt: number;
   /** A copy of the core's generator. The model draws from it in the same order, and so predicts the timeouts. */
   readonly random: Random;
   heardAt: number | undefined;
@@ -175,6 +178,8 @@ export function startRaft(self: Member, loaded: Loaded, context: Readonly<Contex
     rounds: new Map(),
     ticks: 0,
     elapsed: 0,
+    terms: 0,
+    wroteAt: 0,
     timeout: context.raft.timer.timeout,
     random: { ...context.raft.random },
     heardAt: undefined,

@@ -8,6 +8,8 @@ import type { Process, Report } from '../../observation.js';
 /** Milliseconds allowed for clock drift and response latency, on top of the clock spread that bootstrap accepts. */
 const CLOCK_TOLERANCE_MS = 500;
 
+const DAY_US = 86_400_000_000;
+
 /** A member's wall clock at its first start with an empty disk. Bootstrap reads that clock at some later time. */
 interface FirstStart {
   readonly wallMs: number;
@@ -23,7 +25,8 @@ interface FirstStart {
  * - The members' clocks are close together.
  * - The token base is not below any member's clock.
  * - The token base is above the revision of a restored backup.
- * - If the highest clock is ahead of all earlier tokens, the base is above those tokens too.
+ * - If the highest clock is ahead of all earlier tokens, the base is above those tokens too. The same holds if the floor
+ *   or the backup is ahead of the clocks, and within a day of those tokens.
  *
  * The checker reads the machines' clocks directly and does not trust the values that bootstrap reports.
  */
@@ -37,6 +40,8 @@ export class BootstrapChecker {
   /** The only incarnation that may exist since all disks were last empty. */
   #incarnation: Incarnation | undefined;
   #restoredRevision = 0;
+  /** The floor or the backup's revision, if it was ahead of all clocks when the incarnation was created; otherwise 0. */
+  #evidence = 0;
 
   /** `now` returns true time. `isAdmitted` tells whether any configuration has listed the member's directory. */
   constructor(now: () => number, isAdmitted: (member: Member) => boolean, report: Report) {
@@ -58,7 +63,15 @@ export class BootstrapChecker {
   }
 
   /** Records that a member created an incarnation. Members that start later did not contribute a clock reading. */
-  decided(incarnation: Incarnation): void {
+  decided(
+    incarnation: Incarnation,
+    members: readonly { readonly machine: Machine; readonly floor: number | undefined }[],
+  ): void {
+    if (!this.#known.has(incarnation)) {
+      const evidence = Math.max(this.#restoredRevision, ...members.map(({ floor = 0 }) => floor));
+      const steady = [...this.#starts.values()].every((start) => this.#isSteady(start));
+      this.#evidence = steady && members.every(({ machine }) => machine.wallMs * 1_000 < evidence) ? evidence : 0;
+    }
     this.#known.set(incarnation, [...this.#starts.values()]);
   }
 
@@ -69,8 +82,7 @@ export class BootstrapChecker {
 
   /**
    * Checks a process that starts its replica. `issued` is the highest revision issued so far. For the first process of
-   * an incarnation, returns whether the highest clock was ahead of `issued`. Only then are the new tokens guaranteed to
-   * exceed all earlier ones.
+   * an incarnation, returns whether the new tokens are guaranteed to exceed all earlier ones.
    */
   replicaStarted({ member, genesis }: Process, issued: number): { readonly ahead: boolean } | undefined {
     const { incarnation, history, members } = genesis;
@@ -100,7 +112,7 @@ export class BootstrapChecker {
     if (steady.length === starts.length && apartMs > MAX_BOOTSTRAP_CLOCK_SPREAD_MS + CLOCK_TOLERANCE_MS) {
       this.#violation(`bootstrap succeeded although two clocks are ${apartMs.toFixed(0)} ms apart`);
     }
-    const ahead = highestUs > issued;
+    const ahead = Math.max(highestUs, this.#evidence + DAY_US) > issued;
     if (ahead && history.base <= issued)
       this.#violation(`base ${history.base} is not above the earlier revision ${issued}`);
     return { ahead };

@@ -4,9 +4,10 @@ import { BOOTSTRAP_SCENARIOS } from './bootstrap.js';
 import { EXPIRY_SCENARIOS } from './expiry.js';
 import { HOLDER_SCENARIOS } from './holders.js';
 import { LEADER_SCENARIOS } from './leaders.js';
-import { type Scenario, Stage } from './stage.js';
+import { OPERATOR_SCENARIOS } from './operator.js';
+import { type Scenario, Stage, type StageFaults } from './stage.js';
 
-/** All scripted scenarios. Each runs equally often. The order determines which seed runs which scenario. */
+/** The scenarios without an operator. Each runs equally often. The order determines which seed runs which scenario. */
 export const SCENARIOS: readonly Scenario[] = [
   ...LEADER_SCENARIOS,
   ...EXPIRY_SCENARIOS,
@@ -15,10 +16,10 @@ export const SCENARIOS: readonly Scenario[] = [
 ];
 
 /** Starts the scenario that the parameters name. Throws if there is none. */
-export function startScenario(world: World, random: Random, inject: Stage['inject']): void {
-  const scenario = SCENARIOS.find(({ name }) => name === world.parameters.scenario);
+export function startScenario(world: World, random: Random, faults: StageFaults): void {
+  const scenario = [...SCENARIOS, ...OPERATOR_SCENARIOS].find(({ name }) => name === world.parameters.scenario);
   if (scenario === undefined)
     throw new Error(`the parameters of seed ${world.parameters.seed} name no scripted scenario`);
-  const stage = new Stage(world, random, inject);
+  const stage = new Stage(world, random, faults);
   stage.begin(stage.run(scenario));
 }

@@ -9,7 +9,9 @@ import type { Step } from '../../observation.js';
 import type { Parameters } from '../../parameters.js';
 import { between, pick } from '../../random.js';
 import type { World } from '../../world.js';
+import type { Copies } from '../copies.js';
 import type { FaultKind } from '../kinds.js';
+import type { LostDisks } from '../lost-disks.js';
 
 /**
  * A known dangerous sequence of faults and client calls that is too long to arise at random. A scenario asserts
@@ -22,6 +24,9 @@ export interface Scenario {
   readonly overrides?: (parameters: Parameters) => Partial<Parameters>;
   readonly run: (stage: Stage, leader: SimMember) => Promise<void>;
 }
+
+/** The faults that a scenario can inject. */
+export type StageFaults = Pick<Stage, 'inject' | 'copies' | 'lostDisks'>;
 
 /** The domain that the scenarios use. No other client acquires it. */
 export const DOMAIN = 'plot' as Domain;
@@ -38,18 +43,22 @@ const SETTLE_MS = [20, 40] as const;
  */
 export class Stage {
   readonly world: World;
+  readonly random: Random;
+  readonly copies: Copies;
+  readonly lostDisks: LostDisks;
   /** Injects an ordinary fault now. */
   readonly inject: (kind: FaultKind) => void;
   /** A client whose clocks run as slowly as the guarantees allow. */
   readonly holder: Actor;
   /** The client that makes individual calls. */
   readonly #caller: Actor;
-  readonly #random: Random;
 
-  constructor(world: World, random: Random, inject: Stage['inject']) {
+  constructor(world: World, random: Random, { inject, copies, lostDisks }: StageFaults) {
+    this.copies = copies;
+    this.lostDisks = lostDisks;
     this.inject = inject;
     this.world = world;
-    this.#random = random;
+    this.random = random;
     this.holder = world.clients.join('holder', (ports) => new Actor(ports), 0.99);
     this.#caller = world.clients.join('caller', (ports) => new Actor(ports));
   }
@@ -84,7 +93,7 @@ export class Stage {
 
   /** Waits long enough for the messages in flight to arrive. */
   settle(): Promise<void> {
-    return this.wait(between(this.#random, ...SETTLE_MS));
+    return this.wait(between(this.random, ...SETTLE_MS));
   }
 
   /** Resolves right after the next step of `member` that passes `test`. */
@@ -121,7 +130,7 @@ export class Stage {
 
   /** Returns a random member other than the given ones. */
   other(...excluded: readonly SimMember[]): SimMember {
-    return pick(this.#random, this.others(...excluded));
+    return pick(this.random, this.others(...excluded));
   }
 
   /** Breaks the links from each member of `from` to each member of `to`, in that direction only. */
@@ -162,7 +171,7 @@ export class Stage {
     return {
       type: 'acquire',
       domain: DOMAIN,
-      requestId: requestId(this.#random),
+      requestId: requestId(this.random),
       holder: 'caller',
       ttlMs: TTL_MS,
       waitMs: 0,
@@ -186,7 +195,7 @@ export class Stage {
   /** Proposes this many log entries, each of which adds a finished request. */
   async fillLog(at: SimMember, entries: number): Promise<void> {
     for (let left = entries; left > 0; left--) {
-      this.begin(this.call(at, { type: 'withdraw', domain: DOMAIN, requestId: requestId(this.#random) }));
+      this.begin(this.call(at, { type: 'withdraw', domain: DOMAIN, requestId: requestId(this.random) }));
     }
     await this.settle();
   }

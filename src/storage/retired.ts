@@ -1,0 +1,32 @@
+/**
+ * A member that has proof of a rollback retires its directory. A supervisor would otherwise restart it, and under the
+ * next leader nothing would show the loss: a copy would vote again, and an intact log would be overwritten.
+ */
+import { join } from 'node:path';
+import { encodeUtf8 } from '../base/utf8.js';
+import type { RolledBack } from '../raft/rollback.js';
+import { type Files, nodeFiles, replaceFile } from './files.js';
+import { DirectoryRefused, REPLACE_MEMBER } from './refused.js';
+
+/** Name of the file that holds the reason. */
+export const RETIRED_FILE = 'RETIRED';
+
+const LOST_BY_LEADER =
+  'Stop all members, and run "fencepost recover" on this directory, which still has those entries (see docs/operations/rollback.md)';
+
+/** Returns the problem and the operator's next step. */
+export function retirementOf({ message, loser }: RolledBack): string {
+  return `${message}. ${loser === 'self' ? REPLACE_MEMBER : LOST_BY_LEADER}`;
+}
+
+/** Durably records why no node may start on this directory again. `fencepost recover` can still read it. */
+export function retireDirectory(path: string, reason: string): Promise<void> {
+  return replaceFile(nodeFiles, path, RETIRED_FILE, encodeUtf8(`${reason}\n`));
+}
+
+/** Returns the error with which a start on a retired directory fails. */
+export async function retiredError(path: string, files: Files): Promise<DirectoryRefused> {
+  const file = join(path, RETIRED_FILE);
+  const reason = new TextDecoder().decode(await files.read(file)).trim();
+  return new DirectoryRefused(file, 'this member has left the cluster', `Reason: ${reason}`);
+}

@@ -1,0 +1,101 @@
+import type { Revision } from '../../../../src/base/revision.js';
+import { between, chance, pick } from '../../random.js';
+import { fenceFloor, recoverBackup, Restore, saveBackup } from '../restore.js';
+import { type Scenario, type Stage, TTL_MS } from './stage.js';
+
+const HOUR_MS = 3_600_000;
+const YEARS_MS = 12 * 365 * 24 * HOUR_MS;
+/** Slow disks must elect a leader within this time. */
+const ELECTED_MS = 60_000;
+const POWER_LOSS = { lose: 'unsynced', inFlight: 'lost' } as const;
+
+/** Only a disk that holds bytes runs the production code of a restore. */
+const overrides: NonNullable<Scenario['overrides']> = () => ({ codecs: true, upgrades: 1_000, durationMs: 6 * TTL_MS });
+
+/** Scenarios in which an operator follows the runbooks, or makes the mistakes that they warn of. */
+export const OPERATOR_SCENARIOS: readonly Scenario[] = [
+  ...(['restored', 'recovered', 'bootstrapped'] as const).map((how): Scenario => ({
+    name: `${how} after fast clocks`,
+    overrides,
+    async run(stage, first) {
+      const { world, random } = stage;
+      setClocks(stage, pick(random, [2 * HOUR_MS, YEARS_MS]));
+      const second = await stage.transferLeadership(first);
+      await stage.wait(500);
+      const saved = await stage.orWaitForever(saveBackup(second));
+      // The survivor, the backup and the fences miss the last election, and a holder that pauses before it writes.
+      first.kill(POWER_LOSS);
+      await stage.acquire(await stage.transferLeadership(second, stage.other(first, second)));
+      for (const member of world.members) member.kill(POWER_LOSS);
+      world.correctClocks();
+      first.start();
+      await stage.step(first, () => true);
+      const backup = { restored: saved, recovered: recoverBackup(first), bootstrapped: undefined }[how];
+      // An operator who does not trust the old clocks gives at least tomorrow's time.
+      const tomorrow = chance(random, 500) ? Math.floor(first.machine.wallMs + 24 * HOUR_MS) * 1_000 : 0;
+      const floor = Math.max(fenceFloor(world) ?? 0, tomorrow) as Revision;
+      stage.lostDisks.loseAll(random, backup && new Restore(world, backup, undefined), floor);
+      await stage.acquire(await stage.leader());
+    },
+  })),
+  {
+    name: 'restored beside the old cluster',
+    // The check is only as good as the network, so no other fault may hide the old cluster.
+    overrides: (parameters) => ({ ...overrides(parameters), spares: 1, faultWeights: [] }),
+    async run(stage, leader) {
+      const backup = await stage.orWaitForever(saveBackup(leader));
+      const spare = await stage.orWaitForever(stage.world.members.at(-1));
+      spare.kill(POWER_LOSS);
+      spare.disk.wipe();
+      spare.backup = new Restore(stage.world, backup, undefined).stateFor(0);
+      spare.addresses = spare.addresses.filter(({ node }) => node === spare.node);
+      spare.mayBootstrap = true;
+      spare.start();
+      await stage.wait(TTL_MS);
+    },
+  },
+  {
+    name: 'clocks years ahead for seconds',
+    overrides,
+    async run(stage) {
+      setClocks(stage, YEARS_MS);
+      await stage.wait(TTL_MS);
+      stage.world.correctClocks();
+      await stage.acquire(await stage.leader());
+    },
+  },
+  {
+    name: 'one member started from a copy',
+    async run(stage, leader) {
+      stage.copies.rollBack(stage.other(leader), 800);
+      await stage.wait(600);
+      await stage.fillLog(leader, 5);
+      await stage.wait(600);
+    },
+  },
+  {
+    name: 'elected on slow disks',
+    overrides: ({ clients }) => ({
+      // A disk that holds bytes syncs several times in a row for one write.
+      codecs: false,
+      clients: { ...clients, workers: 1, pauseMs: [200, 1_000] },
+      durationMs: 2 * ELECTED_MS,
+      faultWeights: [],
+    }),
+    async run(stage, leader) {
+      const { world, random } = stage;
+      const syncMs = between(random, 550, 1_500);
+      // A candidate's own disk may be fast while its voter's is slow.
+      const fast = chance(random, 300) ? stage.other(leader) : leader;
+      for (const { disk } of stage.others(leader, fast)) disk.delaySyncs(syncMs);
+      leader.kill(POWER_LOSS);
+      if ((await Promise.race([stage.leader(), stage.wait(ELECTED_MS)])) === undefined)
+        world.report({ code: 'LIVE', text: `disks that sync in ${syncMs.toFixed(0)} ms elect no leader` });
+      for (const { disk } of world.members) disk.delaySyncs(0);
+    },
+  },
+];
+
+function setClocks({ world }: Stage, aheadMs: number): void {
+  for (const { machine } of world.members) machine.jumpWall(aheadMs);
+}
