@@ -16,6 +16,8 @@ import { revisionOfSnapshot } from './revisions.js';
 /** A node saves a snapshot a second after a change, so one that needs this long is far behind the leader. */
 const CATCH_UP_MS = 30_000;
 const POLL_MS = 100;
+/** A node that waits sends an empty piece this often, so that the client does not take it for unreachable. */
+const KEEP_ALIVE_MS = 2_000;
 /** One record may be larger than a chunk, and stock gRPC clients reject a message of 4 MiB. */
 const MAX_PIECE_BYTES = 1024 * 1024;
 
@@ -27,7 +29,7 @@ export function backupSource(
   return async function* (order) {
     const { store, context } = running();
     assert(store !== undefined && context !== undefined, 'a backup was requested before the replica started');
-    const { reader, first } = await openCurrent(store, context, order);
+    const { reader, first } = yield* openCurrent(store, context, order);
     try {
       const header = headerOf(context, first, order);
       const { revision, origin } = header;
@@ -40,11 +42,11 @@ export function backupSource(
 }
 
 /** Opens the latest snapshot, as soon as it includes the revision of the order. */
-async function openCurrent(
+async function* openCurrent(
   store: Store,
   { genesis, options }: Context,
   { atLeast, signal }: BackupOrder,
-): Promise<{ readonly reader: SnapshotReader; readonly first: StoredChunk }> {
+): AsyncGenerator<BackupPiece, { readonly reader: SnapshotReader; readonly first: StoredChunk }> {
   for (let waitedMs = 0; ; waitedMs += POLL_MS) {
     const reader = store.openSnapshot();
     let isCurrent = false;
@@ -64,6 +66,7 @@ async function openCurrent(
     } finally {
       if (!isCurrent) await reader.close();
     }
+    if (waitedMs > 0 && waitedMs % KEEP_ALIVE_MS === 0) yield { data: new Uint8Array(0), records: 0, estimatedRecords: 0 };
     await sleep(POLL_MS, undefined, { signal });
   }
 }
