@@ -143,6 +143,8 @@ export interface ForceReleaseCall {
   readonly token: Revision;
   /** 1–500 bytes. */
   readonly note: string;
+  /** Ends a cool-down instead, if it began at or before the revision `token`. */
+  readonly coolDown?: true;
 }
 /** Sets one or more replicated limits. Each value has been checked against its range. */
 export interface ChangeLimitsCall {

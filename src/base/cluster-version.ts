@@ -11,5 +11,11 @@ export const ADVANCE_VERSION = 2;
 export const MIN_HOLD_VERSION = 3;
 /** From this version on, an operator may resize or delete a semaphore. */
 export const SEMAPHORE_CHANGE_VERSION = 3;
+/** From this version on, the leader logs how long minimum holds and cool-downs have lasted. */
+export const HOLD_CHECKPOINT_VERSION = 4;
+/** From this version on, a cool-down counts against quotas, and an operator may end it. */
+export const COOL_DOWN_CONTROL_VERSION = 4;
+/** From this version on, a request that waits during the grant freeze creates its semaphore. */
+export const FROZEN_SEMAPHORE_VERSION = 4;
 /** The highest version that this build supports. */
-export const LATEST_CLUSTER_VERSION = 3;
+export const LATEST_CLUSTER_VERSION = 4;

@@ -49,6 +49,11 @@ export const COMMANDS: readonly Entry[] = [
     load: () => import('./commands/force-release.js'),
   },
   {
+    name: 'end-cool-down',
+    about: 'open a domain that a cool-down or a minimum hold has closed',
+    load: () => import('./commands/end-cool-down.js'),
+  },
+  {
     name: 'member',
     about: 'list, add, promote, remove, replace or move members',
     load: () => import('./commands/member.js'),

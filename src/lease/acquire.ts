@@ -1,4 +1,5 @@
 /** Applies the Acquire command. */
+import { FROZEN_SEMAPHORE_VERSION } from '../base/cluster-version.js';
 import type { Domain } from '../base/ids.js';
 import { withMinHold } from '../base/min-hold.js';
 import type { CommandOf } from './commands.js';
@@ -76,13 +77,16 @@ export function differenceOf(
 }
 
 function queueOrReject(state: State, command: AcquireCommand, effects: ApplyEffects): Result {
-  const { domain, waitMs } = command;
+  const { domain, waitMs, slots, principal } = command;
   if (waitMs === 0) return notGranted(state, domain, rejectReason(state, domain));
-  // The semaphore does not exist yet, so it has no queue to join. This happens only during a grant freeze.
-  if (command.slots > 1 && !state.slots.has(domain)) return notGranted(state, domain, 'recovering');
+  // Only during a grant freeze does a request wait for a semaphore that does not exist yet.
+  const createsSemaphore = slots > 1 && !state.slots.has(domain);
+  if (createsSemaphore && state.clusterVersion < FROZEN_SEMAPHORE_VERSION)
+    return notGranted(state, domain, 'recovering');
   if (queueOf(state, domain).length >= state.limits.queue) return notGranted(state, domain, 'queue_full');
-  const over = overWaiters(state, command);
+  const over = (createsSemaphore ? overSemaphores(state, command) : undefined) ?? overWaiters(state, command);
   if (over !== undefined) return over;
+  if (createsSemaphore) createSemaphore(state, { name: domain, slots, principal });
   const waiter = waiterFrom(state, command);
   joinQueue(state, waiter);
   effects.queued = waiter;

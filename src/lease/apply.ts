@@ -8,7 +8,7 @@ import type { Revision } from '../base/revision.js';
 import { acquire } from './acquire.js';
 import { advance, raiseVersion } from './advance.js';
 import { changeSemaphore } from './change-semaphore.js';
-import { checkpoint, endCoolDown, endGrantFreeze, clearCheckpoints } from './checkpoint.js';
+import { checkpoint, checkpointHolds, endCoolDown, endGrantFreeze, clearCheckpoints } from './checkpoint.js';
 import type { Command } from './commands.js';
 import { changeLimits } from './limits.js';
 import { evictOldest } from './mutate.js';
@@ -80,6 +80,9 @@ function dispatch(state: State, term: number, command: Command, effects: ApplyEf
       return undefined;
     case 'checkpoint':
       checkpoint(state, command);
+      return undefined;
+    case 'checkpointHolds':
+      checkpointHolds(state, command);
       return undefined;
     case 'clearCheckpoint':
       clearCheckpoints(state, command);

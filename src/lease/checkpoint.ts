@@ -1,13 +1,13 @@
 /**
- * The commands that record the leader's timers in the state: Checkpoint, ClearCheckpoint, EndCoolDown and EndHold. No
- * clock is read here. A checkpoint is a duration that one leader measured and that later leaders resume from.
+ * The commands that record the leader's timers in the state: Checkpoint, ClearCheckpoint, CheckpointHolds, EndCoolDown
+ * and EndHold. No clock is read here. A checkpoint is a duration that one leader measured and later leaders resume from.
  */
 import { appended } from '../base/collections/short-list.js';
 import type { Domain } from '../base/ids.js';
 import type { CommandOf } from './commands.js';
 import { grantNextAll } from './grant-next.js';
-import { coolDownOf, liveLease } from './lookup.js';
-import { endHold, open, setCheckpoint } from './mutate.js';
+import { coolDownOf, holdOf, liveLease } from './lookup.js';
+import { endHold, open, setCheckpoint, setHeld } from './mutate.js';
 import type { State } from './state.js';
 import type { ApplyEffects } from './types.js';
 
@@ -33,6 +33,12 @@ export function clearCheckpoints(state: State, command: CommandOf<'clearCheckpoi
   }
 }
 
+/** Records the elapsed time of each listed hold that is still the domain's current one. */
+export function checkpointHolds(state: State, command: CommandOf<'checkpointHolds'>): void {
+  for (const { domain, since, heldMs } of command.holds)
+    if (holdOf(state, domain)?.since === since) setHeld(state, domain, heldMs);
+}
+
 /**
  * Ends each listed cool-down that is still the domain's current one. Ignored unless the entry has the proposer's term.
  */
@@ -55,8 +61,8 @@ export function endCoolDown(
 }
 
 /**
- * Ends the grant freeze. Ignored unless the entry has the proposer's term, because each leader must time the whole
- * freeze itself. This entry grants nothing: a waiter is granted by its next call, or by its open long poll.
+ * Ends the grant freeze. Ignored unless the entry has the proposer's term. This entry grants nothing:
+ * a waiter is granted by its next call, or by its open long poll.
  */
 export function endGrantFreeze(state: State, command: CommandOf<'endHold'>, term: number): void {
   if (command.term === term && state.holding) endHold(state);

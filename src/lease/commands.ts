@@ -40,6 +40,12 @@ export interface HeldFor {
 export interface LeaseEnd extends LeaseKey, SkipList, HeldFor {
   readonly version: number;
 }
+/** The elapsed time of a minimum hold or a cool-down in milliseconds, rounded down. `since` is the revision that began it. */
+export interface HoldCheckpoint {
+  readonly domain: Domain;
+  readonly since: Revision;
+  readonly heldMs: number;
+}
 /** A cool-down to end, identified by the revision at which it began. */
 export interface CoolDownEnd extends SkipList {
   readonly domain: Domain;
@@ -79,7 +85,15 @@ export type Command =
     } & SkipList &
       Timestamped)
   | ({ readonly type: 'release'; readonly owner: string } & HeldFor & LeaseKey & SkipList & Timestamped)
-  | ({ readonly type: 'forceRelease'; readonly note: string; readonly by: string } & LeaseKey & SkipList & Timestamped)
+  /** With `coolDown`, it ends a cool-down that began at or before the revision `token`. That needs cluster version 4. */
+  | ({
+      readonly type: 'forceRelease';
+      readonly coolDown?: true;
+      readonly note: string;
+      readonly by: string;
+    } & LeaseKey &
+      SkipList &
+      Timestamped)
   /** Sets only the limits in `change`, so it does not undo a concurrent change of other limits. */
   | { readonly type: 'limits'; readonly change: Partial<ChangeableLimits>; readonly by: string }
   /** Resizes or deletes a semaphore. Needs cluster version 3. */
@@ -92,6 +106,8 @@ export type Command =
   | ({ readonly type: 'endCoolDown'; readonly term: number; readonly domains: readonly CoolDownEnd[] } & Timestamped)
   | { readonly type: 'checkpoint'; readonly leases: readonly LeaseCheckpoint[] }
   | { readonly type: 'clearCheckpoint'; readonly leases: readonly LeaseKey[] }
+  /** Needs cluster version 4. */
+  | { readonly type: 'checkpointHolds'; readonly holds: readonly HoldCheckpoint[] }
   /** Ends the grant freeze, if the entry's term is `term`. */
   | { readonly type: 'endHold'; readonly term: number }
   /** Raises the cluster version. Every member has reported that it supports `version`. */

@@ -34,8 +34,8 @@ export function metadataFootprint(metadata: Metadata): number {
 }
 
 /** A cool-down. It is smaller than the lease that it follows, so an expiry never raises the total. */
-export function coolDownFootprint({ domain }: CoolDown): number {
-  return COOL_DOWN_BYTES + CHARACTER_BYTES * domain.length;
+export function coolDownFootprint({ domain, principal = '' }: CoolDown): number {
+  return COOL_DOWN_BYTES + CHARACTER_BYTES * (domain.length + principal.length);
 }
 
 /** A semaphore with its table of slots. */

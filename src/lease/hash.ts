@@ -40,7 +40,8 @@ function takeRecord(scan: HashScan): { readonly fields: readonly unknown[]; read
   if (waiter !== undefined) return { fields: waiterFields(waiter), cost: costOf(waiter) };
   const coolDown = scan.coolDowns.pop();
   if (coolDown !== undefined) {
-    return { fields: ['coolDown', coolDown.domain, coolDown.since, coolDown.ms], cost: RECORD_COST };
+    const { domain, since, ms, heldMs, principal } = coolDown;
+    return { fields: ['coolDown', domain, since, ms, ...present(heldMs, principal)], cost: RECORD_COST };
   }
   const semaphore = scan.semaphores.pop();
   if (semaphore !== undefined) return { fields: semaphoreFields(semaphore), cost: RECORD_COST };
@@ -79,13 +80,13 @@ function leaseFields(lease: Lease): readonly unknown[] {
     owner,
     principal,
     clock,
-    ...minHoldFields(lease),
+    ...present(lease.minHoldMs, lease.heldMs),
   ];
 }
 
-/** A record without a minimum hold must have the same hash as on a member of an older release. */
-function minHoldFields({ minHoldMs }: Lease | Waiter): readonly number[] {
-  return minHoldMs === undefined ? [] : [minHoldMs];
+/** A record without the newer fields must have the same hash as on a member of an older release. */
+function present(...fields: readonly unknown[]): readonly unknown[] {
+  return fields.filter((field) => field !== undefined);
 }
 
 function waiterFields(waiter: Waiter): readonly unknown[] {
@@ -104,13 +105,12 @@ function waiterFields(waiter: Waiter): readonly unknown[] {
     waitMs,
     owner,
     principal,
-    ...minHoldFields(waiter),
+    ...present(waiter.minHoldMs),
   ];
 }
 
-/** A semaphore that never grew must have the same hash as on a member of an older release. */
 function semaphoreFields({ name, slots, principal, minSlots }: Semaphore): readonly unknown[] {
-  return ['counting', name, slots, principal, ...(minSlots === undefined ? [] : [minSlots])];
+  return ['counting', name, slots, principal, ...present(minSlots)];
 }
 
 function requestFields(request: FinishedRequest): readonly unknown[] {

@@ -8,7 +8,7 @@ import { MIN_SLOTS } from '../base/semaphores.js';
 import { coolDownFootprint, requestFootprint, semaphoreFootprint } from './footprint.js';
 import { NameIndex } from './name-index.js';
 import { enqueue } from './queue.js';
-import { count, countSemaphore, createCounts } from './quotas.js';
+import { count, countCoolDown, countSemaphore, createCounts } from './quotas.js';
 import { createRequests, isKnown, markHolding, markFinished, markWaiting } from './requests.js';
 import { recordBytes } from './size.js';
 import { accepts, createSlots, setTaken } from './slots.js';
@@ -218,6 +218,7 @@ function loadCoolDown(state: State, key: string, coolDown: CoolDown): void {
   checkDomain(state, domain);
   checkRevision(state, since, () => `the cool-down of ${domain} began at ${since}`);
   state.coolDowns.set(domain, coolDown);
+  countCoolDown(state, coolDown, 1);
   state.names.addSorted(domain);
   state.footprint += coolDownFootprint(coolDown);
   setTaken(state, domain, true);

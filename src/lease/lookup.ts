@@ -5,7 +5,7 @@ import { nameOf } from '../base/domain.js';
 import type { Domain, RequestId } from '../base/ids.js';
 import { type Revision, ZERO_REVISION } from '../base/revision.js';
 import type { SemaphoreView } from '../base/semaphores.js';
-import type { LeaseKey } from './commands.js';
+import type { HoldCheckpoint, LeaseKey } from './commands.js';
 import { namesFrom } from './names.js';
 import { indexOfWaiter, type Queue } from './queue.js';
 import { semaphoreView, slotDomain } from './slots.js';
@@ -160,4 +160,13 @@ export function endedRequest(state: State, request: FinishedRequest): EndedView 
 function forgottenReason(state: State, token: Revision): EndReason {
   if (token <= state.history.base) return 'earlier_history';
   return token > state.requests.forgotten ? 'never_granted' : 'unspecified';
+}
+
+/** Returns the cool-down of `domain` or the minimum hold of its lease, as of the last checkpoint. `ms` is its length. */
+export function holdOf(state: State, domain: Domain): (HoldCheckpoint & { readonly ms: number }) | undefined {
+  const lease = state.leases.get(domain);
+  if (lease?.minHoldMs !== undefined)
+    return { domain, since: lease.token, ms: lease.minHoldMs, heldMs: lease.heldMs ?? 0 };
+  const coolDown = state.coolDowns.get(domain);
+  return coolDown && { domain, since: coolDown.since, ms: coolDown.ms, heldMs: coolDown.heldMs ?? 0 };
 }

@@ -9,7 +9,7 @@ import { withMinHold } from '../base/min-hold.js';
 import { coolDownFootprint, requestFootprint, semaphoreFootprint } from './footprint.js';
 import { beforeChange } from './hash-scan.js';
 import { dequeue, enqueue } from './queue.js';
-import { count, countSemaphore, recountPrefixes } from './quotas.js';
+import { count, countCoolDown, countSemaphore, recountPrefixes } from './quotas.js';
 import { evict, markHolding, markFinished, markWaiting } from './requests.js';
 import { recordBytes } from './size.js';
 import { createSlots, minSlotsOf, setTaken } from './slots.js';
@@ -61,7 +61,21 @@ export function setCheckpoint(state: State, lease: Lease, checkpointLeftMs: numb
   };
   beforeChange(state, domain);
   markDirty(state, state.changes.dirty.domain, lease.domain, true, recordBytes.asked(changed));
-  state.leases.set(lease.domain, withMinHold(changed, lease.minHoldMs));
+  const kept = withMinHold(changed, lease.minHoldMs);
+  state.leases.set(lease.domain, lease.heldMs === undefined ? kept : { ...kept, heldMs: lease.heldMs });
+}
+
+/** Records the elapsed time of the cool-down of `domain`, or of its lease's minimum hold. The lease's version stays. */
+export function setHeld(state: State, domain: Domain, heldMs: number): void {
+  const [lease, coolDown] = [state.leases.get(domain), state.coolDowns.get(domain)];
+  beforeChange(state, domain);
+  if (lease !== undefined) {
+    markDirty(state, state.changes.dirty.domain, domain, true, recordBytes.asked(lease));
+    state.leases.set(domain, { ...lease, heldMs });
+  } else if (coolDown !== undefined) {
+    markDirty(state, state.changes.dirty.coolDown, domain, true, recordBytes.coolDown(domain));
+    state.coolDowns.set(domain, { ...coolDown, heldMs });
+  } else throw violation`${domain} has no hold to checkpoint`;
 }
 
 /** Ends the live lease `lease` and records its request as finished. */
@@ -147,6 +161,7 @@ export function close(state: State, coolDown: CoolDown): void {
   state.footprint += coolDownFootprint(coolDown);
   markDirty(state, state.changes.dirty.coolDown, domain, false, recordBytes.coolDown(domain));
   state.coolDowns.set(domain, coolDown);
+  countCoolDown(state, coolDown, 1);
   state.names.add(domain);
   setTaken(state, domain, true);
 }
@@ -159,6 +174,7 @@ export function open(state: State, coolDown: CoolDown): void {
   state.footprint -= coolDownFootprint(coolDown);
   markDirty(state, state.changes.dirty.coolDown, domain, true, recordBytes.domainKey(domain));
   state.coolDowns.delete(domain);
+  countCoolDown(state, coolDown, -1);
   dropName(state, domain);
   setTaken(state, domain, false);
 }

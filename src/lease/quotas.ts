@@ -5,7 +5,7 @@
 import { violation } from '../base/assert.js';
 import { countNames } from './names.js';
 import type { Usage, Counts, State } from './state.js';
-import type { Semaphore, QuotaKind, Result, StateLimits } from './types.js';
+import type { CoolDown, Semaphore, QuotaKind, Result, StateLimits } from './types.js';
 
 const NONE: Readonly<Usage> = { leases: 0, waiters: 0 };
 
@@ -37,6 +37,11 @@ export function count({ counts }: State, what: keyof Usage, { domain, principal 
   for (const [prefix, below] of counts.prefixes) if (domain.startsWith(prefix)) below[what] += by;
 }
 
+/** A cool-down counts as the lease that it follows. Otherwise short leases with long holds could fill the memory. */
+export function countCoolDown(state: State, { domain, principal }: CoolDown, by: 1 | -1): void {
+  if (principal !== undefined) count(state, 'leases', { domain, principal }, by);
+}
+
 /** Adds (`by` = 1) or removes (`by` = −1) a semaphore in the count of its creator. */
 export function countSemaphore({ counts: { names } }: State, { principal }: Semaphore, by: 1 | -1): void {
   const own = (names.get(principal) ?? 0) + by;
@@ -56,9 +61,9 @@ export function recountPrefixes(state: State): void {
 }
 
 function below({ names, leases, queues, coolDowns }: State, prefix: string): Usage {
-  // Every name has a lease, unless it is in a cool-down or only has a queue.
+  // Every name counts as a lease, unless its cool-down has no principal or it only has a queue.
   const usage = { leases: countNames(names.sorted(), prefix), waiters: 0 };
-  for (const name of coolDowns.keys()) if (name.startsWith(prefix)) usage.leases--;
+  for (const [name, { principal }] of coolDowns) if (principal === undefined && name.startsWith(prefix)) usage.leases--;
   for (const [name, queue] of queues) {
     if (!name.startsWith(prefix)) continue;
     usage.waiters += queue.length;

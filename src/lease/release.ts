@@ -2,6 +2,7 @@
  * The commands that end leases and waits: Release, Withdraw, ForceRelease, Expire and EndWait. Each hands a freed
  * domain to the next waiter in the same entry.
  */
+import { COOL_DOWN_CONTROL_VERSION } from '../base/cluster-version.js';
 import { appended } from '../base/collections/short-list.js';
 import { nameOf } from '../base/domain.js';
 import type { Domain } from '../base/ids.js';
@@ -9,7 +10,7 @@ import { ZERO_REVISION } from '../base/revision.js';
 import type { CommandOf, HeldFor } from './commands.js';
 import { grantNext, grantNextAll } from './grant-next.js';
 import { termsOf, currentToken, describeEnd, findRequest, finishedLease, liveLease } from './lookup.js';
-import { close, end, finishUngranted, leaveQueue } from './mutate.js';
+import { close, end, finishUngranted, leaveQueue, open } from './mutate.js';
 import { hasOtherOwner } from './reuse.js';
 import type { State } from './state.js';
 import type { ApplyEffects, FinishedRequest, Lease, Result, Waiter } from './types.js';
@@ -60,6 +61,7 @@ export function withdraw(state: State, command: CommandOf<'withdraw'>, effects: 
  * lease.
  */
 export function forceRelease(state: State, command: CommandOf<'forceRelease'>, effects: ApplyEffects): Result {
+  if (command.coolDown) return forceOpen(state, command, effects);
   const lease = liveLease(state, command);
   if (lease !== undefined) {
     endLease(state, lease, 'force_released', effects, command.by, command.note);
@@ -67,6 +69,17 @@ export function forceRelease(state: State, command: CommandOf<'forceRelease'>, e
   }
   const now = lease === undefined ? currentToken(state, command.domain) : ZERO_REVISION;
   return { type: 'forceReleased', released: lease !== undefined, currentToken: now };
+}
+
+/** Ends the cool-down that the operator saw at the revision `token`. A retry cannot end a later one. */
+function forceOpen(state: State, command: CommandOf<'forceRelease'>, effects: ApplyEffects): Result {
+  const coolDown = state.coolDowns.get(command.domain);
+  if (coolDown === undefined || coolDown.since > command.token)
+    return { type: 'forceReleased', released: false, currentToken: currentToken(state, command.domain) };
+  open(state, coolDown);
+  effects.opened = appended(effects.opened, coolDown);
+  grantNext(state, nameOf(coolDown.domain), command, effects);
+  return { type: 'forceReleased', released: true, currentToken: ZERO_REVISION };
 }
 
 /**
@@ -115,9 +128,11 @@ function holdLeftMs({ minHoldMs = 0 }: Lease, { heldMs = 0 }: HeldFor): number {
 }
 
 /** Starts a cool-down of the ended lease's domain, unless `ms` is 0. */
-function closeFor(state: State, { domain }: Lease, ms: number, effects: ApplyEffects): void {
+function closeFor(state: State, { domain, principal }: Lease, ms: number, effects: ApplyEffects): void {
   if (ms === 0) return;
-  const coolDown = { domain, since: state.revision, ms };
+  const since = state.revision;
+  const coolDown =
+    state.clusterVersion < COOL_DOWN_CONTROL_VERSION ? { domain, since, ms } : { domain, since, ms, principal };
   close(state, coolDown);
   effects.closed = appended(effects.closed, coolDown);
 }

@@ -24,6 +24,8 @@ export interface Lease {
   readonly coolDownMs: number;
   /** The time after the grant for which the domain stays closed, even if the lease ends. Absent for none. */
   readonly minHoldMs?: number;
+  /** The part of the minimum hold that had passed at its last checkpoint. Absent before the first one. */
+  readonly heldMs?: number;
   /** The leader's wall clock when it proposed the granting entry. Informational only. */
   readonly grantedAtUnixMs: number;
   /** The certificate subject that may use the request id, or '' if the id is unbound. */
@@ -64,9 +66,13 @@ export interface CoolDown {
   /** The revision that ended the lease. EndCoolDown compares it. */
   readonly since: Revision;
   readonly ms: number;
+  /** The part of `ms` that had passed at the last checkpoint. Absent before the first one. */
+  readonly heldMs?: number;
+  /** The principal of the ended lease. Absent if the cool-down began before cluster version 4; no quota counts it then. */
+  readonly principal?: string;
 }
 
-/** A name with several slots. Its first grant creates it, and only an operator resizes or deletes it. */
+/** A name with several slots. Its first grant or waiter creates it, and only an operator resizes or deletes it. */
 export interface Semaphore {
   readonly name: Domain;
   /** 2–1 000. */

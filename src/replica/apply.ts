@@ -9,7 +9,7 @@ import { audit } from './audit.js';
 import { trackCheckpoints } from './expiry/checkpoint-deadlines.js';
 import { deadlineOf, leaderTtl, startTimer, stopTimer } from './expiry/clock.js';
 import { settleCoolDowns } from './expiry/cool-down.js';
-import { trackMinHolds } from './expiry/min-hold.js';
+import { trackHolds } from './expiry/holds.js';
 import { becomeReady } from './leadership.js';
 import { warnIfLimitsDiffer } from './limits.js';
 import { newLeaderApplied } from './membership/leader-transfer.js';
@@ -41,7 +41,7 @@ export function restore(context: Context, meta: SnapshotMeta): void {
   context.lease = incoming.state;
   // The skipped entries may have cleared any of the checkpoints.
   context.checkpointDeadlines = new StringMap();
-  context.minHolds = { grantedAt: new Map(), loadedAt: undefined };
+  context.holdStarts = undefined;
   warnIfLimitsDiffer(context, before);
   context.applied = meta.index;
   context.appliedTerm = meta.term;
@@ -63,8 +63,7 @@ function applyEntry(context: Context, entry: Entry): void {
   context.meter?.applied(entry.index, applied);
   entryApplied(context, entry);
   trackCheckpoints(context, command, applied);
-  trackMinHolds(context, applied);
-  for (const coolDown of applied.closed) context.coolDownStarts.set(coolDown, context.time.nowMs);
+  trackHolds(context, command, applied);
   noteChanges(context, revision, command, applied);
   if (context.lease.revision > revision) revisionsSkipped(context, revision);
   if (applied.result.type === 'limitsChanged') warnIfLimitsDiffer(context, applied.result.before);

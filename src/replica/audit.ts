@@ -35,6 +35,10 @@ export function audit(context: Context, command: Command | undefined, applied: A
         break;
     }
   }
+  if (command?.type === 'forceRelease' && applied.opened.length > 0) {
+    const fields = { domain: command.domain, by: command.by, note: command.note, revision };
+    context.out.push({ type: 'log', level: 'audit', message: 'cool-down ended', fields, detail: false });
+  }
   if (command?.type === 'limits') auditLimitsChange(context, command, applied.result, revision);
   if (command?.type === 'changeSemaphore') auditSemaphoreChange(context, command, applied.result, revision);
   if (!auditGrants) return;

@@ -45,6 +45,7 @@ function skippableTicks(context: Readonly<Context>, lastTickAt: number): number 
   const dueAt = Math.min(
     nextDueAt(context.callsDue, horizon),
     leadership === undefined ? horizon : leaderDueAt(leadership, horizon),
+    leadership === undefined || context.holdStarts?.size === 0 ? horizon : leadership.holdScan.dueAt,
   );
   // A tick is delivered a little after its time, so the last tick before `dueAt` may already find the work due.
   const ticks = Math.floor((dueAt - lastTickAt) / options.tickMs) - 1;

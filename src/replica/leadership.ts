@@ -10,6 +10,7 @@ import { isLeader } from '../raft/view.js';
 import { continueCheckpoints } from './expiry/before-transfer.js';
 import { createClock, inheritLeases, startInheritedTimers } from './expiry/clock.js';
 import { scanCoolDowns, inheritCoolDowns } from './expiry/cool-down.js';
+import { freezeLeftMs, scanHolds } from './expiry/holds.js';
 import { proposeDue } from './expiry/propose-due.js';
 import { proposeClearCheckpoints } from './expiry/renewal.js';
 import { advanceMemberWork, inheritedChange } from './membership/change.js';
@@ -64,6 +65,7 @@ export function syncLeadership(context: Context): void {
       coolDownTimers: new StringMap(),
       coolDownsDue: createTimerWheel(),
       inheritedCoolDowns: undefined,
+      holdScan: { dueAt: 0, domains: undefined },
       endHoldProposed: false,
       sentSnapshot: new Set(),
       memberWork: [],
@@ -102,10 +104,9 @@ export function finishLeaderStep(context: Context, leadership: Leadership): void
 export function leaderTick(context: Context, leadership: Leadership): void {
   const { ready, clock } = leadership;
   if (ready === undefined) return;
-  const { nowMs } = context.time;
   startInheritedTimers(clock, context.options.timersPerTick);
   if (!leadership.revisions.grantsBlocked) proposeDue(context, leadership);
-  if (context.lease.holding && !leadership.endHoldProposed && nowMs - ready.since >= context.genesis.holdMs) {
+  if (context.lease.holding && !leadership.endHoldProposed && freezeLeftMs(context) <= 0) {
     const resume = (): void => {
       if (!context.lease.holding) grantFreezeEnded(context, leadership);
     };
@@ -114,6 +115,7 @@ export function leaderTick(context: Context, leadership: Leadership): void {
   }
   scanWaits(context, leadership);
   scanCoolDowns(context, leadership);
+  scanHolds(context, leadership);
   followClocks(context, leadership);
   checkHeadroom(context, leadership);
 }

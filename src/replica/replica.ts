@@ -5,7 +5,7 @@
 import { assert } from '../base/assert.js';
 import { flush, step } from '../raft/raft.js';
 import type { Effect as RaftEffect } from '../raft/types.js';
-import { lastIndex, leaderOf } from '../raft/view.js';
+import { lastIndex, leaderOf, stableIndex } from '../raft/view.js';
 import { applyUpTo, restore } from './apply.js';
 import { createContext } from './create-context.js';
 import { roundConfirmed } from './expiry/renewal.js';
@@ -350,7 +350,9 @@ function stopWhenIdle(context: Context): void {
   if (stopping === undefined || stopping.done) return;
   // The transfer is complete only when the next leader is known. At step-down this node's vote may still be needed.
   if (context.leadership === undefined && leaderOf(context.raft) !== undefined) stopping.transferring = false;
-  const idle = !stopping.transferring && context.calls.size === 0;
+  // A leader without a successor is the only member that has its last checkpoints.
+  const saved = context.leadership === undefined || stableIndex(context.raft) === lastIndex(context.raft);
+  const idle = saved && !stopping.transferring && context.calls.size === 0;
   if (!idle && time.nowMs - stopping.since < STOP_WAITS * options.electionMaxMs) return;
   stopping.done = true;
   context.out.push({ type: 'stopped' });

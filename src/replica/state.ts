@@ -117,7 +117,13 @@ export interface Leadership {
   readonly clearsWanted: LeaseTimer[];
   /** Set while leases are checkpointed before a leadership transfer; see `expiry/before-transfer.ts`. */
   beforeTransfer:
-    { readonly leases: Iterator<Lease>; readonly until: number; readonly transfers: (() => void)[] } | undefined;
+    | {
+        readonly leases: Iterator<Lease>;
+        readonly holds: Iterator<Domain>;
+        readonly until: number;
+        readonly transfers: (() => void)[];
+      }
+    | undefined;
   /** The requests that arrived before `ready`, or that wait for the first Advance or a leadership transfer. */
   readonly waiting: LeaderRequest[];
   /** Calls deferred to a later step. Renewals and releases have their own queues, so other calls cannot delay them. */
@@ -131,7 +137,9 @@ export interface Leadership {
   readonly coolDownTimers: StringMap<Domain, CoolDownTimer>;
   readonly coolDownsDue: TimerWheel<CoolDownTimer>;
   /** The inherited cool-downs that have no timer yet; undefined once all have one. */
-  inheritedCoolDowns: InheritedCoolDowns | undefined;
+  inheritedCoolDowns: Iterator<CoolDown> | undefined;
+  /** The scan for holds that need a checkpoint: its start, and the domains that it has not visited yet. */
+  readonly holdScan: { dueAt: number; domains: Iterator<Domain> | undefined };
   /** True once this leader has proposed its EndHold. */
   endHoldProposed: boolean;
   /** Keys of the members that were sent a snapshot. */
@@ -173,14 +181,6 @@ export interface InheritedWaiters {
   /** A live iterator, so it may also return queues created since. */
   readonly queues: Iterator<readonly [Domain, Readonly<Queue>]>;
   /** The time at which the leader became ready. Inherited waits and grace periods count from it. */
-  readonly from: number;
-}
-
-/** The cool-downs that a new leader inherited. */
-export interface InheritedCoolDowns {
-  /** A live iterator, so it may also return cool-downs started since. Those already have timers. */
-  readonly coolDowns: Iterator<CoolDown>;
-  /** The time at which the leader became ready. A cool-down whose start this process did not see counts from it. */
   readonly from: number;
 }
 
@@ -280,10 +280,10 @@ export interface Context {
   lease: State;
   /** The deadline of each lease whose Checkpoint this process applied; see `expiry/checkpoint-deadlines.ts`. */
   checkpointDeadlines: StringMap<Domain, number>;
-  /** When this process applied the expiry that began each cool-down; see `expiry/cool-down.ts`. */
-  readonly coolDownStarts: WeakMap<CoolDown, number>;
-  /** When this member applied each grant with a minimum hold. A lease from a snapshot counts from `loadedAt`. */
-  minHolds: { readonly grantedAt: Map<string, number>; loadedAt: number | undefined };
+  /** The start of each minimum hold and cool-down; see `expiry/holds.ts`. Undefined until an entry follows the snapshot. */
+  holdStarts: StringMap<Domain, number> | undefined;
+  /** When this process applied its first entry. The grant freeze counts from it. */
+  firstAppliedAt: number | undefined;
   /** The Raft index up to which `lease` is applied. It equals the commit index after every step. */
   applied: number;
   appliedTerm: number;

@@ -82,7 +82,8 @@ export class Model {
         return DONE;
       case 'raiseVersion':
       case 'advance':
-        throw new Error('advance.test.ts tests these commands');
+      case 'checkpointHolds':
+        throw new Error('this model has only the commands of cluster version 1');
       case 'endHold':
         this.holding = false;
         return DONE;

@@ -267,3 +267,23 @@ it.each([
   expect(await failure(line, code)).toContain(text);
   expect(await readdir(home)).toEqual([]);
 });
+
+it('a restore warns about semaphores and keeps a hold, which end-cool-down ends', async () => {
+  const [[old], [next]] = [await nodes('old', 'n1'), await nodes('new', 'n1')];
+  await old.start();
+  const job = acquire('daily', { minHoldMs: 3_600_000 });
+  await old.token(acquire('pool', { slots: 3 }));
+  await old.call({ type: 'release', lease: { domain: job.domain, token: await old.token(job) } });
+  await fencepost(`snapshot save a.backup --endpoints ${old.config.clientAddress}`);
+  await old.stop();
+  const { warnings } = await fencepost('snapshot restore a.backup --data-dir new-n1 --hold-ms 0');
+  expect(warnings).toEqual([expect.stringContaining('loses the added slots')]);
+  await next.start();
+  expect(await next.outcome(acquire('daily'))).toMatchObject({ reason: 'cool_down' });
+  const end = async () =>
+    await run(`end-cool-down daily --note again --endpoints ${next.config.clientAddress}`, undefined, { connect });
+  expect(await end()).toMatchObject({ code: 0 });
+  expect(await end()).toMatchObject({ code: 1, out: expect.stringContaining('not in a cool-down') as string });
+  const token = await next.token(acquire('daily'));
+  expect(await end()).toMatchObject({ code: 1, out: expect.stringContaining(`ends lease ${token}`) as string });
+});

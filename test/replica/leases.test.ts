@@ -204,4 +204,20 @@ describe('lease timing', () => {
     await cluster.run(4_500);
     await granted(cluster, leader, acquireOf('d'));
   });
+
+  it('does not begin the grant freeze again at a leader change', async () => {
+    const cluster = new MemoryCluster({ holdMs: 8_000 });
+    const leader = await cluster.untilLeader();
+    const from = cluster.now;
+    await cluster.run(5_000);
+    cluster.kill(leader);
+    await granted(cluster, await cluster.untilLeader(), acquireOf('d', { ttlMs: 60_000, waitMs: 9_000 }));
+    expect((cluster.now - from) / 1_000).toBeCloseTo(8, 0);
+  });
+
+  it('lets a request for a new semaphore wait for the end of the grant freeze', async () => {
+    const cluster = new MemoryCluster({ holdMs: 4_000 });
+    const call = acquireOf('gpu', { slots: 4, ttlMs: 60_000, waitMs: 9_000 });
+    expect((await granted(cluster, await cluster.untilLeader(), call)).domain).toBe('gpu#0');
+  });
 });

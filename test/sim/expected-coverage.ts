@@ -15,6 +15,7 @@ export const EXPECTED_COVERAGE: readonly string[] = [
   'leader suspended',
   'wall clock jumped',
   'revision advanced',
+  'hold checkpointed',
   'version raised later',
   'all directories rolled back',
   'token checked after a rollback',

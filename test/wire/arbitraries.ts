@@ -171,6 +171,18 @@ export const command: fc.Arbitrary<Command> = fc.oneof(
     leases: fc.array(fc.record({ ...key, leftMs: count }), { maxLength: 4 }),
   }),
   fc.record({ type: fc.constant('clearCheckpoint' as const), leases: fc.array(fc.record(key), { maxLength: 4 }) }),
+  fc.record({
+    type: fc.constant('forceRelease' as const),
+    ...key,
+    note: text,
+    by: text,
+    coolDown: fc.constant(true as const),
+    ...freeing,
+  }),
+  fc.record({
+    type: fc.constant('checkpointHolds' as const),
+    holds: fc.array(fc.record({ domain: leasedDomain, since: token, heldMs: uint32 }), { maxLength: 4 }),
+  }),
   fc.record({ type: fc.constant('endHold' as const), term: count }),
   fc.record({ type: fc.constant('raiseVersion' as const), version: fc.constant(2) }),
   fc.record({ type: fc.constant('advance' as const), to: revision }),
@@ -200,7 +212,10 @@ export const waiter: fc.Arbitrary<Waiter> = fc.record({
   waitMs: ttlMs,
   queuedAtUnixMs: count,
 });
-export const coolDown: fc.Arbitrary<CoolDown> = fc.record({ domain: leasedDomain, since: token, ms: ttlMs });
+export const coolDown: fc.Arbitrary<CoolDown> = fc.record(
+  { domain: leasedDomain, since: token, ms: ttlMs, heldMs: uint32, principal: name },
+  { requiredKeys: ['domain', 'since', 'ms'] },
+);
 export const semaphore: fc.Arbitrary<Semaphore> = fc.record(
   { name: countingName, slots, principal: name, minSlots: slots },
   { requiredKeys: ['name', 'slots', 'principal'] },

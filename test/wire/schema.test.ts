@@ -205,6 +205,7 @@ const MESSAGES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     domain: 'string',
     token: 'int64',
     note: 'string',
+    coolDown: 'bool',
   } satisfies Kind<wire.WireForceReleaseRequest>,
   ForceReleaseResponse: { released: 'bool', currentToken: 'int64' } satisfies Kind<wire.WireForceReleaseResponse>,
   TransferLeadershipRequest: { toNodeId: 'string' } satisfies Kind<wire.WireTransferLeadershipRequest>,

@@ -79,7 +79,7 @@ describe('a state record', () => {
     ['waiter without a format', { type: 'waiter', queuedAt: SINCE }, 'WaiterRecord', { ...WAITS, format: 0 }],
     ['cool-down of 0 ms', { type: 'coolDown', domain: A }, 'CoolDownRecord', { format: 1, since: 5, ms: 0 }],
     ['cool-down since revision 0', { type: 'coolDown', domain: A }, 'CoolDownRecord', { format: 1, since: 0, ms: 5 }],
-    ['cool-down of a newer format', { type: 'coolDown', domain: A }, 'CoolDownRecord', { format: 2, since: 5, ms: 5 }],
+    ['cool-down of a newer format', { type: 'coolDown', domain: A }, 'CoolDownRecord', { format: 99, since: 5, ms: 5 }],
     [
       'semaphore with no slots',
       { type: 'semaphore', domain: A },

@@ -54,7 +54,7 @@ describe('a command', () => {
 
   it('with a missing or newer format version is rejected with the reason', () => {
     expect(() => decodeCommand(made('Command', { release: body }))).toThrow('command: has no format version');
-    expect(() => decodeCommand(made('Command', { format: 4, release: body }))).toThrow(/start a newer version/);
+    expect(() => decodeCommand(made('Command', { format: 99, release: body }))).toThrow(/start a newer version/);
     expect(() => decodeCommand(made('Command', { format: 2, release: body }))).toThrow('has format 2 instead of 1');
   });
 

@@ -17,6 +17,10 @@ const ORIGINS = {
   survivor: "recovered from a stopped member: it may lack any number of the cluster's latest changes",
 } as const;
 
+/** A backup cannot show whether a semaphore grew later, so every restore of a semaphore gets this warning. */
+const DROPPED_SLOTS =
+  'a semaphore that grew after the backup loses the added slots, and no new token fences their stale holders: check fencepost semaphore list, and grow it again during the grant freeze';
+
 /** Formats a number of bytes for people. */
 export function sizeOf(bytes: number): string {
   return bytes < 1024 * 1024 ? `${bytes} bytes` : `${(bytes / 1024 / 1024).toFixed(1)} MiB`;
@@ -64,12 +68,14 @@ export function inspectedView(file: string, backup: InspectedBackup): View {
 export function restoredView(file: string, dataDir: string, backup: InspectedBackup): View {
   const { json, rows } = inspectedView(file, backup);
   const floor = backup.state.floor === 0 ? null : String(backup.state.floor);
+  const warnings = backup.counts.semaphores === 0 ? [] : [DROPPED_SLOTS];
   return {
-    json: { ...json, dataDir, floor },
+    json: { ...json, dataDir, floor, warnings },
     rows: [
       ...rows,
       ['floor', floor ?? 'none: only the clock keeps new tokens above the old ones'],
       ['restored into', `${dataDir}, without the leases and waiters`],
+      ...warnings.map((text) => ['warning', text] as const),
       ['next', 'restore this file on every other member, then start all members with --form'],
     ],
   };

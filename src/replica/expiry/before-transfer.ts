@@ -1,6 +1,6 @@
 /**
- * Checkpoints leases before a planned leadership transfer. The next leader gives a full TTL to each lease without a
- * checkpoint, so frequent transfers would otherwise keep a dead holder's lease alive for ever.
+ * Checkpoints leases and holds before a planned leadership transfer. The next leader gives a full TTL to each lease
+ * without a checkpoint, so frequent transfers would otherwise keep a dead holder's lease alive for ever.
  *
  * A lease that this leader renewed recently is left out, because its holder is probably alive. If the holder has died,
  * the next leader sees no renewal, and checkpoints the lease before its own transfer.
@@ -8,6 +8,7 @@
 import { liveLeases } from '../../lease/lookup.js';
 import type { Context, Leadership } from '../state.js';
 import { type LeaseTimer, timerOf } from './clock.js';
+import { checkpointHolds } from './holds.js';
 import { leaseBudget, proposeCheckpoints, proposeDue } from './propose-due.js';
 
 /** A renewal is recent within this share of the TTL. The bundled client renews every third of the TTL. */
@@ -21,6 +22,7 @@ export function checkpointBefore(context: Context, leadership: Leadership, trans
   }
   leadership.beforeTransfer ??= {
     leases: liveLeases(context.lease)[Symbol.iterator](),
+    holds: context.holdStarts?.keys() ?? [].values(),
     until: context.time.nowMs + context.options.electionMaxMs,
     transfers: [],
   };
@@ -46,7 +48,8 @@ export function continueCheckpoints(context: Context, leadership: Leadership): v
       }
     }
     proposeCheckpoints(context, leadership, timers, true);
-    if (!done) return;
+    const holdsDone = checkpointHolds(context, leadership, beforeTransfer.holds, true);
+    if (!done || !holdsDone) return;
   }
   // A term may be shorter than a tick, and must still end the leases that are due.
   proposeDue(context, leadership);

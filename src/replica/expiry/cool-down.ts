@@ -1,8 +1,4 @@
-/**
- * The leader's cool-down timers. The leader ends a cool-down by proposing an EndCoolDown in its own term. A new leader
- * counts from the moment at which it applied the expiry, which is never before the expiry was committed. If it has the
- * cool-down from a snapshot, it does not know how much time has passed, and restarts the cool-down in full.
- */
+/** The leader's cool-down timers. It ends a cool-down with an EndCoolDown of its own term. `holds.ts` has their starts. */
 import { assert } from '../../base/assert.js';
 import type { Domain } from '../../base/ids.js';
 import { coolDownOf, coolDowns, slotsOf } from '../../lease/lookup.js';
@@ -10,32 +6,37 @@ import { firstFree, slotDomain } from '../../lease/slots.js';
 import type { Applied, CoolDown } from '../../lease/types.js';
 import { proposeInternal } from '../requests/propose.js';
 import type { Context, CoolDownTimer, Leadership } from '../state.js';
-import { setDue, takeDue } from '../timer-wheel.js';
+import { dropDue, setDue, takeDue } from '../timer-wheel.js';
 import { freeingBatches } from '../waiters/skip.js';
+import { holdStart } from './holds.js';
 
 /** The delay before a proposal that a leadership transfer blocked is retried, in milliseconds. */
 const RETRY_MS = 50;
 
 /** Inherits all cool-downs. Their timers are created over several ticks, as for leases. */
-export function inheritCoolDowns({ lease, time }: Context, leadership: Leadership): void {
-  leadership.inheritedCoolDowns = { coolDowns: coolDowns(lease)[Symbol.iterator](), from: time.nowMs };
+export function inheritCoolDowns({ lease }: Context, leadership: Leadership): void {
+  leadership.inheritedCoolDowns = coolDowns(lease)[Symbol.iterator]();
 }
 
 /** Creates the timers of at most `limit` inherited cool-downs. */
-function startInheritedTimers({ coolDownStarts }: Context, leadership: Leadership, limit: number): void {
+function startInheritedTimers(context: Context, leadership: Leadership, limit: number): void {
   for (let visits = 0; leadership.inheritedCoolDowns !== undefined && visits < limit; visits++) {
-    const { coolDowns: found, from } = leadership.inheritedCoolDowns;
-    const next = found.next();
+    const next = leadership.inheritedCoolDowns.next();
     if (next.done === true) leadership.inheritedCoolDowns = undefined;
     // A cool-down that started under this leader already has a timer.
     else if (!leadership.coolDownTimers.has(next.value.domain))
-      startCoolDownTimer(leadership, next.value, coolDownStarts.get(next.value) ?? from);
+      startCoolDownTimer(leadership, next.value, holdStart(context, next.value.domain));
   }
 }
 
 /** Updates the timers for the cool-downs that an entry started or ended. */
 export function settleCoolDowns(context: Context, leadership: Leadership, applied: Applied): void {
-  for (const { domain } of applied.opened) leadership.coolDownTimers.delete(domain);
+  for (const { domain } of applied.opened) {
+    const timer = leadership.coolDownTimers.get(domain);
+    // An operator can end a cool-down before it is due.
+    if (timer !== undefined) dropDue(leadership.coolDownsDue, timer);
+    leadership.coolDownTimers.delete(domain);
+  }
   for (const coolDown of applied.closed) startCoolDownTimer(leadership, coolDown, context.time.nowMs);
 }
 
@@ -53,28 +54,20 @@ function startCoolDownTimer({ coolDownTimers, coolDownsDue }: Leadership, coolDo
  */
 export function coolDownLeftMs(context: Context, domain: Domain): number {
   const { time, lease, leadership } = context;
-  if (leadership === undefined || (leadership.coolDownTimers.size === 0 && leadership.inheritedCoolDowns === undefined))
-    return 0;
+  if (leadership?.ready === undefined || lease.coolDowns.size === 0) return 0;
   if (firstFree(lease, domain) !== undefined) return 0;
   const slots = slotsOf(lease, domain);
-  let until = endOf(context, leadership, domain);
+  let until = endOf(context, domain);
   for (let number = 0; number < (slots ?? 0); number++) {
-    until = Math.min(until, endOf(context, leadership, slotDomain(domain, number)));
+    until = Math.min(until, endOf(context, slotDomain(domain, number)));
   }
   return until === Infinity ? 0 : Math.max(0, Math.ceil(until - time.nowMs));
 }
 
 /** Returns the time at which the cool-down of a domain or slot ends, or Infinity if it has none. */
-function endOf(
-  { lease, coolDownStarts }: Context,
-  { coolDownTimers, inheritedCoolDowns }: Leadership,
-  domain: Domain,
-): number {
-  const timer = coolDownTimers.get(domain);
-  if (timer !== undefined) return timer.until;
-  const found = inheritedCoolDowns === undefined ? undefined : coolDownOf(lease, domain);
-  if (inheritedCoolDowns === undefined || found === undefined) return Infinity;
-  return (coolDownStarts.get(found) ?? inheritedCoolDowns.from) + found.ms;
+function endOf(context: Context, domain: Domain): number {
+  const coolDown = coolDownOf(context.lease, domain);
+  return coolDown === undefined ? Infinity : holdStart(context, domain) + coolDown.ms;
 }
 
 /** Proposes an EndCoolDown for the cool-downs that are due. Called at each tick. */

@@ -8,7 +8,7 @@ import type { Context, Leadership } from '../state.js';
 import { MAX_DUE_PER_TICK } from '../timer-wheel.js';
 import { freeingBatches } from '../waiters/skip.js';
 import { checkpointIntervalMs, enqueue, expireIgnored, type LeaseTimer, takeDue } from './clock.js';
-import { heldFor } from './min-hold.js';
+import { heldFor } from './holds.js';
 import { isCheckpointed } from './renewal.js';
 
 /** The delay before retrying a proposal that a leadership transfer or overload blocked, in milliseconds. */

@@ -11,7 +11,7 @@ import type { Command, SkipList, Timestamped } from '../../lease/commands.js';
 import { findRequest, liveLease } from '../../lease/lookup.js';
 import type { Applied } from '../../lease/types.js';
 import { timerOf } from '../expiry/clock.js';
-import { heldFor } from '../expiry/min-hold.js';
+import { heldFor } from '../expiry/holds.js';
 import { afterRound, renewNow } from '../expiry/renewal.js';
 import { diskIsLow } from '../health/disk-space.js';
 import { overMemoryQuota } from '../health/memory.js';
@@ -131,16 +131,7 @@ function startNow(context: Context, leadership: Leadership, request: LeaderReque
       return;
     }
     case 'forceRelease': {
-      const { domain, token, note } = call;
-      const by = request.principal.name;
-      const command = {
-        type: 'forceRelease',
-        domain,
-        token,
-        note,
-        by,
-        ...handoffFields(context, leadership, domain),
-      } as const;
+      const command = { ...call, by: request.principal.name, ...handoffFields(context, leadership, call.domain) };
       propose(context, leadership, command, request);
       return;
     }

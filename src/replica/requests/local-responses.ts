@@ -18,6 +18,7 @@ import { sameMember } from '../../raft/member.js';
 import { commitIndex, followers, isMember, lastIndex, leaderOf, roleName, stableIndex } from '../../raft/view.js';
 import { deadlineOf } from '../expiry/clock.js';
 import { coolDownLeftMs } from '../expiry/cool-down.js';
+import { freezeLeftMs } from '../expiry/holds.js';
 import { historyAlarms } from '../health/alarms.js';
 import { directoryAlarms } from '../health/failure-detector.js';
 import { slowDiskAlarm } from '../health/watchdog.js';
@@ -136,10 +137,10 @@ function status(context: Context): GetStatusAnswer {
   };
 }
 
-/** Reports the remaining time of the grant freeze. Only the leader knows it. */
-function grantFreezeAlarm({ lease, leadership, genesis, time }: Context): readonly string[] {
-  if (!lease.holding || leadership?.ready === undefined) return [];
-  const left = Math.max(0, Math.ceil(genesis.holdMs - (time.nowMs - leadership.ready.since)));
+/** Reports the remaining time of the grant freeze. Only the leader's count decides it. */
+function grantFreezeAlarm(context: Context): readonly string[] {
+  if (!context.lease.holding || context.leadership?.ready === undefined) return [];
+  const left = Math.max(0, Math.ceil(freezeLeftMs(context)));
   return [
     `grants are frozen for ${left} ms more: the cluster was restored, or bootstrapped with --hold-ms, because holders from an earlier incarnation may still be active`,
   ];

@@ -1,6 +1,6 @@
 /** Finds the calls that need a higher cluster version than the cluster has. */
 import type { ForwardableCall } from '../../base/api.js';
-import { MIN_HOLD_VERSION, SEMAPHORE_CHANGE_VERSION } from '../../base/cluster-version.js';
+import { COOL_DOWN_CONTROL_VERSION, MIN_HOLD_VERSION, SEMAPHORE_CHANGE_VERSION } from '../../base/cluster-version.js';
 import type { NodeId } from '../../base/ids.js';
 import { nextEntryVersion } from '../revisions/cluster-version.js';
 import type { Context } from '../state.js';
@@ -8,6 +8,8 @@ import type { Context } from '../state.js';
 /** Returns the reason why the leader cannot serve `call` at the current cluster version, or undefined if it can. */
 export function tooNewToServe(context: Context, call: ForwardableCall): string | undefined {
   if (isSemaphoreCall(call) && nextEntryVersion(context) < SEMAPHORE_CHANGE_VERSION) return SEMAPHORES_TOO_NEW;
+  if (call.type === 'forceRelease' && call.coolDown && nextEntryVersion(context) < COOL_DOWN_CONTROL_VERSION)
+    return needs('ending a cool-down', COOL_DOWN_CONTROL_VERSION);
   const minHold = call.type === 'acquire' && call.minHoldMs !== undefined;
   return minHold && nextEntryVersion(context) < MIN_HOLD_VERSION ? MIN_HOLD_TOO_NEW : undefined;
 }

@@ -64,7 +64,9 @@ export function respondWithResult(
       return;
     case 'overQuota': {
       const { of, what, limit } = result;
-      rejectNotDone(context, request, 'QUOTA_EXCEEDED', `${of} has reached its limit of ${what}: ${limit}`);
+      const closed = what.startsWith('leases') && context.lease.coolDowns.size > 0;
+      const hint = closed ? '; a domain counts as a lease until its cool-down or minimum hold ends' : '';
+      rejectNotDone(context, request, 'QUOTA_EXCEEDED', `${of} has reached its limit of ${what}: ${limit}${hint}`);
       return;
     }
     case 'ended':

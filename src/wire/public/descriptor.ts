@@ -52,7 +52,7 @@ const TYPES = {
   Member: {"fields":{"nodeId":{"type":"string","id":1},"peerAddress":{"type":"string","id":2},"voter":{"type":"bool","id":3},"reachable":{"type":"bool","id":4},"lag":{"type":"int64","id":5,"options":{"jstype":"JS_STRING"}},"directoryId":{"type":"string","id":6}}},
   TransferLeadershipRequest: {"fields":{"toNodeId":{"type":"string","id":1}}},
   TransferLeadershipResponse: {"fields":{"leaderId":{"type":"string","id":1}}},
-  ForceReleaseRequest: {"fields":{"domain":{"type":"string","id":1},"token":{"type":"int64","id":2,"options":{"jstype":"JS_STRING"}},"note":{"type":"string","id":3}}},
+  ForceReleaseRequest: {"fields":{"domain":{"type":"string","id":1},"token":{"type":"int64","id":2,"options":{"jstype":"JS_STRING"}},"note":{"type":"string","id":3},"coolDown":{"type":"bool","id":4}}},
   ForceReleaseResponse: {"fields":{"released":{"type":"bool","id":1},"currentToken":{"type":"int64","id":2,"options":{"jstype":"JS_STRING"}}}},
   ChangeLimitsRequest: {"oneofs":{"_queueLimit":{"oneof":["queueLimit"]},"_leasesPerPrincipal":{"oneof":["leasesPerPrincipal"]},"_waitersPerPrincipal":{"oneof":["waitersPerPrincipal"]}},"fields":{"queueLimit":{"type":"uint32","id":1,"options":{"proto3_optional":true}},"leasesPerPrincipal":{"type":"uint32","id":2,"options":{"proto3_optional":true}},"waitersPerPrincipal":{"type":"uint32","id":3,"options":{"proto3_optional":true}},"prefixQuotas":{"type":"PrefixQuotas","id":4}}},
   PrefixQuotas: {"fields":{"quotas":{"rule":"repeated","type":"PrefixQuota","id":1}}},

@@ -37,7 +37,15 @@ export function requestOf(call: Call): WireRequest {
       return { type: call.type, message: { prefix, pageSize, pageToken, freshness: wireFreshness(call.freshness) } };
     }
     case 'forceRelease':
-      return { type: call.type, message: { domain: call.domain, token: BigInt(call.token), note: call.note } };
+      return {
+        type: call.type,
+        message: {
+          domain: call.domain,
+          token: BigInt(call.token),
+          note: call.note,
+          ...(call.coolDown && { coolDown: true }),
+        },
+      };
     case 'transferLeadership':
       return { type: call.type, message: { toNodeId: call.to ?? '' } };
     case 'changeLimits': {

@@ -206,6 +206,7 @@ function forceRelease(message: WireForceReleaseRequest, problems: string[]): Par
     domain: leasedDomain('domain', message.domain, problems),
     token: token('token', message.token, problems),
     note: sized('note', message.note, MAX_NOTE_BYTES, problems),
+    ...(message.coolDown === true && { coolDown: true }),
   };
 }
 

@@ -65,6 +65,7 @@ export interface WireForceReleaseRequest {
   readonly domain: string;
   readonly token: bigint;
   readonly note: string;
+  readonly coolDown?: boolean;
 }
 /** TransferLeadershipRequest. */
 export interface WireTransferLeadershipRequest {

@@ -2,6 +2,8 @@
 import { unreachable } from '../../base/assert.js';
 import {
   ADVANCE_VERSION,
+  COOL_DOWN_CONTROL_VERSION,
+  HOLD_CHECKPOINT_VERSION,
   LATEST_CLUSTER_VERSION,
   MIN_HOLD_VERSION,
   SEMAPHORE_CHANGE_VERSION,
@@ -13,6 +15,7 @@ import { CorruptBytes } from '../codec/corrupt.js';
 import {
   checkFormat,
   domain,
+  flag,
   has,
   integer,
   leasedDomain,
@@ -58,6 +61,8 @@ export function encodeCommand(command: Command): Uint8Array {
 function formatOf(command: Command): number {
   if (command.type === 'raiseVersion') return command.version;
   if (command.type === 'changeSemaphore') return SEMAPHORE_CHANGE_VERSION;
+  if (command.type === 'checkpointHolds') return HOLD_CHECKPOINT_VERSION;
+  if (command.type === 'forceRelease' && command.coolDown) return COOL_DOWN_CONTROL_VERSION;
   if (usesMinHold(command)) return MIN_HOLD_VERSION;
   return command.type === 'advance' ? ADVANCE_VERSION : FORMAT;
 }
@@ -68,7 +73,8 @@ function usesMinHold(command: Command): boolean {
   return command.type === 'expire' && command.leases.some(({ heldMs }) => heldMs !== undefined);
 }
 
-function readHeld(fields: Fields, what: string): HeldFor {
+/** Reads the optional field `heldMs`. */
+export function readHeld(fields: Fields, what: string): HeldFor {
   return has(fields, 'heldMs') ? { heldMs: integer(fields, 'heldMs', what) } : {};
 }
 
@@ -133,6 +139,7 @@ function readCommand(fields: Fields): Command {
       return {
         type,
         ...readKey(body, what),
+        ...(has(body, 'coolDown') && flag(body, 'coolDown', what) && { coolDown: true }),
         note: text(body, 'note', what),
         by: text(body, 'by', what),
         ...readHandoffFields(body, what),
@@ -186,6 +193,15 @@ function readCommand(fields: Fields): Command {
       };
     case 'clearCheckpoint':
       return { type, leases: parts(body, 'leases', what).map((lease) => readKey(lease, what)) };
+    case 'checkpointHolds':
+      return {
+        type,
+        holds: parts(body, 'holds', what).map((hold) => ({
+          domain: leasedDomain(hold, 'domain', what),
+          since: token(hold, 'since', what),
+          heldMs: integer(hold, 'heldMs', what),
+        })),
+      };
     case 'endHold':
       return { type, term: integer(body, 'term', what) };
     case 'raiseVersion':
@@ -249,6 +265,7 @@ function bodyOf(command: Exclude<Command, { readonly type: 'acquire' | 'release'
     case 'forceRelease':
       return {
         ...keyOf(command),
+        ...(command.coolDown && { coolDown: true }),
         note: wellFormed(command.note, 'note'),
         by: wellFormed(command.by, 'by'),
         ...handoffFields(command),
@@ -295,6 +312,14 @@ function bodyOf(command: Exclude<Command, { readonly type: 'acquire' | 'release'
       };
     case 'clearCheckpoint':
       return { leases: command.leases.map(keyOf) };
+    case 'checkpointHolds':
+      return {
+        holds: command.holds.map((hold) => ({
+          domain: hold.domain,
+          since: uint64(hold.since, 'since'),
+          heldMs: uint32(hold.heldMs, 'heldMs'),
+        })),
+      };
     case 'endHold':
       return { term: uint64(command.term, 'term') };
     case 'raiseVersion':

@@ -3,7 +3,7 @@
  * revision, so the records of one kind are adjacent and sort bytewise.
  */
 import { assert } from '../../base/assert.js';
-import { MIN_HOLD_VERSION, SEMAPHORE_CHANGE_VERSION } from '../../base/cluster-version.js';
+import { HOLD_CHECKPOINT_VERSION, MIN_HOLD_VERSION, SEMAPHORE_CHANGE_VERSION } from '../../base/cluster-version.js';
 import { domainProblem, leasedDomainProblem } from '../../base/domain.js';
 import type { Domain } from '../../base/ids.js';
 import { withMinHold } from '../../base/min-hold.js';
@@ -42,6 +42,7 @@ import {
 import { uint32, uint64 } from '../codec/numbers.js';
 import { decodeFields, encodeFields, type Fields, FORMAT, messageType } from '../codec/schema.js';
 import { FieldWriter } from '../codec/writer.js';
+import { readHeld } from './command.js';
 import { metadataFields, readMetadata, writeMetadata } from './metadata.js';
 
 const DOMAIN_RECORD = messageType('DomainRecord');
@@ -105,8 +106,14 @@ function encodeValue(record: StateRecord): Uint8Array {
     case 'coolDown': {
       const { domain: key, coolDown } = record;
       assert(key === coolDown.domain, () => `record key ${key} does not match cool-down ${coolDown.domain}`);
-      const fields = { format: FORMAT, since: uint64(coolDown.since, 'since'), ms: uint64(coolDown.ms, 'ms') };
-      return encodeFields(COOL_DOWN_RECORD, fields);
+      const { since, ms, heldMs, principal } = coolDown;
+      return encodeFields(COOL_DOWN_RECORD, {
+        format: heldMs === undefined && principal === undefined ? FORMAT : HOLD_CHECKPOINT_VERSION,
+        since: uint64(since, 'since'),
+        ms: uint64(ms, 'ms'),
+        ...(heldMs !== undefined && { heldMs: uint32(heldMs, 'heldMs') }),
+        ...(principal !== undefined && { principal: wellFormed(principal, 'principal') }),
+      });
     }
     case 'semaphore': {
       const { domain: key, semaphore } = record;
@@ -239,8 +246,8 @@ function readRevisionKey(key: Uint8Array): Revision {
 }
 
 function readLease(fields: Fields, of: Domain, what: string): Lease {
-  checkFormat(fields, what, MIN_HOLD_VERSION);
-  return withMinHold(
+  checkFormat(fields, what, HOLD_CHECKPOINT_VERSION);
+  const lease = withMinHold(
     {
       domain: of,
       token: token(fields, 'token', what),
@@ -257,6 +264,7 @@ function readLease(fields: Fields, of: Domain, what: string): Lease {
     },
     has(fields, 'minHoldMs') ? positive(fields, 'minHoldMs', what) : undefined,
   );
+  return has(fields, 'heldMs') ? { ...lease, ...readHeld(fields, what) } : lease;
 }
 
 function formatOf({ minHoldMs }: Lease | Waiter): number {
@@ -305,8 +313,14 @@ function readWaiter(fields: Fields, queuedAt: Revision, what: string): Waiter {
 }
 
 function readCoolDown(fields: Fields, of: Domain, what: string): CoolDown {
-  checkFormat(fields, what);
-  return { domain: of, since: token(fields, 'since', what), ms: positive(fields, 'ms', what) };
+  checkFormat(fields, what, HOLD_CHECKPOINT_VERSION);
+  return {
+    domain: of,
+    since: token(fields, 'since', what),
+    ms: positive(fields, 'ms', what),
+    ...readHeld(fields, what),
+    ...(has(fields, 'principal') && { principal: name(fields, 'principal', what) }),
+  };
 }
 
 function readFinished(fields: Fields, what: string): FinishedRequest {
@@ -335,7 +349,7 @@ function readAsked(fields: Fields, what: string): AcquireTerms {
 /** Encodes a DomainRecord. This record and FinishedRecord change most often, so their encoders are hand-written. */
 function leaseBytes(lease: Lease): Uint8Array {
   writer.clear();
-  writer.integer(1, formatOf(lease));
+  writer.integer(1, lease.heldMs === undefined ? formatOf(lease) : HOLD_CHECKPOINT_VERSION);
   writer.integer(2, uint64(lease.token, 'token'));
   writer.text(3, lease.requestId);
   writeWellFormed(writer, 4, lease.holder, 'holder');
@@ -348,6 +362,7 @@ function leaseBytes(lease: Lease): Uint8Array {
   writer.integer(11, uint32(lease.coolDownMs, 'coolDownMs'));
   writeWellFormed(writer, 12, lease.principal, 'principal');
   if (lease.minHoldMs !== undefined) writer.integer(13, uint32(lease.minHoldMs, 'minHoldMs'));
+  if (lease.heldMs !== undefined) writer.integer(14, uint32(lease.heldMs, 'heldMs'));
   return writer.take();
 }
 

@@ -166,6 +166,9 @@ async function writeSnapshotPart(cluster: FixtureCluster, requests: Requests): P
   await changeSemaphores();
   await requests.expire('snapshot/expired', 3_000);
 
+  // A leader checkpoints the holds before a transfer. One of these two changes the leader.
+  for (const toNodeId of ['n2', 'n1']) await cluster.available(() => api.call('TransferLeadership', { toNodeId }));
+
   // LevelDB turns its write-ahead log into a table file when it reopens, so the fixture gets both kinds of file.
   await cluster.kill();
   await cluster.start([...MEMBERS, 'n4']);
@@ -176,7 +179,10 @@ async function writeSnapshotPart(cluster: FixtureCluster, requests: Requests): P
 async function writeTail(cluster: FixtureCluster, requests: Requests): Promise<void> {
   const endThree = await requests.takeThree('tail');
   const release = await requests.takeWithMinHold('tail/min-hold');
+  const releaseOpened = await requests.takeWithMinHold('tail/opened');
+  await releaseOpened();
   const changeSemaphores = await requests.createSemaphores('tail');
+  const { appliedRevision: token } = await cluster.api('n1').call('GetStatus');
   // A node saves a snapshot one second after a change, and no command forces one. This lease is checkpointed after
   // three seconds, so the last snapshot is a quiet two seconds old when the expiry begins the tail.
   await requests.expire('tail/expired', 6_000);
@@ -187,6 +193,7 @@ async function writeTail(cluster: FixtureCluster, requests: Requests): Promise<v
     requests.wait('second waiter'),
     endThree(),
     release(),
+    cluster.api('n1').call('ForceRelease', { domain: 'tail/opened', token, note: 'run again', coolDown: true }),
     changeSemaphores(),
     cluster.api('n1').call('ChangeLimits', { queueLimit: 9, waitersPerPrincipal: 60 }),
     changeMembers(cluster, { remove: { nodeId: 'n4' } }),

@@ -55,7 +55,7 @@ describe('a valid configuration', () => {
       form: false,
       floor: 0,
       holdMs: 0,
-      maxClusterVersion: 3,
+      maxClusterVersion: 4,
       clientCertFile: '',
       clientKeyFile: '',
       clientCaFile: '',

@@ -42,7 +42,8 @@ describe('a domain whose lease expired with a cool-down', () => {
     await grantOf(cluster, first.call);
     expect(cluster.now - at).toBeGreaterThanOrEqual(COOL_MS);
     expect(cluster.now - at).toBeLessThan(COOL_MS + 50);
-    expect(cluster.replica(leader).context.applied).toBe(applied + 1);
+    // The other entry is the cool-down's checkpoint.
+    expect(cluster.replica(leader).context.applied).toBe(applied + 2);
     expect(waiters(cluster)).toEqual(['gone']);
   });
 
@@ -80,13 +81,13 @@ describe('a domain whose lease expired with a cool-down', () => {
     expect(cluster.now - at).toBeLessThan(COOL_MS + 200);
   });
 
-  it('restarts its full cool-down if the leader has it from a snapshot', async () => {
+  it('resumes its cool-down from the last checkpoint if the leader has it from a snapshot', async () => {
     const { cluster } = await closed();
     await cluster.run(3_000);
     for (const node of cluster.nodes.keys()) cluster.kill(node);
     for (const node of cluster.nodes.keys()) cluster.start(node);
     const leader = await cluster.untilLeader();
-    expect((await get(cluster, leader, 'd')).coolDownLeftMs).toBeGreaterThan(COOL_MS - 100);
+    expect((await get(cluster, leader, 'd')).coolDownLeftMs).toBeCloseTo(COOL_MS / 2, -3);
   });
 
   it('is not opened twice while its EndCoolDown is in flight', async () => {

@@ -1,8 +1,8 @@
 /** A domain stays closed until the minimum hold of its last lease has passed. All times are virtual. */
 import { expect, it } from 'vitest';
 import type { LeaseRef } from '../../../src/base/api.js';
-import type { MemoryCluster } from '../../support/memory-cluster.js';
-import { acquireOf, granted } from '../helpers.js';
+import { MemoryCluster } from '../../support/memory-cluster.js';
+import { acquireOf, expectEqualStates, failureOf, granted } from '../helpers.js';
 import { scene } from '../waiters/kit.js';
 
 const HOLD_MS = 20_000;
@@ -97,4 +97,74 @@ it('is rejected while a member holds the cluster version back', async () => {
   expect(await cluster.answered(cluster.call(leader, acquireOf('d', WITH_HOLD)))).toMatchObject({
     failure: { reason: 'INVALID_REQUEST', message: expect.stringContaining('cluster version 3') as string },
   });
+});
+
+it.each([
+  ['a clean stop of the only member', 1, 'stop', 2_000],
+  ['a rolling restart', 3, 'stop', 2_000],
+  ['a crash of all members', 3, 'kill', HOLD_MS / 2],
+])('a hold carries on after %s, whether its lease is live or not', async (_, nodes, how, slackMs) => {
+  for (const live of [true, false]) {
+    const cluster = new MemoryCluster({ nodes });
+    const leader = await cluster.untilLeader();
+    const from = cluster.now;
+    const lease = await granted(cluster, leader, acquireOf('d', { ttlMs: 25_000, minHoldMs: HOLD_MS }));
+    if (!live) await release(cluster, lease);
+    await cluster.run(16_000);
+    if (how === 'kill') for (const name of cluster.nodes.keys()) cluster.kill(name);
+    for (const [name, node] of cluster.nodes) {
+      cluster.dispatchTo(node, { type: 'stop' });
+      await cluster.until('the stop', () => node.running === undefined);
+      cluster.start(name);
+      await cluster.run(300);
+    }
+    await release(cluster, lease);
+    const closedMs = (await nextGrantAt(cluster)) - from;
+    expect(closedMs).toBeGreaterThanOrEqual(HOLD_MS);
+    expect(closedMs).toBeLessThan(HOLD_MS + slackMs);
+  }
+});
+
+it.each([{ leasesPerPrincipal: 1 }, { prefixes: [{ prefix: 'd', leases: 1, waiters: 1 }] }])(
+  'a closed domain counts against the quota %j until it opens, also after a restart',
+  async (limits) => {
+    const { cluster, leader } = await scene({ limits });
+    await release(cluster, await granted(cluster, leader, acquireOf('d1', WITH_HOLD)));
+    await cluster.run(2_000);
+    for (const name of cluster.nodes.keys()) cluster.kill(name);
+    for (const name of cluster.nodes.keys()) cluster.start(name);
+    const result = await cluster.answered(cluster.call(leader, acquireOf('d2')));
+    expect(failureOf(result).message).toContain('a domain counts as a lease until');
+    await cluster.run(HOLD_MS + 100);
+    await granted(cluster, leader, acquireOf('d2'));
+  },
+);
+
+it('an operator ends a hold, which hands the domain on and is audited; a retry ends no later hold', async () => {
+  const { cluster, leader } = await scene();
+  const lease = await granted(cluster, leader, acquireOf('d', WITH_HOLD));
+  await release(cluster, lease);
+  const token = cluster.replica(leader).context.lease.revision;
+  const end = { type: 'forceRelease', domain: lease.domain, token, note: 'rerun', coolDown: true } as const;
+  const waiter = acquireOf('d', { ...WITH_HOLD, waitMs: 5_000 });
+  const waiting = cluster.call(leader, waiter);
+  expect(await cluster.answered(cluster.call(leader, end))).toMatchObject({ answer: { released: true } });
+  expect(await cluster.answered(waiting)).toMatchObject({ answer: { outcome: { type: 'granted' } } });
+  await release(cluster, await granted(cluster, leader, waiter));
+  expect(await cluster.answered(cluster.call(leader, end))).toMatchObject({ answer: { released: false } });
+  expect(cluster.node(leader).logs.filter(({ message }) => message === 'cool-down ended')).toMatchObject([
+    { level: 'audit', fields: { domain: 'd', by: 'addr:test', note: 'rerun' } },
+  ]);
+  await expectEqualStates(cluster);
+});
+
+it('at cluster version 3, a hold writes nothing that the previous release could not read', async () => {
+  const { cluster, leader } = await scene({ options: { maxClusterVersion: 3 } });
+  const { domain, token } = await granted(cluster, leader, acquireOf('d', WITH_HOLD));
+  await release(cluster, { domain, token });
+  await cluster.run(HOLD_MS - 1_000);
+  const end = cluster.call(leader, { type: 'forceRelease', domain, token, note: 'rerun', coolDown: true });
+  expect(failureOf(await cluster.answered(end)).message).toContain('cluster version 4');
+  const { coolDowns } = cluster.replica(leader).context.lease;
+  expect(Object.keys(coolDowns.get(domain) ?? {})).toEqual(['domain', 'since', 'ms']);
 });

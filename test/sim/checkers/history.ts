@@ -131,6 +131,8 @@ function callToCheck(
       return grants === undefined && slotOf(call.lease.domain) !== undefined ? undefined : call;
     case 'get':
     case 'forceRelease':
+      // The end of a cool-down ends no lease.
+      if ('coolDown' in call) return undefined;
       return grants === undefined && slotOf(call.domain) !== undefined ? undefined : call;
   }
 }

@@ -93,7 +93,7 @@ class Leader {
   }
 
   close(domain: string = DOMAIN): this {
-    this.#coolDowns.set(domain, { domain, ms: COOL_MS });
+    this.#coolDowns.set(domain, { domain, since: 1, ms: COOL_MS });
     return this;
   }
 

@@ -1,5 +1,6 @@
 /** Checks the timing of waits and cool-downs against the leader's own clock. */
 import type { RequestId } from '../../../src/base/ids.js';
+import type { State } from '../../../src/lease/state.js';
 import type { CoolDown, Waiter } from '../../../src/lease/types.js';
 import { entryAt, lastIndexOf } from '../../../src/raft/log.js';
 import type { Leadership } from '../../../src/replica/state.js';
@@ -32,7 +33,7 @@ interface TermState {
   readonly early: readonly RequestId[];
   readonly waits: Map<RequestId, Wait>;
   /** When this leader first saw each cool-down. */
-  readonly closed: Map<CoolDown, number>;
+  readonly closed: Map<string, CoolDown & { readonly from: number }>;
   /** When a leadership transfer was last in progress. */
   transferAt: number;
   /** The number of steps with a tick since the step in which the leader began to serve. */
@@ -57,8 +58,10 @@ export class LeaderTimingChecker implements Observer {
   readonly #seen = new Map<number, TermState>();
   /** Requests that called before the leader began to serve. Such a call may end in the very step in which it begins. */
   readonly #early = new WeakMap<Leadership, readonly RequestId[]>();
-  /** When each process first had each cool-down in its state. A leader may count an inherited one from then. */
-  readonly #firstSeen = new WeakMap<CoolDown, number>();
+  /** For each state, the earliest time from which its process may count each cool-down, by {@link keyOf}. */
+  readonly #starts = new WeakMap<State, Map<string, number>>();
+  /** By domain, the revision up to which an operator has asked to end cool-downs. */
+  readonly #waived = new Map<string, number>();
 
   constructor(report: Report) {
     this.#report = report;
@@ -75,8 +78,14 @@ export class LeaderTimingChecker implements Observer {
   stepped(step: Step): void {
     const { process, at, time, events, context } = step;
     const { leadership, lease } = context;
-    for (const coolDown of lease.coolDowns.values())
-      if (!this.#firstSeen.has(coolDown)) this.#firstSeen.set(coolDown, time.nowMs);
+    for (const event of events) {
+      if (event.type === 'call' && event.call.type === 'forceRelease' && event.call.coolDown)
+        this.#waived.set(event.call.domain, event.call.token);
+    }
+    const starts = this.#starts.get(lease) ?? new Map<string, number>();
+    this.#starts.set(lease, starts);
+    for (const each of lease.coolDowns.values())
+      starts.set(keyOf(each), Math.min(starts.get(keyOf(each)) ?? Infinity, time.nowMs - (each.heldMs ?? 0)));
     if (leadership === undefined) return;
     if (leadership.ready === undefined) {
       const held = [...leadership.requests.values()];
@@ -100,7 +109,9 @@ export class LeaderTimingChecker implements Observer {
     const due = ticked && isIdle(context) && time.nowMs > seen.transferAt + LATE_MS;
     trackWaits(step, seen, seen !== known, fail);
     if (due && seen.ticks > seen.ticksToScan.waits) checkOverdue(step, seen, fail);
-    trackCoolDowns(step, seen, this.#firstSeen, due && seen.ticks > seen.ticksToScan.coolDowns, fail);
+    const startOf = (each: CoolDown): number | undefined =>
+      each.since <= (this.#waived.get(each.domain) ?? 0) ? -Infinity : starts.get(keyOf(each));
+    trackCoolDowns(step, seen, startOf, due && seen.ticks > seen.ticksToScan.coolDowns, fail);
   }
 }
 
@@ -192,19 +203,24 @@ function checkOverdue({ time, context }: Step, { leadership, waits }: TermState,
 function trackCoolDowns(
   { time, context }: Step,
   { closed }: TermState,
-  firstSeen: WeakMap<CoolDown, number>,
+  startOf: (coolDown: CoolDown) => number | undefined,
   due: boolean,
   fail: Fail,
 ): void {
   const { coolDowns } = context.lease;
-  for (const coolDown of coolDowns.values()) if (!closed.has(coolDown)) closed.set(coolDown, time.nowMs);
-  for (const [coolDown, from] of closed) {
-    const { domain, ms } = coolDown;
+  for (const each of coolDowns.values())
+    if (!closed.has(keyOf(each))) closed.set(keyOf(each), { ...each, from: time.nowMs });
+  for (const [key, coolDown] of closed) {
+    const { domain, since, ms, from } = coolDown;
     const leftMs = from + ms - time.nowMs;
-    if (coolDowns.get(domain) !== coolDown) {
-      closed.delete(coolDown);
-      const earlyMs = (firstSeen.get(coolDown) ?? from) + ms - time.nowMs;
+    if (coolDowns.get(domain)?.since !== since) {
+      closed.delete(key);
+      const earlyMs = (startOf(coolDown) ?? from) + ms - time.nowMs;
       if (earlyMs > ROUNDING_MS) fail('COOL', `the cool-down of ${domain} ends ${earlyMs.toFixed(2)} ms early`);
     } else if (due && leftMs < -LATE_MS) fail('COOL', `${domain} stays in cool-down beyond its ${ms} ms`);
   }
+}
+
+function keyOf({ domain, since }: CoolDown): string {
+  return `${domain} ${since}`;
 }

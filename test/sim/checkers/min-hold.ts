@@ -49,7 +49,8 @@ interface LedLease {
  * Reports MINHOLD if:
  *
  * - a domain or slot is granted within the minimum hold of its previous grant, in true time and allowing for 1% of
- *   clock drift. Only a release or an expiry keeps the hold; every other end of the lease waives it.
+ *   clock drift. Only a release or an expiry keeps the hold; every other end of the lease waives it, and so
+ *   does an operator who has seen it and ends its cool-down.
  * - the end of a lease closes its domain for longer than the rest of the hold. COOL checks that the domain then opens.
  *
  * The checker takes the length of a hold from the client's call, and never reads the time that the leader measured.
@@ -68,6 +69,9 @@ export class MinHoldChecker implements Observer, AttemptObserver {
 
   sent({ call }: Attempt): void {
     if (call.type === 'acquire' && call.minHoldMs !== undefined) this.#requested.set(call.requestId, call.minHoldMs);
+    if (call.type !== 'forceRelease' || !call.coolDown) return;
+    for (const { holds } of this.#incarnations.values())
+      if ((holds.get(call.domain)?.token ?? Infinity) < call.token) holds.delete(call.domain);
   }
 
   replied(): void {

@@ -31,7 +31,7 @@ const PROFILES = [
 /** Seeds per thousand that change the membership. This is drawn independently of the profiles above. */
 const MEMBERS = 90;
 /** Of a thousand general seeds, this many run a scenario with an operator instead. */
-const OPERATOR = 120;
+const OPERATOR = 150;
 /** Seeds per thousand that use long leases. */
 const TAKEOVER = 4;
 /** Of a thousand seeds that have minimum holds, this many focus on them. */

@@ -86,6 +86,7 @@ export function subjectOf(call: Call | Command): string | undefined {
     case 'clearCheckpoint':
     case 'raiseVersion':
     case 'advance':
+    case 'checkpointHolds':
     case 'endHold':
       return undefined;
   }

@@ -1,21 +1,18 @@
 /** The reference model of the deadlines that one process derives from the entries that it applies. */
 import type { Command } from '../../../src/lease/commands.js';
+import { HoldStarts } from './hold-starts.js';
 import { leaseKey } from './leader-clock.js';
 import type { LeaseModel } from './lease-model.js';
 import type { Live } from './lease-state.js';
-import { MinHolds } from './min-holds.js';
 
 /** Remembers every Checkpoint with the time at which the process applied it. */
 export class CheckpointDeadlines {
-  /** The time at which the process applied each Expire and Release, by its revision. Both can start a cool-down. */
-  readonly expiries = new Map<number, number>();
-  readonly minHolds = new MinHolds();
+  readonly holds = new HoldStarts();
   readonly #byLease = new Map<string, readonly { readonly index: number; readonly deadline: number }[]>();
 
   /** Records the entry that `state` has just applied. */
   applied(state: LeaseModel, command: Command | undefined, nowMs: number): void {
-    this.minHolds.applied(state, nowMs);
-    if (command?.type === 'expire' || command?.type === 'release') this.expiries.set(state.revision, nowMs);
+    this.holds.applied(state, nowMs);
     if (command?.type !== 'checkpoint') return;
     for (const lease of command.leases) {
       const known = this.#byLease.get(leaseKey(lease)) ?? [];
@@ -26,8 +23,7 @@ export class CheckpointDeadlines {
   /** Forgets all entries, because a snapshot replaced the state. */
   clear(): void {
     this.#byLease.clear();
-    this.expiries.clear();
-    this.minHolds.clear();
+    this.holds.clear();
   }
 
   /** Returns the earliest deadline since the lease's last ClearCheckpoint, or undefined if there is none. */

@@ -1,5 +1,6 @@
 /** The reference model of one leader's cool-down timers. */
 import type { Command } from '../../../src/lease/commands.js';
+import type { HoldStarts } from './hold-starts.js';
 import type { LeaseModel } from './lease-model.js';
 
 /** Tolerance for floating-point rounding. */
@@ -24,11 +25,10 @@ interface CoolDownTimer {
  */
 export class CoolDowns {
   readonly #term: number;
-  readonly #starts: ReadonlyMap<number, number>;
+  readonly #starts: HoldStarts;
   readonly #closed = new Map<string, CoolDownTimer>();
 
-  /** `starts` has the time at which this process applied each expiry and release, by its revision. */
-  constructor(term: number, leases: LeaseModel, nowMs: number, starts: ReadonlyMap<number, number>) {
+  constructor(term: number, leases: LeaseModel, nowMs: number, starts: HoldStarts) {
     this.#term = term;
     this.#starts = starts;
     this.follow(leases, nowMs);
@@ -41,7 +41,7 @@ export class CoolDowns {
     }
     for (const { domain, since, ms } of leases.closed.values()) {
       if (this.#closed.has(domain)) continue;
-      const earliest = (this.#starts.get(since) ?? nowMs) + ms;
+      const earliest = this.#starts.of(domain, since) + ms;
       this.#closed.set(domain, { since, earliest, until: nowMs + ms, endIndex: undefined, overdueIn: undefined });
     }
   }

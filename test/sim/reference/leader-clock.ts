@@ -154,7 +154,7 @@ export class LeaderClock {
     step: number,
     state: LeaseModel,
     nowMs: number,
-    holdMs: number,
+    frozenUntil: number,
     fail: (text: string) => void,
   ): void {
     switch (command.type) {
@@ -195,8 +195,7 @@ export class LeaderClock {
       case 'endHold':
         if (command.term !== this.term) fail(`proposes an EndHold of term ${command.term} in term ${this.term}`);
         if (!state.holding) fail('proposes an EndHold without a grant freeze');
-        if (nowMs - this.readyAt < holdMs - EPSILON_MS)
-          fail(`ends the grant freeze after ${nowMs - this.readyAt} of ${holdMs} ms`);
+        if (nowMs < frozenUntil - EPSILON_MS) fail(`ends the grant freeze ${frozenUntil - nowMs} ms early`);
         return;
       case 'acquire':
       case 'withdraw':
@@ -204,6 +203,7 @@ export class LeaderClock {
       case 'forceRelease':
       case 'endWait':
       case 'endCoolDown':
+      case 'checkpointHolds':
       case 'limits':
       case 'changeSemaphore':
       case 'raiseVersion':

@@ -4,10 +4,10 @@ import { isPlanted } from '../faults/old-expiry.js';
 import { type Calls, type OpenCall, subjectOf } from './calls.js';
 import type { CheckpointDeadlines } from './checkpoint-deadlines.js';
 import { CoolDowns } from './cool-downs.js';
+import type { HoldStarts } from './hold-starts.js';
 import { LeaderClock } from './leader-clock.js';
 import type { LeaseModel, Outcome } from './lease-model.js';
 import { asksFor } from './matching.js';
-import type { MinHolds } from './min-holds.js';
 import { type StepConditions, Waits } from './waits.js';
 
 /** When a leader began to serve, and the member's settings that the model needs. */
@@ -25,7 +25,7 @@ export class LeaderTerm {
   readonly clock: LeaderClock;
   readonly waits: Waits;
   readonly coolDowns: CoolDowns;
-  readonly #minHolds: MinHolds;
+  readonly #holds: HoldStarts;
   readonly #calls: Calls;
   readonly #fail: (text: string) => void;
 
@@ -37,12 +37,12 @@ export class LeaderTerm {
     fail: (text: string) => void,
   ) {
     this.term = term;
-    this.#minHolds = deadlines.minHolds;
+    this.#holds = deadlines.holds;
     this.#calls = calls;
     this.#fail = fail;
     this.clock = new LeaderClock(term, leases, nowMs, timersPerTick, (lease) => deadlines.of(lease));
     this.waits = new Waits(term, leases, nowMs, graceMs, step);
-    this.coolDowns = new CoolDowns(term, leases, nowMs, deadlines.expiries);
+    this.coolDowns = new CoolDowns(term, leases, nowMs, deadlines.holds);
   }
 
   /** Records an applied entry of this term and its `outcome`. */
@@ -73,10 +73,10 @@ export class LeaderTerm {
     const subject = subjectOf(command);
     const { step, nowMs } = moment;
     this.waits.proposed(command, index, leases, moment, this.#fail);
-    this.#minHolds.proposed(command, leases, nowMs, this.#fail);
+    this.#holds.proposed(command, leases, nowMs, this.#fail);
     if (command.type === 'endCoolDown') this.coolDowns.proposed(command, index, nowMs, this.#fail);
     if (subject === undefined) {
-      this.clock.proposed(command, index, step, leases, nowMs, holdMs, this.#fail);
+      this.clock.proposed(command, index, step, leases, nowMs, this.#holds.firstEntryAt + holdMs, this.#fail);
       return;
     }
     for (const call of this.#calls.all()) if (asksFor(call, command, subject)) return;

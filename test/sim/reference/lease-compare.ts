@@ -168,7 +168,13 @@ function sameSemaphore(own: Semaphore | undefined, other: Semaphore | undefined)
 }
 
 function sameCoolDown(own: CoolDown | undefined, other: CoolDown | undefined): boolean {
-  return own?.since === other?.since && own?.ms === other?.ms && own?.domain === other?.domain;
+  return (
+    own?.since === other?.since &&
+    own?.ms === other?.ms &&
+    own?.heldMs === other?.heldMs &&
+    own?.principal === other?.principal &&
+    own?.domain === other?.domain
+  );
 }
 
 /** A member maps a holder's request id to its domain, and other ids to their waiter or finished request. */
@@ -216,6 +222,7 @@ function sameLease(own: Live | undefined, lease: Lease | undefined): boolean {
     own.token === lease.token &&
     own.grantedAtUnixMs === lease.grantedAtUnixMs &&
     own.version === lease.version &&
+    own.heldMs === lease.heldMs &&
     own.leftMs === lease.checkpointLeftMs
   );
 }

@@ -68,11 +68,12 @@ export class LeaseModel extends LeaseState {
       case 'release':
         return this.#release(command);
       case 'forceRelease': {
-        const lease = this.find(command);
-        if (lease === undefined) {
-          return { type: 'forceReleased', released: false, currentToken: this.tokenOf(command.domain) };
-        }
-        this.#end(lease, 'force_released', command.by, command.note);
+        const lease = command.coolDown ? undefined : this.find(command);
+        if (lease !== undefined) this.#end(lease, 'force_released', command.by, command.note);
+        else if (command.coolDown && (this.closed.get(command.domain)?.since ?? Infinity) <= command.token) {
+          this.closed.delete(command.domain);
+          this.touched.add(command.domain);
+        } else return { type: 'forceReleased', released: false, currentToken: this.tokenOf(command.domain) };
         this.#handOff([command.domain], [command], command.atUnixMs);
         return { type: 'forceReleased', released: true, currentToken: ZERO_REVISION };
       }
@@ -112,6 +113,15 @@ export class LeaseModel extends LeaseState {
         for (const key of command.leases) {
           const lease = this.#mark(key, key.leftMs);
           if (lease !== undefined) lease.checkpointed = this.index;
+        }
+        return DONE;
+      case 'checkpointHolds':
+        for (const { domain, since, heldMs } of command.holds) {
+          const [lease, closed] = [this.find({ domain, token: since }), this.closed.get(domain)];
+          if (lease !== undefined) lease.heldMs = heldMs;
+          else if (closed?.since === since) this.closed.set(domain, { ...closed, heldMs });
+          else continue;
+          this.touched.add(domain);
         }
         return DONE;
       case 'clearCheckpoint':
@@ -162,10 +172,12 @@ export class LeaseModel extends LeaseState {
   #queue(command: CommandOf<'acquire'>, createsSemaphore: boolean): Outcome {
     const { domain, requestId, waitMs } = command;
     if (waitMs === 0) return this.#reject(domain, this.#rejectionReason(domain));
-    if (createsSemaphore) return this.#reject(domain, 'recovering');
+    if (createsSemaphore && this.clusterVersion < 4) return this.#reject(domain, 'recovering');
     if (this.queueOf(domain).length >= this.limits.queue) return this.#reject(domain, 'queue_full');
-    if (this.exceedsWaiterQuota(command)) return { type: 'overQuota' };
+    if ((createsSemaphore && this.exceedsSemaphoreQuota(command)) || this.exceedsWaiterQuota(command))
+      return { type: 'overQuota' };
     const { holder, ttlMs, coolDownMs, slots, metadata, owner, principal, atUnixMs: queuedAtUnixMs } = command;
+    if (createsSemaphore) this.semaphores.set(domain, { name: domain, slots, principal });
     const queuedAt = this.revision as Waiter['queuedAt'];
     const asked = { domain, requestId, holder, ttlMs, waitMs, coolDownMs, slots, metadata, owner, principal };
     const waiter: Waiter = { queuedAt, queuedAtUnixMs, ...asked, ...minHoldOf(command) };
@@ -251,8 +263,13 @@ export class LeaseModel extends LeaseState {
     this.#handOff(freed, command.leases, command.atUnixMs);
   }
 
-  #close({ domain }: Live, ms: number): void {
-    this.closed.set(domain, { domain, since: this.revision as CoolDown['since'], ms });
+  #close({ domain, principal }: Live, ms: number): void {
+    this.closed.set(domain, {
+      domain,
+      since: this.revision as CoolDown['since'],
+      ms,
+      ...(this.clusterVersion >= 4 && { principal }),
+    });
   }
 
   #endWait(command: CommandOf<'endWait'>): void {

@@ -13,7 +13,8 @@ import type {
 } from '../../../src/lease/types.js';
 
 /** A live lease. */
-export interface Live extends Omit<Lease, 'version' | 'checkpointLeftMs'> {
+export interface Live extends Omit<Lease, 'version' | 'checkpointLeftMs' | 'heldMs'> {
+  heldMs?: number;
   version: number;
   leftMs: number | undefined;
   /** The index of the last applied Checkpoint. */
@@ -201,7 +202,7 @@ export class LeaseState {
 
   /** Whether one more lease would exceed the principal's quota or a prefix quota. */
   exceedsLeaseQuota(asked: QuotaKey): boolean {
-    return this.#atPrincipalQuota(asked) || this.#atPrefixQuota(asked, 'leases', [...this.live.values()]);
+    return this.#atPrincipalQuota(asked) || this.#atPrefixQuota(asked, 'leases', this.#countedLeases());
   }
 
   /** Whether one more waiter would exceed a quota. A waiter also counts against the principal's lease quota. */
@@ -218,8 +219,14 @@ export class LeaseState {
     return left <= 0 || own.length >= left;
   }
 
+  #countedLeases(): readonly QuotaKey[] {
+    return [...this.live.values(), ...this.closed.values()].flatMap(({ domain, principal }) =>
+      principal === undefined ? [] : [{ domain, principal }],
+    );
+  }
+
   #atPrincipalQuota(asked: QuotaKey): boolean {
-    const own = [...this.live.values(), ...this.waiting].filter(({ principal }) => principal === asked.principal);
+    const own = [...this.#countedLeases(), ...this.waiting].filter(({ principal }) => principal === asked.principal);
     return own.length >= this.limits.leasesPerPrincipal;
   }
 

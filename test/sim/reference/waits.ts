@@ -186,6 +186,7 @@ export class Waits {
       case 'clearCheckpoint':
       case 'raiseVersion':
       case 'advance':
+      case 'checkpointHolds':
       case 'endHold':
       case 'limits':
     }

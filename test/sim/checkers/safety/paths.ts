@@ -68,11 +68,14 @@ export class PathCounter implements Observer {
       case 'expire':
         if (command.term !== term) this.#count('expiry refused by its term');
         return;
-      case 'raiseVersion':
-      case 'advance':
+      case 'checkpointHolds':
+        this.#count('hold checkpointed');
+        return;
       case 'endHold':
         this.#count('hold ended');
         return;
+      case 'raiseVersion':
+      case 'advance':
       case 'acquire':
       case 'release':
       case 'withdraw':

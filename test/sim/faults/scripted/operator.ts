@@ -1,7 +1,7 @@
 import type { Revision } from '../../../../src/base/revision.js';
 import { between, chance, pick } from '../../random.js';
 import { fenceFloor, recoverBackup, Restore, saveBackup } from '../restore.js';
-import { type Scenario, type Stage, TTL_MS } from './stage.js';
+import { DOMAIN, type Scenario, type Stage, TTL_MS } from './stage.js';
 
 const HOUR_MS = 3_600_000;
 const YEARS_MS = 12 * 365 * 24 * HOUR_MS;
@@ -71,6 +71,40 @@ export const OPERATOR_SCENARIOS: readonly Scenario[] = [
       await stage.wait(600);
       await stage.fillLog(leader, 5);
       await stage.wait(600);
+    },
+  },
+  {
+    name: 'cool-down ended, and the call repeated',
+    overrides,
+    async run(stage, leader) {
+      const runJob = async (): Promise<void> => {
+        const lease = await stage.acquire(leader, stage.request({ minHoldMs: TTL_MS }));
+        await stage.call(leader, { type: 'release', lease });
+      };
+      await runJob();
+      const token = await stage.orWaitForever(leader.replica?.context.lease.revision);
+      const end = { type: 'forceRelease', domain: DOMAIN, token, note: 'an operator', coolDown: true } as const;
+      await stage.call(leader, end);
+      await runJob();
+      await stage.call(leader, end);
+      await stage.acquire(leader);
+    },
+  },
+  {
+    name: 'restarted within a minimum hold',
+    overrides,
+    async run(stage, leader) {
+      const lease = await stage.acquire(leader, stage.request({ minHoldMs: 2 * TTL_MS }));
+      await stage.wait(between(stage.random, 1_200, 2_500));
+      // The hold is checkpointed before the transfer, when the release is in the log but not applied.
+      const resume = stage.stall(stage.world.members);
+      await stage.send(leader, { type: 'release', lease }, { type: 'transferLeadership', to: undefined });
+      resume();
+      await stage.wait(between(stage.random, 1_200, 2_000));
+      const next = await stage.leader();
+      for (const member of stage.world.members) member.stop();
+      await stage.step(next, ({ effects }) => effects.some(({ type }) => type === 'stopped'));
+      await stage.acquire(await stage.leader());
     },
   },
   {
