@@ -21,7 +21,8 @@ const SPREAD_US = MAX_BOOTSTRAP_CLOCK_SPREAD_MS * 1_000;
 export function baseOf(clockUs: number, floor: Revision | undefined, backup: Backup | undefined): Revision {
   const aheadUs = Math.max(floor ?? 0, backup === undefined ? 0 : reachedSince(backup, clockUs)) - clockUs;
   if (aheadUs < 0) return clockUs as Revision;
-  // The base moves with the clock, so a second attempt with the same floor does not repeat the tokens of the first.
+  // The base moves with the clock, so a prompt second attempt with the same floor rarely repeats tokens. It also falls
+  // back once a day, as any bounded margin must, so the runbook takes the first attempt's base as the next floor.
   return (clockUs + (Math.ceil(aheadUs / RECOVERY_MARGIN_US) + 1) * RECOVERY_MARGIN_US) as Revision;
 }
 

@@ -1,6 +1,6 @@
 /**
  * Semaphores. A semaphore has `n` slots, `name#0` to `name#(n-1)`, and one queue. Each slot is fenced as a domain of
- * its own. The first grant sets `n`, and no client can change it: stale holders of dropped slots would never be fenced,
+ * its own. The first use sets `n`, and no client can change it: stale holders of dropped slots would never be fenced,
  * so only an operator may take that risk. A name is never an exclusive domain and a semaphore at the same time.
  */
 import { violation } from '../base/assert.js';

@@ -37,7 +37,7 @@ export interface Genesis {
   readonly history: History;
   /** The term at `history.start`; 0 for a new cluster. */
   readonly startTerm: number;
-  /** The duration of the grant freeze after bootstrap; 0 unless the operator sets it. Each new leader restarts it. */
+  /** The duration of the grant freeze after bootstrap; 0 unless the operator sets it. */
   readonly holdMs: number;
   readonly limits: StateLimits;
   /** The voters, sorted by node id. */

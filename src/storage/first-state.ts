@@ -42,7 +42,7 @@ function restoredSummary(saved: StateSummary, genesis: Genesis): StateSummary {
   return { ...saved, holding: genesis.holdMs > 0, ...(saved.skipped !== undefined && { skipped: 0 }) };
 }
 
-/** A cool-down must have begun in the current incarnation, so it begins again at the restore. */
+/** A cool-down must have begun in the current incarnation, so it gets the revision of the restore. */
 function restartCoolDown(encoded: EncodedRecord, since: Revision): EncodedRecord {
   const record = decodeStateRecord(encoded.key, encoded.value);
   return record.type === 'coolDown'

@@ -26,7 +26,7 @@ export const MAX_TOKEN = 2n ** 63n - 1n;
 
 /**
  * The maximum distance from a fence to the next token: 20 years in microseconds, the unit of revisions. A cluster's
- * revisions follow the wall clock, or a floor at most 10 years ahead of it, so no cluster grants a token further away.
+ * revisions follow the wall clock, or a floor that was read from the fences, so a token further away is an error.
  * Accepting such a token would lock out all future holders. The limit does not apply to a domain's first token.
  */
 export const MAX_JUMP = 631_152_000_000_000n;

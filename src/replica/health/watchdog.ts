@@ -1,7 +1,7 @@
 /**
  * Detects stalls of the disk and the event loop. A stall is a write, or a gap between steps, that exceeds the maximum
  * election timeout. A stalled leader steps down, so that a healthy member can take over. A node does not campaign while
- * its disk is stalled. While elections back off, no healthier member has been found, so a write may take longer too.
+ * its disk is stalled. While elections back off, a write may take longer too, or slow disks would end every campaign.
  */
 import { backoff } from '../../raft/backoff.js';
 import { step } from '../../raft/raft.js';

@@ -5,32 +5,31 @@ import type { NodeId } from '../../base/ids.js';
 import { nextEntryVersion } from '../revisions/cluster-version.js';
 import type { Context } from '../state.js';
 
+/** A feature, as an error names it, and the cluster version that introduced it. */
+type Need = readonly [what: string, version: number];
+
 /** Returns the reason why the leader cannot serve `call` at the current cluster version, or undefined if it can. */
 export function tooNewToServe(context: Context, call: ForwardableCall): string | undefined {
-  if (isSemaphoreCall(call) && nextEntryVersion(context) < SEMAPHORE_CHANGE_VERSION) return SEMAPHORES_TOO_NEW;
-  if (call.type === 'forceRelease' && call.coolDown && nextEntryVersion(context) < COOL_DOWN_CONTROL_VERSION)
-    return needs('ending a cool-down', COOL_DOWN_CONTROL_VERSION);
   const minHold = call.type === 'acquire' && call.minHoldMs !== undefined;
-  return minHold && nextEntryVersion(context) < MIN_HOLD_VERSION ? MIN_HOLD_TOO_NEW : undefined;
+  return unmet(minHold ? ['min_hold_ms', MIN_HOLD_VERSION] : operatorNeed(call), nextEntryVersion(context));
 }
 
 /**
  * Returns the reason why `call` must not be forwarded to `leader`, or undefined. A leader of an older release drops the
- * whole stream at a method that it does not know, which would interrupt other clients' calls.
+ * whole stream at a method that it does not know, which would interrupt other clients' calls. It ignores an unknown field.
  */
 export function tooNewToForward({ lease, peers }: Context, call: ForwardableCall, leader: NodeId): string | undefined {
-  if (!isSemaphoreCall(call)) return undefined;
-  const supported = Math.max(lease.clusterVersion, peers.get(leader)?.maxClusterVersion ?? 0);
-  return supported < SEMAPHORE_CHANGE_VERSION ? SEMAPHORES_TOO_NEW : undefined;
+  const need = operatorNeed(call);
+  return need && unmet(need, Math.max(lease.clusterVersion, peers.get(leader)?.maxClusterVersion ?? 0));
 }
 
-function isSemaphoreCall({ type }: ForwardableCall): boolean {
-  return type === 'changeSemaphore' || type === 'listSemaphores';
+function operatorNeed(call: ForwardableCall): Need | undefined {
+  if (call.type === 'changeSemaphore' || call.type === 'listSemaphores')
+    return ['managing semaphores', SEMAPHORE_CHANGE_VERSION];
+  return call.type === 'forceRelease' && call.coolDown ? ['ending a cool-down', COOL_DOWN_CONTROL_VERSION] : undefined;
 }
 
-function needs(what: string, version: number): string {
-  return `${what} needs cluster version ${version}; fencepost status names the members that hold it back`;
+function unmet(need: Need | undefined, version: number): string | undefined {
+  if (need === undefined || version >= need[1]) return undefined;
+  return `${need[0]} needs cluster version ${need[1]}; fencepost status names the members that hold it back`;
 }
-
-const MIN_HOLD_TOO_NEW = needs('min_hold_ms', MIN_HOLD_VERSION);
-const SEMAPHORES_TOO_NEW = needs('managing semaphores', SEMAPHORE_CHANGE_VERSION);

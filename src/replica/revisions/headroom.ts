@@ -27,7 +27,8 @@ export function checkHeadroom(context: Context, { revisions }: Leadership): void
   const toleranceUs = MAX_BOOTSTRAP_CLOCK_SPREAD_MS * 1_000;
   const justSet = Math.abs(sinceUs) < toleranceUs && headroomUs > -toleranceUs;
   const { floor = 0 } = context.options;
-  const acknowledged = floor >= nowUs && nowUs - headroomUs < floor + RECOVERY_MARGIN_US;
+  // The cause lasts until the clock is well past the floor.
+  const acknowledged = floor + 2 * MIN_REVISION_HEADROOM_US >= nowUs && nowUs - headroomUs < floor + RECOVERY_MARGIN_US;
   if (acknowledged || justSet || headroomUs >= MIN_REVISION_HEADROOM_US || headroomUs >= Math.abs(sinceUs) / 2) {
     context.alarms.delete('headroom');
     return;

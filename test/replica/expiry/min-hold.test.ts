@@ -159,12 +159,16 @@ it('an operator ends a hold, which hands the domain on and is audited; a retry e
 });
 
 it('at cluster version 3, a hold writes nothing that the previous release could not read', async () => {
-  const { cluster, leader } = await scene({ options: { maxClusterVersion: 3 } });
+  const { cluster, leader, followers } = await scene({ options: { maxClusterVersion: 3 } });
   const { domain, token } = await granted(cluster, leader, acquireOf('d', WITH_HOLD));
   await release(cluster, { domain, token });
   await cluster.run(HOLD_MS - 1_000);
-  const end = cluster.call(leader, { type: 'forceRelease', domain, token, note: 'rerun', coolDown: true });
-  expect(failureOf(await cluster.answered(end)).message).toContain('cluster version 4');
+  const end = { type: 'forceRelease', domain, token, note: 'rerun', coolDown: true } as const;
+  expect(failureOf(await cluster.answered(cluster.call(leader, end))).message).toContain('cluster version 4');
+  cluster.pause(leader);
+  const unforwarded = cluster.call(followers[0], end);
+  await cluster.run(1);
+  expect(unforwarded.result).toMatchObject({ failure: { reason: 'INVALID_REQUEST' } });
   const { coolDowns } = cluster.replica(leader).context.lease;
   expect(Object.keys(coolDowns.get(domain) ?? {})).toEqual(['domain', 'since', 'ms']);
 });

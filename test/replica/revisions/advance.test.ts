@@ -237,6 +237,9 @@ it('the floor that the alarm names acknowledges a revision in the future, but no
   };
   const floor = Number(/setting floor "(\d+)"/.exec(await alarmAfterRestart(YEAR_MS))?.[1]);
   expect(await alarmAfterRestart(0, floor)).toBe('');
+  for (const node of cluster.nodes.values()) node.wallOffsetMs = YEAR_MS + 60_000;
+  await cluster.run(100);
+  expect(await alarmsOf(cluster, await cluster.untilLeader())).not.toContain('behind the wall clock');
   expect(await alarmAfterRestart(2 * YEAR_MS, floor)).toContain('ahead of the wall clock');
 });
 
