@@ -104,13 +104,14 @@ export class Client implements AsyncDisposable {
   /**
    * Acquires a lease like {@link acquire}, runs `work`, and releases the lease when `work` returns or throws. Returns
    * the result of `work`. Losing the lease does not interrupt `work`, which must watch `lease.signal` itself.
-   * Set `options.throwIfLost` to learn of a loss afterwards.
+   * Set `options.throwIfLost` to learn of a loss afterwards. Throws {@link InvalidOptionsError} if `work` returns a
+   * generator, whose body would run after the release.
    */
   async withLease<T>(domain: string, options: WithLeaseOptions, work: (lease: Lease) => Promise<T> | T): Promise<T> {
     checkWork('withLease', work);
     const [throwIfLost, acquireOptions] = splitWorkOptions('withLease', options);
     const lease = await this.acquire(domain, acquireOptions);
-    return await runAndRelease([lease], throwIfLost, () => work(lease));
+    return await runAndRelease('withLease', [lease], throwIfLost, () => work(lease));
   }
 
   /**
@@ -137,7 +138,7 @@ export class Client implements AsyncDisposable {
     checkWork('withLeases', work);
     const [throwIfLost, acquireOptions] = splitWorkOptions('withLeases', options);
     const leases = await this.acquireAll(domains, acquireOptions);
-    return await runAndRelease(leases, throwIfLost, () => work([...leases]));
+    return await runAndRelease('withLeases', leases, throwIfLost, () => work([...leases]));
   }
 
   /**

@@ -320,12 +320,19 @@ function domainProblems(domain: string, problemOf: (text: string) => string | un
 
 /** Validates the callback of `withLease` or `elect`. Call it before the lease is acquired. */
 export function checkWork(method: string, work: unknown): void {
-  throwIfInvalid(
-    method,
-    typeof work === 'function'
-      ? []
-      : ['the argument after the options ({} for none) must be a function that takes the lease'],
-  );
+  if (typeof work !== 'function')
+    throwIfInvalid(method, ['the argument after the options ({} for none) must be a function that takes the lease']);
+  rejectGenerator(method, work);
+}
+
+/** Throws for a generator or a generator function. A wrapper hides such a function, so check its result too. */
+export function rejectGenerator(method: string, value: unknown): void {
+  // Unlike `util.types`, the tag also identifies a bound function and Babel's generators.
+  if (!/^\[object (Async)?Generator(Function)?\]$/.test(Object.prototype.toString.call(value))) return;
+  throwIfInvalid(method, [
+    'the function returns a generator, whose body would run after the release; ' +
+      'iterate it inside the function, or call acquire and release inside the generator',
+  ]);
 }
 
 /** Reports unknown options. Otherwise a typo such as `ttl` for `ttlMs` would silently select the default. */

@@ -1,6 +1,6 @@
 /** Acquires several domains, all or none, and runs work under the leases. */
 import { follow } from '../abort.js';
-import { type AcquireOptions, acquireSettings, requireObject, throwIfInvalid } from '../options.js';
+import { type AcquireOptions, acquireSettings, rejectGenerator, requireObject, throwIfInvalid } from '../options.js';
 import { type Lease, lossBeforeRelease } from './lease.js';
 
 /** The options of {@link Client.withLease}. */
@@ -74,6 +74,7 @@ export function splitWorkOptions(method: string, options: WithLeaseOptions): rea
 
 /** Runs `work`, and releases the leases when it returns or throws. */
 export async function runAndRelease<T>(
+  method: string,
   leases: readonly Lease[],
   throwIfLost: boolean,
   work: () => Promise<T> | T,
@@ -82,6 +83,7 @@ export async function runAndRelease<T>(
   let wereHeld: readonly boolean[];
   try {
     result = await work();
+    rejectGenerator(method, result);
     wereHeld = throwIfLost ? leases.map((lease) => lease.isHeld()) : [];
   } finally {
     await releaseAll(leases);

@@ -116,3 +116,26 @@ it('a grant that lacks the requested minimum hold is withdrawn', async () => {
   await expect(client.acquire('a', { minHoldMs: 5_000 })).rejects.toThrow('ignored the minimum hold');
   expect(net.last('withdraw').call.requestId).toBe(net.last('acquire').call.requestId);
 });
+
+describe('work whose body would run after the release', () => {
+  function* steps(): Generator<number> {
+    yield 1;
+  }
+  async function* asyncSteps(): AsyncGenerator<number> {
+    yield await Promise.resolve(1);
+  }
+
+  it.each<[string, () => unknown, number]>([
+    ['a generator', steps, 0],
+    ['a bound async generator', asyncSteps.bind(undefined), 0],
+    ['a wrapped generator', () => steps(), 4],
+    ['a promise of an async generator', () => Promise.resolve(asyncSteps()), 4],
+  ])('is rejected by every method: %s', async (_, work, leases) => {
+    const { client, net } = clientWorld();
+    await expect(client.withLease('a', {}, work)).rejects.toThrow('returns a generator');
+    await expect(client.withLeases(['a'], {}, work)).rejects.toThrow('returns a generator');
+    await expect(client.slots('a', 1).withLease({}, work)).rejects.toThrow('returns a generator');
+    await expect(client.elect('a', {}, work)).rejects.toThrow('returns a generator');
+    expect([net.of('acquire').length, net.of('release').length]).toEqual([leases, leases]);
+  });
+});

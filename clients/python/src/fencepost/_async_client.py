@@ -12,6 +12,7 @@ from ._errors import LeaseLostError, NotGrantedError, StaleTokenError
 from ._lease import AsyncLease
 from ._options import AcquireOptions, LeaseOptions, campaign_request, lease_request
 from ._views import DomainInfo, LeaseInfo
+from ._work import check_work, checked_decorator, run_work_async
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -22,9 +23,10 @@ T = TypeVar("T")
 class AsyncClient(BaseClient):
     """The asyncio form of `Client`, with the same arguments and errors. It is not bound to one event loop."""
 
+    @checked_decorator
     @contextlib.asynccontextmanager
     async def lease(self, domain: str, **options: Unpack[AcquireOptions]) -> AsyncIterator[AsyncLease]:
-        """Works like `Client.lease`, for an `async with` block. A loss does not cancel the block."""
+        """Works like `Client.lease`, for an `async with` block or an async function. A loss cancels neither."""
         async with await self.acquire(domain, **options) as lease:
             yield lease
 
@@ -49,6 +51,7 @@ class AsyncClient(BaseClient):
 
         The next campaign starts only after `lead` has ended.
         """
+        check_work(lead, awaited=True)
         wanted = campaign_request(domain, options)
         while True:
             engine = self._engine()
@@ -91,7 +94,7 @@ class AsyncClient(BaseClient):
         await self.close()
 
     async def _lead_while_held(self, lease: AsyncLease, lead: Callable[[AsyncLease], Awaitable[T]]) -> T:
-        leading = asyncio.ensure_future(lead(lease))
+        leading: asyncio.Task[T] = asyncio.create_task(run_work_async(lead, lease))
 
         def stop() -> None:
             if self._closed or lease.state == "lost":

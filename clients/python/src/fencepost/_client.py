@@ -13,6 +13,7 @@ from ._errors import LeaseLostError, NotGrantedError, StaleTokenError
 from ._lease import Lease
 from ._options import AcquireOptions, LeaseOptions, campaign_request, lease_request
 from ._views import DomainInfo, LeaseInfo
+from ._work import check_work, checked_decorator, run_work
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -27,6 +28,7 @@ class Client(BaseClient):
     `ClusterError`.
     """
 
+    @checked_decorator
     @contextlib.contextmanager
     def lease(
         self, domain: str, *, abort: threading.Event | None = None, **options: Unpack[AcquireOptions]
@@ -35,6 +37,8 @@ class Client(BaseClient):
 
         Raises `NotGrantedError` before the block, or `LeaseLostError` after a block that outlasted its lease. If
         `close` released the lease during the block, the block ends with `ClosedError`.
+
+        As a decorator, it holds a lease during each call. It rejects async functions and generators.
         """
         with self.acquire(domain, abort=abort, **options) as lease:
             yield lease
@@ -73,13 +77,14 @@ class Client(BaseClient):
         campaigns again. Any other exception ends the election. `abort` ends a campaign with `AbortedError`, and
         `close` ends a campaign or a term with `ClosedError`.
         """
+        check_work(lead, awaited=False)
         wanted = campaign_request(domain, options)
         while True:
             engine = self._engine()
             lease = Lease(engine, engine.run(engine.campaign(wanted), abort))
             try:
                 with lease:
-                    return lead(lease)
+                    return run_work(lead, lease)
             except (LeaseLostError, StaleTokenError):
                 lease._raise_if_closed()
                 if not lease._was_deposed():

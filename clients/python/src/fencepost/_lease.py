@@ -10,6 +10,10 @@ from typing import NoReturn
 from ._engine import Engine
 from ._errors import ClosedError, LeaseLostError
 from ._holding import Holding, State
+from ._work import check_work
+
+# An event loop keeps only weak references to its tasks.
+_callbacks: set[asyncio.Task[object]] = set()
 
 
 class BaseLease:
@@ -124,6 +128,7 @@ class Lease(BaseLease):
 
     def on_lost(self, callback: Callable[[LeaseLostError], object]) -> None:
         """Calls `callback` in a new thread when the lease is lost, or now if it is lost. A release is not a loss."""
+        check_work(callback, awaited=False)
 
         def on_end() -> None:
             if self.state == "lost":
@@ -162,11 +167,14 @@ class AsyncLease(BaseLease):
         return not self.is_held()
 
     def on_lost(self, callback: Callable[[LeaseLostError], object]) -> None:
-        """Calls `callback` on the running event loop when the lease is lost. A release is not a loss."""
+        """Calls `callback` on the running event loop when the lease is lost, but not at a release. It may be async."""
+        check_work(callback, awaited=True)
 
         def on_end() -> None:
-            if self.state == "lost" and (error := self._loss()):
-                callback(error)
+            if self.state == "lost" and (error := self._loss()) and asyncio.iscoroutine(result := callback(error)):
+                task = asyncio.create_task(result)
+                _callbacks.add(task)
+                task.add_done_callback(_callbacks.discard)
 
         self._listen(on_end)
 
