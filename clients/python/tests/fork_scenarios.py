@@ -1,6 +1,7 @@
 """Scenarios that fork. Each runs in its own interpreter, so that no child runs the rest of pytest."""
 
 import asyncio
+import ctypes
 import multiprocessing
 import os
 import pickle
@@ -115,7 +116,7 @@ def child_keeps_its_lease():
         tls = fencepost.Tls(ca_file=home / "certs/app/ca.pem")
         secure = fencepost.Client(SERVERS["tls"], tls=tls, bearer_token_file=home / "holder.token")
         with secure.lease(DOMAIN) as lease:
-            _fork._process._relay._process.kill()
+            os.kill(_fork._process._relay._pid, signal.SIGKILL)
             if (grandchild := fork()) == 0:
                 assert not lease.is_held()
                 assert secure.verify(DOMAIN, lease.token)
@@ -146,12 +147,19 @@ def process_pools():
             with multiprocessing.get_context(method).Pool(2) as pool:
                 assert min(pool.map(hold_briefly, range(6))) > lease.token
                 with pytest.raises(fencepost.NotGrantedError, match="held"):
-                    pool.apply(take_domain)
+                    pool.apply(client.acquire, [DOMAIN])
         assert client.verify(DOMAIN, lease.token)
 
 
-def take_domain():
-    client.acquire(DOMAIN)
+def fork_without_handlers():
+    hold_briefly("parent")
+    # Such a fork needs the other threads to be outside the interpreter.
+    until(lambda: threading.active_count() == 2)
+    if (pid := ctypes.PyDLL(None).fork()) == 0:
+        signal.alarm(LIMIT)
+        hold_briefly("child")
+        os._exit(0)
+    join(pid)
 
 
 def foreign_channel():

@@ -16,6 +16,7 @@ from support import LIMIT
         "child_keeps_its_lease",
         "no_interpreter_for_the_helper",
         "process_pools",
+        "fork_without_handlers",
         "foreign_channel",
     ],
 )

@@ -1,6 +1,7 @@
 """Signal handlers, a close during the work, and event loops that end too early."""
 
 import asyncio
+import math
 import subprocess
 import sys
 import threading
@@ -21,7 +22,7 @@ for target in itertools.count():
     client = fencepost.Client(address)
     lease, lines = client.acquire("a", ttl=3600), itertools.count()
     def trace(frame, event, _):
-        if frame.f_code.co_filename.endswith(("_lease.py", "_holding.py", "threading.py")):
+        if frame.f_code.co_filename.endswith(("_lease.py", "_holding.py", "_threads.py")):
             if event == "line" and next(lines) == target:
                 client.close() if action == "close" else lease.release()
                 assert lease.state == "released"
@@ -54,6 +55,42 @@ def test_release_and_close_return_while_the_engine_is_blocked(node, pool, monkey
     finally:
         unblock.set()
     until(lambda: node.received["Release"])
+
+
+def test_every_wait_ends_while_the_engine_is_blocked(node, pool, monkeypatch):
+    monkeypatch.setattr(_engine, "_CLEANUP_WAIT", 0.1)
+    client, other, unblock = fencepost.Client(node.address), fencepost.AsyncClient(node.address), threading.Event()
+    leases = client.acquire("a", ttl=3), asyncio.run(other.acquire("b", ttl=3))
+    for engine in (client._engine(), other._engine()):
+        engine._call_timeout = 0.1
+        engine._post(unblock.wait)
+    try:
+        ends = pool.submit(leases[0].wait_ended), pool.submit(asyncio.run, leases[1].wait_ended())
+        for call in (lambda: client.acquire("c", wait=math.inf), lambda: asyncio.run(other.get("c"))):
+            with pytest.raises(fencepost.UnreachableError, match="thread has not run"):
+                pool.submit(call).result(LIMIT)
+        assert all(end.result(LIMIT) for end in ends)
+        pool.submit(asyncio.run, other.close()).result(LIMIT)
+    finally:
+        unblock.set()
+
+
+@pytest.mark.parametrize("end", ["release", "loss"])
+def test_a_dropped_client_closes_after_its_last_lease(node, suspend, end):
+    lease = fencepost.Client(node.address).acquire("a", ttl=600, cool_down=1)
+    suspend(300)
+    until(lambda: lease.remaining() > 400)
+    lease.release() if end == "release" else suspend(600)
+    assert lease._engine.closed.wait(LIMIT)
+    assert bool(node.received["Release"]) == (end == "release")
+
+
+def test_a_dropped_idle_client_closes(node):
+    client = fencepost.Client(node.address)
+    client.get("a")
+    closed = client._engine().closed
+    del client
+    assert closed.wait(LIMIT)
 
 
 @pytest.mark.parametrize("collected", [True, False])

@@ -12,7 +12,7 @@ export const PACKAGE = resolve(import.meta.dirname, '../../../clients/python');
 const CACHE = resolve(PACKAGE, '../../.cache/python');
 
 /** A list of pinned packages in `clients/python/tests`. */
-export type Requirements = 'requirements.txt' | 'requirements-oldest.txt';
+export type Requirements = 'requirements.txt' | 'requirements-oldest.txt' | 'requirements-servers.txt';
 
 const IDENTIFY = 'import ensurepip, sys; assert sys.version_info >= (3, 10); print(sys.executable, sys.version)';
 const interpreter = spawnSync('python3', ['-c', IDENTIFY]);

@@ -32,15 +32,22 @@ describe.concurrent('the installed wheel', () => {
     const typed = await output([installed.python, '-c', marker], PACKAGE);
     expect(typed).toContain('/venv/lib/');
     expect(await readFile(typed, 'utf8')).toBe('');
-    expect(await pytest(installed.python)).toMatch(/^\d+ passed in /m);
+    expect(await pytest(installed.python, '--ignore=tests/test_servers.py')).toMatch(/^\d+ passed in /m);
   });
 
   it('passes the tests without a database on the oldest dependencies', { tags: ['full'] }, async (context) => {
     const missing = pythonMissing ?? serversMissing;
     if (missing !== undefined) context.skip(missing);
     await using installed = await installedWheel('requirements-oldest.txt');
-    const ignored = ['--ignore=tests/test_sql.py', '--ignore=tests/test_readme.py'];
+    const ignored = ['sql', 'readme', 'patches', 'servers'].map((name) => `--ignore=tests/test_${name}.py`);
     expect(await pytest(installed.python, ...ignored)).toMatch(/^\d+ passed in /m);
+  });
+
+  it('holds leases under Gunicorn, uWSGI and Celery', { tags: ['full'] }, async (context) => {
+    const missing = pythonMissing ?? serversMissing;
+    if (missing !== undefined) context.skip(missing);
+    await using installed = await installedWheel('requirements-servers.txt');
+    expect(await pytest(installed.python, 'tests/test_servers.py')).toMatch(/^\d+ passed in /m);
   });
 });
 

@@ -84,8 +84,8 @@ class AsyncClient(BaseClient):
 
     async def close(self) -> None:
         """Works like `Client.close`."""
-        if closing := self._close():
-            await asyncio.wrap_future(closing)
+        if engine := self._mark_closed():
+            await engine.closed.wait_async(engine.close())
 
     async def __aenter__(self) -> AsyncClient:
         return self

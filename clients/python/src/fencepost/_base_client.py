@@ -1,19 +1,17 @@
 """The constructor of both clients, and the engine of the current process."""
 
 import atexit
-import concurrent.futures
-import os
-import threading
+import weakref
 from collections.abc import Sequence
 
 from ._engine import Engine
 from ._errors import ClosedError
+from ._fork import Process, this_process
 from ._settings import FilePath, Tls, resolve_settings
+from ._threads import check_server
 
-_lock = threading.RLock()
-_engines: dict["BaseClient", Engine] = {}
-# A child keeps its parent's engines unused. A finalizer would change the epoll set that both processes share.
-_inherited: list[Engine] = []
+# The engines that are not closed. A child keeps those of its parent, because gRPC's finalizers must not run there.
+_open_engines: set[Engine] = set()
 
 
 class BaseClient:
@@ -40,43 +38,39 @@ class BaseClient:
         """
         self._settings = resolve_settings(endpoints, holder, tls, bearer_token, bearer_token_file, call_timeout)
         self._closed = False
+        self._engines: dict[Process, Engine] = {}
 
     def _engine(self) -> Engine:
-        with _lock:
+        process = this_process()
+        if process not in self._engines:
+            check_server()
+        with process.lock:
             self._raise_if_closed()
-            if self not in _engines:
-                _engines[self] = Engine(self._settings)
-            return _engines[self]
+            if process not in self._engines:
+                self._engines[process] = engine = Engine(self._settings)
+                _open_engines.add(engine)
+                engine.closed.listen(lambda: _open_engines.discard(engine))
+                weakref.finalize(self, engine.close_when_idle).atexit = False
+            return self._engines[process]
+
+    def __getstate__(self) -> dict[str, object]:
+        """A copy, such as one for a process pool, starts its own engine."""
+        return {**self.__dict__, "_engines": {}}
 
     def _raise_if_closed(self) -> None:
         if self._closed:
             raise ClosedError
 
-    def _close(self) -> concurrent.futures.Future[None] | None:
-        """Starts to close the client. Returns None if this process has nothing to wait for."""
-        with _lock:
+    def _mark_closed(self) -> Engine | None:
+        """Returns the engine that the caller must close, if this process has one."""
+        process = this_process()
+        with process.lock:
             self._closed = True
-            engine = _engines.get(self)
-        if engine is None:
-            return None
-        closing = engine.close()
-        closing.add_done_callback(lambda _: _engines.pop(self, None))
-        return closing
-
-
-def _after_fork_in_child() -> None:
-    global _lock
-    _lock = threading.RLock()
-    _inherited.extend(_engines.values())
-    _engines.clear()
+            return self._engines.get(process)
 
 
 @atexit.register
 def _flush() -> None:
     """Held leases are left to expire, because a daemon thread may still be working under them."""
-    for engine in list(_engines.values()):
+    for engine in _open_engines.copy():
         engine.flush()
-
-
-if hasattr(os, "register_at_fork"):
-    os.register_at_fork(after_in_child=_after_fork_in_child)

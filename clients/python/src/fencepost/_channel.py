@@ -7,6 +7,7 @@ from typing import Any, Protocol
 
 import grpc
 
+from . import _clock
 from .v1 import lease_pb2 as pb
 
 _OPTIONS = (
@@ -59,6 +60,13 @@ class Channel(Protocol):
         """Closes the connection and cancels its calls."""
 
 
+class _Timeout(float):
+    """gRPC adds a timeout to `time.time()`, which a test may fake, and compares the sum with the real time."""
+
+    def __radd__(self, _: float) -> float:
+        return _clock.unix_time() + float(self)
+
+
 class GrpcChannel:
     """A `Channel` in this process."""
 
@@ -73,13 +81,13 @@ class GrpcChannel:
         path = f"/fencepost.v1.LeaseService/{call.method}"
         metadata = () if call.token is None else (("authorization", f"Bearer {call.token}"),)
         if call.method == "Watch":
-            rpc = self._channel.unary_stream(path)(call.request, call.timeout, metadata)
+            rpc = self._channel.unary_stream(path)(call.request, _Timeout(call.timeout), metadata)
             domain = pb.WatchRequest.FromString(call.request).prefix
             threading.Thread(
                 target=lambda: done(_first_change(rpc, domain)), name="fencepost-watch", daemon=True
             ).start()
         else:
-            rpc = self._channel.unary_unary(path).future(call.request, call.timeout, metadata)
+            rpc = self._channel.unary_unary(path).future(call.request, _Timeout(call.timeout), metadata)
             rpc.add_done_callback(lambda _: done(rpc.result() if rpc.code() == grpc.StatusCode.OK else _failure(rpc)))
         return lambda: rpc.cancel()
 

@@ -8,7 +8,6 @@ from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, TypeVar
 
 from ._base_client import BaseClient
-from ._engine import wait_for_engine
 from ._errors import LeaseLostError, NotGrantedError, StaleTokenError
 from ._lease import Lease
 from ._options import AcquireOptions, LeaseOptions, campaign_request, lease_request
@@ -113,8 +112,8 @@ class Client(BaseClient):
 
     def close(self) -> None:
         """Ends open calls with `ClosedError`, releases all leases, and waits up to two seconds for the releases."""
-        if closing := self._close():
-            wait_for_engine(closing)
+        if engine := self._mark_closed():
+            engine.closed.wait(engine.close())
 
     def __enter__(self) -> Client:
         return self

@@ -1,22 +1,35 @@
-"""The clock and the safe deadline (rule 1 in lease.proto)."""
+"""The clocks and the safe deadline (rule 1 in lease.proto).
 
+The cluster runs in real time, so these clocks ignore the fakes of freezegun and time-machine.
+"""
+
+import contextlib
 import sys
 import time
 
-if sys.platform == "linux":
 
-    def now() -> float:
-        """Returns seconds on a clock that runs during a suspend, which `time.monotonic` does not."""
-        return time.clock_gettime(time.CLOCK_BOOTTIME)
+def _read(clock: str, fallback: str) -> float:
+    if hasattr(time, clock):
+        return time.clock_gettime(getattr(time, clock))
+    return float(getattr(sys.modules.get("freezegun.api"), f"real_{fallback}", getattr(time, fallback))())
 
-elif sys.platform == "darwin":
 
-    def now() -> float:
-        """Returns seconds on a clock that runs during sleep, which `time.monotonic` does not."""
-        return time.clock_gettime(time.CLOCK_MONOTONIC)
+def now() -> float:
+    """Returns seconds on a clock that runs during a suspend, which `time.monotonic` does not on Linux and macOS."""
+    return _read("CLOCK_BOOTTIME" if sys.platform == "linux" else "CLOCK_MONOTONIC", "monotonic")
 
-else:
-    now = time.monotonic
+
+def monotonic() -> float:
+    """Returns seconds on the clock for timers."""
+    return _read("CLOCK_MONOTONIC", "monotonic")
+
+
+def unix_time() -> float:
+    if escape_hatch := getattr(sys.modules.get("time_machine"), "escape_hatch", None):
+        # The call fails while the time is real.
+        with contextlib.suppress(ValueError):
+            return float(escape_hatch.time.time())
+    return _read("CLOCK_REALTIME", "time")
 
 
 def safe_deadline(sent_at: float, ttl: float) -> float:

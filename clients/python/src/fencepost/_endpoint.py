@@ -1,7 +1,6 @@
 """One address: its current connection, its health, and single attempts."""
 
 import asyncio
-import contextlib
 import math
 import re
 from collections import Counter
@@ -12,6 +11,7 @@ from ._channel import Call, Channel, Failure, Target
 from ._errors import ClusterError, FencepostError, UnexpectedResponseError, UnreachableError
 from ._fork import open_channel
 from ._settings import Settings
+from ._threads import on_this_loop
 
 # An unresponsive endpoint is avoided for this many seconds. Each further failure doubles the time.
 _AVOID = 0.5
@@ -61,13 +61,10 @@ class Endpoint:
             if not reply.done():
                 reply.set_result(result)
 
-        def done(result: bytes | Failure) -> None:
-            # The loop of a closed client accepts no callbacks.
-            with contextlib.suppress(RuntimeError):
-                loop.call_soon_threadsafe(deliver, result)
-
         channel, sent_at, bearer = self._channel or self._connect(), _clock.now(), self._settings.bearer
-        cancel = channel.start(Call(method, request, timeout, bearer.current() if bearer else None), done)
+        cancel = channel.start(
+            Call(method, request, timeout, bearer.current() if bearer else None), on_this_loop(deliver)
+        )
         backstop = loop.call_later(timeout + _BACKSTOP, deliver, _TIMED_OUT)
         self._calls[channel] += 1
         try:

@@ -4,20 +4,20 @@ The thread keeps the renewals going while the program blocks, and gives the safe
 """
 
 import asyncio
-import concurrent.futures
 import contextlib
 import os
 import socket
 import threading
-from collections.abc import Callable, Coroutine, Iterable
+from collections.abc import Callable, Coroutine, Iterable, Iterator
 from typing import Any, Generic, TypeVar
 
 from ._acquire import Acquisition
-from ._errors import AbortedError, ClosedError, FencepostError, InvalidOptionsError, LeaseLostError
+from ._errors import AbortedError, ClosedError, FencepostError, InvalidOptionsError, LeaseLostError, UnreachableError
 from ._holding import Holding
 from ._options import LeaseRequest, valid_domain
 from ._renewer import Renewer
 from ._settings import Settings
+from ._threads import Latch, Loop, native, start_thread
 from ._transport import Transport, pause
 from ._views import DomainInfo, LeaseInfo, domain_info, optional_lease_info
 from ._warnings import WaitWarnings
@@ -31,17 +31,7 @@ _WITHDRAW_TIMEOUT = 30.0
 _CAMPAIGN_PAUSE = 1.0
 # A blocked caller wakes this often, in seconds. An event has no callbacks, and a signal may reach another thread.
 _POLL_INTERVAL = 0.1
-
-
-def wait_for_engine(future: concurrent.futures.Future[Any], duration: float = 0) -> bool:
-    """Waits for work that takes `duration` seconds and a cleanup. Returns whether the work has ended.
-
-    The wait has a limit, because the caller may be a signal handler. The interrupted code may hold a lock that the
-    engine's thread needs, such as that of a log handler. The engine then continues when the handler has returned.
-    """
-    with contextlib.suppress(concurrent.futures.TimeoutError):
-        future.exception(duration + 2 * _CLEANUP_WAIT)
-    return future.done()
+_ASYNC_POLL_INTERVAL = 1.0
 
 
 class Job(Generic[T]):
@@ -51,25 +41,35 @@ class Job(Generic[T]):
         self.work = work
         self.undo = undo
         self.task: asyncio.Task[T] | None = None
-        self.future: concurrent.futures.Future[T] = concurrent.futures.Future()
-        # A running future cannot be cancelled, so a result always reaches either the caller or `undo`.
-        self.future.set_running_or_notify_cancel()
+        self.done = Latch()
+
+    def result(self) -> T:
+        if self.task is None or self.task.cancelled():
+            raise ClosedError
+        return self.task.result()
 
 
 class Engine:
-    """Any thread may call `run`, `run_async`, `release_and_wait`, `close` and `flush`. Jobs run on the engine."""
+    """Any thread may call the public methods. Jobs run on the engine.
+
+    No wait relies on the engine's thread to end it. That thread may need a lock, such as that of a log handler, which
+    the code under a signal handler holds, or which a fork has copied in its locked state.
+    """
 
     def __init__(self, settings: Settings) -> None:
+        self.closed = Latch()
         self._call_timeout = settings.call_timeout
         self._holder = settings.holder or f"{socket.gethostname()[:200]}/pid-{os.getpid()}"
         self._transport = Transport(settings)
         self._tasks: set[asyncio.Task[Any]] = set()
         self._cleanups: set[asyncio.Task[Any]] = set()
         self._renewer = Renewer(self._transport, lambda work: self._spawn(work, self._tasks))
-        self._loop = asyncio.SelectorEventLoop()
-        self._lock = threading.RLock()
-        self._closing: concurrent.futures.Future[None] | None = None
-        threading.Thread(target=self._serve, name="fencepost", daemon=True).start()
+        self._loop = Loop()
+        self._lock = native("_thread", "RLock")()
+        self._pid = os.getpid()
+        self._closing = False
+        self._dropped = False
+        start_thread("fencepost", self._serve)
 
     def run(self, job: Job[T], abort: threading.Event | None = None) -> T:
         """Blocks until the job ends. `abort`, or an interrupt such as Ctrl-C, abandons it."""
@@ -77,36 +77,42 @@ class Engine:
             raise AbortedError
         try:
             self._post(self._start, job)
-            while not job.future.done():
-                with contextlib.suppress(concurrent.futures.TimeoutError):
-                    job.future.exception(_POLL_INTERVAL)
+            for duration in self._while_running(_POLL_INTERVAL):
+                done = job.done.wait(duration)
                 if abort is not None and abort.is_set():
                     raise AbortedError
+                if done:
+                    break
         except BaseException:
             self._abandon(job)
             # The process may exit next, so the withdrawal is sent first.
             self.flush()
             raise
-        return job.future.result()
+        return job.result()
 
     async def run_async(self, job: Job[T]) -> T:
         """Waits for the job on the caller's event loop. A cancellation, or the close of that loop, abandons it."""
         loop = asyncio.get_running_loop()
         # A task of a closed loop never resumes. This callback is the first, so the task cannot have the result yet.
-        job.future.add_done_callback(lambda _: self._abandon(job) if loop.is_closed() else None)
-        result = asyncio.wrap_future(job.future)
+        job.done.listen(lambda: self._abandon(job) if loop.is_closed() else None)
         self._post(self._start, job)
         try:
-            return await result
-        except (asyncio.CancelledError, GeneratorExit):
+            for duration in self._while_running(_ASYNC_POLL_INTERVAL):
+                if await job.done.wait_async(duration):
+                    break
+        except BaseException:
             self._abandon(job)
             raise
+        return job.result()
 
     def release_and_wait(self, holding: Holding) -> LeaseLostError | None:
         """Runs the job of `release`, and blocks for a limited time. An interrupt does not stop the Release."""
         job = self.release(holding)
         self._post(self._start, job)
-        return job.future.result() if wait_for_engine(job.future, self._call_timeout) else None
+        # The garbage collector may end a generator's `with` block on the engine's thread, which cannot wait for itself.
+        if asyncio._get_running_loop() is self._loop:
+            return None
+        return job.result() if job.done.wait(self._call_timeout + 2 * _CLEANUP_WAIT) else None
 
     def flush(self) -> None:
         """Waits briefly for the releases and withdrawals in flight."""
@@ -115,16 +121,21 @@ class Engine:
             self._post(self._start, job)
         except ClosedError:
             return
-        concurrent.futures.wait([job.future], _CLEANUP_WAIT)
+        job.done.wait(_CLEANUP_WAIT)
 
-    def close(self) -> concurrent.futures.Future[None]:
-        """Ends all operations, releases all leases, and stops the thread."""
+    def close(self) -> float:
+        """Ends all operations, releases all leases, and stops the thread. Returns how long to wait for `closed`."""
         with self._lock:
-            if self._closing is None:
-                self._closing = concurrent.futures.Future()
-                self._closing.set_running_or_notify_cancel()
+            if not self._closing:
+                self._closing = True
                 self._loop.call_soon_threadsafe(self._loop.stop)
-            return self._closing
+        return 2 * _CLEANUP_WAIT
+
+    def close_when_idle(self) -> None:
+        """Closes after the last lease has ended. A finalizer may call this method, because it takes no lock."""
+        self._dropped = True
+        with contextlib.suppress(RuntimeError):
+            self._loop.call_soon_threadsafe(self._close_if_unused)
 
     def acquire(self, wanted: LeaseRequest) -> Job[Holding]:
         return Job(lambda: self._acquire(wanted), lambda holding: self._give_back(wanted, holding))
@@ -204,6 +215,7 @@ class Engine:
             # lease with a cool-down must expire instead, because only an expiry starts the cool-down.
             if error is not None and error.reason == "deadline" and wanted.cool_down == 0:
                 self._start_release(holding)
+            self._close_if_unused()
 
         self._renewer.add(holding, grant.sent_at)
         holding.listen(on_end)
@@ -237,9 +249,29 @@ class Engine:
         self._renewer.remove(holding)
         return self._spawn(release(), self._cleanups)
 
+    def _while_running(self, interval: float) -> Iterator[float]:
+        """Yields the steps of a wait. It counts steps instead of time, so a pause of the whole process is no stall."""
+        stalled, limit = 0.0, self._call_timeout + 2 * _CLEANUP_WAIT
+        while stalled < limit:
+            turns, started_at = self._loop.turns, self._loop.time()
+            self._loop.wake()
+            yield interval
+            # A test's event loop may skip time.
+            waited = min(interval, self._loop.time() - started_at)
+            stalled = stalled + waited if turns == self._loop.turns else 0
+        raise UnreachableError(
+            f"The client's thread has not run for {limit:g} s. Check that no handler of the logger `fencepost` blocks."
+        )
+
+    def _close_if_unused(self, _: object = None) -> None:
+        if self._dropped and not self._tasks and not self._cleanups and self._renewer.is_empty():
+            self.close()
+
     def _post(self, action: Callable[..., object], *arguments: object) -> None:
+        if self._pid != os.getpid():
+            raise ClosedError
         with self._lock:
-            if self._closing is not None:
+            if self._closing:
                 raise ClosedError
             try:
                 self._loop.call_soon_threadsafe(action, *arguments)
@@ -251,15 +283,15 @@ class Engine:
         task = self._loop.create_task(work)
         group.add(task)
         task.add_done_callback(group.discard)
+        task.add_done_callback(self._close_if_unused)
         return task
 
     def _start(self, job: Job[T]) -> None:
         def report(task: asyncio.Task[T]) -> None:
-            error = ClosedError() if task.cancelled() else task.exception()
-            if error is None:
-                job.future.set_result(task.result())
-            else:
-                job.future.set_exception(error)
+            # asyncio would log the error of an abandoned job as never retrieved.
+            if not task.cancelled():
+                task.exception()
+            job.done.set()
 
         job.task = self._spawn(job.work(), self._tasks)
         job.task.add_done_callback(report)
@@ -273,6 +305,7 @@ class Engine:
                 # The task starts its withdrawal when it handles the cancellation, so `flush` must wait for that too.
                 self._cleanups.add(task)
                 task.add_done_callback(self._cleanups.discard)
+                task.add_done_callback(self._close_if_unused)
             elif job.undo is not None and not task.cancelled() and task.exception() is None:
                 job.undo(task.result())
 
@@ -287,13 +320,12 @@ class Engine:
 
     def _serve(self) -> None:
         self._loop.run_forever()
-        assert self._closing is not None
         try:
             self._loop.run_until_complete(self._shut_down())
             self._transport.close()
             self._loop.close()
         finally:
-            self._closing.set_result(None)
+            self.closed.set()
 
     async def _shut_down(self) -> None:
         await _cancel_all(self._tasks)

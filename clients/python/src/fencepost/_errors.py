@@ -43,11 +43,11 @@ class AbortedError(FencepostError):
 
 
 class ForkError(FencepostError):
-    """This forked process cannot use gRPC, and the helper process for its calls did not start."""
+    """This process cannot use gRPC after a fork or under gevent, and the helper process for its calls did not start."""
 
     def __init__(self, cause: str) -> None:
         super().__init__(
-            f"A forked process needs a helper process for its gRPC calls, which did not start: {cause}. "
+            f"After a fork and under gevent, gRPC calls need a helper process, which did not start: {cause}. "
             "Name an interpreter with multiprocessing.set_executable(), or do not use gRPC before the fork."
         )
 

@@ -7,6 +7,7 @@ from typing import Literal
 
 from . import _clock
 from ._errors import FencepostError, LeaseLostError
+from ._threads import Latch
 from ._views import lease_info, reason_of
 from .v1 import lease_pb2 as pb
 
@@ -37,7 +38,7 @@ class Holding:
         self._pid = os.getpid()
         self._deadline = _clock.safe_deadline(sent_at, self.info.ttl)
         self._outcome: dict[str, list[tuple[str, str]]] = {}
-        self._listeners: dict[Callable[[], object], bool] = {}
+        self.ended = Latch()
 
     @property
     def _end(self) -> tuple[str, str] | None:
@@ -102,23 +103,16 @@ class Holding:
 
     def listen(self, listener: Callable[[], object]) -> None:
         """Calls `listener` once when the lease ends, on any thread, or now if it has ended. It must not block."""
-        self._listeners[listener] = True
         if self.remaining() == 0:
-            self._notify(listener)
-
-    def unlisten(self, listener: Callable[[], object]) -> None:
-        self._listeners.pop(listener, False)
+            listener()
+        else:
+            self.ended.listen(listener)
 
     def _finish(self, end: tuple[str, str]) -> bool:
         # Two callers may pass the same constant, so the dict records the first caller's own wrapper.
         claim = [end]
         if self._outcome.setdefault("end", claim) is not claim:
             return False
-        for listener in self._listeners.copy():
-            self._notify(listener)
+        self.ended.set()
         _log.log(logging.DEBUG if self.state() == "released" else logging.WARNING, "%s", self.error())
         return True
-
-    def _notify(self, listener: Callable[[], object]) -> None:
-        if self._listeners.pop(listener, False):
-            listener()

@@ -2,14 +2,17 @@
 
 import asyncio
 import contextlib
+import math
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from types import TracebackType
 from typing import NoReturn
 
+from . import _clock
 from ._engine import Engine
-from ._errors import ClosedError, LeaseLostError
+from ._errors import ClosedError, LeaseLostError, UnreachableError
 from ._holding import Holding, State
+from ._threads import on_this_loop, under_gevent
 from ._work import check_work
 
 # An event loop keeps only weak references to its tasks.
@@ -82,6 +85,14 @@ class BaseLease:
     def __reduce__(self) -> NoReturn:
         raise TypeError("A lease belongs to one process and cannot be pickled. Acquire a lease in the other process.")
 
+    def _waits(self, timeout: float | None) -> Iterator[float]:
+        """Splits a wait at the safe deadline, so that it ends even if the engine has stalled."""
+        ends_at = _clock.monotonic() + (math.inf if timeout is None else timeout)
+        while remaining := self.remaining():
+            yield min(remaining, max(ends_at - _clock.monotonic(), 0))
+            if _clock.monotonic() >= ends_at:
+                return
+
     def _loss(self) -> LeaseLostError | None:
         return self._holding.error() if self.state == "lost" else self._loss_at_release
 
@@ -116,14 +127,8 @@ class Lease(BaseLease):
 
     def wait_ended(self, timeout: float | None = None) -> bool:
         """Blocks until the lease is lost or released, or for `timeout` seconds. Returns whether it has ended."""
-        # A signal handler may end the lease during this wait. `Event.set` would then deadlock on the event's own lock.
-        ended = threading.Lock()
-        ended.acquire()
-        self._holding.listen(ended.release)
-        try:
-            ended.acquire(timeout=-1 if timeout is None else min(max(timeout, 0), threading.TIMEOUT_MAX))
-        finally:
-            self._holding.unlisten(ended.release)
+        for duration in self._waits(timeout):
+            self._holding.ended.wait(duration)
         return not self.is_held()
 
     def on_lost(self, callback: Callable[[LeaseLostError], object]) -> None:
@@ -134,7 +139,17 @@ class Lease(BaseLease):
             if self.state == "lost":
                 threading.Thread(target=callback, args=(self._loss(),), name="fencepost-lost", daemon=True).start()
 
-        self._holding.listen(on_end)
+        def await_end() -> None:
+            self.wait_ended()
+            # A greenlet survives a fork.
+            if not self._holding.inherited:
+                on_end()
+
+        if under_gevent() and self.is_held():
+            # The new thread is a greenlet, which the engine's native thread cannot start.
+            threading.Thread(target=await_end, daemon=True).start()
+        else:
+            self._holding.listen(on_end)
 
     def __enter__(self) -> "Lease":
         return self
@@ -153,17 +168,13 @@ class AsyncLease(BaseLease):
     async def release(self) -> None:
         """Works like `Lease.release`. The release continues if the task is cancelled."""
         if self._holding.mark_released():
-            with contextlib.suppress(ClosedError):
+            with contextlib.suppress(ClosedError, UnreachableError):
                 self._loss_at_release = await self._engine.run_async(self._engine.release(self._holding))
 
     async def wait_ended(self, timeout: float | None = None) -> bool:
         """Waits until the lease is lost or released, or for `timeout` seconds. Returns whether it has ended."""
-        ended = asyncio.get_running_loop().create_future()
-        listener = self._listen(lambda: ended.set_result(None))
-        try:
-            await asyncio.wait([ended], timeout=timeout)
-        finally:
-            self._holding.unlisten(listener)
+        for duration in self._waits(timeout):
+            await self._holding.ended.wait_async(duration)
         return not self.is_held()
 
     def on_lost(self, callback: Callable[[LeaseLostError], object]) -> None:
@@ -188,13 +199,5 @@ class AsyncLease(BaseLease):
         if error is None:
             self._raise_if_interrupted()
 
-    def _listen(self, on_end: Callable[[], object]) -> Callable[[], None]:
-        loop = asyncio.get_running_loop()
-
-        def listener() -> None:
-            # The lease may outlive the loop.
-            with contextlib.suppress(RuntimeError):
-                loop.call_soon_threadsafe(on_end)
-
-        self._holding.listen(listener)
-        return listener
+    def _listen(self, on_end: Callable[[], object]) -> None:
+        self._holding.listen(on_this_loop(on_end))

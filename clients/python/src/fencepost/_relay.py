@@ -1,27 +1,33 @@
-"""Makes the gRPC calls of a forked child in a helper process.
+"""Makes the gRPC calls of a forked child, or of a program under gevent, in a helper process.
 
 gRPC's threads, locks and sockets do not survive a fork, so its calls would hang in the child or disturb the parent. Its
 own fork support depends on the build and on an environment variable, and it cannot be shut down before a fork while a
 connection attempt is pending. The helper only forwards calls. Renewals and deadlines stay in the child.
 """
 
+import _queue
+import _socket
 import contextlib
 import itertools
 import multiprocessing.spawn
 import os
-import queue
-import socket
-import subprocess
 import sys
 import threading
 from collections.abc import Callable
 from multiprocessing.connection import Connection
+from pathlib import Path
 from typing import Any, NoReturn
 
 from ._channel import Call, Channel, Done, Failure, GrpcChannel, Target
 from ._errors import ForkError
+from ._threads import native, start_thread
 
-_PROGRAM = "import sys; sys.path[:] = sys.argv[2:]; from fencepost._relay import serve; serve(int(sys.argv[1]))"
+# The helper must not keep a server's inheritable sockets open.
+_PROGRAM = """import os, sys
+os.closerange(3, max(map(int, os.listdir("/dev/fd"))) + 1 if os.path.isdir("/dev/fd") else 4096)
+sys.path[:] = sys.argv[1:]
+from fencepost._relay import serve
+serve()"""
 _EXITED = Failure(
     "UNAVAILABLE",
     "the helper process for gRPC calls has exited. "
@@ -36,29 +42,33 @@ class Relay:
         # The executable of a frozen program is the program itself.
         if getattr(sys, "frozen", False):
             raise ForkError("a frozen program has no interpreter")
-        ours, theirs = socket.socketpair()
-        with ours, theirs:
+        if not hasattr(os, "posix_spawnp"):
+            raise ForkError("this system has no posix_spawn")
+        ours, theirs = (each.detach() for each in _socket.socketpair())
+        self._connection: Connection[Any, Any] = Connection(ours)
+        try:
             # A default timeout would have made the sockets non-blocking.
-            ours.setblocking(True)
-            theirs.setblocking(True)
-            try:
-                self._process = subprocess.Popen(
-                    [multiprocessing.spawn.get_executable(), "-c", _PROGRAM, str(theirs.fileno()), *map(str, sys.path)],
-                    stdin=subprocess.DEVNULL,
-                    stdout=subprocess.DEVNULL,
-                    pass_fds=[theirs.fileno()],
-                    # Ctrl-C must not end the helper before it has sent the withdrawals.
-                    start_new_session=True,
-                )
-            except (OSError, TypeError) as error:
-                raise ForkError(str(error)) from error
-            self._connection: Connection[Any, Any] = Connection(ours.detach())
+            os.set_blocking(ours, True)
+            os.set_blocking(theirs, True)
+            # gevent's `subprocess` works only on the main thread.
+            self._pid = native("os", "posix_spawnp")(
+                python := _interpreter(),
+                [python, "-c", _PROGRAM, *map(str, sys.path)],
+                dict(os.environ),
+                file_actions=[(os.POSIX_SPAWN_DUP2, theirs, 0), (os.POSIX_SPAWN_OPEN, 1, os.devnull, os.O_WRONLY, 0)],
+                # Ctrl-C must not end the helper before it has sent the withdrawals.
+                setpgroup=0,
+            )
+        except (OSError, ValueError) as error:
+            raise ForkError(str(error)) from error
+        finally:
+            native("os", "close")(theirs)
         self.exited = False
         self._ids = itertools.count()
         self._waiting: dict[int, Done] = {}
-        self._outbox: queue.SimpleQueue[tuple[object, ...] | None] = queue.SimpleQueue()
+        self._outbox: _queue.SimpleQueue[tuple[object, ...] | None] = _queue.SimpleQueue()
         for work in (self._write, self._read):
-            threading.Thread(target=work, name="fencepost-relay", daemon=True).start()
+            start_thread("fencepost-relay", work)
 
     def open(self, target: Target) -> Channel:
         return _RelayedChannel(self, self._send("open", target))
@@ -94,7 +104,19 @@ class Relay:
         self._outbox.put(None)
         for number in list(self._waiting):
             self._finish(number, _EXITED)
-        self._process.wait()
+        # The program may collect all its children itself.
+        with contextlib.suppress(ChildProcessError):
+            native("os", "waitpid")(self._pid, 0)
+
+
+def _interpreter() -> str:
+    """A server that embeds Python, such as uWSGI, names itself in `sys.executable`."""
+    named = os.fsdecode(multiprocessing.spawn.get_executable() or "")
+    if named != (sys.executable or "") or Path(named).name.lower().startswith(("python", "pypy")):
+        return named
+    name = f"python{sys.version_info.major}.{sys.version_info.minor}"
+    paths = (Path(prefix, "bin", name) for prefix in (sys.exec_prefix, sys.base_exec_prefix))
+    return next((str(path) for path in paths if path.exists()), name)
 
 
 class _RelayedChannel:
@@ -110,9 +132,9 @@ class _RelayedChannel:
         self._relay._send("close", self._number)
 
 
-def serve(descriptor: int) -> NoReturn:
-    """Runs the helper until its socket closes. Each start is followed by a cancel, which frees its entry."""
-    connection: Connection[Any, Any] = Connection(descriptor)
+def serve() -> NoReturn:
+    """Runs the helper until the socket on stdin closes. Each start is followed by a cancel, which frees its entry."""
+    connection: Connection[Any, Any] = Connection(0)
     lock = threading.Lock()
     channels: dict[int, GrpcChannel] = {}
     cancels: dict[int, Callable[[], object]] = {}

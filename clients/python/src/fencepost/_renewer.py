@@ -44,6 +44,9 @@ class Renewer:
         self._timer: asyncio.TimerHandle | None = None
         self._timer_due_at = math.inf
 
+    def is_empty(self) -> bool:
+        return not self._entries
+
     def holdings(self) -> list[Holding]:
         return list(self._entries)
 

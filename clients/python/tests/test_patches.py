@@ -1,0 +1,70 @@
+"""Libraries that replace the clocks or the threads of the standard library."""
+
+import asyncio
+import datetime
+import subprocess
+import sys
+
+import freezegun
+import pytest
+import time_machine
+from support import ENDPOINTS, LIMIT
+
+import fencepost
+from fencepost.v1 import lease_pb2 as pb
+
+
+@pytest.mark.parametrize("year", [2001, 2101])
+@pytest.mark.parametrize("fake", [freezegun.freeze_time, time_machine.travel])
+def test_calls_and_renewals_use_real_time(node, fake, year):
+    node.script["Renew"] = lambda *_: pb.RenewResponse(results=[{"ended": {"reason": pb.END_REASON_EXPIRED}}])
+
+    async def hold():
+        async with fencepost.AsyncClient(node.address) as client, client.lease("b"):
+            pass
+
+    with fake(datetime.datetime(year, 1, 1), tick=False), fencepost.Client(node.address) as client:
+        asyncio.run(hold())
+        lease = client.acquire("a", ttl=3)
+        assert lease.wait_ended(LIMIT)
+    assert node.received["Renew"]
+
+
+GEVENT = """
+import asyncio, sys, threading, gevent.event
+endpoints, domain = sys.argv[1:]
+client, other = fencepost.Client(endpoints), fencepost.Client(endpoints)
+lease = client.acquire(domain, ttl=6)
+waiter = gevent.spawn(other.acquire, domain, wait=600, ttl=600)
+while client.get(domain).queue_length == 0:
+    pass
+# Django rejects queries while an event loop seems to be running.
+assert asyncio._get_running_loop() is None
+# A renewal must arrive although this greenlet never yields.
+before = lease.remaining()
+while before >= (before := lease.remaining()):
+    lease.check()
+lease.release()
+lost = gevent.event.AsyncResult()
+waiter.get().on_lost(lambda _: lost.set(threading.get_native_id()))
+now = fencepost._clock.now
+fencepost._clock.now = lambda: now() + 600
+assert lost.get() == threading.get_native_id()
+client.close()
+"""
+
+
+def run(program, *arguments):
+    command = [sys.executable, "-Wignore", "-c", program, *arguments]
+    return subprocess.run(command, capture_output=True, text=True, timeout=LIMIT)
+
+
+def test_gevent(domain):
+    done = run(f"from gevent import monkey; monkey.patch_all(); import fencepost{GEVENT}", ENDPOINTS, domain)
+    assert done.returncode == 0, done.stderr
+    assert "Traceback" not in done.stderr
+
+
+def test_eventlet_is_rejected():
+    done = run(f"import eventlet; eventlet.monkey_patch(); import fencepost; fencepost.Client({ENDPOINTS!r}).get('a')")
+    assert "InvalidOptionsError: Leases cannot be renewed under eventlet" in done.stderr

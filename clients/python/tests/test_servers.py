@@ -1,0 +1,53 @@
+"""Leases in the workers of real application servers."""
+
+import importlib.metadata
+import os
+import signal
+import socket
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+from support import LIMIT, until
+
+GUNICORN = [sys.executable, "-m", "gunicorn", "--bind=fd://{fd}", "--no-control-socket", "served_app"]
+CELERY = [sys.executable, "-m", "celery", "--app=served_app:tasks", "worker", "--concurrency=1"]
+UWSGI = [str(file.locate().resolve()) for file in importlib.metadata.files("uwsgi") if file.name == "uwsgi"]
+UWSGI += ["--http-socket=fd://{fd}", "--master", "--need-app", f"--virtualenv={sys.prefix}", "--module=served_app"]
+COMMANDS = {
+    "gunicorn sync": [*GUNICORN, "--preload"],
+    "gunicorn gevent": [*GUNICORN, "--worker-class=gevent"],
+    "gunicorn gevent, patched after the first call": [*GUNICORN, "--worker-class=gevent", "--preload"],
+    "uwsgi": UWSGI,
+    "uwsgi threads": [*UWSGI, "--threads=2", "--processes=2"],
+    "celery prefork": CELERY,
+    "celery gevent": [*CELERY, "--pool=gevent"],
+}
+
+
+@pytest.mark.parametrize("name", COMMANDS)
+def test_a_worker_keeps_its_lease_while_it_waits_and_while_it_is_idle(client, domain, name):
+    busy = client.acquire(f"{domain}/busy")
+    with socket.create_server(("127.0.0.1", 0)) as port, socket.create_connection(port.getsockname()) as request:
+        request.sendall(b"GET / HTTP/1.0\r\n\r\n")
+        server = subprocess.Popen(
+            [word.format(fd=port.fileno()) for word in COMMANDS[name]],
+            cwd=Path(__file__).parent,
+            env={**os.environ, "DOMAIN": domain},
+            pass_fds=[port.fileno()],
+            start_new_session=True,
+        )
+        try:
+            until(lambda: client.get(busy.domain).queue_length or server.poll() is not None)
+            assert client.try_acquire(f"{domain}/kept", wait=5) is None
+            busy.release()
+            until(lambda: client.get(f"{domain}/done").lease)
+            assert client.try_acquire(f"{domain}/kept", wait=5) is None
+            if not name.startswith("celery"):
+                # The response ends only if the helper process has not inherited its socket.
+                request.settimeout(LIMIT)
+                assert request.makefile().read().endswith("done")
+        finally:
+            os.killpg(server.pid, signal.SIGKILL)
+            server.wait()
