@@ -5,6 +5,7 @@ import contextlib
 
 import django.conf
 import django.db.transaction
+import django.test
 import psycopg
 import psycopg2
 import pymysql
@@ -180,6 +181,42 @@ def test_other_rejections(client, domain, writer, change, reason):
     with pytest.raises(fencepost.FenceRejectedError) as caught:
         ledger.write(lease)
     assert (type(caught.value), caught.value.reason) == (fencepost.FenceRejectedError, reason)
+
+
+@contextlib.contextmanager
+def nestable(library):
+    """Yields a connection in a transaction, a way to nest a block, and a way to run a query."""
+    if library == "Django":
+        with django.db.transaction.atomic():
+            yield django.db.connection, django.db.transaction.atomic, django.db.connection.connection.execute
+    elif library == "psycopg":
+        with psycopg.connect(DSN) as db, db.transaction():
+            yield db, db.transaction, db.execute
+    else:
+        with contextlib.closing(orm.scoped_session(orm.sessionmaker(engine_of(URLS["psycopg2"], False)))) as db:
+            yield db, db.begin_nested, db.connection().exec_driver_sql
+
+
+SHORTEST_LIMIT = "select min(setting::int) from pg_settings where name ~ 'transaction.*timeout' and setting <> '0'"
+
+
+@pytest.mark.parametrize("library", ["Django", "psycopg", "SQLAlchemy"])
+def test_a_nested_block_sets_no_limit_on_an_unfenced_transaction(client, domain, library):
+    with client.lease(domain) as lease, nestable(library) as (db, nested, query):
+        with nested(), pytest.raises(fencepost.InvalidOptionsError, match="outermost block"):
+            fencepost.fence(db, lease)
+        assert query(SHORTEST_LIMIT).fetchone()[0] is None
+        fencepost.fence(db, lease)
+        with nested():
+            fencepost.fence(db, lease)
+        assert query(SHORTEST_LIMIT).fetchone()[0] <= 15_000
+
+
+class TestInsideDjangoTestCase(django.test.TestCase):
+    def test_the_transaction_of_the_test_is_not_an_outer_block(self):
+        with fencepost.Client(SERVERS["plain"]) as client, nestable("Django") as (db, _, query):
+            fencepost.fence(db, client.acquire("py/test-case"))
+        assert query(SHORTEST_LIMIT).fetchone()[0] > 3_600_000
 
 
 def test_a_rejection_aborts_the_transaction(client, domain):

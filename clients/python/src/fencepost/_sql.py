@@ -19,6 +19,7 @@ from ._options import DAY, milliseconds, seconds
 # Each library has its own autocommit settings, so the server decides: this mark lasts until its transaction ends, and
 # the next statement returns a row only if it still sees the mark.
 _MARK = "select set_config('fencepost.in_transaction', 'on', true)"
+_IS_MARKED = "select 1 where current_setting('fencepost.in_transaction', true) = 'on'"
 # One statement locks the fence and sets the limit, so that a paused holder never has the lock without a limit.
 _ADVANCE = (
     "select fencing.advance(cast(%(domain)s as text), cast(%(token)s as bigint), cast(%(issuer)s as text),"
@@ -58,31 +59,36 @@ def fence(connection: Any, lease: BaseLease, *, limit: float | None = None) -> N
         StaleTokenError: The database has accepted a higher token.
         FenceRejectedError: The fence belongs to another cluster or incarnation, or is too far below the token.
         NoTransactionError: The connection is in autocommit mode.
+        InvalidOptionsError: On PostgreSQL, the call is in a nested block of a transaction that is not fenced yet.
         FenceSetupError: `fencepost fence migrate` has not been run for this database and role.
         LeaseLostError: The lease belongs to the parent of this process.
     """
-    values = _values(lease, limit)
+    values, nested = _values(lease, limit), _is_nested(connection)
+    # The transaction of Django's TestCase lasts until the end of the test, which a limit must not cut short.
+    if any(map(_from_test_case, getattr(connection, "atomic_blocks", ()))):
+        values["limit"] = milliseconds(DAY)
     with _typed_errors():
         if _is(connection, "sqlalchemy.orm", "Session", "scoped_session"):
             # The session's own `execute` could flush pending writes before the fence.
-            _fence_sqlalchemy(connection.connection(), values)
+            _fence_sqlalchemy(connection.connection(), values, nested)
         elif _is(connection, "sqlalchemy.engine", "Connection"):
-            _fence_sqlalchemy(connection, values)
+            _fence_sqlalchemy(connection, values, nested)
         else:
-            _fence_cursor(connection, _vendor_of(connection), values)
+            _fence_cursor(connection, _vendor_of(connection), values, nested)
 
 
 async def fence_async(connection: Any, lease: BaseLease, *, limit: float | None = None) -> None:
     """Works like `fence`, for an `AsyncConnection` of psycopg 3 or SQLAlchemy, or an `AsyncSession`."""
-    values = _values(lease, limit)
+    values, nested = _values(lease, limit), _is_nested(connection)
     with _typed_errors():
         if _is(connection, "sqlalchemy.ext.asyncio", "AsyncSession", "async_scoped_session"):
             connection = await connection.connection()
         if _is(connection, "sqlalchemy.ext.asyncio", "AsyncConnection"):
-            await connection.run_sync(_fence_sqlalchemy, values)
+            await connection.run_sync(_fence_sqlalchemy, values, nested)
         elif _is(connection, "psycopg", "AsyncConnection"):
             async with connection.cursor() as cursor:
-                await cursor.execute(_MARK)
+                await cursor.execute(_IS_MARKED if nested else _MARK)
+                _require_mark(await cursor.fetchone())
                 await cursor.execute(_ADVANCE, values)
                 _require_row(await cursor.fetchone())
         else:
@@ -111,6 +117,23 @@ def _is(value: object, module: str, *classes: str) -> bool:
     return any(isinstance(value, getattr(sys.modules.get(module), name, ())) for name in classes)
 
 
+def _is_nested(connection: Any) -> bool:
+    """Whether the transaction outlasts the caller's innermost block. The server cannot tell, so the library does."""
+    if _is(connection, "sqlalchemy.orm", "scoped_session") or _is(
+        connection, "sqlalchemy.ext.asyncio", "async_scoped_session"
+    ):
+        connection = connection()
+    if hasattr(connection, "in_nested_transaction"):
+        return bool(connection.in_nested_transaction())
+    if hasattr(connection, "atomic_blocks"):
+        return sum(not _from_test_case(block) for block in connection.atomic_blocks) > 1
+    return getattr(connection, "_num_transactions", 0) > 1
+
+
+def _from_test_case(atomic: object) -> bool:
+    return getattr(atomic, "_from_testcase", False)
+
+
 def _vendor_of(connection: Any) -> str:
     if _is(connection, "psycopg", "Connection") or _is(connection, "psycopg2.extensions", "connection"):
         return "postgresql"
@@ -132,18 +155,19 @@ def _is_mysql(vendor: str) -> bool:
     return vendor != "postgresql"
 
 
-def _fence_cursor(connection: Any, vendor: str, values: Mapping[str, object]) -> None:
+def _fence_cursor(connection: Any, vendor: str, values: Mapping[str, object], nested: bool) -> None:
     mysql = _is_mysql(vendor)
     with connection.cursor() as cursor:
         if mysql:
             cursor.execute(_MYSQL_ADVANCE, values)
             return
-        cursor.execute(_MARK)
+        cursor.execute(_IS_MARKED if nested else _MARK)
+        _require_mark(cursor.fetchone())
         cursor.execute(_ADVANCE, values)
         _require_row(cursor.fetchone())
 
 
-def _fence_sqlalchemy(connection: Any, values: Mapping[str, object]) -> None:
+def _fence_sqlalchemy(connection: Any, values: Mapping[str, object], nested: bool) -> None:
     def execute(statement: str) -> Any:
         text = sys.modules["sqlalchemy"].text(statement % {name: f":{name}" for name in values})
         return connection.execute(text, values)
@@ -151,8 +175,18 @@ def _fence_sqlalchemy(connection: Any, values: Mapping[str, object]) -> None:
     if _is_mysql(connection.dialect.name):
         execute(_MYSQL_ADVANCE).close()
         return
-    execute(_MARK).close()
+    _require_mark(execute(_IS_MARKED if nested else _MARK).first())
     _require_row(execute(_ADVANCE).first())
+
+
+def _require_mark(row: object) -> None:
+    # The limit cannot end with the block, because the lock does not: a paused holder would block the next one for good.
+    if row is None:
+        raise InvalidOptionsError(
+            "fence was called in a nested block, but its lock and its time limit would last until the outer "
+            "transaction ends. Call it in the outermost block. With Django's ATOMIC_REQUESTS, call it in the view "
+            "outside atomic(), or mark the view with non_atomic_requests."
+        )
 
 
 def _require_row(row: object) -> None:
