@@ -35,7 +35,7 @@ function start(line: string, ...more: string[]) {
     child,
     out: '',
     err: '',
-    code: once(child, 'close').then(([code]) => code as number | null),
+    code: once(child, 'close').then(([code, signal]) => (code ?? signal) as number | string),
     /** Waits until standard output has `count` lines, and returns all of them. */
     async lines(count: number): Promise<string[]> {
       await until(`${count} lines of ${line}`, () => run.out.split('\n').length > count);
@@ -86,7 +86,7 @@ describe('elect', () => {
     const candidate = start('elect c');
     await queued('c');
     candidate.child.kill('SIGINT');
-    expect([await candidate.code, candidate.out, (await client.get('c')).queueLength]).toEqual([130, '', 0]);
+    expect([await candidate.code, candidate.out, (await client.get('c')).queueLength]).toEqual(['SIGINT', '', 0]);
   });
 
   it('exits with 123 if the domain is a semaphore', async () => {

@@ -218,13 +218,24 @@ describe.runIf(process.platform === 'linux')('on a terminal, fencepost run', () 
     await pidIn('pid');
     const ahead = start(IDLES, 'sh', '-c', `exec ${run} --wait-ms 60000 -- true`);
     await until('a waiter', async () => (await state()).queueLength === 1);
-    const type = terminal(IDLES, `${run} --wait-ms 60000 -- true; echo code=$?`);
+    const type = terminal(IDLES, `${run} --wait-ms 60000 -- true`);
     await shows('position 2 in the queue');
     ahead.kill('SIGTERM');
     await shows('position 1 in the queue');
     expect(output.match(new RegExp(`Waiting for ${domain}, held by first since`, 'g'))).toHaveLength(2);
     type('\x03');
+    await until('an empty queue', async () => (await state()).queueLength === 0);
+    type('echo code=$?\n');
     await shows('code=130');
-    expect((await state()).queueLength).toBe(0);
+  });
+
+  it('releases the lease at Ctrl-C, and ends the loop of a script', async () => {
+    const type = terminal(IDLES, `bash -c 'for job in job /dev/null; do ${run} -- sh $job; done'`);
+    const [wrapper] = [await pidIn('wrapper'), await pidIn('pid')];
+    type('\x03');
+    await ends(wrapper);
+    type('echo code=$?\n');
+    await shows('code=130');
+    expect((await state()).lease).toBeUndefined();
   });
 });

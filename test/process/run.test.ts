@@ -126,7 +126,7 @@ describe('a command that ends by itself', () => {
     await until('two TTLs', () => Date.now() - granted > 3_000);
     expect(await held()).toEqual(lease);
     expect(run.child.kill('SIGTERM')).toBe(true);
-    expect(await run.code).toBe(143);
+    expect(await run.code).toBe('SIGTERM');
   });
 
   it('may have its own flags, even those that fencepost also has', async () => {
@@ -225,14 +225,14 @@ describe('fencepost run', () => {
     },
   );
 
-  it('leaves the queue and exits with 128 plus the signal number if signalled while it waits', async () => {
+  it('leaves the queue and dies of a signal that arrives while it waits', async () => {
     await take();
     const run = sh('--wait-ms 60000', 'exit 0');
     await until('a place in the queue', async () => {
       return (await cluster.call(node, { type: 'get', domain, freshness: 'linearizable' })).answer.queueLength === 1;
     });
     run.child.kill('SIGINT');
-    expect(await run.code).toBe(130);
+    expect(await run.code).toBe('SIGINT');
     expect((await cluster.call(node, { type: 'get', domain, freshness: 'linearizable' })).answer.queueLength).toBe(0);
   });
 

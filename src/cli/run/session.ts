@@ -53,7 +53,10 @@ export class Session {
   static async use(options: SessionOptions, io: Io, work: (session: Session) => Promise<number>): Promise<number> {
     const session = new Session(options, io);
     try {
-      return await work(session);
+      const code = await work(session);
+      if (session.interrupted.aborted && code === session.interruptedCode)
+        session.#signals.raiseAtExit(session.#signals.last);
+      return code;
     } catch (error) {
       if (!(error instanceof FencepostError)) throw error;
       return session.#report(error);
@@ -158,6 +161,7 @@ export class Session {
       case 'exited':
         return outcome.code;
       case 'signalled':
+        this.#signals.raiseAtExit(outcome.signal);
         return RUN_EXIT.signalled + constants.signals[outcome.signal];
       case 'lost':
         return RUN_EXIT.lost;

@@ -8,14 +8,17 @@ export const FORWARDED = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT', 'SIGUSR1', '
 /** The forwarded signals that ask a program to stop. */
 const STOPPING: readonly NodeJS.Signals[] = ['SIGINT', 'SIGTERM', 'SIGQUIT'];
 
+/** The signals by which this process may end. SIGQUIT would dump its core, and SIGUSR1 belongs to Node's debugger. */
+const FATAL: readonly NodeJS.Signals[] = ['SIGINT', 'SIGTERM', 'SIGHUP'];
+
 type Handler = (signal: NodeJS.Signals) => void;
 
 /** Routes the signals of this process to the current phase: the wait for the lease, the command, or the release. */
 export class Signals {
   /** The last signal that was routed. */
   last: NodeJS.Signals = 'SIGTERM';
-  /** Whether a signal has asked this process to stop, even one that was not routed because the command got it too. */
-  askedToStop = false;
+  /** Includes the signals that were not routed, because the command got them too. */
+  readonly #received = new Set<NodeJS.Signals>();
   readonly #terminal: Terminal;
   readonly #witness = new Witness(FORWARDED);
   #interrupt: Handler | undefined;
@@ -27,6 +30,27 @@ export class Signals {
     for (const signal of FORWARDED) process.on(signal, this.#listener);
     // In a shared group, Ctrl-Z suspends this process and the command without any help.
     if (!terminal.sharesGroup) process.on('SIGTSTP', this.#suspend);
+  }
+
+  /** Whether a signal has asked this process to stop. */
+  get askedToStop(): boolean {
+    return STOPPING.some((signal) => this.#received.has(signal));
+  }
+
+  /**
+   * Makes this process die of `signal` after its clean-up, if it has received that signal. Bash leaves a loop or a script
+   * at Ctrl-C only if its child died of SIGINT. The exit code applies where the signal has no effect, as for process 1.
+   */
+  raiseAtExit(signal: NodeJS.Signals): void {
+    // On Windows, a process that signals itself exits with 1.
+    if (!FATAL.includes(signal) || process.platform === 'win32') return;
+    process.once('exit', () => {
+      if (!this.#received.has(signal)) return;
+      // Node makes an inherited pipe non-blocking, and undoes that only at a normal exit.
+      for (const stream of [process.stdout, process.stderr])
+        (stream as { _handle?: { setBlocking?(on: boolean): void } })._handle?.setBlocking?.(true);
+      process.kill(process.pid, signal);
+    });
   }
 
   /** Forwards signals to the command from now on, unless it has received them itself. */
@@ -47,7 +71,7 @@ export class Signals {
   }
 
   readonly #listener = (signal: NodeJS.Signals): void => {
-    this.askedToStop ||= STOPPING.includes(signal);
+    this.#received.add(signal);
     const { sharesGroup, redirected } = this.#terminal;
     // A signal for the group, such as Ctrl-C, has reached a command in that group. A second one often means "abort".
     const mayBeDelivered = sharesGroup && this.#send !== undefined;
