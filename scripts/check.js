@@ -3,7 +3,7 @@
  * `npm run fix` corrects the lint and format problems that can be fixed automatically.
  */
 import { spawnSync } from 'node:child_process';
-import { checkNode, install, installServers, root } from './prepare.js';
+import { checkNode, install, installServers, npm, root } from './prepare.js';
 
 const CHECKS = ['types', 'lint', 'format', 'imports', 'unused', 'proto', 'breaking', 'api', 'docs', 'version'];
 
@@ -13,7 +13,7 @@ install();
 if (!installServers()) process.exit(1);
 const failed = CHECKS.filter((check) => {
   console.log(`— ${check}`);
-  const { status } = spawnSync('npm', ['run', '--silent', `check:${check}`], { cwd: root, stdio: 'inherit' });
+  const { status } = spawnSync(...npm(['run', '--silent', `check:${check}`]), { cwd: root, stdio: 'inherit' });
   return status !== 0;
 });
 console.log(failed.length === 0 ? 'check: passed' : `check: failed in ${failed.join(', ')}`);

@@ -3,7 +3,7 @@
  * and TypeScript's `commonjs` and `node16` modes need that form. Node itself loads the ES modules, also for `require`.
  */
 import { cpSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname, isAbsolute, join, relative } from 'node:path';
+import { dirname, isAbsolute, join, posix } from 'node:path';
 import { build } from 'vite';
 import { COMMONJS_RECORD, root } from './prepare.js';
 
@@ -26,7 +26,7 @@ function copyDeclarations(module) {
 const manifest = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
 const { exports } = /** @type {{ exports: Record<string, string | { default: string }> }} */ (manifest);
 const entries = Object.values(exports).flatMap((target) =>
-  typeof target === 'string' ? [] : [relative(DIST, join(root, target.default))],
+  typeof target === 'string' ? [] : [posix.relative('dist', target.default)],
 );
 
 rmSync(OUT, { recursive: true, force: true });

@@ -50,6 +50,15 @@ function step(what, command, args) {
   process.exit(1);
 }
 
+/**
+ * Returns the program and the arguments that run npm. On Windows, npm is a batch file, which only a shell can start.
+ * @param {readonly string[]} args words that need no quotes
+ * @returns {[string, string[]]}
+ */
+export function npm(args) {
+  return process.platform === 'win32' ? ['cmd.exe', ['/d', '/c', 'npm', ...args]] : ['npm', [...args]];
+}
+
 /** Exits with a message if Node is too old to run Fencepost. */
 export function checkNode() {
   const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
@@ -72,16 +81,19 @@ export function hasCompiler() {
 export function install() {
   if (hasCompiler() && writtenAt(INSTALLED) >= writtenAt('package-lock.json')) return;
   console.log('Installing packages (npm ci) …');
-  step('npm ci', 'npm', [
-    'ci',
-    // No package needs its install script, so no C++ compiler is needed. It also keeps `postprepare` from building.
-    '--ignore-scripts',
-    '--no-audit',
-    '--no-fund',
-    // The calling npm command exports its settings as environment variables. These two must not apply here.
-    '--include=dev',
-    '--dry-run=false',
-  ]);
+  step(
+    'npm ci',
+    ...npm([
+      'ci',
+      // No package needs its install script, so no C++ compiler is needed. It also keeps `postprepare` from building.
+      '--ignore-scripts',
+      '--no-audit',
+      '--no-fund',
+      // The calling npm command exports its settings as environment variables. These two must not apply here.
+      '--include=dev',
+      '--dry-run=false',
+    ]),
+  );
 }
 
 /**
@@ -97,7 +109,7 @@ export function installServers() {
   const nodedir = existsSync(join(prefix, 'include/node/node.h')) ? { npm_config_nodedir: prefix } : {};
   // An optimised SQLite build takes minutes, and its tests are disk-bound anyway.
   const quickly = { CFLAGS: '-O0', CXXFLAGS: '-O0' };
-  const { status } = spawnSync('npm', ['ci', '--no-audit', '--no-fund'], {
+  const { status } = spawnSync(...npm(['ci', '--no-audit', '--no-fund']), {
     cwd: join(root, SERVERS),
     stdio: 'inherit',
     env: { ...nodedir, ...quickly, ...process.env },

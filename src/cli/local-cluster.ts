@@ -115,6 +115,7 @@ function start(node: LocalNode, io: Io, log: StartupLog, stop: AbortSignal): Nod
   const child = spawn(process.execPath, ['--import', preload, main, 'start', '--config', node.file], {
     // A separate process group keeps Ctrl-C from reaching the node. This process then shuts the node down cleanly.
     detached: true,
+    windowsHide: true,
     stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
     env: environmentWithoutSettings(io),
   });
@@ -211,9 +212,13 @@ function nextSteps(
     ],
     io.colour,
   );
+  const windows = process.platform === 'win32';
+  const setEndpoints = windows
+    ? `$env:${ENDPOINTS_VARIABLE}='${endpoints}'`
+    : `export ${ENDPOINTS_VARIABLE}=${endpoints}`;
   const kill =
     running.length > 1
-      ? '\n  kill -9 PID   # kill the leader that status shows, then run status and acquire again'
+      ? `\n  ${windows ? 'Stop-Process' : 'kill -9'} PID   # kill the leader that status shows, then run status and acquire again`
       : '';
   const { folder } = retention;
   const after =
@@ -223,7 +228,7 @@ function nextSteps(
   return `
 ${about}
 
-Try in another terminal:${usual ? '' : `\n  export ${ENDPOINTS_VARIABLE}=${endpoints}`}
+Try in another terminal:${usual ? '' : `\n  ${setEndpoints}`}
   npx fencepost status
   npx fencepost acquire orders/eu --ttl-ms 60000   # prints the fencing token
   npx fencepost get orders/eu

@@ -54,6 +54,8 @@ export const nodeFiles: Files = {
   },
   rename,
   async syncDirectory(path) {
+    // Windows rejects the sync of a directory that was opened for reading.
+    if (process.platform === 'win32') return;
     const directory = await open(path, 'r');
     try {
       await directory.sync();

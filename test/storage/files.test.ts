@@ -37,3 +37,13 @@ it('makeDirectory syncs the parent of every directory that it creates', async ()
   await nodeFiles.makeDirectory(join(root, 'a/b/c/'));
   expect(sync.mock.calls.flat().sort()).toEqual([root, join(root, 'a'), join(root, 'a/b')]);
 });
+
+it('opens no directory for a sync on Windows', async () => {
+  const missing = join(import.meta.dirname, 'missing');
+  await expect(nodeFiles.syncDirectory(missing)).rejects.toThrow('ENOENT');
+  const platform = vi.spyOn(process, 'platform', 'get').mockReturnValue('win32');
+  onTestFinished(() => {
+    platform.mockRestore();
+  });
+  await nodeFiles.syncDirectory(missing);
+});
