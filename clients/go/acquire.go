@@ -75,6 +75,9 @@ func (a *acquisition) run(ctx context.Context) (*Lease, error) {
 	if err := a.readRevision(ctx); err != nil {
 		return nil, err
 	}
+	if err := a.transport.requireOneCluster(ctx, a.domain); err != nil {
+		return nil, err
+	}
 	for ctx.Err() == nil {
 		lease, again, err := a.request(ctx)
 		if !again || a.timeLeft() <= acquirePause {

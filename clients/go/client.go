@@ -3,6 +3,7 @@ package fencepost
 import (
 	"context"
 	"os"
+	"runtime"
 	"sync"
 	"time"
 )
@@ -15,6 +16,7 @@ const (
 )
 
 // Client acquires and renews leases. It is safe for concurrent use, and a program needs only one for each cluster.
+// The garbage collector closes a client that is unreachable and holds no lease.
 type Client struct {
 	transport *transport
 	renewer   *renewer
@@ -42,11 +44,18 @@ func NewClient(config Config) (*Client, error) {
 }
 
 func newClient(s settings, now clock) *Client {
+	s.inBubble = inBubble()
 	t := &transport{settings: s, now: now, endpoints: newEndpoints(s), minTimeout: 400 * time.Millisecond}
+	t.surveying = make(chan struct{}, 1)
 	c := &Client{transport: t, renewer: newRenewer(t), cleanUps: make(chan struct{}, maxCleanUps)}
 	c.open, c.refuseCalls = context.WithCancelCause(context.Background())
 	c.connected, c.disconnect = context.WithCancelCause(context.Background())
 	go c.renewer.run(c.open)
+	// A finalizer runs outside the bubble, where the bubble's channels must not be used.
+	if !s.inBubble {
+		// Each call and each held lease keeps the client reachable.
+		runtime.SetFinalizer(c, func(c *Client) { go c.Close() })
+	}
 	return c
 }
 
@@ -82,11 +91,15 @@ func (c *Client) untilClosed(ctx context.Context) (context.Context, context.Canc
 	return ctx, func() {
 		stop()
 		cancel(nil)
+		runtime.KeepAlive(c)
 	}
 }
 
 // begin registers a call, which Close ends and waits for. The caller must call finish unless there is an error.
 func (c *Client) begin(parent context.Context) (ctx context.Context, finish func(), err error) {
+	if inBubble() && !c.transport.inBubble {
+		return nil, nil, &Error{Code: CodeInvalidOptions, Message: "a call in a synctest bubble needs a client that was created in it"}
+	}
 	ctx, cancel := c.untilClosed(parent)
 	c.mu.Lock()
 	defer c.mu.Unlock()

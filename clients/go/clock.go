@@ -38,3 +38,9 @@ func withForwardSteps(read func() (monotonic, wall time.Duration)) clock {
 		return monotonic + steps
 	}
 }
+
+// inBubble reports whether the goroutine runs under testing/synctest, whose times have no monotonic reading.
+func inBubble() bool {
+	now := time.Now()
+	return now == now.Round(0)
+}

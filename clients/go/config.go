@@ -61,6 +61,8 @@ type settings struct {
 	callTimeout time.Duration
 	// usesDefaults is true if neither the configuration nor the environment names the endpoints.
 	usesDefaults bool
+	// inBubble is true for a client that was created under testing/synctest.
+	inBubble bool
 	// tls is nil for plaintext.
 	tls *reloading[*tls.Config]
 	// bearer is nil without a token.

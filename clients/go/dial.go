@@ -39,6 +39,8 @@ func newPool(s settings) *http.Transport {
 		IdleConnTimeout:     idleTimeout,
 		MaxIdleConnsPerHost: maxIdle,
 		DisableCompression:  true,
+		// The reader of an idle connection would keep the bubble's time from advancing.
+		DisableKeepAlives: s.inBubble,
 	}
 }
 

@@ -1,6 +1,7 @@
 package fencepost
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
@@ -15,7 +16,7 @@ const (
 	maxAvoidSilent = 10 * time.Second
 	// avoidUnavailable is how long an endpoint is avoided that responds but cannot serve calls now.
 	avoidUnavailable = 100 * time.Millisecond
-	// avoidOld is how long an endpoint of an older incarnation is avoided.
+	// avoidOld is how long an endpoint of an older incarnation or of another cluster is avoided.
 	avoidOld = time.Minute
 )
 
@@ -25,6 +26,7 @@ type endpoint struct {
 
 	// The mutex of [endpoints] guards the other fields.
 	node       string
+	cluster    string
 	avoidUntil time.Time
 	failures   int
 }
@@ -33,9 +35,11 @@ type endpoint struct {
 type endpoints struct {
 	all []*endpoint
 
-	mu          sync.Mutex
-	preferred   int
-	leader      string
+	mu        sync.Mutex
+	preferred int
+	leader    string
+	// cluster is the name in the first response. A restore keeps it.
+	cluster     string
 	incarnation string
 	revision    int64
 }
@@ -92,6 +96,10 @@ func (s *endpoints) seenRevision() int64 {
 func (s *endpoints) succeeded(at *endpoint, h header) *Error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	at.cluster, s.cluster = h.Cluster, cmp.Or(s.cluster, h.Cluster)
+	if failure := s.rejectForeign(at); failure != nil {
+		return failure
+	}
 	if h.Incarnation != "" {
 		if h.Incarnation != s.incarnation && h.Revision < s.revision {
 			at.avoidUntil = time.Now().Add(avoidOld)
@@ -104,6 +112,35 @@ func (s *endpoints) succeeded(at *endpoint, h header) *Error {
 	s.leader = h.LeaderID
 	at.node, at.failures, at.avoidUntil = h.NodeID, 0, time.Time{}
 	return nil
+}
+
+// isOwn reports whether the endpoint's last response came from the client's cluster.
+func (s *endpoints) isOwn(at *endpoint) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return at.cluster == s.cluster
+}
+
+// conflict returns an error if any endpoint is known to belong to another cluster.
+func (s *endpoints) conflict() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, each := range s.all {
+		if failure := s.rejectForeign(each); failure != nil {
+			return failure
+		}
+	}
+	return nil
+}
+
+// rejectForeign needs the mutex.
+func (s *endpoints) rejectForeign(at *endpoint) *Error {
+	if at.cluster == "" || at.cluster == s.cluster {
+		return nil
+	}
+	at.avoidUntil = time.Now().Add(avoidOld)
+	return unexpected("the endpoints lead to two clusters, %s and %s (%s): list the nodes of only one",
+		s.cluster, at.cluster, at.address)
 }
 
 // failed avoids the endpoint if another node might do better.

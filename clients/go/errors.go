@@ -26,7 +26,7 @@ const (
 	// CodeUnreachable means that no node responded in time.
 	CodeUnreachable = "UNREACHABLE"
 	// CodeUnexpectedAnswer means that the endpoint is not the API port of a node, that the TLS settings do not fit
-	// it, or that this client does not understand its response.
+	// it, that it belongs to another cluster, or that this client does not understand its response.
 	CodeUnexpectedAnswer = "UNEXPECTED_ANSWER"
 	// CodeOldCluster means that the nodes belong to an older incarnation than this client has seen.
 	CodeOldCluster = "OLD_CLUSTER"

@@ -171,6 +171,7 @@ func (l *Lease) renewalFailed(err error) {
 func (l *Lease) settle(cause error) {
 	defer l.client.pending.Done()
 	defer close(l.settled)
+	l.client.renewer.ended()
 	// After the safe deadline the cluster may still have the lease, and a release spares the next holder the wait. A
 	// lease with a cool-down must expire instead, because only an expiry starts the cool-down.
 	if lost, ok := cause.(*LostError); ok && (lost.Reason != "deadline" || l.hasCoolDown) {

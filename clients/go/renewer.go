@@ -73,6 +73,15 @@ func (r *renewer) stop() (leases []*Lease) {
 	return leases
 }
 
+// ended drops the only lease at once, so that it does not keep a client of one request from being collected.
+func (r *renewer) ended() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if len(r.renewals) == 1 {
+		r.wakeBy(0)
+	}
+}
+
 // wakeBy wakes the loop only if it would sleep too long, because each step visits all leases.
 func (r *renewer) wakeBy(at time.Duration) {
 	if at >= r.wakeAt {

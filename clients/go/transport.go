@@ -11,12 +11,16 @@ import (
 	"net/http/httptrace"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 )
 
 // maxMessageBytes is the limit of gRPC, which the nodes' responses stay well below.
 const maxMessageBytes = 4 << 20
+
+// surveyTimeout is how long the first acquire waits for the cluster names behind all endpoints.
+const surveyTimeout = 500 * time.Millisecond
 
 // transport sends single attempts in the JSON form of the Connect protocol.
 type transport struct {
@@ -25,6 +29,9 @@ type transport struct {
 	endpoints *endpoints
 	// minTimeout is the shortest timeout of an attempt. Tests raise it, so that a slow machine causes no retry.
 	minTimeout time.Duration
+	// surveying is a lock whose wait a context can end. It guards agreed.
+	surveying chan struct{}
+	agreed    bool
 }
 
 // attemptTimeout leaves time to try other nodes before a lease with this TTL is lost.
@@ -47,6 +54,15 @@ func attempt[R response](
 ) (reply[R], *Error) {
 	limited, cancel := context.WithTimeoutCause(ctx, timeout, silence(timeout))
 	defer cancel()
+	// Another cluster would grant the request, or take its seen revision for a rollback.
+	if acquire, ok := request.(acquireRequest); ok && !t.endpoints.isOwn(to) {
+		started := time.Now()
+		if failure := t.identify(limited, to, acquire.Domain, timeout); failure != nil {
+			failure.OutcomeUnknown = false
+			return reply[R]{}, failure
+		}
+		timeout = max(timeout-time.Since(started), time.Millisecond)
+	}
 	result := reply[R]{sentAt: t.now()}
 	x := t.newExchange(limited, to)
 	body, failure := x.post(method, "application/json", encode(request), timeout)
@@ -59,6 +75,40 @@ func attempt[R response](
 		failure = decode(x, data, &result.body)
 	}
 	return result, failure
+}
+
+// identify learns the cluster of an endpoint, with a read that a holder of the domain may make.
+func (t *transport) identify(ctx context.Context, at *endpoint, domain string, timeout time.Duration) *Error {
+	_, failure := attempt[getResponse](ctx, t, at, "Get", getRequest{domain, "FRESHNESS_LOCAL"}, timeout)
+	return failure
+}
+
+// requireOneCluster compares the endpoints until they have agreed once. Clients that each picked one of two clusters
+// would not exclude each other.
+func (t *transport) requireOneCluster(ctx context.Context, domain string) error {
+	select {
+	case t.surveying <- struct{}{}:
+		defer func() { <-t.surveying }()
+	case <-ctx.Done():
+		return contextError(ctx)
+	}
+	if t.agreed {
+		return nil
+	}
+	var probes sync.WaitGroup
+	for _, each := range t.endpoints.all {
+		if !t.endpoints.isOwn(each) {
+			probes.Add(1)
+			go func() {
+				defer probes.Done()
+				t.identify(ctx, each, domain, min(max(surveyTimeout, t.minTimeout), t.callTimeout/4))
+			}()
+		}
+	}
+	probes.Wait()
+	err := t.endpoints.conflict()
+	t.agreed = err == nil && ctx.Err() == nil
+	return err
 }
 
 func encode(request any) []byte {

@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -72,6 +73,53 @@ func TestAnOlderIncarnationIsIgnored(t *testing.T) {
 	})
 	_, err := connect(t, Config{}, node).Acquire(testContext(t), "a", Options{})
 	fails(t, err, CodeOldCluster, "stop that node")
+}
+
+func fromOtherCluster(*received) object {
+	return object{"header": header{Cluster: "other", Incarnation: "other", Revision: 900, NodeID: "n1"}}
+}
+
+func TestEndpointsOfTwoClustersGetNoAcquire(t *testing.T) {
+	own, foreign := newFakeNode(t), newFakeNode(t)
+	foreign.on("Get", fromOtherCluster)
+	_, err := connect(t, Config{}, own, foreign).Acquire(testContext(t), "a", Options{})
+	fails(t, err, CodeUnexpectedAnswer, "two clusters, test and other")
+	equal(t, len(own.received("Acquire"))+len(foreign.received("Acquire")), 0)
+}
+
+func TestARunningClientIgnoresAnotherClusterAndFollowsARestore(t *testing.T) {
+	own, foreign := newFakeNode(t), newFakeNode(t)
+	foreign.on("Get", noLeader, fromOtherCluster)
+	own.on("Acquire", func(call *received) object {
+		if len(foreign.received("Get")) < 2 {
+			return noLeader(call)
+		}
+		body := grant(call)
+		body["header"] = header{Cluster: "test", Incarnation: "restored", Revision: 200, NodeID: "n1"}
+		return body
+	})
+	equal(t, connect(t, Config{}, own, foreign).mustAcquire(t, "a", Options{}).Incarnation, "restored")
+	equal(t, len(foreign.received("Acquire")), 0)
+}
+
+func TestADroppedClientIsClosedUnlessItHoldsALease(t *testing.T) {
+	node := newFakeNode(t)
+	drop := func(release bool) context.Context {
+		client, err := NewClient(Config{Endpoints: []string{node.URL}})
+		must(t, err)
+		lease, err := client.Acquire(context.Background(), "a", Options{})
+		must(t, err)
+		if release {
+			must(t, lease.Release(context.Background()))
+		}
+		return client.open
+	}
+	holding, idle := drop(false), drop(true)
+	until(t, "the close", func() bool {
+		runtime.GC()
+		return idle.Err() != nil
+	})
+	must(t, holding.Err())
 }
 
 func TestSilenceIsNotTheCallersDeadline(t *testing.T) {

@@ -204,3 +204,28 @@ def test_a_failure_after_a_possible_effect_has_an_unknown_outcome(node, scripted
     with pytest.raises(fencepost.ClusterError) as caught:
         scripted.acquire("a", ttl=600, wait=600)
     assert caught.value.outcome == "unknown"
+
+
+def test_endpoints_of_two_clusters_get_no_acquire(node, monkeypatch):
+    monkeypatch.setattr(fencepost._transport, "_SURVEY", LIMIT)
+    with ScriptedNode() as foreign, fencepost.Client([node.address, foreign.address]) as client:
+        foreign.header.update(cluster="other", incarnation="b", revision=900)
+        with pytest.raises(fencepost.UnexpectedResponseError, match="two clusters"):
+            client.acquire("a")
+        assert node.received["Acquire"] == foreign.received["Acquire"] == []
+
+
+def test_a_running_client_ignores_another_cluster_and_follows_a_restore(node):
+    def unavailable(_, context):
+        fail(context, "NO_LEADER", "not-done", retry_delay_ms="1")
+
+    with ScriptedNode() as foreign, fencepost.Client([node.address, foreign.address]) as client:
+        foreign.header.update(cluster="other", incarnation="b", revision=900)
+        foreign.script["Get"] = unavailable
+        client.acquire("a").release()
+        probes = []
+        foreign.script["Get"] = lambda request, _: probes.append(request) or pb.GetResponse()
+        node.script["Acquire"] = lambda *call: granted(call[0]) if probes else unavailable(*call)
+        node.header.update(incarnation="restored", revision=200)
+        assert client.acquire("a").incarnation == "restored"
+        assert foreign.received["Acquire"] == []

@@ -88,10 +88,11 @@ class Acquisition:
         while not self._transport.seen_revision:
             try:
                 await self._transport.call(request, pb.GetResponse, min(limit, self._time_for_call()))
-                return
+                break
             except FencepostError as error:
                 error.outcome, limit = "not-done", math.inf
                 await self._pause_or_raise(error)
+        await self._transport.require_one_cluster(request, self._call_timeout / 4)
 
     def _new_request(self) -> pb.AcquireRequest:
         wanted = self._wanted

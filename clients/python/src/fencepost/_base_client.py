@@ -50,7 +50,8 @@ class BaseClient:
                 self._engines[process] = engine = Engine(self._settings)
                 _open_engines.add(engine)
                 engine.closed.listen(lambda: _open_engines.discard(engine))
-                weakref.finalize(self, engine.close_when_idle).atexit = False
+                # The program's own exit handlers may still use the client.
+                weakref.finalize(self, engine.close_when_idle).atexit = False  # type: ignore[misc]
             return self._engines[process]
 
     def __getstate__(self) -> dict[str, object]:

@@ -41,6 +41,8 @@ class Endpoint:
         self.address = address
         self.node = ""
         """The node id in the last response."""
+        self.cluster: str | None = None
+        """The cluster name in the last response."""
         self.avoid_until = -math.inf
         self._settings = settings
         self._channel: Channel | None = None

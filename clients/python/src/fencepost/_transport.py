@@ -33,6 +33,8 @@ _ROUND_PAUSE = 0.1
 _AVOID_WRONG = 60.0
 # A watch is given up after this time, because a hung node looks like an idle one.
 _WATCH = 5.0
+# The first acquire waits at most this long for the cluster names behind all endpoints.
+_SURVEY = 0.5
 
 
 @dataclass(frozen=True)
@@ -59,6 +61,29 @@ class Transport:
         self._preferred = random.choice(self._endpoints)
         self._leader = ""
         self._incarnation = ""
+        self._cluster: str | None = None
+        """The name in the first response. A restore keeps it."""
+        self._survey: asyncio.Future[list[None]] | None = None
+        self._agreed = False
+
+    async def require_one_cluster(self, probe: pb.GetRequest, timeout: float) -> None:
+        """Compares the endpoints once. Clients that each picked one of two clusters would not exclude each other."""
+
+        async def identify(endpoint: Endpoint) -> None:
+            with contextlib.suppress(FencepostError):
+                await self._attempt(endpoint, probe, pb.GetResponse, min(timeout, _SURVEY))
+
+        if self._agreed:
+            return
+        if self._survey is None or self._survey.done():
+            self._survey = asyncio.gather(
+                *[identify(each) for each in self._endpoints if each.cluster != self._cluster]
+            )
+        # Concurrent acquires share the survey, so the cancellation of one must not end it.
+        await asyncio.shield(self._survey)
+        for endpoint in self._endpoints:
+            self._reject_foreign(endpoint)
+        self._agreed = True
 
     async def call(
         self, request: Message, kind: type[Response], timeout: float, first_attempt: float = _FIRST_ATTEMPT
@@ -120,6 +145,11 @@ class Transport:
     async def _attempt(
         self, endpoint: Endpoint, request: Message, kind: type[Response], timeout: float
     ) -> Reply[Response]:
+        if isinstance(request, pb.AcquireRequest) and endpoint.cluster != self._cluster:
+            # Another cluster would grant the request, or take its `seen_revision` for a rollback.
+            probe, started_at = pb.GetRequest(domain=request.domain, freshness=pb.FRESHNESS_LOCAL), _clock.now()
+            await self._attempt(endpoint, probe, pb.GetResponse, timeout)
+            timeout = max(timeout - (_clock.now() - started_at), 0.001)
         method, data = kind.__name__.removesuffix("Response"), request.SerializeToString()
         sent_at = _clock.now()
         response = kind()
@@ -133,6 +163,9 @@ class Transport:
         if not header.incarnation:
             endpoint.avoid(_AVOID_WRONG)
             raise UnexpectedResponseError(f"{endpoint.address} responded without the header of a Fencepost node.")
+        endpoint.cluster = header.cluster
+        self._cluster = self._cluster or header.cluster
+        self._reject_foreign(endpoint)
         if header.incarnation != self._incarnation and header.revision < self.seen_revision:
             endpoint.avoid(_AVOID_WRONG)
             raise UnexpectedResponseError(
@@ -143,6 +176,14 @@ class Transport:
         self.seen_revision = max(self.seen_revision, header.revision)
         endpoint.node = header.node_id
         self._leader = header.leader_id
+
+    def _reject_foreign(self, endpoint: Endpoint) -> None:
+        if endpoint.cluster not in (None, self._cluster):
+            endpoint.avoid(_AVOID_WRONG)
+            raise UnexpectedResponseError(
+                f"The endpoints lead to two clusters, {self._cluster} and {endpoint.cluster} ({endpoint.address}). "
+                "List the nodes of only one."
+            )
 
     def _choose(self) -> Endpoint:
         """Prefers the leader, then an endpoint that may be the leader, then the one that was used last."""
