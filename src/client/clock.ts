@@ -6,6 +6,7 @@
  */
 import { performance } from 'node:perf_hooks';
 import { uptime } from 'node:os';
+import { unixMs } from './real-time.js';
 
 /** The three clocks at one moment, in milliseconds. */
 export interface Reading {
@@ -144,7 +145,7 @@ export function systemClocks(): Clocks {
       if (uptimeMs % 1_000 !== 0) stepMs = FINE_UPTIME_STEP_MS;
       return uptimeMs;
     },
-    wallMs: () => Date.now(),
+    wallMs: unixMs,
     uptimeStepMs: () => stepMs,
   };
 }

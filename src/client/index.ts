@@ -6,8 +6,11 @@
 import { type Client, createClient } from './client.js';
 import { resolveOptions } from './environment.js';
 import type { ConnectOptions } from './options.js';
+import { requireRealTimers } from './real-time.js';
 import { bearerSource } from './rpc/bearer-source.js';
 import { withBearer } from './rpc/bearer.js';
+import { LibraryChannel, libraryWatches } from './rpc/library-channel.js';
+import { OneCluster } from './rpc/one-cluster.js';
 import { openPipelineChannel } from './rpc/pipeline-channel.js';
 import { ReconnectingChannel } from './rpc/reconnecting-channel.js';
 import { securityOf } from './rpc/tls.js';
@@ -21,15 +24,17 @@ import { grpcWatches } from './watch/grpc.js';
  * {@link InvalidOptionsError} if an option or a variable is invalid.
  */
 export function connect(options: ConnectOptions = {}): Client {
+  requireRealTimers();
   const resolved = resolveOptions(options, process.env);
   const { transport, tls, bearerToken, bearerTokenFile } = resolved;
   const security = withBearer(securityOf(tls), bearerSource({ bearerToken, bearerTokenFile }));
   const open = transport === 'unary' ? openGrpcChannel : openPipelineChannel;
+  const cluster = new OneCluster();
   return createClient(
     resolved,
     systemRuntime(),
-    (endpoint) => new ReconnectingChannel(() => open(endpoint, security)),
-    grpcWatches(security),
+    cluster.channels((endpoint) => new LibraryChannel(() => new ReconnectingChannel(() => open(endpoint, security)))),
+    cluster.watches(libraryWatches(grpcWatches(security))),
   );
 }
 

@@ -3,6 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { assert } from '../base/assert.js';
 import { parseRequestId, type RequestId } from '../base/ids.js';
 import { type Clocks, systemClocks } from './clock.js';
+import { real } from './real-time.js';
 
 /** Schedules callbacks. A timer only prompts a check of the clocks; it never defines a lease's deadline. */
 export interface Timers {
@@ -28,6 +29,7 @@ const MAX_DELAY_MS = 2 ** 31 - 1;
 
 /** Returns the real runtime of this process. */
 export function systemRuntime(): Runtime {
+  const { setTimeout, clearTimeout, setImmediate, clearImmediate } = real;
   return {
     clocks: systemClocks(),
     timers: {

@@ -1,6 +1,7 @@
 /** A Fencepost server for the tests of programs that use Fencepost. */
 import type { Domain } from '../base/ids.js';
 import { type Client, connect, type Lease } from '../client/index.js';
+import { RealTimeScope, requireRealTimers } from '../client/real-time.js';
 import { type EmbeddedNode, startEmbeddedNode } from '../node/embedded.js';
 import { createMemoryDisk, openMemoryStore } from './memory-store.js';
 
@@ -12,8 +13,8 @@ const HOLDER = 'fencepost/testing';
 /**
  * A single-node cluster that runs in this process. It runs the production code over an in-memory store, and serves the
  * real API to any gRPC client. Tokens have the production format, and are higher than those of every server that was
- * started earlier. The minimum TTL is 3 000 ms, the production default. The server uses real time, so fake timers stall
- * it.
+ * started earlier. The minimum TTL is 3 000 ms, the production default. The server uses real time, even under fake
+ * timers.
  */
 export interface TestServer extends AsyncDisposable {
   /** The endpoints to pass to `connect`: one address, `127.0.0.1:<free port>`. */
@@ -43,25 +44,33 @@ export interface TestServer extends AsyncDisposable {
  * until it is stopped. An internal error of the server is thrown as an uncaught exception, so that no test can miss it.
  */
 export async function startTestServer(): Promise<TestServer> {
-  const node = await startEmbeddedNode({
-    cluster: CLUSTER,
-    createStore: (genesis) => openMemoryStore(createMemoryDisk(genesis)),
-    failed: (error) => {
-      queueMicrotask(() => {
-        throw error;
-      });
-    },
-  });
+  requireRealTimers();
+  const scope = new RealTimeScope();
+  const node = await scope.run(() =>
+    startEmbeddedNode({
+      cluster: CLUSTER,
+      createStore: (genesis) => openMemoryStore(createMemoryDisk(genesis)),
+      failed: (error) => {
+        queueMicrotask(() => {
+          throw error;
+        });
+      },
+    }),
+  );
   const endpoints = [`127.0.0.1:${node.port}`];
   const client = connect({ endpoints, holder: HOLDER });
   let stopping: Promise<void> | undefined;
   const stop = (): Promise<void> => {
-    stopping ??= client.close().then(() => node.stop());
+    stopping ??= scope.run(async () => {
+      await client.close();
+      await node.stop();
+      scope.close();
+    });
     return stopping;
   };
   return {
     endpoints,
-    expire: (domain) => expire(node, domain),
+    expire: (domain) => scope.run(() => expire(node, domain)),
     supersede: (domain) => supersede(client, domain),
     stop,
     [Symbol.asyncDispose]: stop,

@@ -51,6 +51,11 @@ const FILES = {
   'app.mjs': `import assert from 'node:assert'; import required from './required.cjs'; ${IMPORTS} ${USE}
     use(assert, imported, required).then(() => use(assert, required, imported)).then(() => console.log('done'));`,
   'plain.test.js': `${REQUIRES} ${USE} test('a lease', () => use(require('node:assert'), required, required), 60_000);`,
+  'faked-first.test.js': `jest.useFakeTimers({ now: 0 }); require('./plain.test.js');`,
+  'faked-later.test.js': `require('./plain.test.js'); beforeEach(() => jest.useFakeTimers());`,
+  'faked-legacy.test.js': `require('./plain.test.js'); beforeEach(() => jest.useFakeTimers({ legacyFakeTimers: true }));`,
+  'mocked.cjs': `${REQUIRES} ${USE} require('node:test').mock.timers.enable();
+    use(require('node:assert'), required, required).then(() => console.log('done'));`,
   'app.ts': `${IMPORTS} console.log(Object.keys(imported).length);
     import { connect, type Lease } from 'fencepost';
     import { startTestServer } from 'fencepost/testing';
@@ -111,10 +116,16 @@ describe.skipIf(!existsSync(join(TOOLS, 'jest')))('a CommonJS project (needs npm
     expect(await run(node, '--no-experimental-require-module', 'app.mjs')).toBe('done\n');
   });
 
+  it.for(NODES)('runs with the mock timers of node:test under %s', async (node) => {
+    expect(await run(node, '--no-warnings', 'mocked.cjs')).toBe('done\n');
+    const tooLate = "require('node:test').mock.timers.enable(); require('fencepost').connect()";
+    await expect(run(node, '--eval', tooLate)).rejects.toThrow('Import it before');
+  });
+
   it.for(NODES)('is tested by Jest without configuration under %s', async (node) => {
     const jest = join(TOOLS, 'jest/bin/jest.js');
     const output = await run(node, jest, `--cacheDirectory=${join(deployed, 'jest')}`, '--no-watchman');
-    expect(output).toMatch(/Tests: +1 passed/);
+    expect(output).toMatch(/Tests: +4 passed/);
     expect(output).not.toContain('did not exit');
   });
 
