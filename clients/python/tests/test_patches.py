@@ -31,7 +31,7 @@ def test_calls_and_renewals_use_real_time(node, fake, year):
 
 
 GEVENT = """
-import asyncio, sys, threading, gevent.event
+import asyncio, logging, sys, threading, gevent.event
 endpoints, domain = sys.argv[1:]
 client, other = fencepost.Client(endpoints), fencepost.Client(endpoints)
 lease = client.acquire(domain, ttl=6)
@@ -45,11 +45,13 @@ before = lease.remaining()
 while before >= (before := lease.remaining()):
     lease.check()
 lease.release()
-lost = gevent.event.AsyncResult()
+lost, logged = gevent.event.AsyncResult(), gevent.event.AsyncResult()
+logging.getLogger("fencepost").addFilter(lambda _: logged.set(threading.get_native_id()))
 waiter.get().on_lost(lambda _: lost.set(threading.get_native_id()))
+gevent.idle()
 now = fencepost._clock.now
 fencepost._clock.now = lambda: now() + 600
-assert lost.get() == threading.get_native_id()
+assert lost.get(timeout=60) == logged.get(timeout=60) == threading.get_native_id()
 client.close()
 """
 

@@ -7,13 +7,12 @@ from typing import Literal
 
 from . import _clock
 from ._errors import FencepostError, LeaseLostError
-from ._threads import Latch
+from ._threads import Latch, log
 from ._views import lease_info, reason_of
 from .v1 import lease_pb2 as pb
 
 State = Literal["held", "lost", "released"]
 
-_log = logging.getLogger("fencepost")
 # The end of a lease is its reason and an explanation.
 _RELEASED = ("released", "")
 _CLOSED = ("released", "The client was closed.")
@@ -114,5 +113,5 @@ class Holding:
         if self._outcome.setdefault("end", claim) is not claim:
             return False
         self.ended.set()
-        _log.log(logging.DEBUG if self.state() == "released" else logging.WARNING, "%s", self.error())
+        log(logging.DEBUG if self.state() == "released" else logging.WARNING, "%s", self.error())
         return True

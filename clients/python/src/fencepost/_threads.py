@@ -17,6 +17,8 @@ from typing import Any
 from . import _clock
 from ._errors import InvalidOptionsError
 
+_log = logging.getLogger("fencepost")
+
 
 def under_gevent() -> bool:
     monkey = sys.modules.get("gevent.monkey")
@@ -35,9 +37,18 @@ def check_server() -> None:
     if (patcher := sys.modules.get("eventlet.patcher")) and patcher.is_monkey_patched("thread"):
         raise InvalidOptionsError("Leases cannot be renewed under eventlet. Use gevent, threads or processes.")
     if not getattr(sys.modules.get("uwsgi"), "has_threads", True):
-        logging.getLogger("fencepost").warning(
+        _log.warning(
             "uWSGI pauses threads between requests, so a lease that outlasts its request is lost. Set enable-threads."
         )
+
+
+def log(level: int, message: str, *arguments: object) -> None:
+    """Under gevent, a greenlet logs for the engine, because the locks and sockets of handlers belong to the hub."""
+    loop = asyncio._get_running_loop()
+    if isinstance(loop, Loop) and loop.hub is not None and (hub_loop := loop.hub.loop) is not None:
+        hub_loop.run_callback_threadsafe(sys.modules["gevent"].spawn, _log.log, level, message, *arguments)
+    else:
+        _log.log(level, message, *arguments)
 
 
 def start_thread(name: str, work: Callable[[], object]) -> None:
@@ -53,6 +64,7 @@ class Loop(asyncio.BaseEventLoop):
 
     def __init__(self) -> None:
         super().__init__()
+        self.hub = sys.modules["gevent"].get_hub() if under_gevent() else None
         self.turns = 0
         """Counts the iterations, so that other threads can tell whether the loop runs."""
         self._wake_ups: _queue.SimpleQueue[None] = _queue.SimpleQueue()

@@ -3,10 +3,9 @@
 import logging
 
 from . import _clock
+from ._threads import log
 
 _REPEAT_SECONDS = 60.0
-
-_log = logging.getLogger("fencepost")
 
 
 class WaitWarnings:
@@ -21,4 +20,4 @@ class WaitWarnings:
         self._logged_at = {text: at for text, at in self._logged_at.items() if now - at < _REPEAT_SECONDS}
         if message not in self._logged_at:
             self._logged_at[message] = now
-            _log.warning("Still waiting for %s: %s", self._domain, message)
+            log(logging.WARNING, "Still waiting for %s: %s", self._domain, message)
