@@ -164,7 +164,8 @@ def fork_without_handlers():
 
 def foreign_channel():
     with grpc.insecure_channel(ENDPOINTS.split(",")[0]) as channel:
-        grpc.channel_ready_future(channel).result(LIMIT)
+        # gRPC's own fork handlers can crash the child while `channel_ready_future` watches a channel.
+        channel.unary_unary("/fencepost.v1.ClusterService/GetStatus")(b"", LIMIT)
         if (pid := fork()) == 0:
             hold_briefly("child")
             os._exit(0)
