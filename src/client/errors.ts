@@ -316,3 +316,12 @@ export class CompactedError extends FencepostError {
     this.oldestRevision = oldestRevision;
   }
 }
+
+/** Rethrows a rejection of `work` as an uncaught exception. It would be a bug in the client and must not be hidden. */
+export function throwIfRejected(work: Promise<unknown>): void {
+  work.catch((error: unknown) => {
+    queueMicrotask(() => {
+      throw error;
+    });
+  });
+}

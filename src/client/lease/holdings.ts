@@ -3,7 +3,7 @@ import { LinkedList } from '../../base/collections/linked-list.js';
 import { isDenial } from '../../base/errors.js';
 import { follow } from '../abort.js';
 import type { Timeline } from '../clock.js';
-import { ClosedError, type FencepostError, NotGrantedError } from '../errors.js';
+import { ClosedError, type FencepostError, NotGrantedError, throwIfRejected } from '../errors.js';
 import { LazyAbort } from '../lazy-abort.js';
 import { type AcquireOptions, acquireSettings, type ClientSettings } from '../options.js';
 import type { Transport } from '../rpc/retry.js';
@@ -157,13 +157,4 @@ export class Holdings {
     const { results } = outcome.answer;
     return results.length === leases.length ? { type: 'answer', sentAt: outcome.sentAt, results } : { type: 'failed' };
   }
-}
-
-/** Rethrows a rejection of `work` as an uncaught exception. It would be a bug in the client and must not be hidden. */
-function throwIfRejected(work: Promise<unknown>): void {
-  work.catch((error: unknown) => {
-    queueMicrotask(() => {
-      throw error;
-    });
-  });
 }

@@ -4,6 +4,7 @@
  * keeps it.
  */
 import type { Call } from '../../base/api.js';
+import { throwIfRejected } from '../errors.js';
 import { real } from '../real-time.js';
 import type { OpenWatch } from '../watch/channel.js';
 import type { Channel, OpenChannel, Reply, Send } from './channel.js';
@@ -84,12 +85,13 @@ export class OneCluster {
         else done(reply.type === 'noResponse' ? { ...reply, reached: false } : reply);
       };
       this.#survey ??= this.#compareAll(probe, Math.min(SURVEY_MS, timeoutMs / 2));
-      void this.#survey.then((conflict) => {
+      const surveyed = this.#survey.then((conflict) => {
         if (cancelled) return;
         if (conflict !== undefined) done(conflict);
         else if (this.#isOwn(endpoint)) cancelCall = send(call, leftMs(), done);
         else cancelProbe = send(probe, leftMs(), probed);
       });
+      throwIfRejected(surveyed);
       return () => {
         cancelled = true;
         if (cancelCall !== undefined) return cancelCall();
