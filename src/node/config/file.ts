@@ -1,8 +1,9 @@
 /** Reads the configuration and the access file: YAML, or JSON with comments and trailing commas. */
 import { readFileSync } from 'node:fs';
-import { findNodeAtLocation, getNodeValue, type ParseError, parseTree, printParseErrorCode, visit } from 'jsonc-parser';
+import type { ParseError } from 'jsonc-parser';
 import { CST, isMap, isNode, isScalar, Lexer, parseDocument } from 'yaml';
 import { errorMessage } from '../../base/error-message.js';
+import loadJsonc from './load-jsonc.cjs';
 
 /** The keys and indexes that lead to a part of a value. */
 export type ValuePath = readonly (string | number)[];
@@ -82,6 +83,7 @@ function isStrictJson(text: string): boolean {
 }
 
 function parseJson(text: string, position: Position, rules: FileRules): ConfigFile {
+  const { findNodeAtLocation, getNodeValue, parseTree } = loadJsonc();
   const errors: ParseError[] = [];
   const root = parseTree(text, errors, { allowTrailingComma: true });
   // Later errors are mostly consequences of the first.
@@ -104,7 +106,7 @@ function parseJson(text: string, position: Position, rules: FileRules): ConfigFi
 function repeatedKeyAt(json: string): number | undefined {
   const objects: Set<string>[] = [];
   let first: number | undefined;
-  visit(
+  loadJsonc().visit(
     json,
     {
       onObjectBegin: () => void objects.push(new Set()),
@@ -126,7 +128,7 @@ function unexpectedCharacter(text: string, offset: number): string {
 
 /** Describes a syntax error without quoting the file, which may be a key that was named by mistake. */
 function jsonProblem(text: string, { error, offset }: ParseError): string {
-  const code = printParseErrorCode(error);
+  const code = loadJsonc().printParseErrorCode(error);
   if (code === 'InvalidEscapeCharacter') return 'invalid escape in a string; write a backslash as \\\\';
   if (code === 'InvalidCharacter') return 'a string contains a tab or another control character';
   if (code !== 'InvalidSymbol') return code.replace(/(?<=.)[A-Z]/g, ' $&').toLowerCase();
