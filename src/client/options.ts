@@ -10,6 +10,7 @@ import {
   MAX_SLOTS,
 } from '../base/domain.js';
 import { ENDPOINT_FORM } from '../base/endpoints.js';
+import { isGenerator } from '../base/generator.js';
 import { type Domain, isNodeId, type NodeId } from '../base/ids.js';
 import {
   DEFAULT_CALL_MS,
@@ -327,8 +328,7 @@ export function checkWork(method: string, work: unknown): void {
 
 /** Throws for a generator or a generator function. A wrapper hides such a function, so check its result too. */
 export function rejectGenerator(method: string, value: unknown): void {
-  // Unlike `util.types`, the tag also identifies a bound function and Babel's generators.
-  if (!/^\[object (Async)?Generator(Function)?\]$/.test(Object.prototype.toString.call(value))) return;
+  if (!isGenerator(value)) return;
   throwIfInvalid(method, [
     'the function returns a generator, whose body would run after the release; ' +
       'iterate it inside the function, or call acquire and release inside the generator',

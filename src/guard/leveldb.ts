@@ -8,6 +8,7 @@
 import { serializable } from '../base/json.js';
 import { encodeUtf8 } from '../base/utf8.js';
 import { admitAll, checkLease, type Fence, fenceOf, leasesOf, namedIssuer } from './core/fence.js';
+import { finished } from './core/finished.js';
 import { Mutex } from './core/mutex.js';
 import { observerOf, type ObserverOptions } from './core/observer.js';
 import { sharedWeakMap } from './core/shared-state.js';
@@ -223,7 +224,7 @@ function collectChanges<K, V, T>(
   };
   const call = async (): Promise<T> => {
     try {
-      return await work(data);
+      return finished(await work(data));
     } finally {
       stop();
     }

@@ -12,6 +12,7 @@
  */
 import { serializable } from '../base/json.js';
 import { admitAll, checkLease, type Fence, fenceOf, leasesOf, namedIssuer } from './core/fence.js';
+import { finished } from './core/finished.js';
 import { Mutex } from './core/mutex.js';
 import { observerOf, type ObserverOptions } from './core/observer.js';
 import { sharedWeakMap } from './core/shared-state.js';
@@ -185,7 +186,7 @@ class EffectRunner<R> {
 
   async run<T>(work: MemoryWork<R, T>): Promise<T> {
     try {
-      return await work((effect) => this.#act(effect));
+      return finished(await work((effect) => this.#act(effect)));
     } finally {
       this.#open = false;
     }

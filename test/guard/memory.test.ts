@@ -251,6 +251,13 @@ describe('the handle', () => {
     expect(device.done).toEqual([]);
   });
 
+  it('is not given to a generator, whose body would run after the guard', async () => {
+    const lazy = function* () {
+      yield device.done.push('late');
+    };
+    await expect(fence.run(lease(5), () => lazy())).rejects.toThrow('returns a generator');
+  });
+
   it('propagates an error from an effect, and needs a valid lease', async () => {
     const failing = fence.run(lease(5), (act) =>
       act(() => {

@@ -1,6 +1,7 @@
 /** Code shared by the PostgreSQL and MySQL guards. */
 import { serializable } from '../../base/json.js';
 import type { Fence } from './fence.js';
+import { finished } from './finished.js';
 import { withTimeout } from './timeout.js';
 
 /** The default of the option `limitMs`: the minimum lease TTL. */
@@ -71,7 +72,7 @@ export function runWork<T>(
   const call = async (): Promise<T> => {
     let value: T;
     try {
-      value = await work();
+      value = finished(await work());
     } catch (error) {
       throwIfTimeout(error);
       throw error;

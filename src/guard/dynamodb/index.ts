@@ -15,6 +15,7 @@
  */
 import { randomUUID } from 'node:crypto';
 import { admitAll, checkLease, type Fence, fenceOf, leasesOf, namedIssuer } from '../core/fence.js';
+import { finished } from '../core/finished.js';
 import { observerOf, type ObserverOptions } from '../core/observer.js';
 import { type Attempt, withRetries } from '../core/retry.js';
 import { openTenure } from '../core/tenure.js';
@@ -246,7 +247,7 @@ async function collectWrites<W extends DynamoWrite, T>(
     writes.push(action);
   };
   try {
-    return { value: await work({ write }), writes };
+    return { value: finished(await work({ write })), writes };
   } finally {
     isOpen = false;
   }

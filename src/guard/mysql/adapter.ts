@@ -12,6 +12,7 @@ import {
   warnAfterCommit,
 } from '../core/adapter.js';
 import { copyLease, leasesOf } from '../core/fence.js';
+import { finished } from '../core/finished.js';
 import { observerOf, type ObserverOptions } from '../core/observer.js';
 import { type Attempt, withRetries } from '../core/retry.js';
 import { codesOf, FenceError } from '../core/sql-errors.js';
@@ -165,7 +166,7 @@ async function guarded<Tx, T>(
     const joined = await join(adapter, tx, request);
     progress.joined = joined;
     if (joined.status !== 'applied') throw new FenceError(joined);
-    const value = await work(tx);
+    const value = finished(await work(tx));
     checkExecuted(value);
     await leave(true).catch((cause: unknown) => {
       if (!hasCode(cause, [DOES_NOT_EXIST])) throw cause;

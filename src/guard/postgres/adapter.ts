@@ -12,6 +12,7 @@ import {
   warnAfterCommit,
 } from '../core/adapter.js';
 import { leasesOf } from '../core/fence.js';
+import { finished } from '../core/finished.js';
 import { observerOf, type ObserverOptions } from '../core/observer.js';
 import { type Attempt, withRetries } from '../core/retry.js';
 import { codesOf, FenceError } from '../core/sql-errors.js';
@@ -180,7 +181,7 @@ class Transactions<Tx> {
         this.#verified = true;
       }
       if (!entry.current) return;
-      const value = await work(tx);
+      const value = finished(await work(tx));
       checkExecuted(value);
       // The commit of a failed transaction silently rolls back, and libraries report that as success.
       await this.#checkInside(tx, entry, 'the guarded work ended its transaction: any later writes were not fenced');

@@ -1,4 +1,5 @@
 /** The objects of a domain within one run of the S3 guard. */
+import { finished } from '../core/finished.js';
 import type { Bucket } from './bucket.js';
 
 /**
@@ -71,6 +72,7 @@ export class Objects {
         },
       });
       this.#open = false;
+      finished(value);
       await Promise.all(this.#uploads);
       return value;
     } finally {

@@ -12,6 +12,7 @@
  * @packageDocumentation
  */
 import { admitAll, checkLease, copyLease, type Fence, fenceOf, leasesOf, namedIssuer } from '../core/fence.js';
+import { finished } from '../core/finished.js';
 import { observerOf, type ObserverOptions } from '../core/observer.js';
 import { withTenure } from '../core/tenure.js';
 import type { Applied, FencedLease, LeaseInput, Rejected, Retry, Stale } from '../core/types.js';
@@ -140,7 +141,7 @@ export function sqliteFence<D extends SqliteDatabase>(db: D, options: ObserverOp
       }
       ({ earlierIncarnation } = verdict);
       for (const { domain, fence } of verdict.raised) store(domain, fence);
-      value = work(db as Fenced<D>);
+      value = finished(work(db as Fenced<D>));
       if (isThenable(value)) {
         // Suppress an unhandled rejection. The TypeError below already reports the mistake.
         value.then(undefined, () => undefined);

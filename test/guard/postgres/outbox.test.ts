@@ -227,6 +227,19 @@ describe.each(POSTGRES)('$name', (kind) => {
         expect(receiver.payloads).toEqual(['good']);
       });
 
+      it('does not count a message as sent by a generator that never ran', async () => {
+        await put(5, 'lazy');
+        await dispatcher(
+          function* () {
+            yield 1;
+          } as never,
+          1,
+        ).deliverDue(mailer(1));
+        expect(await setAside()).toMatchObject([
+          { state: 'parked', error: expect.stringContaining('generator') as string },
+        ]);
+      });
+
       it('parks a message that used up its attempts without being marked', async () => {
         await put(5, 'poison');
         await db.pool.query('update fencing.outbox set attempts = 3');

@@ -149,6 +149,11 @@ describe.each(SQLITE)('$name', ({ open }) => {
     it('rejects asynchronous work', () => {
       const later = () => Promise.reject(new Error('nobody hears this'));
       expect(() => fence.run(lease(5), later)).toThrow('must be synchronous');
+      expect(() =>
+        fence.run(lease(5), function* () {
+          yield 1;
+        }),
+      ).toThrow('returns a generator');
       expect(fence.fence('orders/eu')).toBeUndefined();
     });
 
