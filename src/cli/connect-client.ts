@@ -3,6 +3,7 @@ import { bearerSource } from '../client/rpc/bearer-source.js';
 import { withBearer } from '../client/rpc/bearer.js';
 import { openPipelineChannel } from '../client/rpc/pipeline-channel.js';
 import { ReconnectingChannel } from '../client/rpc/reconnecting-channel.js';
+import { OneCluster } from '../client/rpc/one-cluster.js';
 import { securityOf } from '../client/rpc/tls.js';
 import { systemRuntime } from '../client/runtime.js';
 import { grpcWatches } from '../client/watch/grpc.js';
@@ -13,11 +14,14 @@ import { SilenceNotice } from './silence-notice.js';
 export function connectClient(connection: ConnectionSettings, holder: string, say: (text: string) => void): Client {
   const { endpoints, timeoutMs: callTimeoutMs, tls, bearer } = connection;
   const security = withBearer(securityOf(tls), bearerSource(bearer));
+  const cluster = new OneCluster();
   const notice = new SilenceNotice(endpoints, say);
   return createClient(
     { endpoints, callTimeoutMs, tls, ...bearer, holder },
     systemRuntime(),
-    (endpoint) => notice.watching(endpoint, new ReconnectingChannel(() => openPipelineChannel(endpoint, security))),
-    grpcWatches(security),
+    cluster.channels((endpoint) =>
+      notice.watching(endpoint, new ReconnectingChannel(() => openPipelineChannel(endpoint, security))),
+    ),
+    cluster.watches(grpcWatches(security)),
   );
 }

@@ -6,6 +6,7 @@ import { withBearer } from '../client/rpc/bearer.js';
 import { ReconnectingChannel } from '../client/rpc/reconnecting-channel.js';
 import type { OpenCall } from '../client/rpc/open-call.js';
 import type { TlsOptions } from '../client/rpc/tls-files.js';
+import { OneCluster } from '../client/rpc/one-cluster.js';
 import { securityOf } from '../client/rpc/tls.js';
 import { openGrpcChannel } from '../client/rpc/unary-channel.js';
 import { systemRuntime } from '../client/runtime.js';
@@ -26,13 +27,16 @@ export function connect(
   say: (text: string) => void = () => undefined,
 ): Cluster {
   const security = withBearer(securityOf(tls), bearerSource(bearer));
+  const cluster = new OneCluster();
   const notice = new SilenceNotice(endpoints, say);
   const closed = new AbortController();
   const { transport, observePorts } = createPorts(
     { endpoints, callTimeoutMs: timeoutMs },
     systemRuntime(),
-    (endpoint) => notice.watching(endpoint, new ReconnectingChannel(() => openGrpcChannel(endpoint, security))),
-    notice.watchingStreams(grpcWatches(security)),
+    cluster.channels((endpoint) =>
+      notice.watching(endpoint, new ReconnectingChannel(() => openGrpcChannel(endpoint, security))),
+    ),
+    cluster.watches(notice.watchingStreams(grpcWatches(security))),
     closed.signal,
   );
   return {
