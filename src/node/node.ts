@@ -364,13 +364,13 @@ export class Node {
   #retire(message: string): void {
     this.#stopping = true;
     this.#server.setServing(false);
-    void retireDirectory(this.#config.dataDir, message)
-      .catch((error: unknown) => {
-        this.#log.error('the data directory could not be marked as retired', { error: errorMessage(error) });
-      })
-      .then(() => {
-        this.#end({ type: 'refused', message });
-      });
+    const end = (): void => {
+      this.#end({ type: 'refused', message });
+    };
+    retireDirectory(this.#config.dataDir, message).then(end, (error: unknown) => {
+      this.#log.error('the data directory could not be marked as retired', { error: errorMessage(error) });
+      end();
+    });
   }
 
   #dispatch(event: Event): void {

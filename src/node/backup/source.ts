@@ -66,7 +66,8 @@ async function* openCurrent(
     } finally {
       if (!isCurrent) await reader.close();
     }
-    if (waitedMs > 0 && waitedMs % KEEP_ALIVE_MS === 0) yield { data: new Uint8Array(0), records: 0, estimatedRecords: 0 };
+    if (waitedMs > 0 && waitedMs % KEEP_ALIVE_MS === 0)
+      yield { data: new Uint8Array(0), records: 0, estimatedRecords: 0 };
     await sleep(POLL_MS, undefined, { signal });
   }
 }
