@@ -11,6 +11,7 @@ import contextlib
 import itertools
 import multiprocessing.spawn
 import os
+import pickle
 import sys
 import threading
 from collections.abc import Callable
@@ -134,7 +135,9 @@ class _RelayedChannel:
 
 def serve() -> NoReturn:
     """Runs the helper until the socket on stdin closes. Each start is followed by a cancel, which frees its entry."""
-    connection: Connection[Any, Any] = Connection(0)
+    # A library that reads stdin must not take bytes from the socket.
+    connection: Connection[Any, Any] = Connection(os.dup(0))
+    os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
     lock = threading.Lock()
     channels: dict[int, GrpcChannel] = {}
     cancels: dict[int, Callable[[], object]] = {}
@@ -146,7 +149,8 @@ def serve() -> NoReturn:
 
         return done
 
-    with contextlib.suppress(EOFError, OSError):
+    # A program may exit while its thread writes. One that still runs sees the helper exit, and its calls fail.
+    with contextlib.suppress(EOFError, OSError, pickle.UnpicklingError):
         while True:
             match connection.recv():
                 case ("open", number, target):
