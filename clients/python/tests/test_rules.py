@@ -142,6 +142,7 @@ def test_renewals_are_batched_and_a_denied_lease_does_not_lose_the_others(node, 
     denied = leases.pop(7)
     suspend(2000)
     until(lambda: all(lease.remaining() > 5000 for lease in leases))
+    until(lambda: denied._holding.renewal_error)
     assert len(node.received["Renew"][0].leases) == 40
     suspend(4000)
     assert all(lease.is_held() for lease in leases)
