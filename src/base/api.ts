@@ -358,7 +358,7 @@ export interface GetStatusAnswer {
   readonly clusterVersion?: { readonly current: number; readonly max: number };
   /** The other members' status, if `allMembers` was set. Absent if there are none or the server is older than this field. */
   readonly peers?: readonly PeerStatus[];
-  /** A digest of the access rules in force, or `none` without an access file. Absent if the server is older. */
+  /** A digest of the access rules in use, or `none` without an access file. Absent if the server is older. */
   readonly accessDigest?: string;
   /** The sender of the call. Absent within `peers`, without an access file, and if the server is older. */
   readonly caller?: {

@@ -29,7 +29,7 @@ export interface NodeView {
   /** The conditions that the node is waiting for before it can bootstrap or join a cluster. */
   readonly waitingFor: readonly string[];
   readonly stopping: boolean;
-  /** The alarms about files that are not in force. */
+  /** The alarms about files that could not be loaded. */
   readonly alarms?: readonly string[];
   /** Undefined without an access file. */
   readonly accessDigest?: string | undefined;

@@ -65,10 +65,10 @@ export class AccessFile implements PolledFiles {
 
   get alarm(): string | undefined {
     if (!this.#reloadFailing) return undefined;
-    return 'the access file is invalid and not in force, so the older roles remain in use and a restart would fail; fix the problems that the log lists';
+    return 'the access file is invalid and was not loaded, so the older roles remain in use and a restart would fail; fix the problems that the log lists';
   }
 
-  /** Identifies the rules in force. The file's format, order and comments do not change it. */
+  /** Identifies the rules in use. The file's format, order and comments do not change it. */
   get digest(): string {
     return this.#loaded.digest;
   }

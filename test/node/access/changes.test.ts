@@ -210,11 +210,11 @@ describe('the status', () => {
     expect(all.alarms.join()).toContain('secret/');
   });
 
-  it('has the digest of each member, and an alarm while a file is not in force', async () => {
+  it('has the digest of each member, and an alarm while a file is invalid', async () => {
     const { leader, follower } = cluster;
     await loadOnBoth(app(['a/']));
     writeFileSync(follower.config.accessFile, '{');
-    const alarm = 'the access file is invalid and not in force';
+    const alarm = 'the access file is invalid and was not loaded';
     await until('the alarm', async () => (await statusAt(follower, token)).alarms.join().includes(alarm), {
       everyMs: 100,
     });
