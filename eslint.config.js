@@ -1,6 +1,5 @@
 import js from '@eslint/js';
 import { defineConfig, globalIgnores } from 'eslint/config';
-import { builtinRules } from 'eslint/use-at-your-own-risk';
 import tseslint from 'typescript-eslint';
 
 // The core must be deterministic, so it may use no clock, randomness, locale or promise.
@@ -19,8 +18,6 @@ export default defineConfig(
     extends: [tseslint.configs.strictTypeChecked, tseslint.configs.stylisticTypeChecked],
     languageOptions: { parserOptions: { projectService: true, tsconfigRootDir: import.meta.dirname } },
     linterOptions: { reportUnusedDisableDirectives: 'error' },
-    // A rule has one severity, so the length limit needs a second name to warn before it fails.
-    plugins: { early: { rules: { 'max-lines': builtinRules.get('max-lines') } } },
     rules: {
       '@typescript-eslint/no-floating-promises': ['error', { checkThenables: true, ignoreVoid: false }],
       '@typescript-eslint/switch-exhaustiveness-check': [
@@ -37,7 +34,6 @@ export default defineConfig(
       '@typescript-eslint/prefer-for-of': 'off',
       'no-restricted-syntax': ['error', eagerMessage],
       'no-duplicate-imports': 'error',
-      'early/max-lines': ['warn', { max: 400, skipBlankLines: true }],
       'max-lines': ['error', { max: 600, skipBlankLines: true }],
     },
   },

@@ -19,12 +19,12 @@ const servers = [
   'test/{servers,model}/**/*.test.ts',
   'test/guard/{dynamodb,mysql,postgres,redis,s3,sqlite}/*.test.ts',
   'test/cli/fence/*.test.ts',
-  'test/cli/supervise.test.ts',
+  'test/cli/supervise/supervise.test.ts',
   'test/deploy/{chart,kubernetes,prometheus,rolling-update,systemd}.test.ts',
   'test/compat/fences.test.ts',
   'test/compat/api/{clients,sql}.test.ts',
   'test/package/{consumers,guard-docs,install,tarball}.test.ts',
-  'test/server/{principal,tls}.test.ts',
+  'test/server/{access/identity,tls}.test.ts',
   'test/storage/process.test.ts',
 ];
 const processes = ['test/{process,chaos}/**/*.test.ts'];

@@ -1,6 +1,6 @@
 import type { BearerOptions } from '../client/rpc/bearer-source.js';
 import type { TlsOptions } from '../client/rpc/tls-files.js';
-import type { Cluster } from './cluster.js';
+import type { Cluster } from './connection/cluster.js';
 
 /** The exit codes that most commands share. */
 export const EXIT = {

@@ -42,5 +42,5 @@ process.exitCode = await runProgram(words, {
   environment: process.env,
   // The client loads on demand, so that `--help`, `--version` and usage errors do not wait for it.
   connect: async (endpoints, timeoutMs, tls, bearer, notice = err) =>
-    (await import('./connect.js')).connect(endpoints, timeoutMs, tls, bearer, notice),
+    (await import('./connection/connect.js')).connect(endpoints, timeoutMs, tls, bearer, notice),
 });

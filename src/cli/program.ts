@@ -2,17 +2,16 @@
 import { Command, CommanderError } from 'commander';
 import { FencepostError } from '../client/errors.js';
 import { ResourceError } from '../guard/admin/resource-error.js';
-import { UsageError } from '../node/usage-error.js';
-import { withCommandFirst } from './command-first.js';
-import { type CommandSpec, type OptionSpec, withDurationFlags } from './command.js';
-import { type Completable, completionSpec } from './completion.js';
-import { printFailure } from './failure.js';
-import { Input } from './input.js';
+import { UsageError } from '../node/config/usage-error.js';
+import { ownVersion } from '../node/version.js';
+import { type CommandSpec, type OptionSpec, withDurationFlags } from './arguments/command.js';
+import { type Completable, completionSpec } from './arguments/completion.js';
+import { Input } from './arguments/input.js';
+import { withCommandFirst, withDashes } from './arguments/normalise.js';
 import { EXIT, type Io } from './io.js';
-import { ownVersion } from './own-version.js';
-import { printableJson } from './printable.js';
-import { withDashes } from './run/dashes.js';
-import { secretHider } from './secrets.js';
+import { printFailure } from './output/failure.js';
+import { printableJson } from './output/printable.js';
+import { secretHider } from './output/secrets.js';
 
 /** A command. Its module is loaded on demand, so that `status`, for example, does not load a database. */
 interface Entry {
@@ -23,75 +22,75 @@ interface Entry {
 
 /** All commands, in the order of `--help`. */
 export const COMMANDS: readonly Entry[] = [
-  { name: 'dev', about: 'run a local cluster for development', load: () => import('./commands/dev.js') },
-  { name: 'start', about: 'run one node', load: () => import('./commands/start.js') },
-  { name: 'config', about: "check a node's configuration", load: () => import('./commands/config.js') },
-  { name: 'status', about: 'show the leader, members and alarms', load: () => import('./commands/status.js') },
-  { name: 'health', about: 'fail if a member is down or has an alarm', load: () => import('./commands/health.js') },
-  { name: 'acquire', about: 'acquire a lease and its fencing token', load: () => import('./commands/acquire.js') },
-  { name: 'run', about: 'run a command while holding a lease', load: () => import('./commands/run.js') },
-  { name: 'lock', about: 'wait for a lease; hold it or run a command', load: () => import('./commands/lock.js') },
-  { name: 'elect', about: 'campaign in a leader election, or follow it', load: () => import('./commands/elect.js') },
-  { name: 'renew', about: 'renew a lease', load: () => import('./commands/renew.js') },
-  { name: 'release', about: 'release a lease that you hold', load: () => import('./commands/release.js') },
-  { name: 'verify', about: 'check whether a token is current', load: () => import('./commands/verify.js') },
-  { name: 'get', about: "show a domain's holder and waiters", load: () => import('./commands/get.js') },
-  { name: 'list', about: 'list the domains that are in use', load: () => import('./commands/list.js') },
-  { name: 'watch', about: 'print lease changes as they happen', load: () => import('./commands/watch.js') },
+  { name: 'dev', about: 'run a local cluster for development', load: () => import('./dev/dev.js') },
+  { name: 'start', about: 'run one node', load: () => import('./node/start.js') },
+  { name: 'config', about: "check a node's configuration", load: () => import('./node/config.js') },
+  { name: 'status', about: 'show the leader, members and alarms', load: () => import('./cluster/status.js') },
+  { name: 'health', about: 'fail if a member is down or has an alarm', load: () => import('./cluster/health.js') },
+  { name: 'acquire', about: 'acquire a lease and its fencing token', load: () => import('./leases/acquire.js') },
+  { name: 'run', about: 'run a command while holding a lease', load: () => import('./run/run.js') },
+  { name: 'lock', about: 'wait for a lease; hold it or run a command', load: () => import('./run/lock.js') },
+  { name: 'elect', about: 'campaign in a leader election, or follow it', load: () => import('./run/elect.js') },
+  { name: 'renew', about: 'renew a lease', load: () => import('./leases/renew.js') },
+  { name: 'release', about: 'release a lease that you hold', load: () => import('./leases/release.js') },
+  { name: 'verify', about: 'check whether a token is current', load: () => import('./leases/verify.js') },
+  { name: 'get', about: "show a domain's holder and waiters", load: () => import('./leases/get.js') },
+  { name: 'list', about: 'list the domains that are in use', load: () => import('./leases/list.js') },
+  { name: 'watch', about: 'print lease changes as they happen', load: () => import('./leases/watch.js') },
   {
     name: 'transfer-leadership',
     about: 'transfer leadership to another node',
-    load: () => import('./commands/transfer-leadership.js'),
+    load: () => import('./cluster/transfer-leadership.js'),
   },
   {
     name: 'force-release',
     about: "end another holder's lease",
-    load: () => import('./commands/force-release.js'),
+    load: () => import('./leases/force-release.js'),
   },
   {
     name: 'end-cool-down',
     about: 'open a domain that a cool-down or a minimum hold has closed',
-    load: () => import('./commands/end-cool-down.js'),
+    load: () => import('./leases/end-cool-down.js'),
   },
   {
     name: 'member',
     about: 'list, add, promote, remove, replace or move members',
-    load: () => import('./commands/member.js'),
+    load: () => import('./cluster/member.js'),
   },
   {
     name: 'limits',
     about: 'show or set the cluster-wide limits',
-    load: () => import('./commands/limits.js'),
+    load: () => import('./cluster/limits.js'),
   },
   {
     name: 'semaphore',
     about: 'list, grow, shrink or delete semaphores',
-    load: () => import('./commands/semaphore.js'),
+    load: () => import('./leases/semaphore.js'),
   },
-  { name: 'snapshot', about: 'save, inspect or restore a backup', load: () => import('./commands/snapshot.js') },
+  { name: 'snapshot', about: 'save, inspect or restore a backup', load: () => import('./backup/snapshot.js') },
   {
     name: 'recover',
     about: 'rebuild a cluster from one surviving member',
-    load: () => import('./commands/recover.js'),
+    load: () => import('./backup/recover.js'),
   },
   {
     name: 'fence',
     about: 'manage the fences of a resource: migrate, show, reset, doctor',
-    load: () => import('./commands/fence.js'),
+    load: () => import('./fence/fence.js'),
   },
-  { name: 'token', about: 'create a bearer token for the access file', load: () => import('./commands/token.js') },
-  { name: 'cert', about: 'create TLS certificates for development', load: () => import('./commands/cert.js') },
+  { name: 'token', about: 'create a bearer token for the access file', load: () => import('./node/token.js') },
+  { name: 'cert', about: 'create TLS certificates for development', load: () => import('./cert/cert.js') },
   {
     name: 'update-pods',
     about: 'in Kubernetes: update the members one at a time',
-    load: () => import('./commands/update-pods.js'),
+    load: () => import('./kubernetes/update-pods.js'),
   },
   {
     name: 'completion',
     about: 'print a completion script for bash, zsh or fish',
     load: () => Promise.resolve({ spec: completionSpec(listWords) }),
   },
-  { name: 'version', about: 'print the version', load: () => import('./commands/version.js') },
+  { name: 'version', about: 'print the version', load: () => import('./version.js') },
 ];
 
 const ENCODE_OPTION: OptionSpec = { flag: 'encode', about: 'accept any text as the domain, and encode it' };

@@ -1,8 +1,63 @@
+/** Divides the file descriptors of the process among its three ports and its own files. */
+import { readFileSync } from 'node:fs';
 import { performance } from 'node:perf_hooks';
 import { getHeapStatistics } from 'node:v8';
 import { ConnectionPool, type DropReason, type PoolLimits } from '../base/connection-pool.js';
-import { connectionLimits, descriptorLimit, type PortName } from './connection-limits.js';
-import type { Log } from './log.js';
+import type { Log } from './log/log.js';
+
+/** The ports of a node, as metrics and log lines name them. */
+export const PORT_NAMES = ['client', 'peer', 'http'] as const;
+/** One of {@link PORT_NAMES}. */
+export type PortName = (typeof PORT_NAMES)[number];
+
+/** Reserved for Node.js itself, LevelDB's log files, and the outgoing connections to six other members. */
+const OWN_DESCRIPTORS = 64;
+/** LevelDB keeps table files open, up to a fifth of the descriptor limit. */
+const LEVELDB_SHARE = 1 / 4;
+/** Six other members with three streams and a snapshot each, and as many again while they reconnect. */
+const MIN_PEER_CONNECTIONS = 48;
+const MIN_CONNECTIONS = 8;
+const MAX_SIDE_CONNECTIONS = 256;
+/** Descriptor limits of a million are common in containers, and the heap would run out first. */
+const HEAP_BYTES_PER_CONNECTION = 64 * 1024;
+
+/** Returns the limits of each port for a process with this descriptor limit and heap limit. */
+export function connectionLimits(descriptors: number, heapBytes: number): Record<PortName, PoolLimits> {
+  const side = Math.min(MAX_SIDE_CONNECTIONS, Math.floor(descriptors / 16));
+  const peer = Math.max(MIN_PEER_CONNECTIONS, side);
+  const http = Math.max(MIN_CONNECTIONS, side);
+  const left = descriptors * (1 - LEVELDB_SHARE) - OWN_DESCRIPTORS - peer - http;
+  const client = Math.max(MIN_CONNECTIONS, Math.floor(Math.min(left, heapBytes / HEAP_BYTES_PER_CONNECTION)));
+  return {
+    // A queued Acquire gets a response within 20 s and a watch within 5 s, so neither is ever silent for 30 s.
+    client: { connections: client, idleMs: 1_000, silentMs: 30_000 },
+    // The stream of a member is never evicted.
+    peer: { connections: peer, idleMs: 0, silentMs: Infinity },
+    // A probe must always be accepted, so any other connection may be evicted.
+    http: { connections: http, idleMs: 0, silentMs: 0 },
+  };
+}
+
+/** Returns the open-file limit of this process, or Infinity if the system has none. */
+export function descriptorLimit(): number {
+  const limit = Number(limitFromProc() ?? limitFromReport());
+  return limit > 0 ? limit : Infinity;
+}
+
+function limitFromProc(): string | undefined {
+  try {
+    return /^Max open files +(\S+)/m.exec(readFileSync('/proc/self/limits', 'utf8'))?.[1];
+  } catch {
+    return undefined;
+  }
+}
+
+/** The diagnostic report works without /proc, but is slow. */
+function limitFromReport(): unknown {
+  const report: { readonly userLimits?: { readonly open_files?: { readonly soft?: unknown } } } =
+    process.report.getReport();
+  return report.userLimits?.open_files?.soft;
+}
 
 /** Each port and reason gets one log line in this many milliseconds, so that a leaking client cannot fill the log. */
 const LOG_INTERVAL_MS = 60_000;

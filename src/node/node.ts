@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { performance } from 'node:perf_hooks';
+import { parseAddress } from '../base/address.js';
 import { AssertionFailed } from '../base/assert.js';
 import { errorMessage } from '../base/error-message.js';
 import { failure } from '../base/errors.js';
@@ -14,9 +15,10 @@ import { createReplica, type Replica } from '../replica/replica.js';
 import { headerOf } from '../replica/requests/header.js';
 import { failed } from '../replica/state.js';
 import type { Event, Genesis, Hello, ListedMember } from '../replica/types.js';
-import { CallTable } from '../server/call-table.js';
+import { CallTable } from '../server/admission/call-table.js';
+import { WatchTable } from '../server/admission/watch-table.js';
+import type { ApiOptions } from '../server/api/server.js';
 import { type ClientServer, createClientServer } from '../server/client-server.js';
-import { WatchTable } from '../server/watch-table.js';
 import { DirectoryRefused } from '../storage/refused.js';
 import { retireDirectory, retirementOf } from '../storage/retired.js';
 import { isClientCall } from '../transport/snapshot-pace.js';
@@ -24,25 +26,24 @@ import type { Transport } from '../transport/transport.js';
 import { entryCodec } from '../wire/record/command.js';
 import { checkForwarded } from './access/forwarded.js';
 import { loadAccess } from './access/node-access.js';
-import { serveApi } from './api.js';
 import { backupSource } from './backup/source.js';
 import { BootstrapDriver } from './bootstrap.js';
+import type { PolledFiles } from './config/polled-files.js';
 import { addressesOf, limitsOf, replicaOptions } from './config/replica-options.js';
-import type { NodeConfig } from './config/types.js';
+import { NO_HTTP, type NodeConfig } from './config/types.js';
+import { UsageError } from './config/usage-error.js';
 import { Connections } from './connections.js';
 import { startDashboard } from './dashboard/pages.js';
-import { traced } from './debug-trace.js';
 import { watchDisk } from './disk-watch.js';
 import { createExecutor, type Executor } from './executor.js';
-import type { Log } from './log.js';
+import { traced } from './log/debug-trace.js';
+import type { Log } from './log/log.js';
 import { addCertificateGauges } from './metrics/certificates.js';
 import { addConnectionMetrics } from './metrics/connections.js';
-import { Monitor } from './monitor.js';
-import type { PolledFiles } from './polled-files.js';
+import { Monitor } from './monitor/monitor.js';
 import { type NodePorts, systemPorts } from './ports.js';
 import { startTicker } from './ticker.js';
 import { loadTls } from './tls/node-tls.js';
-import { UsageError } from './usage-error.js';
 
 /** The reason why a node ended. */
 export type Ending =
@@ -420,4 +421,21 @@ function namesOf(nodes: readonly string[]): string {
 
 function hexId(): string {
   return randomBytes(16).toString('hex');
+}
+
+/** Adds the API port and its dashboard to `server`. Returns undefined if the configuration disables the port. */
+function serveApi(
+  server: ClientServer,
+  config: NodeConfig,
+  dashboard: () => ApiOptions['pages'],
+): ReturnType<ClientServer['serveApi']> | undefined {
+  if (config.apiAddress === NO_HTTP) return undefined;
+  return server.serveApi({ address: config.apiAddress, hosts: hostsOf(config), pages: dashboard() });
+}
+
+/** Returns `apiHosts`, and the names that the other settings give this node. */
+function hostsOf({ apiHosts, apiAddress, clientAddress, members, nodeId }: NodeConfig): string[] {
+  const own = members.filter((member) => member.nodeId === nodeId).map(({ peerAddress }) => peerAddress);
+  const names = [apiAddress, clientAddress, ...own].flatMap((address) => parseAddress(address)?.host ?? []);
+  return [...apiHosts, ...names.map((name) => name.toLowerCase().replace(/\.$/, ''))];
 }

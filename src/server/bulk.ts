@@ -1,6 +1,6 @@
 import type { Answer } from '../base/api.js';
 import type { Failure } from '../base/errors.js';
-import type { ResponseAccount } from './call-account.js';
+import type { ResponseAccount } from './grpc/http2.js';
 
 /** A Renew response with more ended leases than this is large. Each takes up to 1.3 KiB; a live one, a few bytes. */
 const FEW_ENDED_LEASES = 16;

@@ -9,8 +9,8 @@ import {
   type ServerWritableStream,
   status,
 } from '@grpc/grpc-js';
+import { addMeteredService, type ServedMethod } from './admission/meter.js';
 import protobuf from 'protobufjs';
-import { addMeteredService, type ServedMethod } from './call-meter.js';
 
 const { root } = protobuf.parse(`
   syntax = "proto3";

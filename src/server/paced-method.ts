@@ -3,8 +3,8 @@ import type { handleUnaryCall, ServerUnaryCall } from '@grpc/grpc-js';
 import type { PublicMethod } from '../wire/public/methods.js';
 import type { PublicResponse } from '../wire/public/response-encode.js';
 import type { WireRequest } from '../wire/public/types.js';
-import { type Intake, INTAKE_FULL } from './intake.js';
-import { callStatusOf } from './status.js';
+import { type Intake, INTAKE_FULL } from './admission/intake.js';
+import { callStatusOf } from './grpc/errors.js';
 
 /** A method definition that leaves requests undecoded, and the handler that decodes them. */
 export interface PacedMethod {

@@ -2,7 +2,7 @@
 import type { Answer, Call, Header, LeaseView } from '../../src/base/api.js';
 import type { Domain, Incarnation, NodeId } from '../../src/base/ids.js';
 import { type Revision, ZERO_REVISION } from '../../src/base/revision.js';
-import type { Cluster } from '../../src/cli/cluster.js';
+import type { Cluster } from '../../src/cli/connection/cluster.js';
 import type { Io } from '../../src/cli/io.js';
 import { runProgram } from '../../src/cli/program.js';
 import { errorWith, type FencepostError } from '../../src/client/errors.js';

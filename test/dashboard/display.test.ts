@@ -1,7 +1,7 @@
 /** The dashboard's formats, URLs and chart geometry. */
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { printable as printableInCli } from '../../src/cli/printable.js';
+import { printable as printableInCli } from '../../src/cli/output/printable.js';
 import { compact, count, duration, endLabel, printable, timeOf } from '../../src/dashboard/model/format.js';
 import { axisTop, pathsOf } from '../../src/dashboard/model/plot.js';
 import { hashOf, parseRoute } from '../../src/dashboard/model/route.js';

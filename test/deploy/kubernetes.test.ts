@@ -7,7 +7,7 @@ import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { writeCertificates } from '../../src/cli/cert/folder.js';
 import { environmentName, FIELD_NAMES } from '../../src/node/config/fields.js';
 import { loadConfig } from '../../src/node/config/load.js';
-import { createLog } from '../../src/node/log.js';
+import { createLog } from '../../src/node/log/log.js';
 import { loadTls } from '../../src/node/tls/node-tls.js';
 import { checkSchema, type Manifest, NO_SCHEMAS, readManifest } from '../servers/kubernetes.js';
 

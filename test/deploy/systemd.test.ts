@@ -3,7 +3,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it, type TestContext } from 'vitest';
-import { EXIT } from '../../src/node/main.js';
+import { EXIT } from '../../src/node/process/main.js';
 import { ProcessCluster, until } from '../process/cluster.js';
 import { probe, untilReadyz } from '../process/http.js';
 import { tool } from './tool.js';

@@ -6,7 +6,7 @@ import { afterEach, expect, it } from 'vitest';
 import type { MemberChange } from '../../src/base/api.js';
 import type { NodeId } from '../../src/base/ids.js';
 import type { NodeConfig } from '../../src/node/config/types.js';
-import { createLog } from '../../src/node/log.js';
+import { createLog } from '../../src/node/log/log.js';
 import { Node } from '../../src/node/node.js';
 import { systemPorts } from '../../src/node/ports.js';
 import type { Replica } from '../../src/replica/replica.js';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import type { NodeId } from '../../src/base/ids.js';
 import type { NodeConfig } from '../../src/node/config/types.js';
-import { createLog } from '../../src/node/log.js';
+import { createLog } from '../../src/node/log/log.js';
 import { type Ending, Node } from '../../src/node/node.js';
 import { nodeFiles } from '../../src/storage/files.js';
 import { freePort } from '../support/ports.js';

@@ -5,7 +5,7 @@ import { resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 
-const MODULE = resolve(import.meta.dirname, '../../dist/node/log.js');
+const MODULE = resolve(import.meta.dirname, '../../dist/node/log/log.js');
 
 /** A process that logs. */
 function logging(script: string) {

@@ -1,6 +1,6 @@
 /** Three real nodes at log level `debug`. The tests share them and depend on their order. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { connect as connectCli } from '../../src/cli/connect.js';
+import { connect as connectCli } from '../../src/cli/connection/connect.js';
 import { connect } from '../../src/client/index.js';
 import { run } from '../cli/kit.js';
 import { acquireOf } from '../replica/helpers.js';
@@ -8,7 +8,7 @@ import { samplesOf } from '../support/samples.js';
 import { patchedPackage, ProcessCluster, type ProcessNode, until } from './cluster.js';
 import { probe } from './http.js';
 
-const COMPARISON = 'node/members/state-comparison.js';
+const COMPARISON = 'node/monitor/state-comparison.js';
 
 let cluster: ProcessCluster;
 let patched: Awaited<ReturnType<typeof patchedPackage>>;

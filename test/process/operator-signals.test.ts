@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, it, onTestFinished } from 'vitest';
-import { isFree } from '../../src/cli/local-cluster.js';
+import { isFree } from '../../src/cli/dev/local-cluster.js';
 import { DevCluster, writeNodeConfigs } from '../support/dev-cluster.js';
 import { commandOf, ProcessCluster, until } from './cluster.js';
 

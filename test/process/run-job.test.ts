@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import type { Domain } from '../../src/base/ids.js';
-import { readProcess, readProcesses } from '../../src/cli/run/process-table.js';
+import { readProcess, readProcesses } from '../../src/cli/supervise/process-table.js';
 import { ProcessCluster, type ProcessNode, until } from './cluster.js';
 
 const MAIN = resolve(import.meta.dirname, '../../dist/cli/main.js');

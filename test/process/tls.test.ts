@@ -10,7 +10,7 @@ import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import type { Call } from '../../src/base/api.js';
 import type { RequestId } from '../../src/base/ids.js';
-import { connect as connectCli } from '../../src/cli/connect.js';
+import { connect as connectCli } from '../../src/cli/connection/connect.js';
 import { type Client, connect, type ConnectOptions, type TlsOptions } from '../../src/client/index.js';
 import type { Reply } from '../../src/client/rpc/channel.js';
 import { openPipelineChannel } from '../../src/client/rpc/pipeline-channel.js';

@@ -2,7 +2,7 @@
 import { connect as connectTcp } from 'node:net';
 import { connect as connectHttp2 } from 'node:http2';
 import { afterEach, describe, expect, it } from 'vitest';
-import { CallTable } from '../../src/server/call-table.js';
+import { CallTable } from '../../src/server/admission/call-table.js';
 import { type ClientServer, createClientServer } from '../../src/server/client-server.js';
 import { domainAnswer } from '../support/answers.js';
 import { poolOf } from '../support/pools.js';
@@ -20,7 +20,7 @@ import {
   SILENT,
   watchHealth,
 } from './kit.js';
-import { openReflection } from './reflection-client.js';
+import { openReflection } from './grpc/reflection-client.js';
 
 afterEach(endAll);
 

@@ -1,4 +1,5 @@
 /** In `grpc.health.v1`, the node and its lease service need a leader to be SERVING. The cluster service does not. */
+import { service as HEALTH } from 'grpc-health-check';
 import { afterEach, describe, expect, it } from 'vitest';
 import { until } from '../support/until.js';
 import { ANSWERING, checkHealth, clientOf, endAll, serve, watchHealth } from './kit.js';
@@ -50,5 +51,29 @@ describe('health', () => {
     await until('every status', () => seen.length >= expected.length);
     expect(seen).toEqual(expected);
     stream.cancel();
+  });
+});
+
+it('health lists every service for the stock client', async () => {
+  const { address } = await serve();
+  const list = HEALTH['List'];
+  if (list === undefined) throw new Error('health has no List');
+  const response = await new Promise((resolve) => {
+    clientOf(address).makeUnaryRequest(
+      list.path,
+      list.requestSerialize,
+      list.responseDeserialize,
+      {},
+      (error, value) => {
+        resolve(error ?? value);
+      },
+    );
+  });
+  expect(response).toEqual({
+    statuses: {
+      '': { status: 'NOT_SERVING' },
+      'fencepost.v1.LeaseService': { status: 'NOT_SERVING' },
+      'fencepost.v1.ClusterService': { status: 'SERVING' },
+    },
   });
 });

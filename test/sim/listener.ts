@@ -1,7 +1,7 @@
 import type { Header } from '../../src/base/api.js';
 import type { ClientPort, WatchPort } from '../../src/replica/ports.js';
 import type { CallId, CallResult, Event, WatchId } from '../../src/replica/types.js';
-import { WatchTable } from '../../src/server/watch-table.js';
+import { WatchTable } from '../../src/server/admission/watch-table.js';
 import type { Server } from './ports.js';
 
 /** A client call that has no response yet. */

@@ -6,7 +6,7 @@ import type { WatchCall } from '../../src/base/watch.js';
 import type { Member } from '../../src/raft/types.js';
 import type { SnapshotReader, Store } from '../../src/replica/ports.js';
 import type { CallResult, Event, FormRequest, FormResponse, Genesis, Principal } from '../../src/replica/types.js';
-import type { WatchSink } from '../../src/server/watch-table.js';
+import type { WatchSink } from '../../src/server/admission/watch-table.js';
 import type { RestoredState } from '../../src/storage/format/restore.js';
 import type { RestoreInfo } from '../../src/storage/restore.js';
 import type { Coverage } from './coverage.js';

@@ -5,7 +5,7 @@
  */
 import { ERRORS } from '../../src/base/errors.js';
 import type { Domain } from '../../src/base/ids.js';
-import { notReadyReasons } from '../../src/node/readiness.js';
+import { notReadyReasons } from '../../src/node/monitor/readiness.js';
 import { isIdle } from './checkers/safety/forgotten.js';
 import { Actor } from './clients/actor.js';
 import { FaultInjector } from './faults/inject.js';

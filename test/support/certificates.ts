@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { onTestFinished, vi } from 'vitest';
 import { type NodeId, nodeUri } from '../../src/base/ids.js';
 import { createAuthority, issue, type CertificateSpec, type CertifiedKey } from '../../src/cli/cert/authority.js';
-import { createLog, type LogFields } from '../../src/node/log.js';
+import { createLog, type LogFields } from '../../src/node/log/log.js';
 import type { Port } from '../../src/node/tls/certificates.js';
 import { loadTls } from '../../src/node/tls/node-tls.js';
 import { configOf } from '../node/config/kit.js';

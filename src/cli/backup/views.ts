@@ -2,9 +2,9 @@
 import { fileFailure, type VerifiedBackup } from '../../node/backup/files.js';
 import type { InspectedBackup } from '../../node/backup/restore.js';
 import { EXIT, type Io } from '../io.js';
-import { print } from '../print.js';
-import { printable, printableJson } from '../printable.js';
-import { toned } from '../table.js';
+import { print } from '../output/print.js';
+import { printable, printableJson } from '../output/printable.js';
+import { toned } from '../output/table.js';
 
 interface View {
   readonly json: Readonly<Record<string, unknown>>;

@@ -1,11 +1,11 @@
 import { UnexpectedAnswerError } from '../../client/errors.js';
 import type { FenceStore, Finding, StoredFence } from '../../guard/admin/store.js';
-import { type ConnectionSettings, withCluster } from '../endpoints.js';
+import { type ConnectionSettings, withCluster } from '../connection/options.js';
 import { EXIT, type Io } from '../io.js';
-import { printable, printableJson } from '../printable.js';
-import { type Cell, pairs, toned } from '../table.js';
-import { aboveCluster, type ComparedCluster, type Floor, floorsOf, maxFloor, beyondMaxFloor } from './floor.js';
-import { dateOf } from './views.js';
+import { printable, printableJson } from '../output/printable.js';
+import { type Cell, pairs, toned } from '../output/table.js';
+import { aboveCluster, beyondMaxFloor, type ComparedCluster, type Floor, floorsOf, maxFloor } from './floor.js';
+import { dateOf } from './stored.js';
 
 interface Report {
   readonly resource: string;

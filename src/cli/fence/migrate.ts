@@ -1,7 +1,7 @@
 import type { FenceStore, ResourceKind } from '../../guard/admin/store.js';
 import { EXIT, type Io } from '../io.js';
-import { print } from '../print.js';
-import { printableJson } from '../printable.js';
+import { print } from '../output/print.js';
+import { printableJson } from '../output/printable.js';
 
 const NOTHING = 'nothing to apply: each fence is created on first use';
 

@@ -1,11 +1,11 @@
 import { errorMessage } from '../../base/error-message.js';
 import { openFailure } from '../../guard/admin/open-failure.js';
-import type { FenceStore, ResourceKind, OpenOptions } from '../../guard/admin/store.js';
+import type { FenceStore, OpenOptions, ResourceKind } from '../../guard/admin/store.js';
 import { mysql } from '../../guard/mysql/admin/store.js';
 import { postgres } from '../../guard/postgres/admin/store.js';
 import { redis } from '../../guard/redis/admin/store.js';
 import { sqlite } from '../../guard/sqlite/admin/store.js';
-import type { Input } from '../input.js';
+import type { Input } from '../arguments/input.js';
 import type { Io } from '../io.js';
 
 /** To support another kind of resource, implement `ResourceKind` and add it here. */

@@ -1,8 +1,8 @@
-/** The command that `run`, `lock` or `elect` supervises, and the flags that say how to stop it. */
+/** The command that `run`, `lock` or `elect` supervises, the flags that say how to stop it, and the exit codes. */
 import { constants } from 'node:os';
 import { DEFAULT_TTL_MS, MAX_TTL_MS } from '../../base/limits.js';
-import type { OptionSpec } from '../command.js';
-import type { Input } from '../input.js';
+import type { OptionSpec } from '../arguments/command.js';
+import type { Input } from '../arguments/input.js';
 
 /** The default of `--kill-after-ms`, as a fraction of the TTL. */
 const DEFAULT_KILL_AFTER_FRACTION = 1 / 5;
@@ -61,3 +61,17 @@ export function readOptionalJob(input: Input, command: readonly string[], ttlMs?
   else for (const { flag } of JOB_OPTIONS) if (input.has(flag)) input.addProblem(`--${flag} applies only to a command`);
   return undefined;
 }
+
+/** The exit codes of `run`, `lock` and `elect`. They follow the conventions of `env`, `timeout` and shells. */
+export const RUN_EXIT = {
+  /** The lease was not granted. */
+  notGranted: 123,
+  /** The lease was lost, or was about to be, before the command ended. */
+  lost: 124,
+  /** The cluster was unreachable or returned an error. */
+  failed: 125,
+  notExecutable: 126,
+  notFound: 127,
+  /** The signal number is added to this value. */
+  signalled: 128,
+} as const;

@@ -2,23 +2,24 @@
 import { once } from 'node:events';
 import { constants } from 'node:os';
 import { isatty } from 'node:tty';
+import { DEFAULT_TTL_MS } from '../../base/limits.js';
 import type { Client } from '../../client/client.js';
 import { FencepostError, type LeaseLostError, NotGrantedError } from '../../client/errors.js';
 import { type Lease, renewalDenialOf } from '../../client/lease/lease.js';
-import { connectClient } from '../connect-client.js';
-import type { ConnectionSettings } from '../endpoints.js';
-import { printFailure } from '../failure.js';
+import { connectClient } from '../connection/connect-client.js';
+import type { ConnectionSettings } from '../connection/options.js';
 import { EXIT, type Io } from '../io.js';
-import { printable } from '../printable.js';
-import { type Outcome, supervise } from '../supervise.js';
-import { NOT_GRANTED } from '../views.js';
-import { inheritedDescriptors } from './descriptors.js';
-import { RUN_EXIT } from './exit-codes.js';
-import type { Job } from './job.js';
-import { Signals } from './signals.js';
-import { readTerminal } from './terminal.js';
+import type { AcquireArgs } from '../leases/acquire-options.js';
+import { NOT_GRANTED } from '../leases/views.js';
+import { printFailure } from '../output/failure.js';
+import { printable } from '../output/printable.js';
+import { inheritedDescriptors } from '../supervise/descriptors.js';
+import { Signals } from '../supervise/signals.js';
+import { type Outcome, supervise } from '../supervise/supervise.js';
+import { readTerminal } from '../supervise/terminal.js';
+import { Watchdog } from '../supervise/watchdog.js';
+import { type Job, RUN_EXIT } from './job.js';
 import { showWaiting } from './waiting.js';
-import { Watchdog } from './watchdog.js';
 
 /** The settings of a session. */
 export interface SessionOptions {
@@ -199,4 +200,41 @@ function environmentOf(lease: Lease, io: Io): NodeJS.ProcessEnv {
     FENCING_ISSUER: lease.issuer,
     FENCING_INCARNATION: lease.incarnation,
   };
+}
+
+/**
+ * Acquires one lease, works under it, and releases it. Returns the exit code of `work`, or that of the signal that ended
+ * the wait. Throws if the lease is not granted.
+ */
+export async function withLease(
+  session: Session,
+  args: AcquireArgs,
+  work: (lease: Lease) => Promise<Ending>,
+): Promise<number> {
+  const lease = await acquire(session, args);
+  if (lease === undefined) return session.interruptedCode;
+  const { code } = await work(lease);
+  // A signal lets the user skip the wait for the release.
+  const skipped = new Promise<void>((resolve) => {
+    session.onSignal(resolve);
+  });
+  await Promise.race([lease.release(), skipped]);
+  return code;
+}
+
+/** Returns undefined if a signal ended the wait. */
+async function acquire(session: Session, args: AcquireArgs): Promise<Lease | undefined> {
+  const { domain, ttlMs = DEFAULT_TTL_MS, waitMs, slots, coolDownMs, minHoldMs = 0 } = args;
+  const metadata = Object.fromEntries(args.metadata);
+  const signal = session.interrupted;
+  const waiting = new AbortController();
+  if (waitMs > 0) session.showQueue(domain, waiting.signal);
+  try {
+    return await session.client.acquire(domain, { ttlMs, waitMs, slots, coolDownMs, minHoldMs, metadata, signal });
+  } catch (error) {
+    if (signal.aborted) return undefined;
+    throw error;
+  } finally {
+    waiting.abort();
+  }
 }

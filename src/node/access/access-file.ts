@@ -4,10 +4,10 @@ import { isDeepStrictEqual } from 'node:util';
 import { Gate } from '../../server/access/gate.js';
 import type { Policy } from '../../server/access/policy.js';
 import { expiryWarnings } from '../../server/access/status.js';
+import { type FileContents, type FileSetting, type PolledFiles, read, readNow } from '../config/polled-files.js';
 import type { NodeConfig } from '../config/types.js';
-import type { Log } from '../log.js';
-import { type FileContents, type FileSetting, type PolledFiles, read, readNow } from '../polled-files.js';
-import { UsageError } from '../usage-error.js';
+import { UsageError } from '../config/usage-error.js';
+import type { Log } from '../log/log.js';
 import { DenialLog } from './denial-log.js';
 import { parsePolicy } from './parse.js';
 

@@ -1,6 +1,6 @@
 import type { DenialReason } from '../../base/errors.js';
 import type { Denial } from '../../server/access/gate.js';
-import type { Log } from '../log.js';
+import type { Log } from '../log/log.js';
 
 /** The length of one interval of the rate limit, in milliseconds. */
 export const DENIAL_INTERVAL_MS = 60_000;

@@ -2,9 +2,9 @@
 import { Counter, Gauge, type Registry } from 'prom-client';
 import { isLoopback, parseAddress } from '../../base/address.js';
 import { Gate } from '../../server/access/gate.js';
+import { keepPolling } from '../config/polled-files.js';
 import type { NodeConfig } from '../config/types.js';
-import type { Log } from '../log.js';
-import { keepPolling } from '../polled-files.js';
+import type { Log } from '../log/log.js';
 import { AccessFile } from './access-file.js';
 
 /** A timer for the moment of an expiry would miss a step of the wall clock, and a poll can hang on its volume. */

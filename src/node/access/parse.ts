@@ -3,8 +3,8 @@ import { z } from 'zod';
 import { withoutBearerTokens } from '../../base/bearer-token.js';
 import { prefixProblem } from '../../base/domain.js';
 import { isNodeId } from '../../base/ids.js';
+import { MAX_SUBJECT_BYTES } from '../../server/access/identity.js';
 import { type ListedToken, type Policy, type Roles, tokenPrincipal } from '../../server/access/policy.js';
-import { MAX_SUBJECT_BYTES } from '../../server/principal.js';
 import { type FileRules, parseFile } from '../config/file.js';
 import { parseSetting } from '../config/values.js';
 

@@ -6,11 +6,11 @@ import { SNAPSHOT_CHUNK_BYTES } from '../../base/limits.js';
 import type { State } from '../../lease/state.js';
 import type { SnapshotReader, Store, StoredChunk } from '../../replica/ports.js';
 import type { Context } from '../../replica/state.js';
-import { BackupFailed, type BackupOrder, type BackupSource } from '../../server/backup-handler.js';
+import { BackupFailed, type BackupOrder, type BackupSource } from '../../server/admission/backup.js';
 import { BackupEncoder, type BackupHeader } from '../../storage/format/backup.js';
 import type { BackupPiece } from '../../wire/public/backup.js';
 import { encodeSummary } from '../../wire/record/summary.js';
-import type { Log } from '../log.js';
+import type { Log } from '../log/log.js';
 import { revisionOfSnapshot } from './revisions.js';
 
 /** A node saves a snapshot a second after a change, so one that needs this long is far behind the leader. */

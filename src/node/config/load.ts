@@ -3,13 +3,12 @@
  * that the operator can fix them in one pass.
  */
 import { resolve } from 'node:path';
-import { UsageError } from '../usage-error.js';
 import { environmentName, type Field, FIELD_NAMES, FIELDS, flagName } from './fields.js';
-import { expandHome } from './home.js';
 import { checkRelations, type Valid } from './relations.js';
-import { type ConfigSources, type Findings, isBlank, mergeSources, type RawValue } from './sources.js';
+import { type ConfigSources, expandHome, type Findings, isBlank, mergeSources, type RawValue } from './sources.js';
 import type { NodeConfig } from './types.js';
 import { unknownVariables } from './unknown-variables.js';
+import { UsageError } from './usage-error.js';
 import { type Kind, parseSetting, UNITS } from './values.js';
 
 export type { ConfigSources } from './sources.js';

@@ -1,10 +1,10 @@
 /** Validates the files that a configuration names, without starting a node. */
 import { loadAccess } from '../access/node-access.js';
-import type { Log } from '../log.js';
+import type { Log } from '../log/log.js';
 import { loadTls } from '../tls/node-tls.js';
-import { UsageError } from '../usage-error.js';
 import type { Findings } from './sources.js';
 import type { NodeConfig } from './types.js';
+import { UsageError } from './usage-error.js';
 
 /** Loads the certificates and the access file as a starting node does, and returns what that node would report. */
 export function checkNamedFiles(config: NodeConfig): Findings {

@@ -1,18 +1,20 @@
 /** Derives the options of a replica from the settings of its node. */
 import { randomBytes } from 'node:crypto';
+import { getHeapStatistics } from 'node:v8';
 import type { DirectoryId } from '../../base/ids.js';
 import {
-  SNAPSHOT_AFTER_BYTES,
-  SNAPSHOT_AFTER_MS,
   LOG_KEEP_BYTES,
   LOG_KEEP_TRANSFER_BYTES,
   MAX_APPEND_BYTES,
-  MAX_PARKED_CALLS,
   MAX_INFLIGHT_APPENDS,
   MAX_INFLIGHT_BYTES,
   MAX_PAGE_BYTES,
+  MAX_PARKED_CALLS,
   MAX_UNAPPLIED_ENTRIES,
   MAX_UNCOMMITTED_BYTES,
+  MIN_MEMORY_QUOTA_BYTES,
+  SNAPSHOT_AFTER_BYTES,
+  SNAPSHOT_AFTER_MS,
   STATE_LIMITS,
   STEP_BUDGET,
   TIMERS_PER_TICK,
@@ -21,7 +23,6 @@ import {
 } from '../../base/limits.js';
 import type { StateLimits } from '../../lease/types.js';
 import type { ReplicaOptions } from '../../replica/types.js';
-import { memoryQuota } from '../heap.js';
 import type { NodeConfig } from './types.js';
 
 /** Returns the options for the replica that runs on `directory`, with a new random seed. */
@@ -74,4 +75,17 @@ export function limitsOf({
   prefixQuotas,
 }: NodeConfig): StateLimits {
   return { ...STATE_LIMITS, queue: queueLimit, leasesPerPrincipal, waitersPerPrincipal, prefixes: prefixQuotas };
+}
+
+/** For the code, V8's young generation, the finished requests, the watch history and the log. */
+const RESERVED_BYTES = 256 * 1024 * 1024;
+
+/**
+ * Returns the bytes that leases and waiters may use: `configured`, or a third of the unreserved heap if that is 0. A
+ * follower holds two states while it installs a snapshot, and open calls use the last third. A tiny heap still gets a
+ * sixteenth.
+ */
+export function memoryQuota(configured: number, heapBytes: number = getHeapStatistics().heap_size_limit): number {
+  const bytes = configured > 0 ? configured : Math.max((heapBytes - RESERVED_BYTES) / 3, heapBytes / 16);
+  return Math.max(MIN_MEMORY_QUOTA_BYTES, Math.floor(bytes));
 }

@@ -2,7 +2,7 @@
 import type { NodeId } from '../../base/ids.js';
 import type { Revision } from '../../base/revision.js';
 import type { PrefixQuota } from '../../base/shared-limits.js';
-import type { LogLevel } from '../log.js';
+import type { LogLevel } from '../log/log.js';
 
 /** The `httpAddress` or `apiAddress` of a node without that port. */
 export const NO_HTTP = 'none';

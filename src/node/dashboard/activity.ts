@@ -2,8 +2,8 @@
 import { performance } from 'node:perf_hooks';
 import type { Registry } from 'prom-client';
 import type { Activity, ActivitySample, Percentiles } from '../../base/activity.js';
-import { SECONDS } from '../metrics/buckets.js';
-import type { ChangeCounts } from './changes.js';
+import type { Applied } from '../../lease/types.js';
+import { SECONDS } from '../metrics/histogram.js';
 
 export const SAMPLE_EVERY_MS = 2_000;
 const MAX_SAMPLES = 150;
@@ -117,4 +117,19 @@ function difference<Key extends string>(before: Record<Key, number>, after: Reco
   const result = { ...after };
   for (const key in result) result[key] = after[key] - before[key];
   return result;
+}
+
+/** Counts the grants and ends that this node applies. The Prometheus counters count them only on the leader. */
+export class ChangeCounts {
+  granted = 0;
+  released = 0;
+  lost = 0;
+
+  add({ granted, ended }: Applied): void {
+    this.granted += granted.length;
+    for (const { reason } of ended) {
+      if (reason === 'expired' || reason === 'force_released') this.lost++;
+      else this.released++;
+    }
+  }
 }

@@ -3,8 +3,8 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { extname, join, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { ApiPage } from '../../server/api/pages.js';
-import type { Log } from '../log.js';
-import type { Monitor } from '../monitor.js';
+import type { Log } from '../log/log.js';
+import type { Monitor } from '../monitor/monitor.js';
 import { ActivityRecorder, SAMPLE_EVERY_MS } from './activity.js';
 
 const CONTENT_TYPES = new Map([

@@ -1,7 +1,7 @@
 /** The metrics of client calls. Every label value comes from a fixed list, so no client can add a series at will. */
 import { Counter, Gauge, type Registry } from 'prom-client';
-import type { CallError, CallMeter, MethodMeter } from '../../server/call-meter.js';
-import type { Log } from '../log.js';
+import type { CallError, CallMeter, MethodMeter } from '../../server/admission/meter.js';
+import type { Log } from '../log/log.js';
 import { addLabelledHistogram, type Durations, type Labels } from './histogram.js';
 
 /** A request id is a bearer secret, and some error messages quote one. */

@@ -1,5 +1,5 @@
 import { Counter, Gauge, type Registry } from 'prom-client';
-import type { StateComparison } from '../members/state-comparison.js';
+import type { StateComparison } from '../monitor/state-comparison.js';
 
 /** Registers the metrics of the state comparison. */
 export function addComparisonMetrics(registry: Registry, comparison: StateComparison): void {

@@ -1,7 +1,6 @@
 import { Counter, Gauge, type Registry } from 'prom-client';
-import type { BacklogBytes } from '../../server/backlog.js';
-import { PORT_NAMES } from '../connection-limits.js';
-import type { Connections } from '../connections.js';
+import type { BacklogBytes } from '../../server/admission/backlog.js';
+import { type Connections, PORT_NAMES } from '../connections.js';
 
 /** Registers the metrics for connections and their buffers. */
 export function addConnectionMetrics(registry: Registry, { pools, dropped }: Connections, backlog: BacklogBytes): void {

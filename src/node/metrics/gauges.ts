@@ -5,7 +5,7 @@ import { commitIndex, followers, lastIndex, leaderOf, roleName, stableIndex } fr
 import { currentConfiguration } from '../../replica/membership/current.js';
 import { revisionHeadroomUs } from '../../replica/revisions/headroom.js';
 import type { Context } from '../../replica/state.js';
-import { applyLag } from '../readiness.js';
+import { applyLag } from '../monitor/readiness.js';
 
 const ROLES = ['leader', 'candidate', 'follower'] as const;
 

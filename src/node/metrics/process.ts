@@ -5,7 +5,7 @@
 import { readdir } from 'node:fs/promises';
 import { performance } from 'node:perf_hooks';
 import { Counter, Gauge, type Registry } from 'prom-client';
-import { descriptorLimit } from '../connection-limits.js';
+import { descriptorLimit } from '../connections.js';
 
 /** Registers the metrics. `version` is the version of Fencepost. */
 export function addProcessMetrics(registry: Registry, version: string): void {

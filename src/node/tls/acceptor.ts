@@ -3,7 +3,7 @@ import { constants } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { createServer, type PeerCertificate, type TLSSocket } from 'node:tls';
 import { handshakeReason, type TlsError } from '../../base/handshake.js';
-import type { Log } from '../log.js';
+import type { Log } from '../log/log.js';
 import type { Certificates, Port } from './certificates.js';
 
 /** A connection is closed if its handshake takes longer than this. */

@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { NodeId } from '../../base/ids.js';
+import { type FileContents, type FileSetting, type PolledFiles, read, readNow } from '../config/polled-files.js';
 import type { NodeConfig } from '../config/types.js';
-import type { Log } from '../log.js';
-import { type FileContents, type FileSetting, type PolledFiles, read, readNow } from '../polled-files.js';
-import { checkMaterial, type TlsMaterial, type PortFiles } from './material.js';
+import type { Log } from '../log/log.js';
+import { checkMaterial, type PortFiles, type TlsMaterial } from './material.js';
 
 /** A port that can use TLS. The value is also the prefix of the port's settings. */
 export type Port = 'client' | 'peer';

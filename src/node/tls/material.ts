@@ -4,7 +4,7 @@ import { createSecureContext, type SecureContext, type SecureContextOptions } fr
 import { errorMessage } from '../../base/error-message.js';
 import { type NodeId, nodeUri } from '../../base/ids.js';
 import { nodesNamed } from '../../transport/peer-tls.js';
-import type { FileContents } from '../polled-files.js';
+import type { FileContents } from '../config/polled-files.js';
 
 /** One value for each TLS file of a port. `ca` is undefined if the port does not require client certificates. */
 export interface PortFiles<T> {

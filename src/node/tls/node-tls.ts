@@ -1,12 +1,12 @@
 import type { PeerCertificate } from 'node:tls';
 import { nodeUri } from '../../base/ids.js';
+import { subjectProblem } from '../../server/access/identity.js';
 import type { ClientTls } from '../../server/client-server.js';
-import { subjectProblem } from '../../server/principal.js';
 import { nodesNamed, type PeerTls } from '../../transport/peer-tls.js';
+import { keepPolling } from '../config/polled-files.js';
 import type { NodeConfig } from '../config/types.js';
-import type { Log } from '../log.js';
-import { keepPolling } from '../polled-files.js';
-import { UsageError } from '../usage-error.js';
+import { UsageError } from '../config/usage-error.js';
+import type { Log } from '../log/log.js';
 import { createAcceptor } from './acceptor.js';
 import { Certificates } from './certificates.js';
 

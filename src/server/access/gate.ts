@@ -3,8 +3,7 @@ import type { EventEmitter } from 'node:events';
 import type { Call, GetStatusAnswer } from '../../base/api.js';
 import { type DenialReason, failure, type Failure } from '../../base/errors.js';
 import type { Principal } from '../../replica/types.js';
-import { callerOf } from '../principal.js';
-import { identify, type Identity, type IncomingCall } from './identity.js';
+import { callerOf, identify, type Identity, type IncomingCall } from './identity.js';
 import { type Action, missingRole, type MissingRole, type Policy } from './policy.js';
 import { statusFor } from './status.js';
 

@@ -1,7 +1,9 @@
 /** Finds out who sent a call, from its bearer token or its certificate. */
+import { X509Certificate } from 'node:crypto';
+import type { PeerCertificate } from 'node:tls';
+import type { ServerUnaryCall } from '@grpc/grpc-js';
 import { isLoopback } from '../../base/address.js';
 import type { Principal } from '../../replica/types.js';
-import { addressOf, type Caller, callerOf, principalOf } from '../principal.js';
 import { hashOfToken, type Policy } from './policy.js';
 
 /** RFC 6750, section 2.1. The name of the scheme is case-insensitive. */
@@ -41,4 +43,57 @@ export function identify(call: IncomingCall, policy: Policy, encrypted: boolean)
   const name = policy.tokens.get(tokenHash)?.principal;
   if (name === undefined) return unproven('the bearer token is not in the access file');
   return { principal: { name, authenticated: true }, from, tokenHash };
+}
+
+const IPV4_IN_IPV6 = '::ffff:';
+/** The subject is stored with every lease and request of its client, so its size is limited. */
+export const MAX_SUBJECT_BYTES = 512;
+
+/** The connection information that every kind of call provides. */
+export type Caller = Pick<ServerUnaryCall<unknown, unknown>, 'getPeer' | 'getAuthContext'>;
+
+const subjects = new WeakMap<PeerCertificate, string>();
+
+/** Returns the subject of the caller's verified certificate, or the caller's address if it has no certificate. */
+export function callerOf(call: Caller): Principal {
+  const certificate = call.getAuthContext().sslPeerCertificate;
+  return certificate === undefined
+    ? principalOf(call.getPeer())
+    : { name: subjectOf(certificate), authenticated: true };
+}
+
+/** Returns the reason why a client certificate cannot identify a principal, or undefined if it can. */
+export function subjectProblem(certificate: PeerCertificate): string | undefined {
+  const bytes = Buffer.byteLength(subjectOf(certificate));
+  if (bytes > 0 && bytes <= MAX_SUBJECT_BYTES) return undefined;
+  return `the subject of its certificate has ${bytes} bytes; it identifies the client and must have 1 to ${MAX_SUBJECT_BYTES}`;
+}
+
+/** Formats the subject as `O=Shop,CN=billing`, in certificate order. Escaped commas keep it unambiguous. */
+function subjectOf(certificate: PeerCertificate): string {
+  let subject = subjects.get(certificate);
+  if (subject === undefined) {
+    // Despite its type, this is undefined for an empty subject.
+    const lines = new X509Certificate(certificate.raw).subject as string | undefined;
+    // No log entry may contain U+FFFD, so it is escaped as RFC 4514 escapes any character.
+    subject = lines?.replaceAll('\n', ',').replaceAll('\ufffd', '\\EF\\BF\\BD') ?? '';
+    subjects.set(certificate, subject);
+  }
+  return subject;
+}
+
+/** Returns the principal for a remote address. It is used for quotas and audit lines, but does not own request ids. */
+export function principalOf(peer: string): Principal {
+  return { name: `addr:${addressOf(peer)}`, authenticated: false };
+}
+
+/**
+ * Returns a remote address without its port. `peer` is the string from grpc-js: `127.0.0.1:53210`, or `::1:53210`
+ * without brackets. A listener on `::` reports IPv4 clients as `::ffff:127.0.0.1`. They get the same address as on an
+ * IPv4 listener.
+ */
+export function addressOf(peer: string): string {
+  const end = peer.lastIndexOf(':');
+  const address = end > 0 ? peer.slice(0, end) : peer;
+  return address.startsWith(IPV4_IN_IPV6) ? address.slice(IPV4_IN_IPV6.length) : address;
 }

@@ -3,9 +3,9 @@ import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:
 import type { Socket } from 'node:net';
 import type { ConnectionPool } from '../../base/connection-pool.js';
 import { failure, type Failure, type Outcome } from '../../base/errors.js';
-import type { Backlog, ConnectionAccount, Direction } from '../backlog.js';
-import { responseOverload } from '../call-account.js';
-import { callStatusOf } from '../status.js';
+import type { Backlog, ConnectionAccount, Direction } from '../admission/backlog.js';
+import { callStatusOf } from '../grpc/errors.js';
+import { responseOverload } from '../grpc/http2.js';
 import { type ConnectError, connectError, type ErrorStatus } from './errors.js';
 
 /** A chunk can have one byte, but takes this much heap and a callback. A body of 1 MiB needs far fewer than the limit. */

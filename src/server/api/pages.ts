@@ -1,6 +1,6 @@
 /** The pages that the API port serves for GET and HEAD. */
 import type { Gate } from '../access/gate.js';
-import { callStatusOf, UNEXPECTED } from '../status.js';
+import { callStatusOf, UNEXPECTED } from '../grpc/errors.js';
 import { ApiCall } from './call.js';
 import type { Exchange } from './exchange.js';
 

@@ -6,19 +6,18 @@ import { violation } from '../../base/assert.js';
 import { failure, type Failure } from '../../base/errors.js';
 import type { RequestId } from '../../base/ids.js';
 import type { CallResult } from '../../replica/types.js';
-import { UnreadablePipeline } from '../../wire/public/read-operations.js';
 import type { PipelineCall } from '../../wire/public/pipeline-messages.js';
 import type { PipelineOperation } from '../../wire/public/pipeline-scan.js';
-import type { OperationOutcome } from '../../wire/public/response-batch.js';
+import { UnreadablePipeline } from '../../wire/public/read-operations.js';
 import { parseRequest } from '../../wire/public/request-parse.js';
+import type { OperationOutcome } from '../../wire/public/response-batch.js';
 import type { Identity } from '../access/identity.js';
+import type { Intake } from '../admission/intake.js';
+import { StreamScheduler } from '../admission/scheduler.js';
+import { defaultHeader, type HandlerContext, notFormed } from '../admission/unary.js';
 import { bulkOverload } from '../bulk.js';
-import type { CallAccount } from '../call-account.js';
-import type { CallAccounts } from '../call-accounts.js';
-import { type HandlerContext, notFormed, defaultHeader } from '../handler.js';
-import type { Intake } from '../intake.js';
-import { callStatusOf, UNEXPECTED } from '../status.js';
-import { StreamScheduler } from './scheduler.js';
+import { callStatusOf, UNEXPECTED } from '../grpc/errors.js';
+import type { CallAccount, CallAccounts } from '../grpc/http2.js';
 import { type PipelineDuplex, PipelineStream, type StreamPorts } from './stream.js';
 
 /** The interval at which pending operations are polled. It is about the time that an entry takes to be applied. */

@@ -3,18 +3,18 @@ import type { Call, Header } from '../../base/api.js';
 import { IntegerMap } from '../../base/collections/integer-map.js';
 import { failure, type Failure } from '../../base/errors.js';
 import type { RequestId } from '../../base/ids.js';
-import { RESPOND_BEFORE_DEADLINE_MS, MAX_CALL_MS } from '../../base/limits.js';
+import { MAX_CALL_MS, RESPOND_BEFORE_DEADLINE_MS } from '../../base/limits.js';
 import type { CallId, CallResult } from '../../replica/types.js';
-import { operationCountProblem, readOperations } from '../../wire/public/read-operations.js';
 import type { PipelineCall } from '../../wire/public/pipeline-messages.js';
 import type { PipelineOperation } from '../../wire/public/pipeline-scan.js';
+import { operationCountProblem, readOperations } from '../../wire/public/read-operations.js';
 import type { OperationOutcome } from '../../wire/public/response-batch.js';
-import { type CallMeter, CANCELLED } from '../call-meter.js';
-import type { ResultReceiver } from '../call-table.js';
+import type { ResultReceiver } from '../admission/call-table.js';
+import { type CallMeter, CANCELLED } from '../admission/meter.js';
+import type { ScheduledStream, StreamScheduler } from '../admission/scheduler.js';
 import { Operation, type ResultHandler } from './operation.js';
 import { DomainOrder } from './ordering.js';
-import { ResultWriter, type ResultSink } from './responses.js';
-import type { ScheduledStream, StreamScheduler } from './scheduler.js';
+import { type ResultSink, ResultWriter } from './responses.js';
 
 /** Reading pauses when a stream has this many open operations. Acquires that may wait do not count. */
 export const STREAM_WINDOW = 2_048;

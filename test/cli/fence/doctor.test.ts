@@ -3,7 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { connect as connectCommand } from '../../../src/cli/connect.js';
+import { connect as connectCommand } from '../../../src/cli/connection/connect.js';
 import { floorsOf, maxFloor } from '../../../src/cli/fence/floor.js';
 import { connect } from '../../../src/client/index.js';
 import type { StoredFence } from '../../../src/guard/admin/store.js';

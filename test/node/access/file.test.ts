@@ -12,7 +12,7 @@ import { loadAccess } from '../../../src/node/access/node-access.js';
 import { parsePolicy } from '../../../src/node/access/parse.js';
 import { loadConfig } from '../../../src/node/config/load.js';
 import type { NodeConfig } from '../../../src/node/config/types.js';
-import { createLog, type LogFields } from '../../../src/node/log.js';
+import { createLog, type LogFields } from '../../../src/node/log/log.js';
 import type { Denial } from '../../../src/server/access/gate.js';
 import { temporaryFolder } from '../../support/certificates.js';
 import { configOf } from '../config/kit.js';

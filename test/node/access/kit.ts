@@ -8,7 +8,7 @@ import { type CertificateSpec, issue } from '../../../src/cli/cert/authority.js'
 import { connect } from '../../../src/client/index.js';
 import { newBearerToken } from '../../../src/node/access/new-token.js';
 import type { NodeConfig } from '../../../src/node/config/types.js';
-import { createLog, type LogFields } from '../../../src/node/log.js';
+import { createLog, type LogFields } from '../../../src/node/log/log.js';
 import { Node } from '../../../src/node/node.js';
 import {
   asClient,

@@ -10,7 +10,7 @@ import { createRandom } from '../../../src/base/random.js';
 import { environmentName, FIELD_NAMES } from '../../../src/node/config/fields.js';
 import { loadConfig, type ConfigSources } from '../../../src/node/config/load.js';
 import type { NodeConfig } from '../../../src/node/config/types.js';
-import { UsageError } from '../../../src/node/usage-error.js';
+import { UsageError } from '../../../src/node/config/usage-error.js';
 import { mutateBytes } from '../../wire/mutations.js';
 
 const directory = mkdtempSync(join(tmpdir(), 'fencepost-config-fuzz-'));

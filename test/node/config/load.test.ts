@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { loadConfig, type ConfigSources } from '../../../src/node/config/load.js';
-import { UsageError } from '../../../src/node/usage-error.js';
+import { UsageError } from '../../../src/node/config/usage-error.js';
 
 const directory = mkdtempSync(join(tmpdir(), 'fencepost-config-'));
 afterAll(() => {

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
 import { type ConfigSources, explainConfig } from '../../../src/node/config/load.js';
-import { UsageError } from '../../../src/node/usage-error.js';
+import { UsageError } from '../../../src/node/config/usage-error.js';
 
 const directory = mkdtempSync(join(tmpdir(), 'fencepost-variations-'));
 afterAll(() => {

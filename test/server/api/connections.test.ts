@@ -2,8 +2,8 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { afterEach, expect, it, vi } from 'vitest';
-import { BACKLOG_LIMITS } from '../../../src/server/backlog.js';
-import { Intake } from '../../../src/server/intake.js';
+import { BACKLOG_LIMITS } from '../../../src/server/admission/backlog.js';
+import { Intake } from '../../../src/server/admission/intake.js';
 import { poolOf } from '../../support/pools.js';
 import { until } from '../../support/until.js';
 import { ANSWERING, answerTo, atEnd, CALLS, endAll, HEADER, serve, SILENT, takenPort } from '../kit.js';

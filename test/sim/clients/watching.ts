@@ -1,6 +1,6 @@
 /**
  * An {@link OpenWatch} over {@link ClientLinks}. It models `src/client/watch/grpc.ts` and
- * `src/server/watch-handler.ts`. A stream keeps its order, and buffers some messages before it applies backpressure.
+ * `src/server/admission/watch.ts`. A stream keeps its order, and buffers some messages before it applies backpressure.
  */
 import { type Failure, failure } from '../../../src/base/errors.js';
 import type { NodeId } from '../../../src/base/ids.js';

@@ -59,7 +59,7 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
     text: 'checkAcknowledged(raft, message);\n  raiseCommit(raft, message.commit);',
     replacement:
       'if (message.commit <= lastIndexOf(raft.log)) {\n checkAcknowledged(raft, message);\n raiseCommit(raft, message.commit);\n}',
-    also: [{ file: 'src/node/readiness.ts', text: '!raft.matched &&', replacement: 'lag < 0 &&' }],
+    also: [{ file: 'src/node/monitor/readiness.ts', text: '!raft.matched &&', replacement: 'lag < 0 &&' }],
     rule: 'A member that has lost acknowledged entries leaves the cluster.',
     source: 'docs/operations/rollback.md',
     code: 'STUCK',

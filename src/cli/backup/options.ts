@@ -1,0 +1,46 @@
+/** The arguments that `snapshot` and `recover` share. */
+import { resolve, sep } from 'node:path';
+import { MAX_TTL_MS } from '../../base/limits.js';
+import type { RestoreOptions } from '../../node/backup/restore.js';
+import type { OptionSpec } from '../arguments/command.js';
+import type { Input } from '../arguments/input.js';
+import type { Io } from '../io.js';
+
+const DATA_DIR_VARIABLE = 'FENCEPOST_DATA_DIR';
+
+/** The flags as `--help` lists them. */
+export const RESTORE_OPTIONS: readonly OptionSpec[] = [
+  { flag: 'data-dir', value: 'DIR', about: `the empty data directory to restore into (default ${DATA_DIR_VARIABLE})` },
+  {
+    flag: 'floor',
+    value: 'TOKEN',
+    about: 'all new tokens will be higher than this one, even if the clocks are behind',
+  },
+  {
+    flag: 'hold-ms',
+    value: 'MS',
+    about: 'grant nothing for this long after the restore (default: the longest TTL in the backup, plus 2 %)',
+  },
+];
+
+/** Reads {@link RESTORE_OPTIONS}. */
+export function readRestoreOptions(input: Input, io: Io): RestoreOptions {
+  const dataDir = input.text('data-dir') ?? io.environment[DATA_DIR_VARIABLE] ?? '';
+  if (dataDir === '' && input.value('data-dir') !== true)
+    input.addProblem("--data-dir is missing: give the node's data directory");
+  // An unset shell variable must not silently remove the floor.
+  if (input.value('floor') === '') input.addProblem('--floor needs a value');
+  return {
+    dataDir: resolve(io.folder, dataDir),
+    floor: input.revision('floor'),
+    holdMs: input.integer('hold-ms', 0, MAX_TTL_MS),
+  };
+}
+
+/** Returns the absolute path of the backup file `name`, and reports a name that cannot be one. */
+export function backupPath(name: string, input: Input, io: Io): string {
+  if (name === '-') input.addProblem('the file cannot be -: a backup is verified before it is used, so give a path');
+  // `resolve` drops the separator, so a missing directory would become the backup file.
+  if (name.endsWith(sep)) input.addProblem(`${JSON.stringify(name)} names a directory: add the name of the file`);
+  return resolve(io.folder, name);
+}

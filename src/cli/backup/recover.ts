@@ -1,0 +1,58 @@
+import { isAbsolute, relative, resolve, sep } from 'node:path';
+import { followLinks } from '../../node/backup/files.js';
+import { recoverMember } from '../../node/backup/survivor.js';
+import type { CommandSpec } from '../arguments/command.js';
+import type { Input } from '../arguments/input.js';
+import { JSON_OPTION } from '../connection/options.js';
+import { backupPath, readRestoreOptions, RESTORE_OPTIONS } from './options.js';
+import { printOutcome, restoredView } from './views.js';
+
+/** `fencepost recover`. */
+export const spec: CommandSpec = {
+  operands: '',
+  options: [
+    {
+      flag: 'from',
+      value: 'DIR',
+      about: 'the data directory of the surviving member, which must be stopped (required)',
+    },
+    { flag: 'save', value: 'FILE', about: 'the new backup file to write, for the other members (required)' },
+    ...RESTORE_OPTIONS,
+    JSON_OPTION,
+  ],
+  notes: `Use this command only if a majority of the members has lost its disks for good. It saves the survivor's snapshot and
+log as a backup, and restores that backup as "fencepost snapshot restore" does. The survivor's data is kept. Restore the
+same file on every other member, and start all of them with --form. All leases and waiters are dropped.
+
+See docs/operations/backup.md.`,
+  exitCodes:
+    'Exit codes: 0 success; 1 a directory or the file was rejected, or cannot be read or written; 2 usage error.',
+  async run(input, io) {
+    const survivor = resolve(io.folder, required(input, 'from', "give the surviving member's data directory"));
+    const file = backupPath(required(input, 'save', 'give the name of the backup file to write'), input, io);
+    const options = readRestoreOptions(input, io);
+    if (input.problems.length === 0) {
+      if (await isWithin(survivor, options.dataDir))
+        input.addProblem("--data-dir must be outside --from: move the survivor's directory aside first");
+      if ((await isWithin(options.dataDir, file)) || (await isWithin(survivor, file)))
+        input.addProblem('--save must be outside both data directories');
+    }
+    input.finish('recover');
+    return await printOutcome(io, input.has('json'), 'recover', async () =>
+      restoredView(file, options.dataDir, await recoverMember(survivor, file, options)),
+    );
+  },
+};
+
+function required(input: Input, flag: string, advice: string): string {
+  if (!input.has(flag) || input.value(flag) === '') input.addProblem(`--${flag} is missing: ${advice}`);
+  return input.text(flag) ?? '';
+}
+
+/** Whether `path` is `directory` or lies below it. */
+async function isWithin(directory: string, path: string): Promise<boolean> {
+  // The recovery itself reports a path that cannot be followed.
+  const real = (each: string): Promise<string> => followLinks(each).catch(() => each);
+  const steps = relative(await real(directory), await real(path));
+  return steps.split(sep)[0] !== '..' && !isAbsolute(steps);
+}

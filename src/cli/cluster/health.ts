@@ -1,0 +1,101 @@
+import type { MemberView } from '../../base/api.js';
+import type { NodeId } from '../../base/ids.js';
+import type { CommandSpec } from '../arguments/command.js';
+import { CLUSTER_OPTIONS, readEndpoints, withCluster } from '../connection/options.js';
+import { EXIT } from '../io.js';
+import { printableJson } from '../output/printable.js';
+import { toned } from '../output/table.js';
+import {
+  alarmsOf,
+  answersOf,
+  type ClusterStatus,
+  leaderOf,
+  membersOf,
+  noLeader,
+  olderVersion,
+  queryCluster,
+  tokenWarningsOf,
+  withNextStep,
+} from './status.js';
+
+/** `fencepost health`. */
+export const spec: CommandSpec = {
+  operands: '',
+  options: CLUSTER_OPTIONS,
+  notes: 'Checks all members, even through one endpoint, and prints one line for each problem.',
+  exitCodes:
+    'Exit codes: 0 there is a leader, every member is up, and no node has an alarm; 1 a member is down, a node has an\nalarm, or the access files differ; 2 usage error; 3 no endpoint knows a leader, or an endpoint denied the call.',
+  async run(input, io) {
+    const where = readEndpoints(input, io);
+    input.finish('health');
+    const status = await withCluster(io, where, queryCluster);
+    const leader = leaderOf(status.nodes);
+    const problems = problemsOf(status, leader);
+    const warnings = warningsOf(status);
+    const healthy = problems.length === 0;
+    if (input.has('json')) io.out(printableJson({ healthy, leader: leader ?? null, problems, warnings }));
+    else {
+      const verdict = healthy ? `healthy: every member is up, no alarm is set, and ${leader ?? ''} leads` : 'unhealthy';
+      io.out(toned(verdict, healthy ? 'good' : 'bad', io.colour));
+      for (const problem of problems) io.out(toned(problem, 'bad', io.colour));
+      for (const warning of warnings) io.out(toned(`warning: ${warning}`, 'plain', io.colour));
+    }
+    if (leader === undefined) return EXIT.failed;
+    return healthy ? EXIT.ok : EXIT.no;
+  },
+};
+
+function problemsOf(status: ClusterStatus, leader: NodeId | undefined): string[] {
+  const { fromLeader, members } = membersOf(status.nodes, status.relayed);
+  const problems = [
+    ...(leader === undefined ? [noLeader(status)] : []),
+    ...severalClusters(status),
+    ...members.flatMap((member) => memberProblem(status, member, fromLeader, leader) ?? []),
+    ...alarmsOf(status),
+  ];
+  // Two endpoints may reach one node, and a node that is being replaced is listed twice.
+  return [...new Set(problems)];
+}
+
+/** A member is up if it responds to someone, and if neither it nor the leader misses the other. */
+function memberProblem(
+  status: ClusterStatus,
+  { node, reachable }: MemberView,
+  fromLeader: boolean,
+  leader: NodeId | undefined,
+): string | undefined {
+  const own = answersOf(status).find((answer) => answer.node === node);
+  const relayed = status.relayed.find((peer) => peer.node === node);
+  if (relayed?.type === 'failed')
+    return `${node} is down: it did not respond to ${relayed.via}: ${withNextStep(relayed.error)}`;
+  if (fromLeader && !reachable)
+    return `${node} is down: the leader does not hear from it; check its log and its peer address`;
+  if (own !== undefined && own.leader === undefined && leader !== undefined)
+    return `${node} is down: it knows no leader; check its log and its peer address`;
+  if (own === undefined && relayed === undefined && !fromLeader)
+    return `${node} could not be checked, because the endpoint runs an older version; add its client address to --endpoints`;
+  return undefined;
+}
+
+/** Endpoints of different clusters would each hide the other's missing members. */
+function severalClusters({ nodes }: ClusterStatus): string[] {
+  const incarnations = new Set(nodes.map((node) => ('answered' in node ? node.answered.header?.incarnation : '')));
+  incarnations.delete('');
+  if (incarnations.size < 2) return [];
+  return [`the endpoints belong to different incarnations (${[...incarnations].join(', ')}); correct --endpoints`];
+}
+
+/** An endpoint that does not respond is no problem in itself, because its member is checked through another one. */
+function warningsOf(status: ClusterStatus): string[] {
+  const { nodes, relayed } = status;
+  const { fromLeader, members } = membersOf(nodes, relayed);
+  const seen = new Set([...answersOf(status), ...relayed].map(({ node }) => node));
+  return [
+    ...tokenWarningsOf(status),
+    ...nodes.flatMap((node) => ('error' in node ? [`${node.endpoint} did not respond: ${node.error}`] : [])),
+    ...relayed.flatMap((peer) => (peer.type === 'unsupported' ? [olderVersion(peer.node)] : [])),
+    ...members
+      .filter(({ node, reachable }) => fromLeader && reachable && !seen.has(node))
+      .map(({ node }) => `the alarms of ${node} are unknown, because the endpoint runs an older version`),
+  ];
+}

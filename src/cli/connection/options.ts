@@ -1,0 +1,133 @@
+/** The flags of the commands that call a cluster. */
+import { resolve } from 'node:path';
+import type { Freshness } from '../../base/api.js';
+import { DEFAULT_ENDPOINTS, ENDPOINT_FORM, ENDPOINTS_VARIABLE, parseEndpoints } from '../../base/endpoints.js';
+import { readVariable, VARIABLES } from '../../client/environment.js';
+import { type BearerOptions, bearerProblems } from '../../client/rpc/bearer-source.js';
+import { tlsFileProblems, type TlsOptions } from '../../client/rpc/tls-files.js';
+import type { OptionSpec } from '../arguments/command.js';
+import type { Input } from '../arguments/input.js';
+import type { Io } from '../io.js';
+import type { Cluster } from './cluster.js';
+
+/** Any one of these enables TLS. */
+const TLS_FILES = {
+  caFile: { flag: 'ca-file', variable: VARIABLES.caFile, about: 'use TLS and trust the CAs in this file' },
+  certFile: { flag: 'cert-file', variable: VARIABLES.certFile, about: 'client certificate to present to the nodes' },
+  keyFile: { flag: 'key-file', variable: VARIABLES.keyFile, about: 'private key of the client certificate' },
+} as const;
+
+/** The TLS flags as `--help` lists them. */
+const TLS_OPTIONS: readonly OptionSpec[] = Object.values(TLS_FILES).map(({ flag, variable, about }) => ({
+  flag,
+  value: 'FILE',
+  about: `${about} (default ${variable})`,
+}));
+
+/** Reads {@link TLS_OPTIONS} and validates their files. Returns undefined if none is given. */
+function readTls(input: Input, io: Io): TlsOptions | undefined {
+  const pathOf = (option: keyof TlsOptions): string | undefined => {
+    const path = input.text(TLS_FILES[option].flag) ?? io.environment[TLS_FILES[option].variable];
+    return path && resolve(io.folder, path);
+  };
+  const originOf = (option: keyof TlsOptions): string => {
+    const { flag, variable } = TLS_FILES[option];
+    return !input.has(flag) && io.environment[variable] !== undefined ? variable : `--${flag}`;
+  };
+  const tls = { caFile: pathOf('caFile'), certFile: pathOf('certFile'), keyFile: pathOf('keyFile') };
+  if (Object.values(tls).every((path) => path === undefined)) return undefined;
+  for (const problem of tlsFileProblems(tls, originOf)) input.addProblem(problem);
+  return tls;
+}
+
+/** No flag takes the token itself, because `ps` shows every flag. */
+const BEARER_FLAG = 'bearer-token-file';
+const { bearerTokenFile: FILE_VARIABLE, bearerToken: TOKEN_VARIABLE } = VARIABLES;
+
+/** The bearer flag as `--help` lists it. */
+const BEARER_OPTION: OptionSpec = {
+  flag: BEARER_FLAG,
+  value: 'FILE',
+  about: `file with the bearer token to present (default ${FILE_VARIABLE}, or the token in ${TOKEN_VARIABLE})`,
+};
+
+/** Reads and validates the token. The flag overrides both variables. `plaintext` lists the endpoints without TLS. */
+function readBearer(input: Input, io: Io, plaintext: readonly string[]): BearerOptions {
+  const flag = input.text(BEARER_FLAG);
+  const path = flag ?? readVariable(io.environment, FILE_VARIABLE);
+  const bearer = {
+    bearerToken: flag === undefined ? readVariable(io.environment, TOKEN_VARIABLE)?.trim() : undefined,
+    bearerTokenFile: path && resolve(io.folder, path),
+  };
+  const names = {
+    bearerToken: TOKEN_VARIABLE,
+    bearerTokenFile: flag === undefined ? FILE_VARIABLE : `--${BEARER_FLAG}`,
+  };
+  for (const problem of bearerProblems(bearer, plaintext, (option) => names[option])) input.addProblem(problem);
+  return bearer;
+}
+
+const DEFAULT_TIMEOUT_MS = 10_000;
+const MAX_TIMEOUT_MS = 3_600_000;
+
+/** The flag for machine-readable output. */
+export const JSON_OPTION: OptionSpec = { flag: 'json', about: 'print the result as JSON, with tokens as strings' };
+
+/** The options of every command that talks to a cluster. */
+export const CLUSTER_OPTIONS: readonly OptionSpec[] = [
+  {
+    flag: 'endpoints',
+    value: 'HOST:PORT,…',
+    about: `client addresses of the nodes (default ${ENDPOINTS_VARIABLE}, else ${DEFAULT_ENDPOINTS.join(',')})`,
+  },
+  { flag: 'timeout-ms', value: 'MS', about: `give up on a call after this long (default ${DEFAULT_TIMEOUT_MS})` },
+  ...TLS_OPTIONS,
+  BEARER_OPTION,
+  JSON_OPTION,
+];
+
+/** The settings for connecting to a cluster. */
+export interface ConnectionSettings {
+  readonly endpoints: readonly string[];
+  readonly timeoutMs: number;
+  readonly tls: TlsOptions | undefined;
+  readonly bearer: BearerOptions;
+}
+
+/** Reads {@link CLUSTER_OPTIONS}. Call `input.finish` before passing the result to {@link withCluster}. */
+export function readEndpoints(input: Input, io: Io): ConnectionSettings {
+  const flag = input.text('endpoints');
+  const text = flag ?? readVariable(io.environment, ENDPOINTS_VARIABLE) ?? DEFAULT_ENDPOINTS.join(',');
+  const { addresses: endpoints, invalid, secure } = parseEndpoints(text);
+  const origin = flag === undefined ? ENDPOINTS_VARIABLE : '--endpoints';
+  for (const item of endpoints.length + invalid.length === 0 ? [text] : invalid)
+    input.addProblem(`${origin}: ${JSON.stringify(item)} must be ${ENDPOINT_FORM}`);
+  const timeoutMs = input.integer('timeout-ms', 1, MAX_TIMEOUT_MS) ?? DEFAULT_TIMEOUT_MS;
+  const tls = readTls(input, io) ?? (secure ? {} : undefined);
+  return { endpoints, timeoutMs, tls, bearer: readBearer(input, io, tls === undefined ? endpoints : []) };
+}
+
+/** Calls `use` with a connection to the cluster, and always closes the connection. */
+export async function withCluster<T>(
+  io: Io,
+  connection: ConnectionSettings,
+  use: (cluster: Cluster) => Promise<T>,
+): Promise<T> {
+  const cluster = await io.connect(connection.endpoints, connection.timeoutMs, connection.tls, connection.bearer);
+  try {
+    return await use(cluster);
+  } finally {
+    cluster.close();
+  }
+}
+
+/** The flag that lets a read skip the leader. */
+export const LOCAL_OPTION: OptionSpec = {
+  flag: 'local',
+  about: "read the responding node's local state; needs no leader, but may be stale",
+};
+
+/** Reads {@link LOCAL_OPTION}. */
+export function readFreshness(input: Input): Freshness {
+  return input.has('local') ? 'local' : 'linearizable';
+}

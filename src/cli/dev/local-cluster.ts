@@ -1,0 +1,251 @@
+/**
+ * Runs a local cluster for `npm start` and `fencepost dev`. Each node is a `fencepost start` process. This module
+ * starts the nodes, prints their logs, suggests commands once there is a leader, and stops the nodes.
+ */
+import { type ChildProcess, spawn } from 'node:child_process';
+import { createServer } from 'node:net';
+import { createInterface } from 'node:readline';
+import { setTimeout as pause } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
+import { parseAddress } from '../../base/address.js';
+import { DEFAULT_ENDPOINTS, ENDPOINTS_VARIABLE } from '../../base/endpoints.js';
+import { NO_HTTP, type NodeConfig } from '../../node/config/types.js';
+import { UsageError } from '../../node/config/usage-error.js';
+import { leaderOf, type NodeStatus, queryStatus } from '../cluster/status.js';
+import type { Io } from '../io.js';
+import { type Cell, pairs, toned } from '../output/table.js';
+import { isRoutine, readableLine, StartupLog } from './log.js';
+
+/** A node's configuration file and its parsed content. */
+export interface LocalNode {
+  readonly file: string;
+  readonly config: NodeConfig;
+}
+
+/** How long the nodes may take to shut down before they are killed, in milliseconds. */
+const STOP_MS = 20_000;
+/** How long to wait for a leader before reporting a problem, in milliseconds. */
+const LEADER_MS = 30_000;
+/** The timeout of one status call, in milliseconds. */
+const STATUS_TIMEOUT_MS = 1_000;
+
+/** Whether and where the data is kept after the run. */
+export interface DataRetention {
+  /** The directory to delete for a fresh start, or undefined if the data is temporary. */
+  readonly folder: string | undefined;
+}
+
+interface NodeProcess {
+  readonly node: LocalNode;
+  readonly process: ChildProcess;
+  /** Exit code, or -1 after a signal. */
+  readonly ended: Promise<number>;
+}
+
+/** Runs the nodes until `stop` aborts or all have exited. Returns 0 after `stop`, otherwise the highest exit code. */
+export async function runLocalCluster(
+  nodes: readonly LocalNode[],
+  retention: DataRetention,
+  io: Io,
+  stop: AbortSignal,
+): Promise<number> {
+  await checkPortsFree(nodes);
+  io.out(`Starting ${nodes.length} ${nodes.length === 1 ? 'node' : 'nodes'} …`);
+  const log = new StartupLog((line) => {
+    io.out(line);
+  });
+  const running = nodes.map((node) => start(node, io, log, stop));
+  const allEnded = Promise.all(running.map((one) => one.ended));
+  const stopped = new Promise<void>((resolve) => {
+    stop.addEventListener('abort', () => {
+      resolve();
+    });
+    if (stop.aborted) resolve();
+  });
+  const cancelled = new AbortController();
+  const announced = announce(running, retention, io, log, cancelled.signal);
+  await Promise.race([stopped, allEnded]);
+  cancelled.abort();
+  await announced;
+  const codes = await stopAll(running, allEnded, io);
+  return stop.aborted ? 0 : Math.max(...codes.map((code) => (code < 0 ? 1 : code)));
+}
+
+/** Checks the ports before any node starts, so that one error lists every conflict. */
+async function checkPortsFree(nodes: readonly LocalNode[]): Promise<void> {
+  const wanted = nodes.flatMap(({ file, config }) =>
+    [config.clientAddress, config.peerAddress, config.httpAddress, config.apiAddress]
+      .filter((address) => address !== NO_HTTP)
+      .map((address) => ({ file, address })),
+  );
+  const twice = wanted.flatMap(({ file, address }) => {
+    const first = wanted.find((other) => other.address === address)?.file ?? file;
+    return first === file ? [] : [`${address} appears in both ${first} and ${file}`];
+  });
+  if (twice.length > 0)
+    throw new UsageError('Each node needs its own clientAddress, peerAddress, httpAddress and apiAddress', twice);
+  const taken = await Promise.all(
+    wanted.map(async ({ file, address }) => ((await isFree(address)) ? [] : [`${address} is in use (${file})`])),
+  );
+  const problems = taken.flat();
+  if (problems.length === 0) return;
+  throw new UsageError('The nodes cannot listen; stop the process on these ports (another local cluster?)', problems);
+}
+
+/** Whether a server can listen on `address` right now. */
+export function isFree(address: string): Promise<boolean> {
+  const place = parseAddress(address);
+  return new Promise((resolve) => {
+    const server = createServer();
+    server.once('error', () => {
+      resolve(false);
+    });
+    server.listen({ host: place?.host, port: place?.port, exclusive: true }, () => {
+      server.close(() => {
+        resolve(true);
+      });
+    });
+  });
+}
+
+function start(node: LocalNode, io: Io, log: StartupLog, stop: AbortSignal): NodeProcess {
+  const main = fileURLToPath(new URL('../main.js', import.meta.url));
+  const preload = new URL('end-with-parent.js', import.meta.url).href;
+  const child = spawn(process.execPath, ['--import', preload, main, 'start', '--config', node.file], {
+    // A separate process group keeps Ctrl-C from reaching the node. This process then shuts the node down cleanly.
+    detached: true,
+    windowsHide: true,
+    stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
+    env: environmentWithoutSettings(io),
+  });
+  const name = node.config.nodeId;
+  for (const stream of [child.stdout, child.stderr].filter((each) => each !== null))
+    createInterface({ input: stream }).on('line', (line) => {
+      const shown = `${toned(name, 'strong', io.colour)}  ${readableLine(line, io.colour)}`;
+      if (isRoutine(line)) log.routine(shown);
+      else log.important(shown);
+    });
+  const ended = new Promise<number>((resolve) => {
+    child.once('error', (error) => {
+      io.err(`${name} could not be started: ${error.message}`);
+      resolve(-1);
+    });
+    child.once('exit', (code, signal) => {
+      const again = stop.aborted ? '' : `; to start it again: npx fencepost start --config ${node.file}`;
+      log.important(`${toned(name, 'strong', io.colour)}  ended (${signal ?? `exit code ${code ?? 0}`})${again}`);
+      resolve(code ?? -1);
+    });
+  });
+  return { node, process: child, ended };
+}
+
+/** Removes the `FENCEPOST_*` variables, which would override the configuration file of every node. */
+function environmentWithoutSettings(io: Io): NodeJS.ProcessEnv {
+  return Object.fromEntries(Object.entries(io.environment).filter(([name]) => !name.startsWith('FENCEPOST_')));
+}
+
+/** Waits until every node knows a leader, then prints the next steps. Returns early when `cancelled` aborts. */
+async function announce(
+  running: readonly NodeProcess[],
+  retention: DataRetention,
+  io: Io,
+  log: StartupLog,
+  cancelled: AbortSignal,
+): Promise<void> {
+  const endpoints = running.map((one) => one.node.config.clientAddress);
+  // The nodes are still starting, so a notice that they are unreachable would be a false alarm.
+  const cluster = await io.connect(endpoints, STATUS_TIMEOUT_MS, undefined, undefined, () => undefined);
+  try {
+    const until = performance.now() + LEADER_MS;
+    for (;;) {
+      const nodes = await Promise.all(endpoints.map((endpoint) => queryStatus(cluster, endpoint)));
+      if (cancelled.aborted) return;
+      const late = performance.now() > until;
+      if (nodes.every(knowsLeader)) log.discard();
+      else if (late) log.flush();
+      if (nodes.every(knowsLeader) || (late && leaderOf(nodes) !== undefined)) {
+        io.out(nextSteps(running, nodes, retention, io));
+        return;
+      }
+      if (late) {
+        io.err(`No leader after ${LEADER_MS / 1_000} s; see the log lines above.`);
+        return;
+      }
+      await pause(100);
+    }
+  } finally {
+    cluster.close();
+  }
+}
+
+/** Whether the node knows a leader, which may be itself. */
+function knowsLeader(node: NodeStatus): boolean {
+  return 'answered' in node && node.answered.answer.leader !== undefined;
+}
+
+function nextSteps(
+  running: readonly NodeProcess[],
+  nodes: readonly NodeStatus[],
+  retention: DataRetention,
+  io: Io,
+): string {
+  const endpoints = running.map((one) => one.node.config.clientAddress).join(',');
+  const usual = endpoints === DEFAULT_ENDPOINTS.join(',');
+  const apiUrls = running.flatMap(({ node: { config } }) =>
+    config.apiAddress === NO_HTTP ? [] : [`${config.clientCertFile === '' ? 'http' : 'https'}://${config.apiAddress}`],
+  );
+  const about = pairs(
+    [
+      ...running.map(({ node, process }, at): readonly [string, Cell] => {
+        const state = nodes[at];
+        return [
+          node.config.nodeId,
+          state !== undefined && knowsLeader(state)
+            ? { text: `process ${process.pid ?? 'unknown'}`, tone: 'good' }
+            : { text: 'not ready; see the log lines above', tone: 'bad' },
+        ];
+      }),
+      ['clients', endpoints],
+      ...(apiUrls.length === 0 ? [] : [['dashboard, JSON API', apiUrls.join(' ')] as const]),
+      ...running.map(({ node }) => [`data of ${node.config.nodeId}`, node.config.dataDir] as const),
+    ],
+    io.colour,
+  );
+  const windows = process.platform === 'win32';
+  const setEndpoints = windows
+    ? `$env:${ENDPOINTS_VARIABLE}='${endpoints}'`
+    : `export ${ENDPOINTS_VARIABLE}=${endpoints}`;
+  const kill =
+    running.length > 1
+      ? `\n  ${windows ? 'Stop-Process' : 'kill -9'} PID   # kill the leader that status shows, then run status and acquire again`
+      : '';
+  const { folder } = retention;
+  const after =
+    folder === undefined
+      ? 'the data is then deleted (use --data-dir to keep it).'
+      : `the data is kept for the next run. To start over, delete ${folder} after stopping them.`;
+  return `
+${about}
+
+Try in another terminal:${usual ? '' : `\n  ${setEndpoints}`}
+  npx fencepost status
+  npx fencepost acquire orders/eu --ttl-ms 60000   # prints the fencing token
+  npx fencepost get orders/eu
+  npx fencepost release orders/eu TOKEN${kill}
+
+Ctrl-C here stops the nodes; ${after}
+`;
+}
+
+/** Sends SIGTERM to every node, and SIGKILL to those that are still running after {@link STOP_MS}. */
+async function stopAll(running: readonly NodeProcess[], allEnded: Promise<number[]>, io: Io): Promise<number[]> {
+  for (const one of running) one.process.kill('SIGTERM');
+  const late = new AbortController();
+  const timer = pause(STOP_MS, 'late' as const, { signal: late.signal }).catch(() => 'ended' as const);
+  if ((await Promise.race([allEnded, timer])) === 'late') {
+    io.err(`Killing the nodes that did not stop within ${STOP_MS / 1_000} s.`);
+    for (const one of running) one.process.kill('SIGKILL');
+  }
+  late.abort();
+  return await allEnded;
+}

@@ -1,0 +1,134 @@
+import { MAX_NOTE_BYTES } from '../../base/limits.js';
+import type { ResetRequest } from '../../guard/admin/store.js';
+import type { CommandSpec } from '../arguments/command.js';
+import type { Input } from '../arguments/input.js';
+import { CLUSTER_OPTIONS, readEndpoints } from '../connection/options.js';
+import { doctor } from './doctor.js';
+import { migrate, printMigration } from './migrate.js';
+import { ADDRESS_FORMS, readGrantee, readKind, readResource, withResource } from './resources.js';
+import { reset, show } from './stored.js';
+
+const ACTIONS = ['migrate', 'show', 'reset', 'doctor'] as const;
+type Action = (typeof ACTIONS)[number];
+
+/** The flags that apply to only one subcommand. */
+const SUBCOMMAND_FLAGS: Readonly<Record<string, Action>> = {
+  print: 'migrate',
+  grant: 'migrate',
+  note: 'reset',
+  incarnation: 'reset',
+  endpoints: 'doctor',
+  'ca-file': 'doctor',
+  'cert-file': 'doctor',
+  'key-file': 'doctor',
+};
+
+const MAX_DOMAIN_BYTES = 255;
+
+/** `fencepost fence migrate`, `show [domain]`, `reset <domain> <token>`, `doctor`. */
+export const spec: CommandSpec = {
+  operands: 'migrate | show [domain] | reset <domain> <token> | doctor',
+  options: [
+    {
+      flag: 'at',
+      value: 'ADDRESS',
+      about: `the resource that stores the fences: ${ADDRESS_FORMS} (default: DATABASE_URL)`,
+    },
+    { flag: 'print', about: 'with migrate: print the SQL instead of applying it; does not connect' },
+    { flag: 'grant', value: 'ROLE', about: "with migrate: let the application's database role use the guard" },
+    {
+      flag: 'note',
+      value: 'TEXT',
+      about: `with reset: the reason, stored in the fence's history (required, 1–${MAX_NOTE_BYTES} bytes)`,
+    },
+    { flag: 'incarnation', value: 'ID', about: 'with reset: the incarnation of the new token (default: unchanged)' },
+    ...CLUSTER_OPTIONS.map((option) =>
+      option.flag === 'endpoints'
+        ? { ...option, about: 'with doctor: compare each fence with the revision of this cluster' }
+        : option,
+    ),
+  ],
+  subcommands: [
+    {
+      name: 'migrate',
+      operands: '',
+      about: `create or upgrade the fence schema. Safe to repeat. Redis needs no schema. With --print, --at may be just a
+  scheme, such as mysql, and defaults to DATABASE_URL or else to postgres.`,
+      takes: takenBy('migrate'),
+    },
+    {
+      name: 'show',
+      operands: '[domain]',
+      about: 'list the fences and the violations counted in observe mode.',
+      takes: takenBy('show'),
+    },
+    {
+      name: 'reset',
+      operands: '<domain> <token>',
+      about: `raise or lower an existing fence. Use it only if the resource accepted a token that no cluster granted.
+  Give the token of the most recently granted lease; an older token lets stale holders write.`,
+      takes: takenBy('reset'),
+    },
+    {
+      name: 'doctor',
+      operands: '',
+      about: `find problems that let a stale write through or block the next holder. Also prints the --floor to use when you
+  bootstrap a new cluster.`,
+      takes: takenBy('doctor'),
+    },
+  ],
+  notes: `The driver is loaded from the project in the current directory. Without one, this package's own driver is used; SQLite
+then needs Node 22.13 or later.
+Keep passwords off the command line where you can: pg reads PGPASSWORD and ~/.pgpass.`,
+  exitCodes:
+    'Exit codes: 0 success, and doctor found no problem; 1 the domain has no fence, or doctor found a problem; 2 usage\nerror; 3 the resource or the cluster was unreachable or returned an error, or the driver is not installed.',
+  async run(input, io) {
+    const action = readAction(input);
+    const printing = action === 'migrate' && input.has('print');
+    const resource = printing ? undefined : readResource(input, io.environment);
+    const kind = printing ? readKind(input, io.environment) : resource?.kind;
+    const grantee = readGrantee(input, kind);
+    const domain = action === 'show' ? input.optionalOperand() : undefined;
+    const request = action === 'reset' ? readReset(input) : undefined;
+    const where = readEndpoints(input, io);
+    input.finish('fence');
+    const json = input.has('json');
+    // Unreachable: `finish` throws if the address is missing or invalid.
+    if (kind === undefined) throw new Error('no resource');
+    if (resource === undefined) return printMigration(kind, grantee, io, json);
+    const openOptions = { folder: io.folder, timeoutMs: where.timeoutMs };
+    return await withResource(resource, openOptions, async (store) => {
+      if (action === 'migrate') return await migrate(store, kind, grantee, io, json);
+      if (action === 'show') return await show(store, domain, io, json);
+      if (request !== undefined) return await reset(store, request, io, json);
+      return await doctor(store, input.value('endpoints') === undefined ? undefined : where, io, json);
+    });
+  },
+};
+
+function takenBy(action: Action): (flag: string) => boolean {
+  return (flag) => (SUBCOMMAND_FLAGS[flag] ?? action) === action;
+}
+
+function readAction(input: Input): Action | undefined {
+  const word = input.operand(`the subcommand (${ACTIONS.join(', ')})`);
+  const action = ACTIONS.find((each) => each === word);
+  if (action === undefined && word !== '') {
+    // The word may be the value of an unknown flag, such as `--password`.
+    const typed = input.problems.length === 0 ? `, not ${JSON.stringify(word)}` : '';
+    input.addProblem(`the subcommand must be one of ${ACTIONS.join(', ')}${typed}`);
+  }
+  if (action !== undefined)
+    for (const [flag, owner] of Object.entries(SUBCOMMAND_FLAGS))
+      if (input.has(flag) && owner !== action) input.addProblem(`--${flag} applies only to ${owner}`);
+  return action;
+}
+
+function readReset(input: Input): ResetRequest {
+  // A fence may belong to another issuer, so its domain need not follow Fencepost's syntax.
+  const domain = input.operand('the domain');
+  if (Buffer.byteLength(domain) > MAX_DOMAIN_BYTES)
+    input.addProblem(`the domain must be at most ${MAX_DOMAIN_BYTES} bytes long`);
+  const token = BigInt(input.token());
+  return { domain, token, note: input.note(), incarnation: input.text('incarnation') };
+}

@@ -1,0 +1,63 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { errorMessage } from '../../base/error-message.js';
+import type { CommandSpec } from '../arguments/command.js';
+import { EXIT } from '../io.js';
+import { printable } from '../output/printable.js';
+import { type ApiAccess, completeUpdate, evict, getPod, getStatefulSet } from './api.js';
+import { nextUpdate, UP_TO_DATE } from './next-update.js';
+
+const SERVICE_ACCOUNT = '/var/run/secrets/kubernetes.io/serviceaccount';
+const POLL_MS = 2_000;
+
+/** `fencepost update-pods <stateful-set>`. */
+export const spec: CommandSpec = {
+  operands: '<stateful-set>',
+  options: [
+    {
+      flag: 'service-account',
+      value: 'FOLDER',
+      about: `the directory with token, ca.crt and namespace (default ${SERVICE_ACCOUNT})`,
+    },
+  ],
+  notes: `Runs in a Kubernetes pod until it is stopped; the Helm chart starts it. It evicts the outdated pods of a StatefulSet
+whose update strategy is OnDelete, one at a time and only while the others are available.`,
+  exitCodes: 'Exit codes: 0 stopped by SIGTERM or SIGINT; 2 usage error, or not in a pod.',
+  async run(input, io) {
+    const name = input.operand('stateful-set');
+    if (name !== '' && !/^[a-z0-9-]{1,63}$/.test(name))
+      input.addProblem(`${JSON.stringify(name)} is not the name of a StatefulSet: use 1–63 characters of [a-z0-9-]`);
+    const { KUBERNETES_SERVICE_HOST: host = '', KUBERNETES_SERVICE_PORT: port = '443' } = io.environment;
+    if (host === '') input.addProblem('KUBERNETES_SERVICE_HOST is not set: run this command in a pod');
+    const access = { host, port, directory: input.text('service-account') ?? SERVICE_ACCOUNT };
+    input.finish('update-pods');
+    // The first process of a container ignores the signals that it does not handle.
+    const stop = new AbortController();
+    for (const signal of ['SIGTERM', 'SIGINT']) {
+      process.once(signal, () => {
+        stop.abort();
+      });
+    }
+    for (let last = ''; !stop.signal.aborted;) {
+      const line = await updateOnce(access, name).catch((error: unknown) => `trying again: ${errorMessage(error)}`);
+      if (line !== last) io.out(printable(line));
+      last = line;
+      await sleep(POLL_MS, undefined, stop).catch(() => undefined);
+    }
+    return EXIT.ok;
+  },
+};
+
+/** Evicts at most one pod, and returns a line for the log. */
+async function updateOnce(access: ApiAccess, name: string): Promise<string> {
+  const set = await getStatefulSet(access, name);
+  const pods = await Promise.all(Array.from({ length: set.spec.replicas }, (_, at) => getPod(access, `${name}-${at}`)));
+  const next = nextUpdate(set, pods);
+  if ('wait' in next) {
+    if (next.wait === UP_TO_DATE) await completeUpdate(access, name, set);
+    return next.wait;
+  }
+  const pod = next.evict.metadata.name;
+  return (await evict(access, next.evict))
+    ? `evicted ${pod}`
+    : `waiting until the disruption budget allows evicting ${pod}`;
+}

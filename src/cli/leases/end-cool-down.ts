@@ -1,0 +1,43 @@
+import { MAX_NOTE_BYTES } from '../../base/limits.js';
+import type { CommandSpec } from '../arguments/command.js';
+import { CLUSTER_OPTIONS, readEndpoints, withCluster } from '../connection/options.js';
+import { EXIT } from '../io.js';
+import { print } from '../output/print.js';
+
+/** `fencepost end-cool-down <domain> --note TEXT`. */
+export const spec: CommandSpec = {
+  operands: '<domain>',
+  options: [
+    { flag: 'note', value: 'TEXT', about: `the reason, for the audit log (required, 1–${MAX_NOTE_BYTES} bytes)` },
+    ...CLUSTER_OPTIONS,
+  ],
+  notes:
+    'It also ends the minimum hold of a lease that has ended. The domain can be granted at once, so make sure that the last\nholder has stopped. For a semaphore, name a slot such as gpu#2.',
+  async run(input, io) {
+    const domain = input.leasedDomain();
+    const note = input.note();
+    const where = readEndpoints(input, io);
+    input.finish('end-cool-down');
+    return await withCluster(io, where, async (cluster) => {
+      const { answer, header } = await cluster.call({ type: 'get', domain, freshness: 'linearizable' });
+      // The revision keeps a late retry from ending the next cool-down. A node of an older release takes it for a
+      // lease's token, so the call is made only if the domain had no lease at that revision.
+      const ended =
+        answer.lease === undefined &&
+        header !== undefined &&
+        (await cluster.call({ type: 'forceRelease', domain, token: header.revision, note, coolDown: true })).answer
+          .released;
+      const why =
+        answer.lease !== undefined
+          ? `no, the domain is held: fencepost force-release ends lease ${answer.lease.token} and its hold`
+          : answer.coolDownLeftMs > 0
+            ? 'no: for a semaphore, name one of the slots that fencepost list shows; all members need this release'
+            : 'no, the domain is not in a cool-down';
+      print(io, input.has('json'), { ended, domain }, [
+        ['ended', ended ? { text: 'yes', tone: 'good' } : { text: why, tone: 'bad' }],
+        ['domain', domain],
+      ]);
+      return ended ? EXIT.ok : EXIT.no;
+    });
+  },
+};

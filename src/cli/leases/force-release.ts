@@ -1,0 +1,38 @@
+import { MAX_NOTE_BYTES } from '../../base/limits.js';
+import type { CommandSpec } from '../arguments/command.js';
+import { CLUSTER_OPTIONS, readEndpoints, withCluster } from '../connection/options.js';
+import { EXIT } from '../io.js';
+import { print } from '../output/print.js';
+
+/** `fencepost force-release <domain> <token> --note TEXT`. */
+export const spec: CommandSpec = {
+  operands: '<domain> <token>',
+  options: [
+    {
+      flag: 'note',
+      value: 'TEXT',
+      about: `the reason, for the audit log and the holder (required, 1–${MAX_NOTE_BYTES} bytes)`,
+    },
+    ...CLUSTER_OPTIONS,
+  ],
+  notes:
+    'The holder may keep acting on the lease until its local deadline. Take the token from `fencepost get`. It is\nrequired so that you cannot end a newer lease by accident.',
+  async run(input, io) {
+    const domain = input.leasedDomain();
+    const token = input.token();
+    const note = input.note();
+    const where = readEndpoints(input, io);
+    input.finish('force-release');
+    return await withCluster(io, where, async (cluster) => {
+      const { answer } = await cluster.call({ type: 'forceRelease', domain, token, note });
+      const { released, currentToken } = answer;
+      const live = currentToken === 0 ? null : String(currentToken);
+      print(io, input.has('json'), { released, domain, token: String(token), currentToken: released ? null : live }, [
+        ['released', released ? { text: 'yes', tone: 'good' } : { text: 'no, this lease was not live', tone: 'bad' }],
+        ['domain', domain],
+        ...(released ? [] : [['now live', live === null ? 'none' : `token ${live}`] as const]),
+      ]);
+      return released ? EXIT.ok : EXIT.no;
+    });
+  },
+};

@@ -1,0 +1,21 @@
+import type { CommandSpec } from '../arguments/command.js';
+import { CLUSTER_OPTIONS, LOCAL_OPTION, readEndpoints, readFreshness, withCluster } from '../connection/options.js';
+import { showLeaseState } from './views.js';
+
+/** `fencepost verify <domain> <token>`. */
+export const spec: CommandSpec = {
+  operands: '<domain> <token>',
+  options: [LOCAL_OPTION, ...CLUSTER_OPTIONS],
+  notes:
+    'This does not replace a guard: the result may be stale by the time you act on it. Only a token check at the\nresource protects the resource.',
+  async run(input, io) {
+    const lease = { domain: input.leasedDomain(), token: input.token() };
+    const freshness = readFreshness(input);
+    const where = readEndpoints(input, io);
+    input.finish('verify');
+    return await withCluster(io, where, async (cluster) => {
+      const { answer } = await cluster.call({ type: 'verify', lease, freshness });
+      return showLeaseState(io, input.has('json'), 'live', lease, answer.outcome);
+    });
+  },
+};

@@ -1,0 +1,66 @@
+/** The flags for a node's settings, which `start` and `config check` share. */
+import { environmentName, FIELDS, flagName, SPELLINGS, unitlessName } from '../../node/config/fields.js';
+import { explainConfig, type ExplainedConfig } from '../../node/config/load.js';
+import { UsageError } from '../../node/config/usage-error.js';
+import type { Kind } from '../../node/config/values.js';
+import type { OptionSpec } from '../arguments/command.js';
+import { durationFlagOf } from '../arguments/durations.js';
+import type { Input } from '../arguments/input.js';
+import type { Io } from '../io.js';
+import { printable } from '../output/printable.js';
+
+const VALUES: Readonly<Record<Kind, string | undefined>> = {
+  text: 'TEXT',
+  path: 'PATH',
+  choice: 'TEXT',
+  optionalAddress: 'TEXT',
+  integer: 'NUMBER',
+  duration: 'DURATION',
+  size: 'SIZE',
+  members: 'ID=HOST:PORT,…',
+  quotas: 'PREFIX=LEASES/WAITERS,…',
+  hosts: 'NAME,…',
+  boolean: undefined,
+};
+
+/** `--config`, and a flag for each spelling of each setting. */
+export const SETTING_OPTIONS: readonly OptionSpec[] = [
+  { flag: 'config', value: 'FILE', about: 'YAML or JSON file with these settings' },
+  ...[...SPELLINGS].map(([key, name]): OptionSpec => {
+    const { kind, about } = FIELDS[name];
+    const flag = flagName(key).slice(2);
+    const unitless = unitlessName(name) ?? key;
+    if (unitless !== key)
+      return { flag, value: 'NUMBER', about: `like ${flagName(unitless)}, but the unit is optional` };
+    const value = VALUES[kind];
+    return value === undefined ? { flag, about } : { flag, value, about };
+  }),
+];
+
+/** The help text about the sources and the units. */
+export const SETTING_NOTES = `Flags override environment variables (${environmentName('cluster')} and so on), which override the file.
+A DURATION or a SIZE has a unit, as in 100ms, 30s or 512MiB.`;
+
+/** Loads the configuration. Call this after reading all operands. @throws {@link UsageError} with every problem. */
+export function readSettings(file: string | undefined, input: Input, io: Io): ExplainedConfig {
+  const flags = Object.fromEntries(
+    [...SPELLINGS.keys()].map((key) => [key, givenValue(input, flagName(key).slice(2))]),
+  );
+  input.rejectExtraOperands();
+  try {
+    return explainConfig({ file, environment: io.environment, flags, usageProblems: input.problems });
+  } catch (error) {
+    throw error instanceof UsageError ? configurationError(error.problems) : error;
+  }
+}
+
+/** `Input` copies a flag such as `--drain` to `--drain-ms`. The configuration would reject that copy as a repetition. */
+function givenValue(input: Input, flag: string): ReturnType<Input['value']> {
+  const withUnit = durationFlagOf(flag);
+  return withUnit !== undefined && input.has(withUnit) ? undefined : input.value(flag);
+}
+
+/** The problems quote the file, so their control characters are escaped. */
+export function configurationError(problems: readonly string[]): UsageError {
+  return new UsageError('The configuration cannot be used', problems.map(printable));
+}

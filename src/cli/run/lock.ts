@@ -1,0 +1,54 @@
+import type { CommandSpec } from '../arguments/command.js';
+import { FOREVER } from '../arguments/durations.js';
+import { CLUSTER_OPTIONS, readEndpoints } from '../connection/options.js';
+import { EXIT } from '../io.js';
+import { ACQUIRE_OPTIONS, readAcquireArgs } from '../leases/acquire-options.js';
+import { leaseJson, leaseRows, viewOf } from '../leases/views.js';
+import { print } from '../output/print.js';
+import { JOB_OPTIONS, readOptionalJob, RUN_EXIT, TTL_OPTION } from './job.js';
+import { Session, withLease } from './session.js';
+
+/** `fencepost lock <domain> [command [argument…]]`, which works like `etcdctl lock`. */
+export const spec: CommandSpec = {
+  operands: '<domain> [command [argument…]]',
+  options: [
+    TTL_OPTION,
+    {
+      flag: 'wait-ms',
+      value: 'MS',
+      about: `how long to wait for the domain (default ${FOREVER}; 0 with a minimum hold)`,
+    },
+    ...ACQUIRE_OPTIONS.filter(({ flag }) => flag !== 'wait-ms'),
+    ...JOB_OPTIONS,
+    ...CLUSTER_OPTIONS,
+  ],
+  notes: `Waits for the lease, prints it with its fencing token, renews it until interrupted, and then releases it.
+With a command, this is fencepost run --wait ${FOREVER}; see fencepost run --help. The command gets the token in
+FENCING_TOKEN. --json is then not available.`,
+  exitCodes: `Exit codes: ${EXIT.ok} released after a signal; ${EXIT.usage} usage error; ${RUN_EXIT.notGranted} not granted; ${RUN_EXIT.lost} the lease was lost;
+${RUN_EXIT.failed} the cluster was unreachable or returned an error; ${RUN_EXIT.signalled}+N signal N ended the wait. With a command: those of run.`,
+  async run(input, io) {
+    const command = input.afterDashes();
+    const given = readAcquireArgs(input);
+    // With a wait, every host would run its scheduled job as soon as the hold has ended.
+    const args = input.has('wait-ms') || given.minHoldMs !== undefined ? given : { ...given, waitMs: Infinity };
+    const job = readOptionalJob(input, command, args.ttlMs);
+    const connection = readEndpoints(input, io);
+    input.finish('lock');
+    const json = input.has('json');
+    return await Session.use({ name: 'lock', connection, holder: args.holder, json }, io, async (session) => {
+      if (job !== undefined) {
+        const run = await session.prepare(job);
+        return typeof run === 'number' ? run : await withLease(session, args, run);
+      }
+      return await withLease(session, args, (lease) => {
+        const view = viewOf(lease);
+        print(io, json, { outcome: 'granted', lease: leaseJson(view) }, [
+          ['granted', { text: 'yes', tone: 'good' }],
+          ...leaseRows(view),
+        ]);
+        return session.hold(lease);
+      });
+    });
+  },
+};

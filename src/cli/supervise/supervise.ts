@@ -1,0 +1,117 @@
+/**
+ * Runs a command under a lease. When the lease is lost or about to be, the command gets the stop signal and later
+ * SIGKILL. The stop signal is sent `killAfterMs` before the lease's safe deadline, so SIGKILL comes no later than that
+ * deadline. The domain therefore cannot be granted again while the command runs, unless an operator ended the lease.
+ * The watchdog keeps that promise if this process dies or is suspended.
+ */
+import { LeaseLostError } from '../../client/errors.js';
+import type { Lease } from '../../client/lease/lease.js';
+import { REASONS } from '../leases/views.js';
+import { type CommandEnd, launch, type LaunchOptions } from './launch.js';
+import type { Scope } from './members.js';
+import { machineMs } from './orders.js';
+import type { Watchdog } from './watchdog.js';
+
+/** The command to run and the way to stop it. */
+export interface SuperviseOptions extends LaunchOptions {
+  /** Receives the command's processes and each new deadline. */
+  readonly watchdog?: Pick<Watchdog, 'instruct' | 'hasExpired'>;
+  /** The signal that the command gets when the lease is lost. */
+  readonly stopSignal: NodeJS.Signals;
+  /** The delay between `stopSignal` and SIGKILL, in milliseconds. */
+  readonly killAfterMs: number;
+  /** Shows a line to the user. */
+  readonly say: (text: string) => void;
+  /** Called once, right after the spawn, with a function that forwards a signal to the command and its descendants. */
+  readonly forward: (send: (signal: NodeJS.Signals) => void) => void;
+}
+
+/** The result of a supervised run. */
+export type Outcome =
+  | CommandEnd
+  /** The lease was lost, or was about to be, before the command and its descendants had exited. */
+  | { readonly type: 'lost' };
+
+/** The longest interval between two checks of the lease's deadline, in milliseconds. */
+const MAX_CHECK_INTERVAL_MS = 1_000;
+/** The same limit as a fraction of the time left. The watchdog must learn of a renewal before the old deadline. */
+const MAX_CHECK_INTERVAL_FRACTION = 1 / 4;
+
+/** Runs the command and resolves when it and its descendants have exited. */
+export async function supervise(lease: Pick<Lease, 'signal' | 'leftMs'>, options: SuperviseOptions): Promise<Outcome> {
+  const { stopSignal, killAfterMs, say, forward, watchdog } = options;
+  /** Returns the time left. `leftMs` reads the clocks; if the deadline has passed, it aborts the lease's signal. */
+  const instruct = (scope: Scope | undefined): number => {
+    const nowMs = machineMs();
+    const leftMs = lease.leftMs();
+    if (leftMs > 0) watchdog?.instruct({ scope, deadlineMs: nowMs + leftMs, stopSignal, killAfterMs });
+    return leftMs;
+  };
+  const { ended, members } = launch(options, (scope) => {
+    if (watchdog !== undefined) instruct(scope);
+  });
+  forward((signal) => {
+    members.signal(signal);
+  });
+  let stopped = false;
+  const isStopped = (): boolean => stopped;
+  let checkTimer: NodeJS.Timeout | undefined;
+  let kill: NodeJS.Timeout | undefined;
+  const killNow = (): void => {
+    members.signal('SIGKILL');
+  };
+  const stop = (why: string): void => {
+    stopped = true;
+    say(`${why} The command gets ${stopSignal}${killAfterMs === 0 ? '' : `, and SIGKILL after ${killAfterMs} ms`}.`);
+    members.signal(stopSignal);
+    kill = setTimeout(killNow, killAfterMs);
+  };
+  const lost = (): void => {
+    // If the stop signal was already sent because the deadline was near, no grace period is left.
+    if (stopped) killNow();
+    else stop(`The lease is lost: ${whyLost(lease.signal.reason)}.`);
+  };
+  const checkDeadline = (): void => {
+    const leftMs = instruct(members.refresh());
+    if (isStopped()) return;
+    if (leftMs <= killAfterMs)
+      stop(`The lease is nearly lost: no renewal was confirmed, and ${Math.floor(leftMs)} ms are left.`);
+    else {
+      const intervalMs = Math.min(leftMs - killAfterMs, leftMs * MAX_CHECK_INTERVAL_FRACTION, MAX_CHECK_INTERVAL_MS);
+      checkTimer = setTimeout(checkDeadline, intervalMs);
+    }
+  };
+  // If this process crashes, the lease is no longer renewed, so the command must not survive it.
+  process.once('exit', killNow);
+  lease.signal.addEventListener('abort', lost);
+  try {
+    if (lease.signal.aborted) lost();
+    else checkDeadline();
+    const end = await ended;
+    if (end.type === 'notStarted') return end;
+    if (!members.isGone()) {
+      if (!isStopped()) say('The command has exited; the lease is kept until its remaining child processes exit.');
+      await members.untilGone();
+    }
+    // This process may have been paused past the deadline since the last check.
+    lease.leftMs();
+    if (isStopped()) return { type: 'lost' };
+    if (watchdog?.hasExpired() !== true) return end;
+    say('The lease was nearly lost while this process was suspended. The command got SIGKILL.');
+    return { type: 'lost' };
+  } finally {
+    // Nothing is left to kill, unless an error ended the supervision.
+    killNow();
+    clearTimeout(checkTimer);
+    clearTimeout(kill);
+    lease.signal.removeEventListener('abort', lost);
+    process.off('exit', killNow);
+  }
+}
+
+function whyLost(reason: unknown): string {
+  const ended = reason instanceof LeaseLostError ? reason.ended : undefined;
+  if (ended === undefined) return 'no renewal was confirmed before its safe deadline';
+  const who = ended.by === '' ? '' : ` (${ended.by}: ${ended.note})`;
+  return `${REASONS[ended.reason]}${who}`;
+}

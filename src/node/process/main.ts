@@ -1,0 +1,123 @@
+/** Runs a node as a process: signal handling and exit codes. */
+import { execFile } from 'node:child_process';
+import { randomInt } from 'node:crypto';
+import { logVerbosity, setLogVerbosity } from '@grpc/grpc-js';
+import { seedHashes } from '../../base/collections/hash.js';
+import { isDiskFull } from '../../storage/database.js';
+import { CHECK_DISK, DirectoryRefused, START_NEWER_VERSION } from '../../storage/refused.js';
+import { NewerFormat } from '../../wire/codec/newer-format.js';
+import type { NodeConfig } from '../config/types.js';
+import { createLog, type Log } from '../log/log.js';
+import { type Ending, Node } from '../node.js';
+import { ownVersion } from '../version.js';
+import { onReloadSignals, onStopSignals } from './signals.js';
+
+/** Exit codes of `fencepost start`. */
+export const EXIT = {
+  stopped: 0,
+  /** The data directory is unusable, or the other members rejected this node. */
+  refused: 1,
+  /** The configuration is invalid, or a port is in use. */
+  usage: 2,
+  /** An internal error, such as a failed assertion. */
+  defect: 70,
+  /** The disk is full, or a write to it failed. */
+  disk: 74,
+} as const;
+
+const NO_ACCESS = 'this user may not read and write the data directory';
+
+/**
+ * Runs a node until it ends, then exits with a code of {@link EXIT}. After a failed write or assertion the process
+ * exits immediately, because it must not send any further response. Configuration `warnings` are logged first.
+ *
+ * @throws `UsageError` if an address cannot be bound or the certificate files cannot be used.
+ */
+export async function runNode(config: NodeConfig, warnings: readonly string[]): Promise<never> {
+  // grpc-js would write plain text between our JSON lines. Its callbacks report the same errors.
+  setLogVerbosity(logVerbosity.NONE);
+  seedHashes(randomInt(2 ** 32));
+  const log = createLog(config.logLevel, { node: config.nodeId });
+  let finish: (ending: Ending) => void = () => undefined;
+  const ended = new Promise<Ending>((resolve) => {
+    finish = resolve;
+  });
+  const end = (ending: Ending): void => {
+    // A log entry is decoded only when it is applied, so its format is not checked when the directory is opened.
+    if (ending.type === 'defect' && ending.error instanceof NewerFormat) {
+      log.error(`${ending.error.message}. ${START_NEWER_VERSION}`);
+      log.flushNow();
+      process.exit(EXIT.refused);
+    }
+    if (ending.type === 'disk' || ending.type === 'defect') {
+      logFailure(log, ending.type, ending.error);
+      log.flushNow();
+      process.exit(EXIT[ending.type]);
+    }
+    finish(ending);
+  };
+  const node = new Node(config, ownVersion(), log, end);
+  onReloadSignals(log, () => node.reload());
+  log.info('starting', {
+    ...config,
+    apiHosts: config.apiHosts.join(','),
+    members: config.members.map(({ nodeId, peerAddress }) => `${nodeId}=${peerAddress}`).join(','),
+    prefixQuotas: config.prefixQuotas.map((each) => `${each.prefix}=${each.leases}/${each.waiters}`).join(','),
+  });
+  for (const warning of warnings) log.warn(warning);
+  const offSignals = onStopSignals(() => {
+    node.stop();
+  });
+  const onUncaught = (error: unknown): void => {
+    end({ type: 'defect', error: error instanceof Error ? error : new Error(String(error)) });
+  };
+  // These errors have no caller that could catch them, for example in a socket callback.
+  process.on('uncaughtException', onUncaught);
+  process.on('unhandledRejection', onUncaught);
+  try {
+    await node.start();
+    notifyStarted(log);
+    const ending = await ended;
+    if (ending.type === 'refused') log.error(ending.message);
+    else log.info('stopped');
+    await log.flush();
+    // Exit explicitly. The sockets of a rejected node, or lookups at a dead DNS resolver, would keep the process alive.
+    return process.exit(ending.type === 'refused' ? EXIT.refused : EXIT.stopped);
+  } catch (error) {
+    if (!(error instanceof DirectoryRefused)) throw error;
+    log.error(error.message);
+    // A full disk gets the exit code that supervisors restart on, because the node only needs free space.
+    process.exit(isDiskFull(error) ? EXIT.disk : EXIT.refused);
+  } finally {
+    offSignals();
+    process.off('uncaughtException', onUncaught);
+    process.off('unhandledRejection', onUncaught);
+  }
+}
+
+/** For an operating-system error, logs the remedy instead of the stack trace, which would not help the operator. */
+function logFailure(log: Log, type: 'disk' | 'defect', error: Error): void {
+  const message = type === 'disk' ? 'a write to the disk failed' : 'an assertion failed';
+  const detail = type === 'disk' && 'code' in error ? { next: CHECK_DISK } : { stack: error.stack ?? '' };
+  log.error(`${'code' in error && error.code === 'EACCES' ? NO_ACCESS : message}; the process is exiting`, {
+    error: error.message,
+    ...detail,
+  });
+}
+
+const NOTIFY_TIMEOUT_MS = 10_000;
+
+/**
+ * Tells systemd that a service of `Type=notify` has started.
+ * Sends `READY=1` if `NOTIFY_SOCKET` is set, and logs a failure. Node.js has no Unix datagram sockets, so the message
+ * is sent by `systemd-notify`. The unit therefore needs `NotifyAccess=all`.
+ */
+function notifyStarted(log: Log): void {
+  if ((process.env['NOTIFY_SOCKET'] ?? '') === '') return;
+  execFile('systemd-notify', ['--ready'], { timeout: NOTIFY_TIMEOUT_MS }, (error) => {
+    if (error === null) return;
+    log.error('could not notify systemd of the start: put systemd-notify on the PATH, or give the unit Type=exec', {
+      error: error.message,
+    });
+  });
+}

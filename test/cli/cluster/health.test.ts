@@ -1,0 +1,161 @@
+/** `health`, and `status` through one endpoint. */
+import { describe, expect, it } from 'vitest';
+import type { GetStatusAnswer, PeerStatus } from '../../../src/base/api.js';
+import { NOT_JOINED } from '../../../src/base/handshake.js';
+import type { NodeId } from '../../../src/base/ids.js';
+import type { Revision } from '../../../src/base/revision.js';
+import { errorWith } from '../../../src/client/errors.js';
+import { type Replies, run } from '../kit.js';
+
+const AT = 5 as Revision;
+const members = (unreachable = '') =>
+  (['n1', 'n2', 'n3'] as NodeId[]).map((node) => ({
+    node,
+    directory: undefined,
+    peerAddress: `${node}:7201`,
+    voter: true,
+    reachable: node !== unreachable,
+    lag: 0,
+  }));
+const status = (node: string, more: Partial<GetStatusAnswer> = {}): GetStatusAnswer => ({
+  type: 'getStatus',
+  node: node as NodeId,
+  leader: 'n2' as NodeId,
+  role: node === 'n2' ? 'leader' : 'follower',
+  term: 7,
+  base: AT,
+  lastRevision: AT,
+  durableRevision: AT,
+  committedRevision: AT,
+  appliedRevision: AT,
+  members: members(),
+  alarms: [],
+  limits: undefined,
+  ...more,
+});
+const up = (node: string, more: Partial<GetStatusAnswer> = {}): PeerStatus => ({
+  type: 'answered',
+  node: node as NodeId,
+  status: status(node, more),
+  version: '2.0.0',
+});
+const DOWN: PeerStatus = { type: 'failed', node: 'n3' as NodeId, error: 'ECONNREFUSED' };
+const OLDER: PeerStatus = { type: 'unsupported', node: 'n3' as NodeId };
+
+/** Only the endpoint `a:1` responds. */
+function through(peers: readonly PeerStatus[], own = status('n1')): Replies {
+  return (call, endpoint) => {
+    if (endpoint !== 'a:1') return errorWith('UNREACHABLE', 'refused');
+    return call.type === 'getStatus' && call.allMembers === true ? { ...own, peers } : own;
+  };
+}
+
+it.each(['status', 'health'])('%s advises to replace a member that has lost its disk', async (command) => {
+  const wiped = { ...DOWN, error: NOT_JOINED };
+  const { out } = await run(`${command} --endpoints a:1`, through([up('n2'), wiped]));
+  expect(out).toContain('run fencepost member replace');
+});
+
+it.each(['status', 'health'])('%s reports access files that differ, and tokens that expire', async (command) => {
+  const caller = { principal: 'token:a', readablePrefixes: [''], warnings: ['a token expires'] };
+  // n3 is older, and reports no digest.
+  const against = (accessDigest: string) =>
+    run(
+      `${command} --endpoints a:1`,
+      through([up('n2', { accessDigest }), up('n3')], status('n1', { accessDigest: 'ab', caller })),
+    );
+  const [same, different] = [await against('ab'), await against('none')];
+  expect(same.out).toContain('warning: a token expires');
+  expect(same.out).not.toContain('access files');
+  expect(different.out).toContain('different access files (n1 has ab, n2 has none)');
+  expect([same.code, different.code]).toEqual([0, command === 'health' ? 1 : 0]);
+});
+
+describe('status without a leader', () => {
+  const lost = { leader: undefined, role: 'follower' } as const;
+  const empty = (node: string) => up(node, { ...lost, members: [] });
+
+  it.each([
+    [[up('n2', lost), empty('n3')], 'wait a few seconds'],
+    [[empty('n2'), DOWN], 'start more nodes'],
+    [
+      [empty('n2'), empty('n3')],
+      'the data directories of n2, n3 are empty; put the old disks back, or run fencepost recover',
+    ],
+  ])('counts no node with an empty directory towards the quorum (%#)', async (peers, advice) => {
+    expect((await run('status --endpoints a:1', through(peers, status('n1', lost)))).out).toContain(advice);
+  });
+});
+
+describe('the cluster version in status', () => {
+  const at = (current: number, max: number) => ({ clusterVersion: { current, max } });
+
+  it.each([
+    [through([up('n2', at(4, 4)), up('n3', at(4, 1))], status('n1', at(4, 4))), '4'],
+    [
+      through([up('n2', at(1, 1)), OLDER], status('n1', at(1, 2))),
+      '1, held back by n2 (maxClusterVersion), n3 (older release)',
+    ],
+    [through([up('n2', at(1, 2)), DOWN], status('n1', at(1, 2))), '1, held back by n3 (no response)'],
+    [through([]), '1, held back by n1 (older release)'],
+  ])('names the members that hold it back, and why: %#', async (replies, line) => {
+    const { out } = await run('status --endpoints a:1', replies);
+    expect(/^cluster version +(.*)$/m.exec(out)?.[1]).toBe(line);
+  });
+});
+
+describe('health', () => {
+  it.each<[string, Replies, number, string]>([
+    ['all members are up', through([up('n2'), up('n3')]), 0, 'healthy: every member is up'],
+    ['a member is down', through([up('n2'), DOWN]), 1, 'n3 is down: it did not respond to n1: ECONNREFUSED'],
+    ['another member has an alarm', through([up('n2'), up('n3', { alarms: ['full\u001b'] })]), 1, 'n3: full\\'],
+    ['the leader misses a member', through([up('n2', { members: members('n3') }), up('n3')]), 1, 'does not hear'],
+    ['a member misses the leader', through([up('n2'), up('n3', { leader: undefined })]), 1, 'it knows no leader'],
+    ['a member is older', through([up('n2'), OLDER]), 0, 'warning: n3 runs an older version'],
+    ['the endpoint is an older follower', through([]), 1, 'n3 could not be checked'],
+    ['the endpoint is an older leader', through([], status('n2')), 0, 'warning: the alarms of n3 are unknown'],
+    ['there is no leader', through([DOWN], status('n1', { leader: undefined })), 3, '1 of 3 voters responded'],
+    ['no endpoint responds', () => errorWith('UNREACHABLE', 'refused'), 3, 'a:1 did not respond: refused'],
+  ])('when %s', async (_, replies, code, text) => {
+    const result = await run('health --endpoints a:1', replies);
+    expect(result.out).toContain(text);
+    expect([result.code, result.out.startsWith('healthy')]).toEqual([code, code === 0]);
+  });
+
+  it('only warns of a wrong endpoint if all members are up, and prints one document with --json', async () => {
+    const { code, out } = await run('health --endpoints a:1,b:2 --json', through([up('n2'), up('n3')]));
+    expect([code, JSON.parse(out)]).toEqual([
+      0,
+      { healthy: true, leader: 'n2', problems: [], warnings: ['b:2 did not respond: refused'] },
+    ]);
+  });
+});
+
+describe('status through a follower', () => {
+  const replies = through([up('n2', { members: members('n3'), alarms: ['disk is nearly full'] }), DOWN]);
+
+  it("shows all members with their versions and alarms, and the leader's view of them", async () => {
+    expect((await run('status --endpoints a:1', replies)).out).toContain(`
+ENDPOINT  NODE  ROLE         TERM  COMMITTED  APPLIED  VERSION
+a:1       n1    follower        7          5        5  1.2.3
+via n1    n2    leader          7          5        5  2.0.0
+via n1    n3    no response
+
+MEMBER  PEER ADDRESS  PART   REACHABLE  LAG  DIRECTORY
+n1      n1:7201       voter  yes          0  none
+n2      n2:7201       voter  yes          0  none
+n3      n3:7201       voter  no           0  none
+n2: disk is nearly full
+n3 did not respond to n1: ECONNREFUSED; start the node`);
+  });
+
+  it('keeps one entry of `nodes` for each endpoint with --json', async () => {
+    expect(JSON.parse((await run('status --endpoints a:1 --json', replies)).out)).toMatchObject({
+      nodes: [{ endpoint: 'a:1', node: 'n1', version: '1.2.3' }],
+      otherNodes: [
+        { via: 'n1', node: 'n2', version: '2.0.0', alarms: ['disk is nearly full'] },
+        { via: 'n1', node: 'n3', error: 'ECONNREFUSED' },
+      ],
+    });
+  });
+});

@@ -1,0 +1,76 @@
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, describe, expect, it } from 'vitest';
+import { NOTHING, run } from '../kit.js';
+
+const directory = mkdtempSync(join(tmpdir(), 'fencepost-check-'));
+afterAll(() => {
+  rmSync(directory, { recursive: true });
+});
+const file = join(directory, 'node.yaml');
+const dataDir = join(directory, 'data');
+
+function check(args: string, lines = '', environment: Record<string, string> = {}) {
+  writeFileSync(file, `cluster: orders\nnodeId: n1\ndataDir: ${dataDir}\nmembers: n1=127.0.0.1:7201\n${lines}`);
+  return run(`config check ${args}`, NOTHING, { environment });
+}
+
+describe('fencepost config check', () => {
+  it('prints each effective setting with its source, and creates nothing', async () => {
+    const environment = { FENCEPOST_DRAIN: '2s', FENCEPOST_LOGLEVEL: 'warn' };
+    const { code, out, err } = await check(`${file} --disk-floor 1KiB`, 'drain: 1s', environment);
+    expect(code).toBe(0);
+    const rows = out.split('\n').map((line) => line.split(/ +/));
+    expect(rows).toContainEqual(['members', `${file}:4:1`, 'n1=127.0.0.1:7201']);
+    expect(rows).toContainEqual(['drainMs', 'FENCEPOST_DRAIN', '2000']);
+    expect(rows).toContainEqual(['diskFloorBytes', '--disk-floor', '1024']);
+    expect(rows).toContainEqual(['floor', 'default', 'none']);
+    expect(err).toMatch(/^warning: FENCEPOST_LOGLEVEL .*\nThe configuration is valid\.$/);
+    expect(existsSync(dataDir)).toBe(false);
+  });
+
+  it('takes the flag of a duration in either spelling, but not in both', async () => {
+    for (const flag of ['--drain 2s', '--drain-ms 2000']) {
+      const { out } = await check(`${file} ${flag} --json`);
+      expect(JSON.parse(out)).toMatchObject({ settings: { drainMs: { value: 2_000 } } });
+    }
+    expect((await check(`${file} --drain 2s --drain-ms 2000`)).err).toContain('not both');
+  });
+
+  it('prints one document with --json', async () => {
+    const { out, err } = await check(`--config ${file} --json`, 'floor: 1796000000000041');
+    expect(err).toBe('');
+    expect(JSON.parse(out)).toMatchObject({
+      settings: {
+        floor: { value: '1796000000000041', source: 'file', origin: `${file}:5:1` },
+        tickMs: { value: 10, source: 'default' },
+      },
+      warnings: [],
+    });
+  });
+
+  it('reports the problems of the certificates and of the access file together', async () => {
+    const { code, err } = await check(file, `clientCertFile: ${file}\nclientKeyFile: ${dataDir}\naccessFile: ${file}`);
+    expect(code).toBe(2);
+    expect(err).toMatch(/clientCertFile \(.*clientKeyFile \(.*accessFile \(/s);
+    expect(err).not.toContain('is valid');
+  });
+
+  it('shows neither a pasted key nor control characters', async () => {
+    const lines = 'peerKeyFile: |\n  -----BEGIN PRIVATE KEY-----\n  c2VjcmV0\nlogLevel: "\\e[2J\\x9b"';
+    const { code, out, err } = await check(file, lines);
+    expect({ code, out }).toEqual({ code: 2, out: '' });
+    expect(err).toContain(':5:1: peerKeyFile must be the path of a file, not PEM text');
+    expect(err).toContain('\\u001b[2j\\u009b');
+    expect(err).not.toContain('c2VjcmV0');
+  });
+
+  it.each([
+    ['config', 'the subcommand must be check'],
+    ['config check a.yaml --config b.yaml', 'not both'],
+    ['config check a.yaml b.yaml', 'unexpected argument "b.yaml"'],
+  ])('rejects %s', async (line, problem) => {
+    expect(await run(line)).toMatchObject({ code: 2, err: expect.stringContaining(problem) as string });
+  });
+});

@@ -1,0 +1,174 @@
+/** Monitors on replicas in virtual time. They call each other directly, and the test skips their pauses. */
+import { performance } from 'node:perf_hooks';
+import { setImmediate as nextTurn, setTimeout as delay } from 'node:timers/promises';
+import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
+import type { Domain, NodeId } from '../../../src/base/ids.js';
+import { createLog } from '../../../src/node/log/log.js';
+import { ownStatus } from '../../../src/node/monitor/peer-status.js';
+import { StateHasher } from '../../../src/node/monitor/state-hasher.js';
+import { Monitor } from '../../../src/node/monitor/monitor.js';
+import type { Hello } from '../../../src/replica/types.js';
+import type { PeerMonitor } from '../../../src/transport/monitor.js';
+import { acquireOf, granted } from '../../replica/helpers.js';
+import { scene } from '../../replica/waiters/kit.js';
+import { hashState } from '../../support/hash-state.js';
+import type { MemoryCluster } from '../../support/memory-cluster.js';
+import { poolOf } from '../../support/pools.js';
+import { samplesOf } from '../../support/samples.js';
+import { until } from '../../support/until.js';
+
+const LONG = { ttlMs: 3_600_000 };
+
+afterEach(() => {
+  vi.useRealTimers();
+  vi.restoreAllMocks();
+});
+
+async function monitored(versions: Readonly<Record<string, string>> = {}) {
+  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+  let skippedMs = 0;
+  const now = performance.now.bind(performance);
+  vi.spyOn(performance, 'now').mockImplementation(() => now() + skippedMs);
+  const monitors = new Map<string, Monitor>();
+  const made = await scene({
+    meter: (name) => {
+      const log = createLog('error', {}, { write: () => undefined });
+      const view = () => ({ waitingFor: [], stopping: false });
+      const monitor = new Monitor('none', poolOf('http'), versions[name] ?? '1.0.0', log, view);
+      onTestFinished(() => monitor.close());
+      monitors.set(name, monitor);
+      return monitor.meter;
+    },
+  });
+  const { cluster } = made;
+  const reach = async (node: NodeId) => {
+    await nextTurn();
+    const { member, running } = cluster.node(node);
+    const reporter = monitors.get(node)?.reporter;
+    if (running === undefined || reporter === undefined) throw new Error('ECONNREFUSED');
+    return { reporter, hello: member as Hello };
+  };
+  const peers: PeerMonitor = {
+    status: ({ node }) => reach(node).then(({ reporter, hello }) => ({ ...reporter.status(), hello })),
+    hash: ({ node }, request) =>
+      reach(node).then(async ({ reporter, hello }) => ({ ...(await reporter.hash(request)), hello })),
+  };
+  for (const [name, monitor] of monitors) monitor.attach(cluster.replica(name).context, peers);
+  await granted(cluster, made.leader, acquireOf('d', LONG));
+  await cluster.run(500);
+
+  const results = async (name: string) => {
+    const samples = samplesOf((await monitors.get(name)?.registry.metrics()) ?? '');
+    const count = (result: string) => samples[`state_comparisons_total{result="${result}"}`] ?? NaN;
+    const { state_mismatch: mismatch, alarms } = samples;
+    return { equal: count('equal'), different: count('different'), skipped: count('skipped'), mismatch, alarms };
+  };
+  const skip = (ms: number): void => {
+    skippedMs += ms;
+    vi.advanceTimersByTime(5_000);
+  };
+  /** Skips to the next comparison, and waits until the node `name` has a result for both other members. */
+  const round = async (name: string, ms = 300_000, work: () => Promise<void> = () => Promise.resolve()) => {
+    const total = async () => {
+      const { equal, different, skipped } = await results(name);
+      return equal + different + skipped;
+    };
+    const before = await total();
+    skip(ms);
+    await until('a comparison', () => work().then(async () => (await total()) >= before + 2), { everyMs: 1 });
+    return results(name);
+  };
+  return { ...made, results, skip, round, alarms: (name: string) => ownStatus(cluster.replica(name).context).alarms };
+}
+
+/** Changes a lease on one member only, as a bug would. */
+function setHolder(cluster: MemoryCluster, name: string, holder: string): void {
+  const { leases } = cluster.replica(name).context.lease;
+  const lease = leases.get('d' as Domain);
+  if (lease === undefined) throw new Error('no lease');
+  leases.set(lease.domain, { ...lease, holder });
+}
+
+it('only the leader compares, and it pauses between comparisons', async () => {
+  const { leader, followers, round, results, skip } = await monitored();
+  const once = { equal: 2, different: 0, skipped: 0, mismatch: 0, alarms: 0 };
+  expect(await round(leader, 30_000)).toEqual(once);
+  skip(60_000);
+  await delay(400);
+  expect(await results(leader)).toEqual(once);
+  expect(await results(followers[0])).toEqual({ ...once, equal: 0 });
+  expect(await round(leader)).toEqual({ ...once, equal: 4 });
+});
+
+it('members that are never at the same index under load are compared without an alarm', async () => {
+  const { cluster, leader, followers, round } = await monitored();
+  cluster.latency = [3, 9];
+  let calls = 0;
+  const applied = (name: string) => cluster.replica(name).context.applied;
+  // The follower catches up for a moment now and then. The monitors run between turns, so no turn ends in such a moment.
+  const load = async (): Promise<void> => {
+    do {
+      for (let at = 0; at < 3; at++) cluster.call(leader, acquireOf(`load/${calls++}`, LONG));
+      await cluster.run(1);
+    } while (applied(followers[0]) >= applied(leader));
+  };
+  for (let turn = 0; turn < 50; turn++) await load();
+  expect(await round(leader, 30_000, load)).toEqual({ equal: 2, different: 0, skipped: 0, mismatch: 0, alarms: 0 });
+  expect(applied(followers[0])).toBeLessThan(applied(leader));
+});
+
+it('the alarm names the minority even if that is the leader, outlasts its leadership, and ends with the difference', async () => {
+  const { cluster, leader, followers, round, alarms } = await monitored();
+  setHolder(cluster, leader, 'damaged');
+  expect(await round(leader)).toMatchObject({ different: 2, mismatch: 1, alarms: 1 });
+  const { revision } = cluster.replica(leader).context.lease;
+  expect(alarms(leader)).toEqual([expect.stringMatching(`differ at revision ${revision} .*: stop ${leader}, keep`)]);
+  await cluster.answered(cluster.call(leader, { type: 'transferLeadership', to: followers[0] as NodeId }));
+  await cluster.run(500);
+  expect(await round(leader, 150_000)).toMatchObject({ different: 4, mismatch: 1 });
+  setHolder(cluster, leader, 'test');
+  expect(await round(leader, 150_000)).toMatchObject({ equal: 2, mismatch: 0, alarms: 0 });
+});
+
+it('the alarm lasts while the differing member is down, and ends when it is removed', async () => {
+  const { cluster, leader, followers, round, results, skip, alarms } = await monitored();
+  const node = followers[0] as NodeId;
+  setHolder(cluster, node, 'damaged');
+  expect(await round(leader)).toMatchObject({ equal: 1, different: 1, mismatch: 1 });
+  expect(alarms(leader)).toEqual([expect.stringContaining(`stop ${node}, keep`)]);
+  cluster.kill(node);
+  expect(await round(leader)).toMatchObject({ equal: 2, skipped: 1, mismatch: 1 });
+  await cluster.answered(
+    cluster.call(leader, { type: 'changeMembers', change: { type: 'remove', node }, force: false }),
+  );
+  skip(0);
+  expect(await results(leader)).toMatchObject({ mismatch: 0, alarms: 0 });
+});
+
+it('the alarm blames no member if no hash has a majority', async () => {
+  const { cluster, leader, followers, round, alarms } = await monitored();
+  setHolder(cluster, followers[0], 'damaged');
+  cluster.kill(followers[1]);
+  await round(leader);
+  expect(alarms(leader)).toEqual([expect.stringContaining('no hash has a majority')]);
+});
+
+it('members of other versions are skipped, whatever their hashes', async () => {
+  const { cluster, leader, followers, round } = await monitored({ n1: '1.0.1', n2: '1.0.2', n3: '1.0.3' });
+  setHolder(cluster, followers[0], 'hashed differently');
+  expect(await round(leader)).toEqual({ equal: 0, different: 0, skipped: 2, mismatch: 0, alarms: 0 });
+});
+
+it('a hasher hashes the state of the requested index, one at a time, and rejects an index that it has passed', async () => {
+  const { cluster, leader } = await scene();
+  await granted(cluster, leader, acquireOf('d', LONG));
+  const { context } = cluster.replica(leader);
+  const hasher = new StateHasher(context);
+  const { applied } = context;
+  const expected = { revision: context.lease.revision, hash: hashState(context.lease) };
+  const hashing = hasher.hashAt(applied);
+  await expect(hasher.hashAt(applied)).rejects.toThrow('already hashing');
+  await granted(cluster, leader, acquireOf('later', LONG));
+  expect(await hashing).toEqual(expected);
+  await expect(hasher.hashAt(applied)).rejects.toThrow(`it has applied index ${applied + 1}`);
+});
