@@ -19,7 +19,7 @@ import {
   summary,
   type SummaryOptions,
 } from './kit.js';
-import { Model } from './model.js';
+import { LeaseModel } from './model.js';
 import { commandOf, operation, SMALL_LIMITS } from './operations.js';
 
 const options = (holding: boolean): SummaryOptions => ({ keep: 3, holding, limits: SMALL_LIMITS });
@@ -38,7 +38,7 @@ describe('apply, over random commands with small limits', () => {
     fc.assert(
       fc.property(steps, holds, (list, holding) => {
         let state = emptyState(options(holding));
-        const model = new Model(summary(options(holding)));
+        const model = new LeaseModel(summary(options(holding)));
         for (const { one, reload } of list) {
           const { leases, waiters, coolDowns } = model;
           const before = { leases, waiters, coolDowns: [...coolDowns] };
@@ -57,7 +57,7 @@ describe('apply, over random commands with small limits', () => {
   it('gives increasing tokens in each domain and slot, and at most one grant per domain in an entry', () => {
     fc.assert(
       fc.property(operations, (list) => {
-        const model = new Model(summary(options(false)));
+        const model = new LeaseModel(summary(options(false)));
         const state = emptyState(options(false));
         const newest = new Map<string, number>();
         for (const one of list) {
@@ -82,7 +82,7 @@ describe('the records, over random commands', () => {
   it('restore the state with the same hash after every entry, when loaded in reverse order', () => {
     fc.assert(
       fc.property(operations, holds, (list, holding) => {
-        const model = new Model(summary(options(holding)));
+        const model = new LeaseModel(summary(options(holding)));
         const state = emptyState(options(holding));
         for (const one of list) {
           const command = commandOf(one, model);
@@ -104,7 +104,7 @@ describe('the records, over random commands', () => {
     const step = { one: operation, cutA: fc.boolean(), cutB: fc.nat({ max: 9 }), restart: fc.nat({ max: 9 }) };
     fc.assert(
       fc.property(fc.array(fc.record(step), many), (list) => {
-        const model = new Model(summary(options(false)));
+        const model = new LeaseModel(summary(options(false)));
         const a = emptyState(options(false));
         let b = emptyState(options(false));
         const tableA = createTable(a);
@@ -155,7 +155,7 @@ function inOrderOf({ granted, ended, queued, left, closed, opened }: Applied): o
 }
 
 /** The same changes for the model, found by comparing it with its previous state. */
-function changesOf(model: Model, before: Pick<Model, 'leases' | 'waiters' | 'coolDowns'>): object {
+function changesOf(model: LeaseModel, before: Pick<LeaseModel, 'leases' | 'waiters' | 'coolDowns'>): object {
   const { leases, waiters, coolDowns, finished, revision } = model;
   const gone = before.leases.filter((lease) => model.live(lease) === undefined);
   const ended = gone.map((lease) => {
@@ -185,12 +185,17 @@ function leaseKey({ domain, token }: Lease): string {
   return `${domain} ${token}`;
 }
 
-function compareState(state: State, model: Model): void {
+function compareState(state: State, model: LeaseModel): void {
   expect(contents(allRecords(state))).toEqual(inOrder(model));
-  const { forgotten, holding, limits } = model;
-  expect(summaryOf(state)).toEqual({ forgotten, holding, limits });
-  const shown = [...model.leases, ...model.waiters, ...model.coolDowns].map(({ domain }) => domain);
-  expect(listNames(state, '', '', shown.length + 1)).toEqual([...new Set(shown)].sort());
+  const { forgotten, holding, limits, clusterVersion } = model;
+  expect(summaryOf(state)).toEqual({
+    forgotten,
+    holding,
+    limits,
+    ...(clusterVersion > 1 && { clusterVersion, skipped: 0 }),
+  });
+  const shown = model.namesInUse();
+  expect(listNames(state, '', '', shown.length + 1)).toEqual(shown);
   for (const waiter of model.waiters) {
     const place = model.queue(waiter.domain).indexOf(waiter);
     expect(queueOf(state, waiter.domain)[place]).toEqual(waiter);

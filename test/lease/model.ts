@@ -1,11 +1,12 @@
 /**
- * A reference model of the lease rules, with plain arrays and no optimisations, for comparison with `apply`. Unlike the
- * real state, it remembers every grant.
+ * The reference model of the lease rules (docs/internals/leases.md). It uses plain arrays and runs no code from
+ * `src/lease`. The property tests and the simulator compare the real state machine with it.
  */
 import type { EndedView } from '../../src/base/api.js';
 import type { Domain, RequestId } from '../../src/base/ids.js';
 import { type Revision, ZERO_REVISION } from '../../src/base/revision.js';
-import type { Command, CommandOf, LeaseKey, SkipList } from '../../src/lease/commands.js';
+import type { SemaphoreView } from '../../src/base/semaphores.js';
+import type { Command, CommandOf, HoldCheckpoint, LeaseKey, SkipList } from '../../src/lease/commands.js';
 import type {
   AcquireTerms,
   CoolDown,
@@ -17,31 +18,74 @@ import type {
   StateSummary,
   Waiter,
 } from '../../src/lease/types.js';
-import { BASE } from './kit.js';
+import type { Loaded } from '../../src/replica/types.js';
+import { BASE, contents } from './kit.js';
 
 type Reason = FinishedRequest['reason'];
+/** Anything that a quota counts. */
+type Counted = Lease | Waiter | CoolDown;
+
 const DONE: Result = { type: 'done' };
 
-export class Model {
+export class LeaseModel {
   leases: Lease[] = [];
   /** All queues in one list, in order of arrival. */
   waiters: Waiter[] = [];
   coolDowns: CoolDown[] = [];
   semaphore: Semaphore[] = [];
   finished: FinishedRequest[] = [];
-  forgotten = ZERO_REVISION;
+  forgotten: Revision;
   holding: boolean;
-  revision = BASE;
-  readonly everGranted: Lease[] = [];
   limits: StateLimits;
+  clusterVersion: number;
+  /** The revision at which the incarnation began. */
+  readonly base: Revision;
+  /** The log index and the revision of the last entry. */
+  index = 0;
+  revision: Revision;
+  /** The waiters that the last entry removed from a queue, with or without a grant. */
+  left: Waiter[] = [];
+  /** Unlike the real state, the model remembers every grant. */
+  readonly everGranted: Lease[] = [];
 
-  constructor({ holding, limits }: StateSummary) {
+  constructor({ forgotten, holding, limits, clusterVersion = 1 }: StateSummary, base = BASE) {
+    this.forgotten = forgotten;
     this.holding = holding;
     this.limits = limits;
+    this.clusterVersion = clusterVersion;
+    this.base = base;
+    this.revision = base;
   }
 
+  /** Builds the model from the state that a process loaded from its disk. */
+  static load({ genesis: { history }, snapshot, summary, records }: Loaded): LeaseModel {
+    const model = Object.assign(new LeaseModel(summary, history.base), contents(records));
+    model.finished = model.finished.filter(({ finishedAt }) => finishedAt > summary.forgotten);
+    model.index = snapshot.index;
+    model.revision = (history.base + snapshot.index - history.start + (summary.skipped ?? 0)) as Revision;
+    return model;
+  }
+
+  /** The leases that the last entry granted. */
+  get granted(): Lease[] {
+    return this.leases.filter(({ token }) => token === this.revision);
+  }
+
+  /** The requests that the last entry ended. */
+  get ended(): FinishedRequest[] {
+    return this.finished.filter(({ finishedAt }) => finishedAt === this.revision);
+  }
+
+  /** The waiter that the last entry queued. */
+  get queued(): Waiter | undefined {
+    return this.waiters.find(({ queuedAt }) => queuedAt === this.revision);
+  }
+
+  /** Applies the next entry, which has `term`. `command` is undefined for a no-op or a configuration. */
   apply(term: number, command: Command | undefined): Result {
+    this.index++;
     this.revision = (this.revision + 1) as Revision;
+    this.left = [];
     const result = command === undefined ? DONE : this.dispatch(term, command);
     this.evict();
     return result;
@@ -80,10 +124,15 @@ export class Model {
       case 'clearCheckpoint':
         for (const key of command.leases) this.mark(key, undefined);
         return DONE;
-      case 'raiseVersion':
-      case 'advance':
       case 'checkpointHolds':
-        throw new Error('this model has only the commands of cluster version 1');
+        for (const hold of command.holds) this.markHold(hold);
+        return DONE;
+      case 'raiseVersion':
+        this.clusterVersion = Math.max(this.clusterVersion, command.version);
+        return DONE;
+      case 'advance':
+        if (command.to > this.revision) this.revision = command.to;
+        return DONE;
       case 'endHold':
         this.holding = false;
         return DONE;
@@ -105,45 +154,41 @@ export class Model {
     if (over !== undefined) return { type: 'ended', ended: this.endedView(over) };
     const [place] = this.holding ? [] : this.free(name, waiter === undefined ? slots : waiter.slots);
     if (waiter !== undefined) {
-      if (place === undefined) return { type: 'queued', waiter, current: this.inTheWay(name) };
+      if (place === undefined) return { type: 'queued', waiter, current: this.blockingLease(name) };
       return { type: 'granted', lease: this.grantWaiter(place, waiter, command.atUnixMs) };
     }
     if (command.seenRevision < this.forgotten) return { type: 'tooOld', forgotten: this.forgotten };
-    const counts = this.slotsOf(name);
-    const inUse = [...this.leases, ...this.coolDowns, ...this.waiters].some((one) => one.domain === name);
-    if (counts === undefined ? slots > 1 && inUse : !this.accepts(name, slots))
-      return this.refused(name, 'slots_differ');
+    if (this.slotsDiffer(name, slots)) return this.rejected(name, 'slots_differ');
     if (place === undefined) return this.join(command);
-    const begins = counts === undefined && slots > 1;
-    const { semaphores: limit } = this.limits;
-    const { principal } = command;
-    const left = limit - this.semaphore.length;
-    const own = this.semaphore.filter((one) => one.principal === principal).length;
-    if (begins && left <= 0) return { type: 'overQuota', of: 'this cluster', what: 'semaphores', limit };
-    if (begins && own >= left) return { type: 'overQuota', of: principal, what: 'semaphores', limit: own };
-    const refusal = this.overLeases(command) ?? this.overPrefix('leases', this.leases, command);
-    if (refusal !== undefined) return refusal;
-    if (begins) this.semaphore.push({ name, slots, principal });
+    const rejection =
+      this.overSemaphores(command) ??
+      this.overLeases(command) ??
+      this.overPrefix('leases', this.countedLeases(), command);
+    if (rejection !== undefined) return rejection;
+    if (this.createsSemaphore(command)) this.semaphore.push({ name, slots, principal: command.principal });
     return { type: 'granted', lease: this.grant(place, command, command.atUnixMs) };
   }
 
   /** Queues or rejects a new request that cannot be granted now. */
   private join(command: CommandOf<'acquire'>): Result {
     const { domain: name, requestId, holder, metadata, ttlMs, coolDownMs, slots, waitMs, owner, principal } = command;
-    const current = this.inTheWay(name);
+    const current = this.blockingLease(name);
     if (waitMs === 0) {
-      return this.refused(name, this.holding ? 'recovering' : current === undefined ? 'cool_down' : 'held');
+      return this.rejected(name, this.holding ? 'recovering' : current === undefined ? 'cool_down' : 'held');
     }
-    if (slots > 1 && this.slotsOf(name) === undefined) return this.refused(name, 'recovering');
-    if (this.queue(name).length >= this.limits.queue) return this.refused(name, 'queue_full');
-    const refusal =
+    if (this.createsSemaphore(command) && this.clusterVersion < 4) return this.rejected(name, 'recovering');
+    if (this.queue(name).length >= this.limits.queue) return this.rejected(name, 'queue_full');
+    const rejection =
+      this.overSemaphores(command) ??
       this.overPrincipal('waiters', this.waiters, this.limits.waitersPerPrincipal, command) ??
       this.overLeases(command) ??
       this.overPrefix('waiters', this.waiters, command);
-    if (refusal !== undefined) return refusal;
+    if (rejection !== undefined) return rejection;
+    if (this.createsSemaphore(command)) this.semaphore.push({ name, slots, principal });
     const waiter: Waiter = {
       ...{ domain: name, requestId, holder, metadata, ttlMs, coolDownMs, slots, waitMs, owner, principal },
       ...{ queuedAt: this.revision, queuedAtUnixMs: command.atUnixMs },
+      ...minHoldOf(command),
     };
     this.waiters.push(waiter);
     return { type: 'queued', waiter, current };
@@ -159,7 +204,7 @@ export class Model {
     if (waiter !== undefined) this.leave(waiter, 'withdrawn');
     if (lease !== undefined) {
       this.end(lease, 'withdrawn');
-      this.handOver([name], [{ detached }], atUnixMs);
+      this.handOff([name], [{ detached }], atUnixMs);
     }
     return { type: 'withdrawn' };
   }
@@ -174,18 +219,21 @@ export class Model {
     }
     if (lease !== undefined) {
       this.end(lease, 'released');
-      this.handOver([bare(lease.domain)], [command], command.atUnixMs);
+      const holdLeftMs = (lease.minHoldMs ?? 0) - (command.heldMs ?? 0);
+      if (holdLeftMs > 0) this.close(lease, holdLeftMs);
+      this.handOff([bare(lease.domain)], [command], command.atUnixMs);
     }
     return { type: 'released', released: true, ended: undefined };
   }
 
   private forceRelease(command: CommandOf<'forceRelease'>): Result {
-    const lease = this.live(command);
-    if (lease === undefined) {
-      return { type: 'forceReleased', released: false, currentToken: this.current(command.domain) };
-    }
-    this.end(lease, 'force_released', command.by, command.note);
-    this.handOver([bare(lease.domain)], [command], command.atUnixMs);
+    const { domain, token, coolDown } = command;
+    const lease = coolDown ? undefined : this.live(command);
+    const closed = coolDown && this.coolDowns.find((one) => one.domain === domain && one.since <= token);
+    if (lease !== undefined) this.end(lease, 'force_released', command.by, command.note);
+    else if (closed !== undefined) this.coolDowns = this.coolDowns.filter((one) => one !== closed);
+    else return { type: 'forceReleased', released: false, currentToken: this.current(domain) };
+    this.handOff([bare(domain)], [command], command.atUnixMs);
     return { type: 'forceReleased', released: true, currentToken: ZERO_REVISION };
   }
 
@@ -195,11 +243,15 @@ export class Model {
       const lease = this.live(key);
       if (lease?.version !== key.version) continue;
       this.end(lease, 'expired');
-      const { domain, coolDownMs: ms } = lease;
-      if (ms > 0) this.coolDowns.push({ domain, since: this.revision, ms });
-      else freed.push(bare(domain));
+      const ms = Math.max(lease.coolDownMs, (lease.minHoldMs ?? 0) - (key.heldMs ?? 0));
+      if (ms > 0) this.close(lease, ms);
+      else freed.push(bare(lease.domain));
     }
-    this.handOver(freed, leases, atUnixMs);
+    this.handOff(freed, leases, atUnixMs);
+  }
+
+  private close({ domain, principal }: Lease, ms: number): void {
+    this.coolDowns.push({ domain, since: this.revision, ms, ...(this.clusterVersion >= 4 && { principal }) });
   }
 
   private endWait({ waits, atUnixMs }: CommandOf<'endWait'>): void {
@@ -212,7 +264,7 @@ export class Model {
       this.end(lease, 'left_queue');
       freed.push(bare(lease.domain));
     }
-    this.handOver(freed, waits, atUnixMs);
+    this.handOff(freed, waits, atUnixMs);
   }
 
   private endCoolDown({ domains, atUnixMs }: CommandOf<'endCoolDown'>): void {
@@ -223,11 +275,11 @@ export class Model {
       this.coolDowns = this.coolDowns.filter((one) => one !== closed);
       freed.push(bare(domain));
     }
-    this.handOver(freed, domains, atUnixMs);
+    this.handOff(freed, domains, atUnixMs);
   }
 
   /** Grants the freed domains to their waiters, except those in any of the skip lists. */
-  private handOver(freed: readonly Domain[], lists: readonly SkipList[], atUnixMs: number): void {
+  private handOff(freed: readonly Domain[], lists: readonly SkipList[], atUnixMs: number): void {
     if (this.holding) return;
     for (const name of freed) {
       for (const place of this.free(name, 1)) {
@@ -239,6 +291,7 @@ export class Model {
 
   private grantWaiter(place: Domain, waiter: Waiter, atUnixMs: number): Lease {
     this.waiters = this.waiters.filter((one) => one !== waiter);
+    this.left.push(waiter);
     return this.grant(place, waiter, atUnixMs);
   }
 
@@ -247,24 +300,44 @@ export class Model {
     const lease: Lease = {
       ...{ domain: place, requestId, holder, metadata, ttlMs, coolDownMs, owner, principal, grantedAtUnixMs },
       ...{ token: this.revision, version: 0, checkpointLeftMs: undefined },
+      ...minHoldOf(asked),
     };
     this.leases.push(lease);
     this.everGranted.push(lease);
     return lease;
   }
 
-  private refused(name: Domain, reason: 'held' | 'recovering' | 'queue_full' | 'cool_down' | 'slots_differ'): Result {
-    return { type: 'notGranted', reason, current: this.inTheWay(name) };
+  private rejected(name: Domain, reason: 'held' | 'recovering' | 'queue_full' | 'cool_down' | 'slots_differ'): Result {
+    return { type: 'notGranted', reason, current: this.blockingLease(name) };
+  }
+
+  private createsSemaphore({ domain, slots }: CommandOf<'acquire'>): boolean {
+    return slots > 1 && this.slotsOf(domain) === undefined;
+  }
+
+  /** A principal must own fewer semaphores than remain available. */
+  private overSemaphores(command: CommandOf<'acquire'>): Result | undefined {
+    if (!this.createsSemaphore(command)) return undefined;
+    const { semaphores: limit } = this.limits;
+    const left = limit - this.semaphore.length;
+    const own = this.semaphore.filter((one) => one.principal === command.principal).length;
+    if (left <= 0) return { type: 'overQuota', of: 'this cluster', what: 'semaphores', limit };
+    return own >= left ? { type: 'overQuota', of: command.principal, what: 'semaphores', limit: own } : undefined;
+  }
+
+  /** A cool-down with a principal counts as the lease that it follows. */
+  private countedLeases(): Counted[] {
+    return [...this.leases, ...this.coolDowns.filter(({ principal }) => principal !== undefined)];
   }
 
   private overLeases(command: CommandOf<'acquire'>): Result | undefined {
-    const both = [...this.leases, ...this.waiters];
+    const both = [...this.countedLeases(), ...this.waiters];
     return this.overPrincipal('leases and waiters', both, this.limits.leasesPerPrincipal, command);
   }
 
   private overPrincipal(
     what: 'waiters' | 'leases and waiters',
-    all: readonly (Lease | Waiter)[],
+    all: readonly Counted[],
     limit: number,
     { principal }: { readonly principal: string },
   ): Result | undefined {
@@ -274,7 +347,7 @@ export class Model {
 
   private overPrefix(
     what: 'leases' | 'waiters',
-    all: readonly (Lease | Waiter)[],
+    all: readonly Counted[],
     { domain }: { readonly domain: Domain },
   ): Result | undefined {
     for (const { prefix, [what]: most } of this.limits.prefixes) {
@@ -297,15 +370,39 @@ export class Model {
     const old = this.semaphore.find((one) => one.name === name);
     if (old === undefined) return { type, outcome: 'not_found', before: undefined };
     const { principal, minSlots = old.slots } = old;
-    const taken = old.slots - this.free(name, 1).length;
-    const before = { name, slots: old.slots, minSlots, taken, queueLength: this.queue(name).length };
+    const before = this.semaphoreView(old);
     if (action === 'grow' ? slots < old.slots : slots > old.slots) return { type, outcome: 'wrong_direction', before };
-    if (slots < old.slots && (taken + before.queueLength > 0 || this.holding))
+    if (slots < old.slots && (before.taken + before.queueLength > 0 || this.holding))
       return { type, outcome: 'in_use', before };
     this.semaphore = this.semaphore.filter((one) => one !== old);
     if (slots > 0) this.semaphore.push({ name, slots, principal, ...(minSlots < slots && { minSlots }) });
-    if (slots > old.slots) this.handOver([name], [command], command.atUnixMs);
+    if (slots > old.slots) this.handOff([name], [command], command.atUnixMs);
     return { type, outcome: 'done', before };
+  }
+
+  semaphoreView({ name, slots, minSlots = slots }: Semaphore): SemaphoreView {
+    return { name, slots, minSlots, taken: slots - this.free(name, 1).length, queueLength: this.queue(name).length };
+  }
+
+  /** Whether `slots` conflicts with the use of `name` as a lock or as a semaphore. */
+  slotsDiffer(name: Domain, slots: number): boolean {
+    if (this.slotsOf(name) !== undefined) return !this.accepts(name, slots);
+    return slots > 1 && this.namesInUse().includes(name);
+  }
+
+  /** The names with a lease, a cool-down or a waiter. Names are ASCII, so their order is the byte order. */
+  namesInUse(): Domain[] {
+    return [...new Set([...this.leases, ...this.coolDowns, ...this.waiters].map(({ domain }) => domain))].sort();
+  }
+
+  /** Whether every slot of `name` is held or in cool-down. */
+  isTaken(name: Domain): boolean {
+    return this.free(name, 1).length === 0;
+  }
+
+  /** Whether no slot of `name` is free and at least one is in cool-down. */
+  coolsDown(name: Domain): boolean {
+    return this.isTaken(name) && this.coolDowns.some(({ domain }) => this.places(name, 1).includes(domain));
   }
 
   private accepts(name: Domain, slots: number): boolean {
@@ -336,7 +433,8 @@ export class Model {
     return this.places(name, asked).filter((place) => !taken.includes(place));
   }
 
-  private inTheWay(name: Domain): Lease | undefined {
+  /** The lease on the lowest held slot of `name`. */
+  blockingLease(name: Domain): Lease | undefined {
     const places = this.places(name, 1);
     for (const place of places) {
       const lease = this.leases.find((one) => one.domain === place);
@@ -349,11 +447,11 @@ export class Model {
     const over = this.over(key);
     if (over !== undefined) return this.endedView(over);
     const { domain, token } = key;
-    const reason = token <= BASE ? 'earlier_history' : token > this.forgotten ? 'never_granted' : 'unspecified';
+    const reason = token <= this.base ? 'earlier_history' : token > this.forgotten ? 'never_granted' : 'unspecified';
     return { lease: { domain, token }, reason, by: '', note: '', currentToken: this.current(domain) };
   }
 
-  private endedView({ domain, token, reason, by, note }: FinishedRequest): EndedView {
+  endedView({ domain, token, reason, by, note }: FinishedRequest): EndedView {
     const lease = token === undefined ? undefined : { domain, token };
     return { lease, reason, by, note, currentToken: this.current(domain) };
   }
@@ -378,6 +476,13 @@ export class Model {
     );
   }
 
+  private markHold({ domain, since, heldMs }: HoldCheckpoint): void {
+    const lease = this.live({ domain, token: since });
+    const closed = this.coolDowns.find((one) => one.domain === domain && one.since === since);
+    this.leases = this.leases.map((one) => (one === lease && one.minHoldMs !== undefined ? { ...one, heldMs } : one));
+    this.coolDowns = this.coolDowns.map((one) => (one === closed ? { ...one, heldMs } : one));
+  }
+
   private end(lease: Lease, reason: Reason, by = '', note = ''): void {
     this.leases = this.leases.filter((one) => one !== lease);
     this.remember(lease, reason, lease.token, this.asked(lease), by, note);
@@ -385,6 +490,7 @@ export class Model {
 
   private leave(waiter: Waiter, reason: Reason): void {
     this.waiters = this.waiters.filter((one) => one !== waiter);
+    this.left.push(waiter);
     const { ttlMs, holder, coolDownMs, slots } = waiter;
     this.remember(waiter, reason, undefined, { ttlMs, holder, coolDownMs, slots });
   }
@@ -404,8 +510,9 @@ export class Model {
     this.finished.push({ requestId, domain, finishedAt: this.revision, token, reason, by, note, owner, asked });
   }
 
+  /** Drops the oldest finished requests, a whole revision at a time, as long as the configured number remains. */
   private evict(): void {
-    for (;;) {
+    while (this.finished.length > this.limits.finishedRequests) {
       const oldest = Math.min(...this.finished.map((one) => one.finishedAt));
       const younger = this.finished.filter((one) => one.finishedAt !== oldest);
       if (younger.length < this.limits.finishedRequests) return;
@@ -413,6 +520,10 @@ export class Model {
       this.forgotten = oldest as Revision;
     }
   }
+}
+
+function minHoldOf({ minHoldMs }: Pick<Waiter, 'minHoldMs'>): Pick<Waiter, 'minHoldMs'> {
+  return minHoldMs === undefined ? {} : { minHoldMs };
 }
 
 function differenceOf(

@@ -1,12 +1,13 @@
 /** Random operations for the comparison with the model. Small pools make ids, domains and tokens collide often. */
 import fc from 'fast-check';
+import { LATEST_CLUSTER_VERSION } from '../../src/base/cluster-version.js';
 import type { Domain, RequestId } from '../../src/base/ids.js';
 import type { Revision } from '../../src/base/revision.js';
 import type { SemaphoreAction } from '../../src/base/semaphores.js';
 import type { Command } from '../../src/lease/commands.js';
 import type { ChangeableLimits, CoolDown, Lease, StateLimits } from '../../src/lease/types.js';
 import { domain, id, rev } from './kit.js';
-import type { Model } from './model.js';
+import type { LeaseModel } from './model.js';
 
 /** Limits so small that random operations reach every one of them. */
 export const SMALL_LIMITS: Partial<StateLimits> = {
@@ -55,7 +56,7 @@ export type Operation =
       readonly owner: number;
     }
   | { readonly type: 'release'; readonly pick: LeasePick; readonly owner: number }
-  | { readonly type: 'forceRelease'; readonly pick: LeasePick }
+  | { readonly type: 'forceRelease' | 'checkpointHolds' | 'forceEndCoolDown'; readonly pick: LeasePick }
   | {
       readonly type: 'expire' | 'checkpoint' | 'clearCheckpoint';
       readonly picks: readonly LeasePick[];
@@ -72,9 +73,10 @@ export type Operation =
       readonly slots: number;
       readonly passed: number;
     }
-  | { readonly type: 'noop' };
+  | { readonly type: 'noop' | 'raiseVersion' };
 
 const REQUESTS = 32;
+const MIN_HOLD_MS = 80;
 const OWNERS = ['', '', 'CN=a', 'CN=b'];
 /** The slot counts of d/0 to d/3. The last two are semaphores. */
 const SLOTS = [1, 1, 2, 3];
@@ -141,7 +143,13 @@ export const operation: fc.Arbitrary<Operation> = fc.oneof(
     }),
   },
   { weight: 4, arbitrary: fc.record({ type: fc.constant('release' as const), pick: leasePick, owner }) },
-  { weight: 1, arbitrary: fc.record({ type: fc.constant('forceRelease' as const), pick: leasePick }) },
+  {
+    weight: 3,
+    arbitrary: fc.record({
+      type: fc.constantFrom('forceRelease', 'checkpointHolds', 'forceEndCoolDown'),
+      pick: leasePick,
+    }),
+  },
   {
     weight: 5,
     arbitrary: fc.record({
@@ -171,15 +179,17 @@ export const operation: fc.Arbitrary<Operation> = fc.oneof(
       passed,
     }),
   },
-  { weight: 1, arbitrary: fc.record({ type: fc.constant('noop' as const) }) },
+  { weight: 2, arbitrary: fc.record({ type: fc.constantFrom('noop', 'raiseVersion') }) },
 );
 
 /** Resolves `operation` to a command, using the state of `model`. */
-export function commandOf(operation: Operation, model: Model): Command | undefined {
+export function commandOf(operation: Operation, model: LeaseModel): Command | undefined {
   const atUnixMs = model.revision / 1_000;
   switch (operation.type) {
     case 'noop':
       return undefined;
+    case 'raiseVersion':
+      return { type: 'raiseVersion', version: LATEST_CLUSTER_VERSION };
     case 'acquire':
       return acquireOf(operation, model);
     case 'withdraw': {
@@ -191,14 +201,26 @@ export function commandOf(operation: Operation, model: Model): Command | undefin
     }
     case 'release': {
       const { domain: of, token, detached } = leaseOf(operation.pick, model);
-      return { type: 'release', domain: of, token, owner: ownerOf(operation), detached, atUnixMs };
+      const heldMs = heldMsOf(operation.pick);
+      return { type: 'release', domain: of, token, owner: ownerOf(operation), heldMs, detached, atUnixMs };
     }
     case 'forceRelease': {
       const { domain: of, token, detached } = leaseOf(operation.pick, model);
       return { type: 'forceRelease', domain: of, token, by: 'ann', note: 'stuck', detached, atUnixMs };
     }
+    case 'forceEndCoolDown': {
+      const [closed] = coolDownOf(operation.pick, model);
+      if (closed === undefined) return undefined;
+      const { since: token, ...target } = closed;
+      return { type: 'forceRelease', coolDown: true, ...target, token, by: 'ann', note: 'stuck', atUnixMs };
+    }
+    case 'checkpointHolds': {
+      const { domain: of, token } = leaseOf(operation.pick, model);
+      const holds = [{ domain: of, since: token }, ...coolDownOf(operation.pick, model)];
+      return { type: 'checkpointHolds', holds: holds.map((hold) => ({ ...hold, heldMs: heldMsOf(operation.pick) })) };
+    }
     case 'expire': {
-      const leases = operation.picks.map((one) => leaseOf(one, model));
+      const leases = operation.picks.map((one) => ({ ...leaseOf(one, model), heldMs: heldMsOf(one) }));
       return { type: 'expire', term: operation.term, leases, atUnixMs };
     }
     case 'endWait': {
@@ -232,7 +254,7 @@ export function commandOf(operation: Operation, model: Model): Command | undefin
   }
 }
 
-function acquireOf(operation: Extract<Operation, { readonly type: 'acquire' }>, model: Model): Command {
+function acquireOf(operation: Extract<Operation, { readonly type: 'acquire' }>, model: LeaseModel): Command {
   const { request, otherDomain, otherCoolDown, otherSlots, waitMs } = operation;
   const number = (request + otherDomain) % 4;
   // Mostly the same contents for the same request.
@@ -245,6 +267,7 @@ function acquireOf(operation: Extract<Operation, { readonly type: 'acquire' }>, 
     ttlMs: 3_000 + operation.ttl,
     metadata: [['seen', String(operation.seenBack)]],
     coolDownMs: coolDownMs + otherCoolDown,
+    ...(request % 5 === 0 && { minHoldMs: MIN_HOLD_MS }),
     slots: (SLOTS[number] ?? 1) + otherSlots,
     waitMs,
     seenRevision: Math.max(0, model.revision - operation.seenBack) as Revision,
@@ -254,18 +277,26 @@ function acquireOf(operation: Extract<Operation, { readonly type: 'acquire' }>, 
   };
 }
 
+/** The time lies before, at or after the end of a minimum hold. */
+function heldMsOf({ back }: LeasePick): number {
+  return ((back + 1) * MIN_HOLD_MS) / 4;
+}
+
 function ownerOf(operation: { readonly owner: number }): string {
   return OWNERS[operation.owner] ?? '';
 }
 
 /** The waiters of `name` whose bits are set, plus an id that is not waiting and must have no effect. */
-function detachedOf(name: Domain, bits: number, model: Model): RequestId[] {
+function detachedOf(name: Domain, bits: number, model: LeaseModel): RequestId[] {
   if (bits === 0) return [];
   const waiting = model.queue(name).filter((_, at) => (bits & (1 << at)) !== 0);
   return [id(REQUESTS), ...waiting.map(({ requestId }) => requestId)];
 }
 
-function requestOf({ among, at }: RequestPick, model: Model): { readonly requestId: RequestId; readonly name: Domain } {
+function requestOf(
+  { among, at }: RequestPick,
+  model: LeaseModel,
+): { readonly requestId: RequestId; readonly name: Domain } {
   const list = among === 'all' ? [] : model[among];
   const found = list[at % Math.max(1, list.length)];
   if (found === undefined) return { requestId: id(at), name: domain(`d/${at % 4}`) };
@@ -275,7 +306,7 @@ function requestOf({ among, at }: RequestPick, model: Model): { readonly request
 /** Resolves a pick to the live lease, to the lease as it was granted, or to a wrong reference to it. */
 function leaseOf(
   { back, wrong, passed: bits }: LeasePick,
-  model: Model,
+  model: LeaseModel,
 ): Pick<Lease, 'domain' | 'token' | 'version'> & { readonly detached: readonly RequestId[] } {
   const grantedLease = model.everGranted.at(-1 - back);
   if (grantedLease === undefined) return { domain: domain('d/0'), token: rev(1 + back), version: 0, detached: [] };
@@ -297,7 +328,7 @@ function leaseOf(
 
 function coolDownOf(
   { back, wrong, passed: bits }: LeasePick,
-  model: Model,
+  model: LeaseModel,
 ): (Pick<CoolDown, 'domain' | 'since'> & { readonly detached: readonly RequestId[] })[] {
   const closed = model.coolDowns[back % Math.max(1, model.coolDowns.length)];
   if (closed === undefined) return [];

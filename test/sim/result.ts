@@ -30,8 +30,8 @@ export interface RunOptions {
   /** Return the trace even if the run passes. */
   readonly trace?: boolean;
   /**
-   * Selects the checkers that can fail the run; the default is `all`. `relation` is the refinement check alone, and
-   * `checks` is everything else. `harm` is limited to the codes in `checkers/violations.ts`.
+   * Selects the checkers that can fail the run; the default is `all`. `relation` is the refinement check (STATE and
+   * CALL), and `checks` is everything else. `harm` is limited to the codes in `checkers/violations.ts`.
    */
   readonly judges?: 'all' | 'checks' | 'harm' | 'relation';
 }

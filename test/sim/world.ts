@@ -1,22 +1,24 @@
 import { AssertionFailed } from '../../src/base/assert.js';
 import type { NodeId } from '../../src/base/ids.js';
-import type { Member } from '../../src/raft/types.js';
+import type { Command } from '../../src/lease/commands.js';
+import type { Entry, Member } from '../../src/raft/types.js';
 import { lastIndex } from '../../src/raft/view.js';
 import { revisionOf } from '../../src/replica/revisions/mapping.js';
+import { CallChecker } from './checkers/calls.js';
 import { IdleChecker } from './checkers/idle.js';
 import { LeaderTimingChecker } from './checkers/leader-timing.js';
 import { QueueChecker } from './checkers/queues.js';
 import { ReplayChecker } from './checkers/replay.js';
 import { RevisionChecker } from './checkers/revisions.js';
 import { BootstrapChecker } from './checkers/safety/bootstrap.js';
-import { countLimits } from './checkers/safety/limit-paths.js';
+import { countLeasePaths } from './checkers/safety/lease-paths.js';
 import { MemberPathCounter } from './checkers/safety/member-paths.js';
 import { PathCounter } from './checkers/safety/paths.js';
 import { SafetyChecker } from './checkers/safety/safety.js';
-import { countWaiting } from './checkers/safety/waiting-paths.js';
 import { checkSizes } from './checkers/sizes.js';
+import { StateChecker } from './checkers/state.js';
 import { AFTER_ROLLBACK, HARM } from './checkers/violations.js';
-import { WatchChecker } from './checkers/watches.js';
+import { changesOf, WatchChecker } from './checkers/watches.js';
 import { Clients } from './clients/clients.js';
 import { Coverage } from './coverage.js';
 import { ByteDisk } from './disk/byte-disk.js';
@@ -36,7 +38,6 @@ import type { Parameters } from './parameters.js';
 import type { SimRuntime } from './ports.js';
 import { CLUSTER } from './process.js';
 import { between, stream } from './random.js';
-import { createReference } from './reference/refinement.js';
 import { Resource } from './resource.js';
 import type { RunOptions, RunResult } from './result.js';
 import { Scheduler } from './scheduler.js';
@@ -81,13 +82,13 @@ export class World {
   readonly #judges: NonNullable<RunOptions['judges']>;
   readonly #paths = new PathCounter(this.coverage);
   readonly #memberPaths = new MemberPathCounter(this.coverage);
-  readonly #refinement: Observer;
   readonly #queues: QueueChecker;
   readonly #patience = new LeaderTimingChecker(this.report);
   readonly #watches: WatchChecker;
   readonly #revisions = new RevisionChecker(this.report, this.coverage);
-  /** Both maps are keyed by incarnation. */
+  /** These maps are keyed by incarnation. */
   readonly #safeties = new Map<string, SafetyChecker>();
+  readonly #states = new Map<string, StateChecker>();
   readonly #replays = new Map<string, ReplayChecker>();
   readonly #bootstrapChecker = new BootstrapChecker(
     () => this.scheduler.now,
@@ -103,21 +104,6 @@ export class World {
     this.parameters = parameters;
     this.#judges = judges;
     const { seed, nodes, spares, codecs, rates, wallOffsetsMs } = parameters;
-    this.#refinement = createReference(
-      (violation) => {
-        this.#watches.referenceEnded();
-        this.#fail('relation', violation);
-      },
-      (command, state, outcome, incarnation) => {
-        if (command !== undefined) {
-          countWaiting(command, state, this.coverage);
-          if (outcome.type === 'changeSemaphore' && command.type === 'changeSemaphore')
-            this.coverage.count(`semaphore ${command.action}: ${outcome.outcome}`);
-          countLimits(command, state, outcome, parameters.limits, this.coverage);
-        }
-        this.#watches.applied(incarnation, state);
-      },
-    );
     this.#watches = new WatchChecker(this.report, this.coverage);
     this.#queues = new QueueChecker(this.report, this.coverage);
     this.network = new SimNetwork(this.runtimeFor('network'), { ...parameters.network, codecs });
@@ -278,7 +264,7 @@ export class World {
   finish(): void {
     this.clients.finish();
     for (const replay of this.#replays.values()) replay.check(this.clients.attempts.all, this.report);
-    for (const each of [this.#refinement, this.clients.observer]) each.finished?.();
+    this.clients.observer.finished?.();
   }
 
   /** Fails the run because of an unhandled exception. */
@@ -305,12 +291,18 @@ export class World {
     this.failure ??= { ...violation, by, at: this.scheduler.now };
   }
 
+  /** Reports a step that the specification does not allow. The model may no longer predict the watchers' changes. */
+  readonly #deviated = (violation: Violation): void => {
+    this.#watches.referenceEnded();
+    this.#fail('relation', violation);
+  };
+
   #observer(): Observer {
     // The list is built lazily, because the clients are created after the members.
     let observers: readonly Observer[] | undefined;
     const all = (): readonly Observer[] =>
       (observers ??= [
-        this.#refinement,
+        new CallChecker(this.#deviated),
         this.#watches,
         this.#queues,
         this.#patience,
@@ -329,6 +321,7 @@ export class World {
         if (begun !== undefined) {
           this.coverage.count(begun.ahead ? 'history begun' : 'history begun behind an older one');
           this.#replays.set(process.genesis.incarnation, new ReplayChecker(loaded));
+          this.#states.set(process.genesis.incarnation, new StateChecker(loaded, this.#deviated));
           const holdMs = Math.max(this.parameters.holdMs, this.restore?.neededHoldMs ?? 0);
           this.clients.incarnationChanged(process.genesis.incarnation, begun.ahead, holdMs, loaded);
         }
@@ -342,6 +335,7 @@ export class World {
         if (this.rolledBack) return;
         checkSizes(step, this.report, this.coverage);
         this.#safety(step.process).stepped(step);
+        this.#states.get(step.process.genesis.incarnation)?.stepped(step);
         for (const each of all()) each.stepped(step);
         this.#note(step);
         this.stepTriggers.stepped(step);
@@ -371,8 +365,7 @@ export class World {
     const safety = new SafetyChecker(this.report, {
       entry: (entry, command, revision) => {
         this.#revision = Math.max(this.#revision, revision);
-        this.#replays.get(genesis.incarnation)?.committed(entry, command);
-        this.#paths.applied(command, entry.term);
+        this.#committed(genesis.incarnation, entry, command);
       },
       expired: (domain, token, at) => {
         this.#paths.expiryDecided(true);
@@ -384,6 +377,16 @@ export class World {
     });
     this.#safeties.set(genesis.incarnation, safety);
     return safety;
+  }
+
+  #committed(incarnation: string, entry: Entry, command: Command | undefined): void {
+    this.#replays.get(incarnation)?.committed(entry, command);
+    this.#paths.applied(command, entry.term);
+    const model = this.#states.get(incarnation)?.model;
+    if (model === undefined) return;
+    const result = model.apply(entry.term, command);
+    this.#watches.applied(incarnation, model.revision, changesOf(model, command));
+    if (command !== undefined) countLeasePaths(command, result, model, this.parameters.limits, this.coverage);
   }
 
   #note({ context }: Step): void {

@@ -65,7 +65,8 @@ interface LinkedEntry {
   readonly previous: number;
 }
 
-function key({ node, directory }: Member): string {
+/** Returns a member's node and directory as one string. */
+export function keyOf({ node, directory }: Member): string {
   const known = KEYS.get(node);
   if (known?.directory === directory) return known.key;
   const made = `${node}/${directory}`;
@@ -126,13 +127,13 @@ export class Invariants {
       const matches = view.matches.map(({ member, match }) => ({ member, match }));
       const last = { index: view.last, term: view.termAt(view.last) ?? 0 };
       const { run, role, term, commit, applied } = view;
-      this.#seen.set(key(view.member), { run, role, term, commit, applied, last, matches });
+      this.#seen.set(keyOf(view.member), { run, role, term, commit, applied, last, matches });
     }
   }
 
   /** LM (log matching): index and term determine an entry and its predecessor, and by induction the whole prefix. */
   #observeLog(view: NodeView): void {
-    const seen = this.#seen.get(key(view.member));
+    const seen = this.#seen.get(keyOf(view.member));
     const same = seen?.run === view.run ? seen : undefined;
     const kept = same !== undefined && view.termAt(same.last.index) === same.last.term;
     if (!kept && same?.role === 'leader' && view.role === 'leader' && same.term === view.term) {
@@ -171,7 +172,7 @@ export class Invariants {
     const report = (code: string, text: string): void => {
       this.#report(code, `${memberText(view.member)}${text}`);
     };
-    const seen = this.#seen.get(key(view.member));
+    const seen = this.#seen.get(keyOf(view.member));
     if (seen?.run === view.run) {
       if (term < seen.term) report('MONO', `: term ${seen.term} became ${term}`);
       if (commit < seen.commit) report('MONO', `: commit ${seen.commit} became ${commit}`);
@@ -202,7 +203,7 @@ export class Invariants {
 
   /** Checks SMS for committed entries. Checks CQ and LC when an index is first reported as committed. */
   #observeCommit(view: NodeView, disks: readonly DiskView[]): void {
-    const seen = this.#seen.get(key(view.member));
+    const seen = this.#seen.get(keyOf(view.member));
     const from = Math.max(seen?.run === view.run ? seen.commit : 0, view.compactionPoint.index);
     if (view.commit <= from) return;
     for (const entry of view.entries(from, view.commit)) {
@@ -257,7 +258,7 @@ export class Invariants {
 
   /** Checks ES and LC, and that every match index of the leader is durable at its follower (SYNC). */
   #observeLeader(view: NodeView, disks: readonly DiskView[]): void {
-    const own = { key: key(view.member), run: view.run, checked: 0 };
+    const own = { key: keyOf(view.member), run: view.run, checked: 0 };
     const first = this.#leaders.get(view.term) ?? own;
     this.#leaders.set(view.term, first);
     this.#highestLeaderTerm = Math.max(this.#highestLeaderTerm, view.term);
@@ -298,13 +299,13 @@ export class Invariants {
   sent(message: Message, disk: DiskView, view: NodeView): void {
     if (message.type === 'vote' || (message.type === 'voteReply' && message.granted)) {
       const candidate = message.type === 'vote' ? message.from : message.to;
-      const slot = `${key(message.from)} t${message.term}`;
-      const before = this.#votes.get(slot) ?? key(candidate);
-      this.#votes.set(slot, key(candidate));
-      if (before !== key(candidate))
+      const slot = `${keyOf(message.from)} t${message.term}`;
+      const before = this.#votes.get(slot) ?? keyOf(candidate);
+      this.#votes.set(slot, keyOf(candidate));
+      if (before !== keyOf(candidate))
         this.#report('ES', `${memberText(message.from)} votes twice in term ${message.term}`);
       const { term, vote } = disk.hard;
-      if (term < message.term || (term === message.term && (vote === undefined || key(vote) !== key(candidate)))) {
+      if (term < message.term || (term === message.term && (vote === undefined || keyOf(vote) !== keyOf(candidate)))) {
         this.#report('SYNC', `${memberText(message.from)} sends its vote in term ${message.term} before it is durable`);
       }
     }
@@ -353,8 +354,8 @@ export class Invariants {
 
   /** Records `index`, and returns the previous applied index of this run. */
   #moveApplied(member: Member, run: number, index: number): number | undefined {
-    const before = this.#applied.get(key(member));
-    this.#applied.set(key(member), { run, index });
+    const before = this.#applied.get(keyOf(member));
+    this.#applied.set(keyOf(member), { run, index });
     return before?.run === run ? before.index : undefined;
   }
 

@@ -1,13 +1,14 @@
 /** Checks every client response against a replay of the committed log. */
 import { isDeepStrictEqual } from 'node:util';
 import type { Command } from '../../../src/lease/commands.js';
+import type { Result } from '../../../src/lease/types.js';
 import type { Entry } from '../../../src/raft/types.js';
 import { stateChange } from '../../../src/replica/limits.js';
 import type { Loaded } from '../../../src/replica/types.js';
+import { LeaseModel } from '../../lease/model.js';
 import type { Attempt } from '../clients/attempts.js';
 import type { Report } from '../observation.js';
-import { checkContents } from '../reference/contents.js';
-import { type LeaseModel, stateOnDisk } from '../reference/lease-model.js';
+import { checkContents, reportsResult } from './responses.js';
 
 /**
  * Reports REPLAY when a response differs from the state of a single lease table at the response's revision. This
@@ -24,7 +25,7 @@ export class ReplayChecker {
   /** `first` is the disk state that the incarnation's first member started with. */
   constructor(first: Loaded) {
     this.#incarnation = first.genesis.incarnation;
-    this.#table = stateOnDisk(first);
+    this.#table = LeaseModel.load(first);
   }
 
   /** Records a committed entry. */
@@ -46,6 +47,7 @@ export class ReplayChecker {
         ? [{ client, call, answer: reply.answer, revision: answeredBy.revision }]
         : [],
     );
+    let result: Result | undefined;
     for (const { client, call, answer, revision } of responses.sort((left, right) => left.revision - right.revision)) {
       const fail = (text: string): void => {
         report({ code: 'REPLAY', text: `the response to ${client} at revision ${revision} ${text}` });
@@ -56,9 +58,11 @@ export class ReplayChecker {
           fail('reflects an entry that no member applied');
           return;
         }
-        table.apply(next.term, next.command);
+        result = table.apply(next.term, next.command);
       }
       checkContents(table, call, answer, fail);
+      if (!reportsResult(answer, result))
+        fail(`is ${JSON.stringify(answer)}, but its entry gave ${JSON.stringify(result)}`);
     }
   }
 }

@@ -6,7 +6,6 @@ import { domainChange } from '../../../src/client/views.js';
 import type { Loaded } from '../../../src/replica/types.js';
 import { Coverage } from '../coverage.js';
 import type { Process, Step } from '../observation.js';
-import type { LeaseModel } from '../reference/lease-model.js';
 import { INCARNATION } from './exchanges.js';
 import { WatchChecker } from './watches.js';
 
@@ -66,13 +65,8 @@ class Node {
 
   constructor() {
     this.judge.started(PROCESS, {} as Loaded, { lease: { revision: 0 } } as Step['context']);
-    for (const [at, domains] of CHANGED.entries()) {
-      const revision = at + 1;
-      const left = domains.map((domain) => ({ domain }));
-      const queueOf = (): unknown[] => Array.from({ length: revision });
-      const state = { revision, left, queueOf, granted: [], finished: [], waiting: [] };
-      this.judge.applied(INCARNATION, state as unknown as LeaseModel);
-    }
+    for (let revision = 1; revision <= CHANGED.length; revision++)
+      this.judge.applied(INCARNATION, revision, changes(revision, revision));
   }
 
   step(at: number, events: readonly unknown[], effects: readonly unknown[] = []): void {

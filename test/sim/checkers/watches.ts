@@ -2,13 +2,13 @@
 import type { ChangeView } from '../../../src/base/watch.js';
 import { domainChange } from '../../../src/client/views.js';
 import type { Observation } from '../../../src/client/watch/observe.js';
+import type { Command } from '../../../src/lease/commands.js';
 import { leaderOf } from '../../../src/raft/view.js';
 import type { Context } from '../../../src/replica/state.js';
 import type { Loaded, WatchId } from '../../../src/replica/types.js';
+import type { LeaseModel } from '../../lease/model.js';
 import type { Coverage } from '../coverage.js';
 import type { Observer, Process, Report, Step } from '../observation.js';
-import { changesOf } from '../reference/changes.js';
-import type { LeaseModel } from '../reference/lease-model.js';
 import { domainOf, WatchStreamChecker } from './watch.js';
 
 /** A watch ends at the first tick after its timeout, and a step may be this many ticks late. */
@@ -65,15 +65,14 @@ export class WatchChecker implements Observer {
     this.#coverage = coverage;
   }
 
-  /** Records the entry that the reference model has just applied. */
-  applied(incarnation: string, state: LeaseModel): void {
+  /** Records the changes of the next committed entry. */
+  applied(incarnation: string, revision: number, changes: readonly ChangeView[]): void {
     const history = this.#history(incarnation);
-    const changes = changesOf(state);
     if (changes.length > 0) {
-      history.changes.set(state.revision, changes);
-      history.revisions.push(state.revision);
+      history.changes.set(revision, changes);
+      history.revisions.push(revision);
     }
-    history.end = Math.max(history.end, state.revision);
+    history.end = Math.max(history.end, revision);
   }
 
   /** Turns the checks off, because the reference model no longer supplies the expected changes. */
@@ -226,6 +225,25 @@ export class WatchChecker implements Observer {
       this.#histories.set(incarnation, (history = { changes: new Map(), revisions: [], end: 0 }));
     return history;
   }
+}
+
+/** Returns the changes of `command`, which `model` has just applied, in API order: ended leases, grants, queues. */
+export function changesOf(model: LeaseModel, command: Command | undefined): ChangeView[] {
+  const { revision, ended, granted, left, queued } = model;
+  const atUnixMs = command !== undefined && 'atUnixMs' in command ? command.atUnixMs : 0;
+  const changes: ChangeView[] = [];
+  for (const request of ended) {
+    const { lease, ...how } = model.endedView(request);
+    // A request that only waited, or was withdrawn before it arrived, had no lease.
+    if (lease !== undefined) changes.push({ revision, type: 'ended', ended: { lease, ...how }, atUnixMs });
+  }
+  for (const { domain, token, holder, metadata, ttlMs, grantedAtUnixMs } of granted)
+    changes.push({ revision, type: 'granted', lease: { domain, token, holder, metadata, ttlMs, grantedAtUnixMs } });
+  const names = new Set(left.map(({ domain }) => domain));
+  if (queued !== undefined) names.add(queued.domain);
+  for (const domain of names)
+    changes.push({ revision, type: 'queueChanged', domain, queueLength: model.queue(domain).length });
+  return changes;
 }
 
 /** Returns those of the ascending `revisions` that are above `after` and at most `upTo`. */

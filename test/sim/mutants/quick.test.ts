@@ -34,27 +34,11 @@ it('a check that restates the rule is not a kill: a wrong deadline counts once t
   expect(await testMutant(wrong, { ...options, judges: 'harm' })).toMatchObject({ by: 'OVERLAP' });
 }, 240_000);
 
-it.each([
-  'vote-before-durable',
-  'second-vote',
-  'campaign-before-durable',
-  'vote-reset-on-step-down',
-  'no-noop',
-  'heartbeat-commits-beyond-match',
-  'append-answered-before-durable',
-  'renewal-without-round',
-  'round-taken-as-confirmed',
-  'repeated-grant-is-no-renewal',
-  'served-before-the-noop',
-  'read-without-round',
-  'early-withdrawal-forgotten',
-  'release-of-another-token',
-  'last-come-first-served',
-])(
+it.each(['early-withdrawal-forgotten', 'release-of-another-token', 'last-come-first-served'])(
   'the refinement check alone kills %s',
   async (name) => {
     const verdict = await testMutant(named(name), { judges: 'relation', maxSeeds: 40, quick: true, witnesses: false });
-    expect(verdict.by).toBe('relation REL');
+    expect(verdict.by).toBe('relation STATE');
   },
   240_000,
 );

@@ -1,9 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import type { Entry } from '../../../../src/raft/types.js';
-import type { DiskView } from '../../../scenario/harness/invariants.js';
+import { type DiskView, keyOf } from '../../../scenario/harness/invariants.js';
 import { member, parseConfiguration } from '../../../scenario/harness/text.js';
 import type { Step } from '../../observation.js';
-import { keyOf } from '../../reference/members.js';
 import { MembershipChecker } from './members.js';
 
 describe('MEMBER: a new voter', () => {

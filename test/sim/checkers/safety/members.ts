@@ -1,8 +1,7 @@
 /** Checks the promotion of learners and the behaviour of removed nodes. */
 import type { Entry } from '../../../../src/raft/types.js';
-import type { DiskView } from '../../../scenario/harness/invariants.js';
+import { type DiskView, keyOf } from '../../../scenario/harness/invariants.js';
 import type { Report, Step } from '../../observation.js';
-import { keyOf } from '../../reference/members.js';
 
 /**
  * Reports MEMBER if a learner is promoted before its disk holds the entry that added it, or if a node campaigns after

@@ -7,11 +7,10 @@ import { entriesBetween } from '../../../../src/raft/raft.js';
 import type { Entry, Member } from '../../../../src/raft/types.js';
 import type { Context } from '../../../../src/replica/state.js';
 import type { Loaded } from '../../../../src/replica/types.js';
-import { Invariants, type NodeView } from '../../../scenario/harness/invariants.js';
+import { Invariants, keyOf, type NodeView } from '../../../scenario/harness/invariants.js';
 import { viewOf } from '../../../scenario/harness/node-view.js';
 import { hashState } from '../../../support/hash-state.js';
 import type { Observer, Process, Report, Step } from '../../observation.js';
-import { keyOf } from '../../reference/members.js';
 import { forgottenCall } from './forgotten.js';
 import { MembershipChecker } from './members.js';
 import { ShadowDisk } from './shadow.js';
@@ -52,9 +51,9 @@ export class SafetyChecker implements Observer {
   readonly #fingerprints = new Map<number, Fingerprint>();
   readonly #applied = new Map<number, number>();
   readonly #hashes = new Map<number, string>();
-  /** The highest index that any member has applied. */
   /** The number of revisions that were skipped up to the highest applied index. */
   #skipped = 0;
+  /** The highest index that any member has applied. */
   #seen = 0;
 
   constructor(report: Report, listener: LogListener) {

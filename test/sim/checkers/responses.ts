@@ -6,7 +6,6 @@ import {
   type Answer,
   type Call,
   type DomainView,
-  type EndedView,
   type LeaseState,
   type LeaseView,
   type ListAnswer,
@@ -14,13 +13,26 @@ import {
   type NotGrantedReason,
   SHOWN_WAITERS,
 } from '../../../src/base/api.js';
-import { sameMetadata } from './lease-compare.js';
-import type { LeaseModel } from './lease-model.js';
-import type { Live } from './lease-state.js';
-import { sameLimits } from './limits.js';
-import { viewOf } from './semaphores.js';
+import type { SharedLimits } from '../../../src/base/shared-limits.js';
+import type { LeaseKey } from '../../../src/lease/commands.js';
+import type { Lease, Result, StateLimits } from '../../../src/lease/types.js';
+import type { LeaseModel } from '../../lease/model.js';
 
-/** Checks a response against `model`, which must be at its revision. `authority.ts` checks the outcomes of entries. */
+/** Whether the response to a write reports `result`, that of the entry at its revision. Other responses pass. */
+export function reportsResult(answer: Answer, result: Result | undefined): boolean {
+  if (answer.type === 'withdraw') return result?.type === 'withdrawn';
+  if (answer.type === 'release') return isDeepStrictEqual({ ...answer, type: 'released' }, result);
+  if (answer.type === 'forceRelease') return isDeepStrictEqual({ ...answer, type: 'forceReleased' }, result);
+  if (answer.type === 'changeSemaphore') return isDeepStrictEqual({ ...answer, type: 'semaphoreChanged' }, result);
+  if (answer.type !== 'changeLimits') return true;
+  return (
+    result?.type === 'limitsChanged' &&
+    sameLimits(result.before, answer.before) &&
+    sameLimits(result.after, answer.after)
+  );
+}
+
+/** Checks a response against `model`, which must be at its revision. */
 export function checkContents(model: LeaseModel, call: Call, answer: Answer, fail: (text: string) => void): void {
   if (answer.type !== call.type) {
     fail(`responds to ${call.type} with ${answer.type}`);
@@ -38,7 +50,7 @@ export function checkContents(model: LeaseModel, call: Call, answer: Answer, fai
   if (answer.type === 'get' && call.type === 'get') {
     if (answer.domain !== call.domain) fail(`shows ${answer.domain}, not ${call.domain}`);
     checkDomain(model, answer, fail);
-    const waiters = model.queueOf(call.domain).slice(0, SHOWN_WAITERS);
+    const waiters = model.queue(call.domain).slice(0, SHOWN_WAITERS);
     const same = waiters.every(({ holder, queuedAtUnixMs }, at) => {
       const shown = answer.waiters[at];
       return shown?.holder === holder && shown.queuedAtUnixMs === queuedAtUnixMs;
@@ -49,8 +61,10 @@ export function checkContents(model: LeaseModel, call: Call, answer: Answer, fai
     fail('shows limits that differ from the current ones');
   }
   if (answer.type === 'listSemaphores' && call.type === 'listSemaphores') {
-    const matching = [...model.semaphores.values()].filter(({ name }) => name.startsWith(call.prefix));
-    const views = matching.sort((left, right) => (left.name < right.name ? -1 : 1)).map((each) => viewOf(model, each));
+    const matching = model.semaphore.filter(({ name }) => name.startsWith(call.prefix));
+    const views = matching
+      .sort((left, right) => (left.name < right.name ? -1 : 1))
+      .map((each) => model.semaphoreView(each));
     if (!isDeepStrictEqual(answer.semaphores, views)) fail('shows the wrong semaphores');
   }
   if (answer.type === 'list' && call.type === 'list') checkList(model, call, answer, fail);
@@ -64,7 +78,7 @@ function checkAcquired(
   fail: (text: string) => void,
 ): void {
   if (answered !== requestId) fail(`responds to request ${requestId} with the id ${answered}`);
-  const known = model.ids.get(requestId);
+  const known = [...model.leases, ...model.waiters, ...model.finished].find((each) => each.requestId === requestId);
   const blocker = model.blockingLease(domain);
   switch (outcome.type) {
     case 'granted': {
@@ -75,7 +89,7 @@ function checkAcquired(
       return;
     }
     case 'queued': {
-      const position = model.queueOf(domain).findIndex((waiter) => waiter === known) + 1;
+      const position = model.queue(domain).findIndex((waiter) => waiter === known) + 1;
       if (outcome.position !== position || position === 0) {
         fail(`says that ${requestId} is number ${outcome.position} in the queue, not ${position}`);
       }
@@ -87,14 +101,14 @@ function checkAcquired(
       if (!sameView(blocker, current) || (reason === 'held' && !model.isTaken(domain))) {
         fail(`says that ${domain} is held by ${current?.token ?? 'nobody'}, not ${blocker?.token ?? 'nobody'}`);
       }
-      if (queueLength !== model.queueOf(domain).length) fail(`says that ${domain} has ${queueLength} waiters`);
+      if (queueLength !== model.queue(domain).length) fail(`says that ${domain} has ${queueLength} waiters`);
       if (coolDownLeftMs > 0 && !model.coolsDown(domain)) fail(`says that ${domain} is in cool-down`);
       const holds: Readonly<Record<NotGrantedReason, boolean>> = {
         held: true,
         wait_over: known !== undefined && 'finishedAt' in known && known.reason === 'left_queue',
-        queue_full: model.queueOf(domain).length >= model.limits.queue,
+        queue_full: model.queue(domain).length >= model.limits.queue,
         cool_down: blocker === undefined && model.coolsDown(domain),
-        slots_differ: model.hasSlotsConflict(domain, slots),
+        slots_differ: model.slotsDiffer(domain, slots),
         recovering: model.holding,
       };
       if (!holds[reason]) fail(`rejects the acquire of ${domain} with ${reason}, which does not apply`);
@@ -103,18 +117,18 @@ function checkAcquired(
     case 'ended':
       if (known === undefined) return;
       if (!('finishedAt' in known)) fail(`says that ${requestId} has ended, but it has not`);
-      else if (!sameEnd(model.viewOf(known), outcome.ended)) fail(`misreports how ${requestId} ended`);
+      else if (!isDeepStrictEqual(model.endedView(known), outcome.ended)) fail(`misreports how ${requestId} ended`);
   }
 }
 
 /** Checks one domain, semaphore or slot in a Get or List response. */
 function checkDomain(model: LeaseModel, view: DomainView, fail: (text: string) => void): void {
   const { domain, lease, queueLength, coolDownLeftMs } = view;
-  const live = model.live.get(domain);
+  const live = model.leases.find((each) => each.domain === domain);
   if (!sameView(live, lease)) {
     fail(`says that ${domain} is held by ${lease?.token ?? 'nobody'}, not ${live?.token ?? 'nobody'}`);
   }
-  if (queueLength !== model.queueOf(domain).length) fail(`says that ${domain} has ${queueLength} waiters`);
+  if (queueLength !== model.queue(domain).length) fail(`says that ${domain} has ${queueLength} waiters`);
   if (coolDownLeftMs > 0 && !model.coolsDown(domain)) fail(`says that ${domain} is in cool-down`);
 }
 
@@ -125,8 +139,7 @@ function checkList(
   { domains, next }: ListAnswer,
   fail: (text: string) => void,
 ): void {
-  const names = new Set([...model.live.keys(), ...model.closed.keys(), ...model.waiting.map(({ domain }) => domain)]);
-  const wanted = [...names].filter((name) => name.startsWith(prefix) && name > after).sort(byteOrder);
+  const wanted = model.namesInUse().filter((name) => name.startsWith(prefix) && name > after);
   const page = wanted.slice(0, pageSize);
   const shown = domains.map(({ domain }) => domain);
   if (shown.join(' ') !== page.join(' ')) fail(`lists ${shown.join(' ')}, not ${page.join(' ')}`);
@@ -135,39 +148,21 @@ function checkList(
   if (next !== last) fail(`says that the next page starts after '${next}', not '${last ?? ''}'`);
 }
 
-/** Names are ASCII, so string order equals byte order. */
-function byteOrder(left: string, right: string): number {
-  return left < right ? -1 : Number(left > right);
-}
-
-function checkState(
-  model: LeaseModel,
-  ref: { readonly domain: string; readonly token: number },
-  state: LeaseState,
-  fail: (text: string) => void,
-): void {
-  const live = model.live.get(ref.domain);
-  const lives = live?.token === ref.token;
+function checkState(model: LeaseModel, ref: LeaseKey, state: LeaseState, fail: (text: string) => void): void {
+  const live = model.live(ref);
   if (state.type === 'live') {
-    if (!lives || state.ttlMs !== live.ttlMs) fail(`says that ${ref.domain} ${ref.token} is live`);
-  } else if (lives || !sameEnd(model.endOf(ref), state.ended)) {
+    if (state.ttlMs !== live?.ttlMs) fail(`says that ${ref.domain} ${ref.token} is live`);
+  } else if (live !== undefined || !isDeepStrictEqual(model.describeEnd(ref), state.ended)) {
     fail(`says that ${ref.domain} ${ref.token} ended: ${state.ended.reason}`);
   }
 }
 
-/** Whether both views describe the same end of a request. */
-export function sameEnd(own: EndedView, other: EndedView): boolean {
-  return (
-    own.reason === other.reason &&
-    own.by === other.by &&
-    own.note === other.note &&
-    own.currentToken === other.currentToken &&
-    own.lease?.domain === other.lease?.domain &&
-    own.lease?.token === other.lease?.token
-  );
+function sameLimits(own: StateLimits, reported: SharedLimits): boolean {
+  const { queueLimit: queue, leasesPerPrincipal, waitersPerPrincipal, prefixQuotas: prefixes } = reported;
+  return isDeepStrictEqual(own, { ...own, queue, leasesPerPrincipal, waitersPerPrincipal, prefixes });
 }
 
-function sameView(live: Live | undefined, view: LeaseView | undefined): boolean {
+function sameView(live: Lease | undefined, view: LeaseView | undefined): boolean {
   if (live === undefined || view === undefined) return live === view;
   return (
     live.domain === view.domain &&
@@ -176,6 +171,6 @@ function sameView(live: Live | undefined, view: LeaseView | undefined): boolean 
     live.ttlMs === view.ttlMs &&
     live.minHoldMs === view.minHoldMs &&
     live.grantedAtUnixMs === view.grantedAtUnixMs &&
-    sameMetadata(live.metadata, view.metadata)
+    isDeepStrictEqual(live.metadata, view.metadata)
   );
 }
