@@ -9,7 +9,6 @@ const long = [
   'test/sim/mutants/*.test.ts',
   'test/guard/service-races.test.ts',
   'test/node/access/{changes,matrix}.test.ts',
-  'test/replica/chaos.test.ts',
   'test/storage/damage.test.ts',
   'test/support/tally.test.ts',
   'test/compat/api/slow.test.ts',
@@ -48,7 +47,7 @@ const fullOnly = [
   'test/container/compose.test.ts',
   'test/deploy/rolling-update.test.ts',
   // Longer forms of what the simulator, the chaos run and the conformance suites check in the gate.
-  'test/{compat/runbook,guard/service-races,replica/chaos,storage/damage}.test.ts',
+  'test/{compat/runbook,guard/service-races,storage/damage}.test.ts',
   'test/process/{bad-conditions,leader-kill,leader-stall,leases-through-failures,members,members-kill}.test.ts',
   'test/process/{client-loss,clocks,lock-set,pipeline,queue,slots-and-cool-downs,watch}.test.ts',
   'test/process/{*-guard,outbox,guards/*}.test.ts',

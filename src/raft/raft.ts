@@ -14,7 +14,6 @@ import { drawTimeout } from './role.js';
 import type { Raft } from './state.js';
 import type { Entry, RaftOptions, Restored } from './types.js';
 
-export { hashState } from './hash.js';
 export { flush } from './flush.js';
 export type { Raft } from './state.js';
 export { step } from './step.js';

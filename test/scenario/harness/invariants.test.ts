@@ -75,7 +75,10 @@ describe('the invariant checkers', () => {
     expect(invariants.violations).toEqual(['ES: B votes twice in term 1']);
     const early = new Invariants();
     early.sent(grant('A'), disk('B', '[]', 0), view('B', '[]'));
-    expect(early.violations).toEqual(['SYNC: B sends its vote in term 1 before it is durable']);
+    expect(early.violations).toEqual([
+      'SYNC: B sends its vote in term 1 before it is durable',
+      'SYNC: B sends term 1 before it is durable',
+    ]);
   });
 
   it('SYNC: an entry acknowledged, or counted as stable, before it is durable', () => {

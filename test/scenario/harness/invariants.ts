@@ -59,6 +59,15 @@ interface LastObservation {
 /** Caches the latest key of each node. A node rarely has a second directory, and a reused string compares faster. */
 const KEYS = new Map<string, { readonly directory: string; readonly key: string }>();
 
+/** A member must not forget the term of these messages in a crash. */
+const NEED_DURABLE_TERM: ReadonlySet<Message['type']> = new Set([
+  'voteReply',
+  'append',
+  'appendReply',
+  'heartbeat',
+  'heartbeatReply',
+]);
+
 /** An entry and the term of the preceding entry. */
 interface LinkedEntry {
   readonly entry: Entry;
@@ -112,6 +121,11 @@ export class Invariants {
   readonly #applied = new Map<string, { readonly run: number; readonly index: number }>();
   readonly #votes = new Map<string, string>();
   readonly #acked: string[] = [];
+
+  /** The index of the latest committed configuration entry, or 0 if there is none. */
+  get committedConfigurationIndex(): number {
+    return [...this.#committed.values()].findLast(({ entry }) => entry.configuration !== undefined)?.entry.index ?? 0;
+  }
 
   #report(code: string, text: string): void {
     this.violations.push(`${code}: ${text}`);
@@ -295,7 +309,7 @@ export class Invariants {
     }
   }
 
-  /** Checks that a vote or acknowledgement is durable before it is sent. `disk` and `view` are the sender's. */
+  /** Checks that a term, vote or acknowledgement is durable before it is sent. `disk` and `view` are the sender's. */
   sent(message: Message, disk: DiskView, view: NodeView): void {
     if (message.type === 'vote' || (message.type === 'voteReply' && message.granted)) {
       const candidate = message.type === 'vote' ? message.from : message.to;
@@ -309,13 +323,17 @@ export class Invariants {
         this.#report('SYNC', `${memberText(message.from)} sends its vote in term ${message.term} before it is durable`);
       }
     }
+    if (NEED_DURABLE_TERM.has(message.type) && disk.hard.term < message.term)
+      this.#report('SYNC', `${memberText(message.from)} sends term ${message.term} before it is durable`);
+    if (message.type === 'appendReply' && message.durable > disk.last)
+      this.#report(
+        'SYNC',
+        `${memberText(message.from)} reports ${message.durable} as durable, but its disk ends at ${disk.last}`,
+      );
     if (message.type === 'appendReply' && message.result.type === 'matched') {
       const { index } = message.result;
       const term = view.termAt(index);
-      if (
-        disk.hard.term < message.term ||
-        (index > disk.snapshotIndex && term !== undefined && disk.termAt(index) !== term)
-      ) {
+      if (index > disk.snapshotIndex && term !== undefined && disk.termAt(index) !== term) {
         this.#report(
           'SYNC',
           `${memberText(message.from)} acknowledges ${index} in term ${message.term} before it is durable`,

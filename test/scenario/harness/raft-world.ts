@@ -59,7 +59,7 @@ export class RaftWorld {
   /** The initial disk of a new member. */
   #genesis = this.emptyImage({ voters: [], outgoing: [], learners: [], addresses: [] }, 0);
   /** Pending reports to the senders of snapshots. They run before any other event. */
-  readonly #later: (() => void)[] = [];
+  readonly snapshotReports: (() => void)[] = [];
 
   constructor(carry: Carry) {
     this.#carry = carry;
@@ -162,7 +162,7 @@ export class RaftWorld {
     if (snapshot === undefined) return;
     const sender = this.nodes.get(message.from.node);
     const report = { type: 'snapshotSent', to: message.to, index: snapshot.meta.index, ok } as const;
-    this.#later.push(() => sender?.input(report));
+    this.snapshotReports.push(() => sender?.input(report));
   }
 
   /** Handles a dropped packet. */
@@ -192,7 +192,7 @@ export class RaftWorld {
   /** Runs every event that the scenario does not hold back: first reports, then disk syncs, then messages. */
   settle(): void {
     for (let events = 0; events < MAX_EVENTS; events++) {
-      const report = this.#later.shift();
+      const report = this.snapshotReports.shift();
       const syncing = [...this.nodes.values()].find((n) => !n.disk.stalled && !n.paused && n.disk.pending.length > 0);
       const packet = report === undefined && syncing === undefined ? this.network.inFlight.shift() : undefined;
       if (report !== undefined) report();
