@@ -31,6 +31,8 @@ export class BootstrapFixture {
   readonly down = new Set<string>();
   /** Whether a member's `store` effects complete. */
   storing: (name: string) => boolean = () => true;
+  /** Reads an accurate wall clock. */
+  unixMs = (): number => START_UNIX_MS + this.now;
   #asks = new Map<string, { from: Member; peer: MemberAddress }>();
   #made = 0;
 
@@ -104,6 +106,15 @@ export class BootstrapFixture {
       });
   }
 
+  /** Returns the Genesis that all members have accepted. Throws if there is none. */
+  agreedGenesis(): Genesis {
+    const all = [...this.members.values()];
+    const genesis = all[0]?.formed;
+    if (genesis !== undefined && all.every(({ formed }) => formed?.incarnation === genesis.incarnation)) return genesis;
+    const outcomes = all.map(({ name, formed, refused }) => `${name}: ${refused ?? formed?.incarnation ?? 'waiting'}`);
+    throw new Error(`the members did not bootstrap one incarnation (${outcomes.join('; ')})`);
+  }
+
   run(ms: number): void {
     const end = this.now + ms;
     while (this.now < end) {
@@ -115,7 +126,7 @@ export class BootstrapFixture {
   step(member: Member, event: BootstrapEvent): void {
     const { bootstrap } = member;
     if (bootstrap === undefined) return;
-    const unixMs = START_UNIX_MS + this.now + member.wallAheadMs;
+    const unixMs = this.unixMs() + member.wallAheadMs;
     for (const effect of bootstrap.step({ nowMs: this.now, unixMs }, [event])) this.#perform(member, effect);
   }
 

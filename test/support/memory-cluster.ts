@@ -4,20 +4,24 @@ import type { BootId, DirectoryId, Incarnation, NodeId } from '../../src/base/id
 import { STATE_LIMITS, TICK_MS } from '../../src/base/limits.js';
 import { createRandom, nextInt, nextUint32, type Random } from '../../src/base/random.js';
 import type { Revision } from '../../src/base/revision.js';
-import { createExecutor, type Executor } from '../../src/node/executor.js';
 import type { Member } from '../../src/raft/types.js';
-import { createReplica, type SleepingReplica } from '../../src/replica/replica.js';
-import type { CallResult, Event, Genesis } from '../../src/replica/types.js';
-import { createMemoryDisk, openMemoryStore } from '../../src/testing/memory-store.js';
-import { entryCodec } from '../../src/wire/record/command.js';
-import type { ClusterCall, ClusterNode, ClusterSettings } from './cluster-node.js';
+import type { SleepingReplica } from '../../src/replica/replica.js';
+import type { CallResult, Event, Genesis, SnapshotChunk } from '../../src/replica/types.js';
+import { openMemoryStore } from '../../src/testing/memory-store.js';
+import { type ClusterCall, ClusterNode, type ClusterSettings } from './cluster-node.js';
 import { MemoryPeers } from './memory-peers.js';
+import type { Transfer } from './memory-transfers.js';
 import { MemoryWatches } from './memory-watches.js';
-import { defaultOptions } from './replica-options.js';
 import { VirtualTime } from './virtual-time.js';
 
 /** The wall clock at virtual time 0. */
 export const START_UNIX_MS = Date.UTC(2026, 11, 1, 12);
+
+const CHUNK_RECORDS = 3;
+/** Virtual milliseconds between two chunks of a snapshot. */
+const CHUNK_EVERY_MS = 0.1;
+/** A transfer that neither side has ended fails after this time. */
+const GIVE_UP_MS = 5_000;
 
 /**
  * A whole cluster in one process and in virtual time. It runs the production replica and executor over an in-memory
@@ -44,18 +48,27 @@ export class MemoryCluster {
   readonly #clock = new VirtualTime();
   #nextCall = 1;
   readonly #calls = new Map<number, ClusterCall>();
-  readonly #peers = new MemoryPeers({
-    after: (ms, task) => {
-      this.after(ms, task);
-    },
-    delay: () => this.#between(this.latency),
-    isLost: () => nextInt(this.#random, 0, 999) < this.loss,
-    isBlocked: (from, to) => this.blockedLinks.has(`${from.member.node}>${to.member.node}`),
-    find: (name) => this.nodes.get(name),
+  readonly #boots = new Map<ClusterNode, BootId>();
+  readonly #peers: MemoryPeers = new MemoryPeers({
     node: (name) => this.node(name),
-    genesis: () => this.genesis,
-    dispatchTo: (node, event) => {
+    notify: (node, event) => {
       this.dispatchTo(node, event);
+    },
+    dialled: (node, event) => {
+      this.#deliver(node, node, event);
+    },
+    sendMessage: (from, message) => {
+      if (nextInt(this.#random, 0, 999) < this.loss) return;
+      const to = this.nodes.get(message.to.node);
+      if (to?.member.directory === message.to.directory) this.#deliver(from, to, { type: 'message', message });
+    },
+    send: (from, to, event) => {
+      if (to.running !== undefined) this.#deliver(from, to, event);
+      return to.running !== undefined;
+    },
+    chunkRecords: () => CHUNK_RECORDS,
+    sendChunks: (transfer, chunks) => {
+      this.#sendChunks(transfer, chunks);
     },
   });
 
@@ -86,16 +99,7 @@ export class MemoryCluster {
   }
 
   #create(member: Member): void {
-    this.nodes.set(member.node, {
-      member,
-      disk: createMemoryDisk(this.genesis),
-      running: undefined,
-      paused: false,
-      wallOffsetMs: 0,
-      inbox: [],
-      logs: [],
-      failed: undefined,
-    });
+    this.nodes.set(member.node, new ClusterNode(member, this.genesis));
     this.start(member.node);
   }
 
@@ -111,9 +115,7 @@ export class MemoryCluster {
   }
 
   replica(name: string): SleepingReplica {
-    const { running } = this.node(name);
-    if (running === undefined) throw new Error(`${name} is not running`);
-    return running.replica;
+    return this.node(name).up();
   }
 
   /** Starts a node from the contents of its disk. `options` take precedence over those of the cluster. */
@@ -128,68 +130,43 @@ export class MemoryCluster {
         });
       },
     });
-    const replica = createReplica(
-      {
-        ...defaultOptions(node.member, this.genesis),
-        ...this.#settings.options,
-        ...options,
-        seed: nextUint32(this.#random),
-      },
-      entryCodec,
-      store.loaded,
-      this.#settings.meter?.(name),
-    );
-    const boot = hex(this.#random) as BootId;
-    const executor = createExecutor(replica, {
+    const own = { ...this.#settings.options, ...options, seed: nextUint32(this.#random) };
+    node.start(own, {
       store,
-      time: () => ({ nowMs: this.now, unixMs: START_UNIX_MS + Math.floor(this.now) + node.wallOffsetMs }),
-      schedule: (turn) => {
+      meter: this.#settings.meter?.(name),
+      now: () => this.now,
+      startUnixMs: START_UNIX_MS,
+      requestTurn: () => {
         this.after(0, () => {
-          if (node.running?.executor === executor && !node.paused) turn();
-          else if (node.running?.executor === executor) this.#whenResumed(node, turn);
+          if (!node.paused) node.runTurn();
         });
       },
-      peers: {
-        perform: (effect) => {
-          this.#peers.perform(node, effect);
-        },
-        chunkStaged: () => undefined,
+      perform: (effect) => {
+        this.#peers.perform(node, effect);
       },
-      clients: {
-        answer: (id, _header, result) => {
-          const call = this.#calls.get(id);
-          if (call === undefined) return;
-          call.result = result;
-          call.answeredAt = this.now;
-        },
+      respond: (id, result) => {
+        const call = this.#calls.get(id);
+        if (call === undefined) return;
+        call.result = result;
+        call.answeredAt = this.now;
       },
-      watchers: {
-        perform: (effect) => {
-          this.watches.perform(name, effect);
-        },
+      watch: (effect) => {
+        this.watches.perform(name, effect);
       },
-      observer: {
-        log: ({ level, message, fields }) => {
-          node.logs.push({ level, message, fields });
-        },
-        serving: () => undefined,
-        configured: () => undefined,
-        stopped: () => {
-          this.stop(name);
-        },
-        failed: (cause, error) => {
-          node.failed = { cause, error };
-        },
+      stopped: () => {
+        this.stop(name);
+      },
+      failed: (cause, error) => {
+        node.failed = { cause, error };
       },
     });
-    node.running = { executor, replica, store, boot };
-    node.failed = undefined;
+    this.#boots.set(node, hex(this.#random) as BootId);
     for (const other of this.nodes.values()) {
       if (other.running === undefined || other === node) continue;
-      this.#peers.sendHello(node, other);
-      this.#peers.sendHello(other, node);
+      this.#sendHello(node, other);
+      this.#sendHello(other, node);
     }
-    this.#tick(node, executor);
+    this.#tick(node);
   }
 
   /** Kills a node as a power loss would: unsynced writes are lost. */
@@ -202,17 +179,9 @@ export class MemoryCluster {
   /** Ends a node's process. Writes that the kernel has accepted are kept. */
   stop(name: string): void {
     const node = this.node(name);
-    node.running?.executor.halt();
-    node.running = undefined;
-    node.paused = false;
+    node.halt();
     this.watches.nodeGone(name);
-    for (const other of this.nodes.values()) {
-      if (other === node) continue;
-      this.dispatchTo(other, { type: 'streamEnded', node: node.member.node });
-      this.dispatchTo(other, { type: 'unreachable', node: node.member.node });
-      this.dispatchTo(other, { type: 'forwardLost', node: node.member.node });
-      this.dispatchTo(other, { type: 'forwarderLost', node: node.member.node });
-    }
+    this.#peers.processEnded(node, this.nodes.values());
   }
 
   /** Pauses a node. It gets no ticks, and incoming events wait in its inbox. */
@@ -223,8 +192,8 @@ export class MemoryCluster {
   resume(name: string): void {
     const node = this.node(name);
     node.paused = false;
-    for (const event of node.inbox.splice(0)) node.running?.executor.dispatch(event);
-    for (const turn of this.#deferredTurns.get(node)?.splice(0) ?? []) turn();
+    node.dispatch(node.inbox.splice(0));
+    node.runTurn();
   }
 
   /** Blocks both directions between `left` and each node in `right`. */
@@ -317,32 +286,57 @@ export class MemoryCluster {
     else node.running.executor.dispatch(event);
   }
 
-  readonly #deferredTurns = new Map<ClusterNode, (() => void)[]>();
-
-  #whenResumed(node: ClusterNode, turn: () => void): void {
-    const held = this.#deferredTurns.get(node) ?? [];
-    held.push(turn);
-    this.#deferredTurns.set(node, held);
+  #sendHello(from: ClusterNode, to: ClusterNode): void {
+    const boot = this.#boots.get(from);
+    const format = from.up().context.options.maxClusterVersion;
+    if (boot !== undefined) this.#deliver(from, to, { type: 'hello', ...from.member, boot, format });
   }
 
-  async #runUntil(end: number, condition: () => boolean): Promise<void> {
+  #deliver(from: ClusterNode, to: ClusterNode, event: Event): void {
+    this.#transmit(from, to, this.#between(this.latency), () => {
+      this.dispatchTo(to, event);
+    });
+  }
+
+  #sendChunks(transfer: Transfer, chunks: readonly SnapshotChunk[]): void {
+    const { from, to } = transfer;
+    const { transfers } = this.#peers;
+    const delayMs = this.#between(this.latency);
+    for (const chunk of chunks) {
+      this.#transmit(from, to, delayMs + chunk.sequence * CHUNK_EVERY_MS, () => {
+        if (transfers.open.has(transfer)) this.dispatchTo(to, { type: 'chunk', from: from.member, chunk });
+      });
+    }
+    this.after(GIVE_UP_MS, () => {
+      transfers.end(transfer, false);
+    });
+  }
+
+  /** Calls `arrive` after `ms`, unless the link is blocked or the recipient has restarted by then. */
+  #transmit(from: ClusterNode, to: ClusterNode, ms: number, arrive: () => void): void {
+    const { running } = to;
+    this.after(ms, () => {
+      if (to.running === running && !this.blockedLinks.has(`${from.name}>${to.name}`)) arrive();
+    });
+  }
+
+  #runUntil(end: number, condition: () => boolean): Promise<void> {
     while (!condition()) {
       for (const { failed, member } of this.nodes.values()) {
         if (failed?.cause === 'assertion')
           throw new Error(`${member.node}: ${failed.error.message}`, { cause: failed.error });
       }
-      this.#peers.transfers.check();
-      if (!this.#clock.runNext(end)) return;
-      // A snapshot reader is asynchronous, so it gets a turn of the event loop before virtual time advances.
-      if (this.#peers.transfers.inFlight > 0) await new Promise((resolve) => setImmediate(resolve));
+      if (!this.#clock.runNext(end)) break;
     }
+    return Promise.resolve();
   }
 
-  #tick(node: ClusterNode, executor: Executor): void {
+  #tick(node: ClusterNode): void {
+    const { running } = node;
     this.after(this.#settings.options?.tickMs ?? TICK_MS, () => {
-      if (node.running?.executor !== executor) return;
-      if (!node.paused) executor.dispatch({ type: 'tick' });
-      this.#tick(node, executor);
+      if (node.running !== running) return;
+      if (!node.paused) node.dispatch([{ type: 'tick' }]);
+      this.#tick(node);
     });
   }
 

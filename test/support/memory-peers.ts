@@ -1,115 +1,95 @@
-/** The network between the nodes of a `MemoryCluster`. */
-import type { NodeId } from '../../src/base/ids.js';
+/** The peer port of an in-process cluster. */
+import type { Message } from '../../src/raft/types.js';
 import type { PeerEffect } from '../../src/replica/ports.js';
-import type { Event, Genesis } from '../../src/replica/types.js';
+import type { Event } from '../../src/replica/types.js';
 import type { ClusterNode } from './cluster-node.js';
-import { MemoryTransfers, type TransferRuntime } from './memory-transfers.js';
+import { MemoryTransfers, type TransferLinks } from './memory-transfers.js';
 
-/** The parts of the cluster that the network uses. */
-interface PeerRuntime extends TransferRuntime {
-  /** Decides whether the next Raft message is lost. */
-  readonly isLost: () => boolean;
-  readonly find: (name: NodeId) => ClusterNode | undefined;
-  /** Like `find`, but throws for an unknown name. */
-  readonly node: (name: NodeId) => ClusterNode;
-  readonly genesis: () => Genesis;
+/** Decides whether and when an event arrives. A `MemoryCluster` draws that, and a scenario follows its script. */
+export interface Links extends TransferLinks {
+  /** Throws for an unknown name. */
+  readonly node: (name: string) => ClusterNode;
+  readonly sendMessage: (from: ClusterNode, message: Message) => void;
+  /** Sends any other event. Returns false if its stream breaks instead. */
+  readonly send: (from: ClusterNode, to: ClusterNode, event: Event) => boolean;
+  /** Queues the outcome of a connection attempt of `node`. */
+  readonly dialled: (node: ClusterNode, event: Event) => void;
 }
 
 /** Turns the peer effects of one node into events at the others. */
 export class MemoryPeers {
   readonly transfers: MemoryTransfers;
-  readonly #runtime: PeerRuntime;
+  readonly #links: Links;
 
-  constructor(runtime: PeerRuntime) {
-    this.#runtime = runtime;
-    this.transfers = new MemoryTransfers(runtime);
+  constructor(links: Links) {
+    this.#links = links;
+    this.transfers = new MemoryTransfers(links);
   }
 
-  sendHello(from: ClusterNode, to: ClusterNode): void {
-    if (from.running === undefined) return;
-    const { boot, replica } = from.running;
-    this.#deliver(from, to, { type: 'hello', ...from.member, boot, format: replica.context.options.maxClusterVersion });
-  }
-
-  #deliver(from: ClusterNode, to: ClusterNode, event: Event): void {
-    const { running } = to;
-    this.#runtime.after(this.#runtime.delay(), () => {
-      if (to.running !== running || this.#runtime.isBlocked(from, to)) return;
-      this.#runtime.dispatchTo(to, event);
-    });
-  }
-
-  perform(from: ClusterNode, effect: PeerEffect): void {
+  perform(self: ClusterNode, effect: PeerEffect): void {
+    const { node, sendMessage, send, dialled } = this.#links;
+    const from = self.member.node;
     switch (effect.type) {
-      case 'send': {
-        if (this.#runtime.isLost()) return;
-        const to = this.#runtime.find(effect.message.to.node);
-        if (to?.member.directory === effect.message.to.directory)
-          this.#deliver(from, to, { type: 'message', message: effect.message });
+      case 'send':
+        sendMessage(self, effect.message);
         return;
-      }
       case 'forward': {
-        const { to, ...passed } = effect;
-        const node = this.#runtime.node(to);
-        if (node.running === undefined) this.#runtime.dispatchTo(from, { type: 'forwardLost', node: to });
-        else this.#deliver(from, node, { ...passed, type: 'forwarded', from: from.member.node });
+        const { to, ...call } = effect;
+        if (!send(self, node(to), { ...call, type: 'forwarded', from })) this.#forwardingEnded(self, node(to));
         return;
       }
       case 'forwardCancel':
-        this.#deliver(from, this.#runtime.node(effect.to), {
-          type: 'forwardCancelled',
-          from: from.member.node,
-          id: effect.id,
-        });
+        send(self, node(effect.to), { type: 'forwardCancelled', from, id: effect.id });
         return;
-      case 'forwardResult':
-        this.#deliver(from, this.#runtime.node(effect.to), {
-          type: 'forwardResult',
-          from: from.member.node,
-          id: effect.id,
-          result: effect.result,
-        });
+      case 'forwardResult': {
+        const { to, ...result } = effect;
+        if (!send(self, node(to), { ...result, from })) this.#forwardingEnded(node(to), self);
         return;
+      }
       case 'probe': {
-        const refused = this.#runtime.node(effect.node).running === undefined;
-        this.#runtime.after(this.#runtime.delay(), () => {
-          this.#runtime.dispatchTo(from, { type: 'probed', node: effect.node, outcome: refused ? 'refused' : 'other' });
-        });
+        const outcome = node(effect.node).running === undefined ? 'refused' : 'other';
+        dialled(self, { type: 'probed', node: effect.node, outcome });
         return;
       }
+      case 'identify':
+        dialled(self, { ...effect, type: 'identified', outcome: identityOf(node(effect.node)) });
+        return;
       case 'peers':
-        // The in-memory network needs no addresses.
+        // Members reach each other by name here, so addresses do not matter.
         return;
-      case 'identify': {
-        const { node, peerAddress } = effect;
-        const { running, member } = this.#runtime.node(node);
-        const { cluster, incarnation } = this.#runtime.genesis();
-        this.#runtime.after(this.#runtime.delay(), () => {
-          this.#runtime.dispatchTo(from, {
-            type: 'identified',
-            node,
-            peerAddress,
-            outcome:
-              running === undefined
-                ? { type: 'failed', reason: 'it does not run' }
-                : {
-                    type: 'answered',
-                    cluster,
-                    incarnation,
-                    ...member,
-                    format: running.replica.context.options.maxClusterVersion,
-                  },
-          });
-        });
-        return;
-      }
       case 'sendSnapshot':
-        this.transfers.send(from, this.#runtime.node(effect.to.node), effect);
+        this.transfers.send(self, node(effect.to.node), effect);
         return;
       case 'abortSnapshot':
+        for (const transfer of this.transfers.between(from, effect.to.node)) this.transfers.abort(transfer);
+        return;
       case 'rejectChunks':
       case 'chunksDone':
-        this.transfers.end(from, effect);
+        for (const transfer of this.transfers.between(effect.from.node, from))
+          this.transfers.end(transfer, effect.type === 'chunksDone');
     }
   }
+
+  /** Tells `others` that all streams of `gone` have closed. */
+  processEnded(gone: ClusterNode, others: Iterable<ClusterNode>): void {
+    for (const transfer of this.transfers.open)
+      if (transfer.from === gone || transfer.to === gone) this.transfers.sever(transfer);
+    for (const other of others) {
+      for (const type of ['streamEnded', 'unreachable', 'forwardLost', 'forwarderLost'] as const)
+        this.#links.notify(other, { type, node: gone.member.node });
+    }
+  }
+
+  /** Breaks the stream on which `from` forwards calls to `to`. Both ends notice. */
+  #forwardingEnded(from: ClusterNode, to: ClusterNode): void {
+    this.#links.notify(from, { type: 'forwardLost', node: to.member.node });
+    this.#links.notify(to, { type: 'forwarderLost', node: from.member.node });
+  }
+}
+
+function identityOf({ running, member }: ClusterNode): Extract<Event, { readonly type: 'identified' }>['outcome'] {
+  if (running === undefined) return { type: 'failed', reason: 'it does not run' };
+  const { genesis, options } = running.replica.context;
+  const { cluster, incarnation } = genesis;
+  return { type: 'answered', cluster, incarnation, ...member, format: options.maxClusterVersion };
 }

@@ -1,16 +1,17 @@
 /** The commands of a lease scenario. */
 import type { Call, LeaseRef } from '../../../src/base/api.js';
 import type { Domain, RequestId } from '../../../src/base/ids.js';
+import { STATE_LIMITS } from '../../../src/base/limits.js';
 import type { Revision } from '../../../src/base/revision.js';
 import { leaseOf } from '../../../src/lease/lookup.js';
 import { step } from '../../../src/raft/raft.js';
 import type { Member } from '../../../src/raft/types.js';
 import type { Event } from '../../../src/replica/types.js';
 import { entryCodec } from '../../../src/wire/record/command.js';
+import { BootstrapFixture } from '../../bootstrap/fixture.js';
 import { PLAIN } from '../../support/answers.js';
 import { NETWORK_COMMANDS } from './network-commands.js';
 import { parsePattern } from './network.js';
-import { bootstrapIncarnation } from './replica-bootstrap.js';
 import type { Operation } from './replica-clients.js';
 import { genesisOf, HOLDER, type ReplicaNode, START_UNIX_MS } from './replica-node.js';
 import type { ReplicaWorld } from './replica-world.js';
@@ -91,13 +92,18 @@ function form(world: ReplicaWorld, words: readonly string[]): void {
   const wallOffset = (node: string): number => Number(offsets.get(node) ?? 0);
   const floor = clients.operations.get(after(words, 'floor') ?? '')?.lease?.token;
   world.incarnations++;
-  const genesis = bootstrapIncarnation({
-    ...settings,
-    members: membersIn(words, world.incarnations),
-    unixMs: ({ node }) => START_UNIX_MS + now + wallOffset(node),
-    floor,
-    generation: world.incarnations,
-  });
+  const members = membersIn(words, world.incarnations);
+  const names = members.map(({ node }) => node);
+  const limits = { ...STATE_LIMITS, finishedRequests: settings.finishedRequests };
+  const bootstrap = new BootstrapFixture([]);
+  // A command takes no time, so the wall clocks do not move.
+  bootstrap.unixMs = () => START_UNIX_MS + now;
+  for (const self of members)
+    bootstrap.add(self.node, names, { self, floor, limits, holdMs: settings.holdMs }).wallAheadMs = wallOffset(
+      self.node,
+    );
+  bootstrap.run(3_000);
+  const genesis = bootstrap.agreedGenesis();
   world.clients.base = START_UNIX_MS * 1000;
   world.startAll(genesis);
   for (const node of world.nodes.values()) node.wallOffsetMs = wallOffset(node.name);
@@ -206,7 +212,7 @@ export const REPLICA_COMMANDS: Readonly<Record<string, Command>> = {
     if (what === 'hold' || what === 'go') world.transfers.held = what === 'hold';
     else if (what === 'break') {
       const [from = '', to = ''] = how.split('>');
-      world.transfers.broken(world.node(from), world.node(to));
+      world.transfers.sever(from, to);
     } else world.transfers.deliver(what, how === 'damaged');
   },
   fsync: (world, words) => {

@@ -1,9 +1,9 @@
 /** The cluster that a lease scenario runs on. */
-import type { NodeId } from '../../../src/base/ids.js';
 import { FINISHED_REQUESTS } from '../../../src/base/limits.js';
 import type { Message } from '../../../src/raft/types.js';
-import type { PeerEffect } from '../../../src/replica/ports.js';
 import type { Event, Genesis } from '../../../src/replica/types.js';
+import type { ClusterNode } from '../../support/cluster-node.js';
+import { MemoryPeers } from '../../support/memory-peers.js';
 import { deepFreeze } from './freeze.js';
 import { Invariants } from './invariants.js';
 import { Network, type Packet } from './network.js';
@@ -11,7 +11,7 @@ import type { Carry } from './raft-world.js';
 import { type Operation, ReplicaClients } from './replica-clients.js';
 import { ReplicaNode } from './replica-node.js';
 import { commandText, isOmittedFromTrace } from './replica-text.js';
-import { Transfers } from './replica-transfers.js';
+import { ScriptedTransfers } from './replica-transfers.js';
 import { messageText } from './text.js';
 
 const MAX_EVENTS = 5000;
@@ -33,7 +33,23 @@ export class ReplicaWorld {
   now = 0;
   trace: string[] = [];
   sentBefore = 0;
-  readonly transfers: Transfers;
+  readonly #peers: MemoryPeers = new MemoryPeers({
+    node: (name) => this.node(name),
+    notify: this.later.bind(this),
+    dialled: this.later.bind(this),
+    sendMessage: (from, message) => {
+      this.#send(this.node(from.name), message);
+    },
+    send: (from, to, event) => {
+      if (this.reaches(from, to)) this.later(to, event);
+      return this.reaches(from, to);
+    },
+    chunkRecords: () => this.settings.chunkRecords,
+    sendChunks: (transfer, chunks) => {
+      this.transfers.send(transfer, chunks);
+    },
+  });
+  readonly transfers: ScriptedTransfers = new ScriptedTransfers(this, this.#peers.transfers);
   /** A scenario changes these with `set` before the members start. `chunkRecords` is records per snapshot chunk. */
   readonly settings = {
     finishedRequests: FINISHED_REQUESTS,
@@ -45,7 +61,7 @@ export class ReplicaWorld {
   };
   readonly #carry: Carry;
   /** Pending actions in order. Each belongs to one run of a member and is dropped if that run has ended. */
-  readonly #due: { readonly node: ReplicaNode; readonly run: number; readonly go: () => void }[] = [];
+  readonly #due: { readonly node: ClusterNode; readonly run: number; readonly go: () => void }[] = [];
 
   constructor(carry: Carry) {
     this.#carry = carry;
@@ -55,18 +71,6 @@ export class ReplicaWorld {
         this.print(line);
       },
     );
-    this.transfers = new Transfers({
-      isBlocked: (from, to) => this.network.isBlocked(from.name, to.name),
-      print: (line) => {
-        this.print(line);
-      },
-      later: (node, event) => {
-        this.#later(node, event);
-      },
-      arrive: (node, event) => {
-        this.#arrive(node, event);
-      },
-    });
   }
 
   print(line: string): void {
@@ -101,7 +105,7 @@ export class ReplicaWorld {
   }
 
   start(node: ReplicaNode): void {
-    node.start({
+    node.startTraced(this.print.bind(this), {
       now: () => this.now,
       requestTurn: () => {
         this.#soon(node, () => {
@@ -109,15 +113,14 @@ export class ReplicaWorld {
         });
       },
       perform: (effect) => {
-        this.#perform(node, effect);
+        if (effect.type === 'rejectChunks') this.transfers.rejected(effect.from.node, node.name, effect.reason);
+        else this.#peers.perform(node, effect);
       },
-      answer: (id, result) => {
+      respond: (id, result) => {
         this.clients.handleResult(id, result);
       },
-      print: (line) => {
-        this.print(line);
-      },
-      diskFailed: (error) => {
+      failed: (cause, error) => {
+        if (cause === 'assertion') throw error;
         this.print(`${node.name} ends: ${error.message}`);
         this.crash(node, true);
       },
@@ -134,13 +137,13 @@ export class ReplicaWorld {
   }
 
   /** Gives `events` to `node` in one batch. */
-  step(node: ReplicaNode, events: readonly Event[]): void {
+  step(node: ClusterNode, events: readonly Event[]): void {
     node.up();
     node.dispatch(events);
     this.#turn(node);
   }
 
-  #turn(node: ReplicaNode): void {
+  #turn(node: ClusterNode): void {
     const before = node.up().context.leadership?.term;
     node.runTurn();
     const { leadership, lease, applied, raft } = node.up().context;
@@ -201,14 +204,15 @@ export class ReplicaWorld {
     const node = this.node(packet.message.to.node);
     if (!isOmittedFromTrace(packet.message))
       this.print(`${messageText(packet.message, commandText)}${node.running === undefined ? ' lost' : ''}`);
-    this.#arrive(node, { type: 'message', message: packet.message });
+    this.receive(node, { type: 'message', message: packet.message });
   }
 
   lost(): void {
     // No sender waits for the outcome of a packet, because snapshots use `transfers`.
   }
 
-  #arrive(node: ReplicaNode, event: Event): void {
+  /** Delivers an event to a member now. */
+  receive(node: ClusterNode, event: Event): void {
     if (node.running === undefined) return;
     if (node.paused) node.inbox.push(event);
     else this.step(node, [event]);
@@ -217,23 +221,19 @@ export class ReplicaWorld {
   /** Ends a process. Its peers notice that its streams have closed. */
   crash(node: ReplicaNode, lose: boolean): void {
     node.crash(lose);
-    this.transfers.ended(node);
     this.clients.lost(node);
-    for (const other of this.nodes.values()) {
-      for (const type of ['streamEnded', 'unreachable', 'forwardLost', 'forwarderLost'] as const) {
-        this.#later(other, { type, node: node.member.node });
-      }
-    }
+    this.#peers.processEnded(node, this.nodes.values());
   }
 
-  #soon(node: ReplicaNode, go: () => void): void {
+  #soon(node: ClusterNode, go: () => void): void {
     this.#due.push({ node, run: node.run, go });
   }
 
-  #later(node: ReplicaNode, event: Event): void {
+  /** Queues an event for a member, after the events that are already due. */
+  later(node: ClusterNode, event: Event): void {
     if (node.running === undefined) return;
     this.#soon(node, () => {
-      this.#arrive(node, event);
+      this.receive(node, event);
     });
   }
 
@@ -257,82 +257,8 @@ export class ReplicaWorld {
     this.step(operation.node, [{ type: 'cancel', id: operation.number }]);
   }
 
-  #perform(node: ReplicaNode, effect: PeerEffect): void {
-    switch (effect.type) {
-      case 'send':
-        this.invariants.sent(effect.message, node.diskView(), node.view());
-        this.#send(effect.message);
-        return;
-      case 'forward': {
-        const { to, id, term, principal, timeoutMs, holdMs, call } = effect;
-        this.#sendPeerEvent(
-          node,
-          to,
-          { type: 'forwarded', from: node.member.node, id, term, principal, timeoutMs, holdMs, call },
-          () => {
-            this.#streamEnds(node, this.node(to));
-          },
-        );
-        return;
-      }
-      case 'forwardCancel':
-        this.#sendPeerEvent(node, effect.to, { type: 'forwardCancelled', from: node.member.node, id: effect.id });
-        return;
-      case 'forwardResult':
-        this.#sendPeerEvent(
-          node,
-          effect.to,
-          {
-            type: 'forwardResult',
-            from: node.member.node,
-            id: effect.id,
-            result: effect.result,
-          },
-          () => {
-            this.#streamEnds(this.node(effect.to), node);
-          },
-        );
-        return;
-      case 'probe':
-        this.#later(node, {
-          type: 'probed',
-          node: effect.node,
-          outcome: this.node(effect.node).running === undefined ? 'refused' : 'other',
-        });
-        return;
-      case 'peers':
-        // Members reach each other by name here, so addresses do not matter.
-        return;
-      case 'identify': {
-        const { node: named, peerAddress } = effect;
-        const { running, member } = this.node(named);
-        this.#later(node, {
-          type: 'identified',
-          node: named,
-          peerAddress,
-          outcome:
-            running === undefined
-              ? { type: 'failed', reason: 'it does not run' }
-              : { type: 'answered', ...running.replica.context.genesis, ...member, format: 1 },
-        });
-        return;
-      }
-      case 'sendSnapshot':
-        this.transfers.begin(node, this.node(effect.to.node), effect, this.settings.chunkRecords);
-        return;
-      case 'abortSnapshot':
-        this.transfers.aborted(node, effect.to);
-        return;
-      case 'chunksDone':
-        this.transfers.done(node, effect.from);
-        return;
-      case 'rejectChunks':
-        this.transfers.rejected(node, effect.from, effect.reason);
-        return;
-    }
-  }
-
-  #send(message: Message): void {
+  #send(from: ReplicaNode, message: Message): void {
+    this.invariants.sent(message, from.diskView(), from.view());
     const packet = this.network.register(deepFreeze(this.#carry(message)), undefined);
     const fate = this.network.fate(packet);
     if (fate === 'held') {
@@ -341,16 +267,7 @@ export class ReplicaWorld {
     } else if (fate === 'flying') this.network.inFlight.push(packet);
   }
 
-  /** Delivers a peer event that is not a Raft message. Calls `otherwise` if the target is unreachable. */
-  #sendPeerEvent(from: ReplicaNode, to: NodeId, event: Event, otherwise: () => void = () => undefined): void {
-    const target = this.node(to);
-    if (target.running === undefined || this.network.isBlocked(from.name, to)) otherwise();
-    else this.#later(target, event);
-  }
-
-  /** Breaks the stream on which `from` forwards calls to `to`. Both ends notice. */
-  #streamEnds(from: ReplicaNode, to: ReplicaNode): void {
-    this.#later(from, { type: 'forwardLost', node: to.member.node });
-    this.#later(to, { type: 'forwarderLost', node: from.member.node });
+  reaches(from: ClusterNode, to: ClusterNode): boolean {
+    return to.running !== undefined && !this.network.isBlocked(from.name, to.name);
   }
 }
