@@ -43,6 +43,30 @@ module.exports = {
       '^src/($1|wire|replica|raft|lease|base)/',
       'Server, storage and transport do not import each other.',
     ),
+    {
+      name: 'ports-go-through-admission',
+      comment:
+        'A port knows no other port, and reaches the access rules and the replica only through the admission layer.',
+      severity: 'error',
+      from: { path: '^src/server/(grpc|api|pipeline)/' },
+      to: {
+        path: '^src/(server/[^/]+/|wire/public/request-parse)',
+        pathNot: '^src/server/($1/|generated/|admission/(account|admission|call|meter|scheduler|session)[.]ts)',
+      },
+    },
+    {
+      name: 'admission-knows-no-port',
+      comment: 'A limit or an access check must not depend on the protocol.',
+      severity: 'error',
+      from: { path: '^src/server/(admission|access)/' },
+      to: { path: '^src/server/(?!admission/|access/)|^(node:)?http[2s]?$' },
+    },
+    {
+      name: 'only-the-grpc-port-knows-grpc-js',
+      severity: 'error',
+      from: { path: '^src/server/(?!grpc/)' },
+      to: { path: 'node_modules/@grpc/' },
+    },
     only(
       'node',
       '^src/node/',

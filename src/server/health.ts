@@ -2,15 +2,8 @@
  * The standard gRPC health service, `grpc.health.v1.Health`. The stock implementation is not used because it reads a
  * `.proto` file when it is imported, which fails in a bundle.
  */
-import {
-  type MethodDefinition,
-  type sendUnaryData,
-  type Server,
-  type ServerWritableStream,
-  status,
-} from '@grpc/grpc-js';
-import { addMeteredService, type ServedMethod } from './admission/meter.js';
 import protobuf from 'protobufjs';
+import type { Codec, StreamCall, StreamMethod, UnaryMethod } from './admission/call.js';
 
 const { root } = protobuf.parse(`
   syntax = "proto3";
@@ -24,79 +17,74 @@ const { root } = protobuf.parse(`
 const SERVING = 1;
 const NOT_SERVING = 2;
 const SERVICE_UNKNOWN = 3;
+/** The gRPC status code of Check for an unknown service. */
+const NOT_FOUND = 5;
+
+/** Service names. The node as a whole and the lease service need a leader; the cluster service does not. */
+const NEEDS_LEADER = ['', 'fencepost.v1.LeaseService'];
+const ALWAYS = 'fencepost.v1.ClusterService';
 
 interface CheckRequest {
   readonly service: string;
 }
 
-interface CheckResponse {
-  readonly status: number;
+/** The health service of one node. Its methods need no credentials, and the metrics do not count them. */
+export class Health {
+  #serving = false;
+  /** The watches of the services that need a leader. No other status ever changes. */
+  readonly #watches = new Set<StreamCall<object>>();
+
+  readonly check: UnaryMethod<CheckRequest, object> = {
+    kind: 'unary',
+    codec: codecOf('Check', 'Check'),
+    serve: (call, { service }) => {
+      const response = this.#statusOf(service);
+      if (response.status !== SERVICE_UNKNOWN) call.respond(response);
+      else call.fail({ code: NOT_FOUND, message: `Health status unknown for service ${service}`, trailers: [] });
+    },
+  };
+
+  readonly list: UnaryMethod<unknown, object> = {
+    kind: 'unary',
+    codec: codecOf('List', 'List'),
+    serve: (call) => {
+      const statuses = [ALWAYS, ...NEEDS_LEADER].map((service) => [service, this.#statusOf(service)] as const);
+      call.respond({ statuses: Object.fromEntries(statuses) });
+    },
+  };
+
+  readonly watch: StreamMethod<CheckRequest, object> = {
+    kind: 'serverStream',
+    codec: codecOf('Watch', 'Check'),
+    serve: (call, { service }) => {
+      if (NEEDS_LEADER.includes(service)) this.#watches.add(call);
+      call.onClose(() => this.#watches.delete(call));
+      call.send(this.#statusOf(service), () => undefined);
+    },
+  };
+
+  get serving(): boolean {
+    return this.#serving;
+  }
+
+  /** Sets the status of the services that need a leader, and sends it to their watchers. */
+  setServing(serving: boolean): void {
+    this.#serving = serving;
+    for (const watch of this.#watches) watch.send(this.#statusOf(''), () => undefined);
+  }
+
+  #statusOf(service: string): { readonly status: number } {
+    if (NEEDS_LEADER.includes(service)) return { status: this.#serving ? SERVING : NOT_SERVING };
+    return { status: service === ALWAYS ? SERVING : SERVICE_UNKNOWN };
+  }
 }
 
-/** The handler of Check. It responds before it returns. */
-type Check = (call: { request: CheckRequest }, respond: sendUnaryData<CheckResponse>) => void;
-type Watch = ServerWritableStream<CheckRequest, CheckResponse>;
-
-function method(name: string, messages: 'Check' | 'List', responseStream: boolean): MethodDefinition<object, object> {
+function codecOf<Request>(method: string, messages: 'Check' | 'List'): Codec<Request, object> {
   const request = root.lookupType(`${messages}Request`);
   const response = root.lookupType(`${messages}Response`);
   return {
-    path: `/grpc.health.v1.Health/${name}`,
-    requestStream: false,
-    responseStream,
-    requestSerialize: (message) => Buffer.from(request.encode(message).finish()),
-    requestDeserialize: (bytes) => request.decode(bytes),
+    path: `/grpc.health.v1.Health/${method}`,
+    requestDeserialize: (bytes) => request.decode(bytes) as Request,
     responseSerialize: (message) => Buffer.from(response.encode(message).finish()),
-    responseDeserialize: (bytes) => response.decode(bytes),
   };
-}
-
-const SERVICE = {
-  Check: method('Check', 'Check', false),
-  Watch: method('Watch', 'Check', true),
-  List: method('List', 'List', false),
-};
-
-/** The health service of one server. */
-export interface Health {
-  /** Sets the status of a service, and sends it to its watchers. */
-  readonly setHealth: (service: string, serving: boolean) => void;
-  readonly unaryMethods: readonly ServedMethod[];
-}
-
-/** Whether the health check among `methods` reports the node as serving. */
-export function isServing(methods: readonly ServedMethod[]): boolean {
-  const check = methods.find(({ definition }) => definition === SERVICE.Check)?.handler as Check | undefined;
-  let serving = false;
-  check?.({ request: { service: '' } }, (_, response) => {
-    serving = response?.status === SERVING;
-  });
-  return serving;
-}
-
-/** Registers the health service. */
-export function addHealth(server: Server): Health {
-  const statuses = new Map<string, CheckResponse>();
-  const watches = new Set<Watch>();
-  const methods = addMeteredService(server, undefined, SERVICE, {
-    Check: ({ request: { service } }: { request: CheckRequest }, respond: sendUnaryData<CheckResponse>) => {
-      const known = statuses.get(service);
-      if (known !== undefined) respond(null, known);
-      else respond({ code: status.NOT_FOUND, details: `Health status unknown for service ${service}` });
-    },
-    Watch: (watch: Watch) => {
-      watches.add(watch);
-      watch.on('cancelled', () => watches.delete(watch));
-      watch.write(statuses.get(watch.request.service) ?? { status: SERVICE_UNKNOWN });
-    },
-    List: (_: unknown, respond: sendUnaryData<object>) => {
-      respond(null, { statuses: Object.fromEntries(statuses) });
-    },
-  });
-  const setHealth: Health['setHealth'] = (service, serving) => {
-    const response = { status: serving ? SERVING : NOT_SERVING };
-    statuses.set(service, response);
-    for (const watch of watches) if (watch.request.service === service) watch.write(response);
-  };
-  return { setHealth, unaryMethods: methods.filter(({ definition }) => !definition.responseStream) };
 }

@@ -2,40 +2,61 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { parseAddress } from '../base/address.js';
 import type { ConnectionPool } from '../base/connection-pool.js';
+import type { Connection } from './admission/account.js';
+import type { Admission } from './admission/admission.js';
 
 type SocketHandler = (socket: Socket) => void;
 
-/** The parts of a {@link Listener}. */
-export interface ListenerOptions {
+/** The protocol server behind a {@link Listener}. */
+export interface Port {
   /** Names the port and its setting in errors. */
-  readonly port: 'client' | 'API';
-  readonly pool: ConnectionPool;
-  /** Terminates TLS; undefined for plaintext. */
-  readonly acceptor: ((secured: SocketHandler) => SocketHandler) | undefined;
-  /** Receives each connection after its handshake. Without TLS, `socket` and `tcp` are the same. */
-  readonly connected: (socket: Socket, tcp: Socket) => void;
-  /** Receives the errors of accepting a connection, for example when file descriptors run out. */
-  readonly report: (error: unknown) => void;
+  readonly name: 'client' | 'API';
+  readonly protocol: 'h2' | 'http/1.1';
+  /** Takes a connection after its handshake. Without TLS, `socket` is the connection's TCP socket. */
+  accept(socket: Socket, connection: Connection): void;
+  /** Closes each connection as soon as it has no open call. */
+  drain(): void;
 }
 
-/** A port for clients. It accepts TCP connections itself, so that the pool and TLS come before the protocol. */
+/** The TLS configuration of the client port and the API port. */
+export interface ClientTls {
+  /** Whether every client must present a certificate. */
+  readonly authenticates: boolean;
+  /** Returns the handler for accepted sockets. It passes a socket to `secured` after a successful handshake. */
+  readonly acceptor: (secured: SocketHandler, protocol: Port['protocol']) => SocketHandler;
+}
+
+/** The parts that the listeners of a node share. */
+export interface ListenerOptions {
+  readonly pool: ConnectionPool;
+  readonly admission: Admission;
+  /** Undefined for plaintext. */
+  readonly tls: ClientTls | undefined;
+}
+
+/** Accepts the TCP connections of a port itself, so that the pool and TLS come before the protocol. */
 export class Listener {
+  readonly #port: Port;
+  readonly #address: string;
   readonly #options: ListenerOptions;
   readonly #listener = createServer({ noDelay: true });
   #bound: Promise<unknown> | undefined;
 
-  constructor(options: ListenerOptions) {
+  /** `address` is `host:port`. */
+  constructor(port: Port, address: string, options: ListenerOptions) {
+    this.#port = port;
+    this.#address = address;
     this.#options = options;
-    const { pool, acceptor, connected } = options;
+    const { pool, admission, tls } = options;
     // TLS wraps the TCP socket in a new socket. Their addresses identify the TCP socket that the pool tracks.
     const accepted = new Map<string, Socket>();
     const inject: SocketHandler = (socket) => {
       const tcp = accepted.get(addressesOf(socket));
       // A handshake may complete after the port was closed.
       if (!this.#listener.listening || tcp === undefined) socket.destroy();
-      else connected(socket, tcp);
+      else port.accept(socket, admission.connect(tcp));
     };
-    const accept = acceptor?.(inject) ?? inject;
+    const accept = tls?.acceptor(inject, port.protocol) ?? inject;
     this.#listener.on('connection', (socket) => {
       if (!pool.admit(socket)) return;
       const key = addressesOf(socket);
@@ -47,11 +68,11 @@ export class Listener {
     });
   }
 
-  /** Binds `host:port` and resolves with the port. Rejects with an error that names the address. */
-  async listen(address: string): Promise<number> {
-    const { port, report } = this.#options;
+  /** Binds and resolves with the port. Rejects with an error that names the address. */
+  async listen(): Promise<number> {
+    const port = this.#port.name;
     try {
-      const hostPort = parseAddress(address, 0);
+      const hostPort = parseAddress(this.#address, 0);
       if (hostPort === undefined) throw new Error('it is not host:port');
       this.#bound = once(this.#listener.listen(hostPort), 'listening');
       await this.#bound;
@@ -61,19 +82,20 @@ export class Listener {
         code === 'EADDRINUSE'
           ? `is in use; stop the process that uses it, or change ${port.toLowerCase()}Address`
           : `cannot be bound: ${message}`;
-      throw new Error(`${port} listener: ${address} ${what}`, { cause });
+      throw new Error(`${port} listener: ${this.#address} ${what}`, { cause });
     }
-    this.#listener.on('error', report);
+    // Accepting a connection can fail, for example when file descriptors run out.
+    this.#listener.on('error', this.#options.admission.report);
     // After listen() on TCP the address is an AddressInfo.
     return (this.#listener.address() as AddressInfo).port;
   }
 
-  /** Stops accepting connections, then calls `draining`. Destroys the pool's connections that are left after `graceMs`. */
-  async close(graceMs: number, draining: () => void): Promise<void> {
+  /** Stops accepting connections, and drains the port. Destroys the pool's connections that are left after `graceMs`. */
+  async close(graceMs: number): Promise<void> {
     await Promise.allSettled([this.#bound]);
     // The callback runs when the last connection has closed, or at once with an error if the server never listened.
     const closed = new Promise((resolve) => this.#listener.close(resolve));
-    draining();
+    this.#port.drain();
     const force = setTimeout(() => {
       this.#options.pool.destroyAll();
     }, graceMs);

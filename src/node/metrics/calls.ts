@@ -6,6 +6,8 @@ import { addLabelledHistogram, type Durations, type Labels } from './histogram.j
 
 /** A request id is a bearer secret, and some error messages quote one. */
 const REQUEST_ID = /[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}/gi;
+/** A message may quote a request, so it can have any length. */
+const MAX_LOGGED_LENGTH = 3_000;
 
 type Kind = 'unary' | 'stream' | 'pipeline';
 
@@ -39,8 +41,9 @@ class MethodCounts implements MethodMeter {
     }
     const { reason, message } = error;
     this.errors.set(reason, (this.errors.get(reason) ?? 0) + 1);
-    if (this.#log.debugging && reason !== 'CANCELLED')
-      this.#log.debug('returned an error', { ...this.labels, reason, error: message.replace(REQUEST_ID, '(hidden)') });
+    if (!this.#log.debugging || reason === 'CANCELLED') return;
+    const shown = message.replace(REQUEST_ID, '(hidden)').slice(0, MAX_LOGGED_LENGTH);
+    this.#log.debug('returned an error', { ...this.labels, reason, error: shown });
   }
 
   took(ms: number, mayWait: boolean): void {

@@ -1,7 +1,7 @@
 import type { PeerCertificate } from 'node:tls';
 import { nodeUri } from '../../base/ids.js';
 import { subjectProblem } from '../../server/access/identity.js';
-import type { ClientTls } from '../../server/client-server.js';
+import type { ClientTls } from '../../server/listener.js';
 import { nodesNamed, type PeerTls } from '../../transport/peer-tls.js';
 import { keepPolling } from '../config/polled-files.js';
 import type { NodeConfig } from '../config/types.js';

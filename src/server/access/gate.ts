@@ -1,9 +1,8 @@
-/** Enforces the access file. Every handler asks the gate before a call reaches the replica. */
-import type { EventEmitter } from 'node:events';
+/** Enforces the access file. The admission layer asks the gate before a call reaches the replica. */
 import type { Call, GetStatusAnswer } from '../../base/api.js';
 import { type DenialReason, failure, type Failure } from '../../base/errors.js';
 import type { Principal } from '../../replica/types.js';
-import { callerOf, identify, type Identity, type IncomingCall } from './identity.js';
+import { type Caller, callerOf, identify, type Identity } from './identity.js';
 import { type Action, missingRole, type MissingRole, type Policy } from './policy.js';
 import { statusFor } from './status.js';
 
@@ -42,10 +41,10 @@ export class Gate {
     this.#options = options;
   }
 
-  /** Returns the sender of `call`. Bad credentials yield an identity that fails every {@link check}. */
-  identify(call: IncomingCall): Identity {
-    if (this.#options === undefined) return { principal: callerOf(call), from: '' };
-    return identify(call, this.#options.policy, this.#options.encrypted);
+  /** Returns the identity of `caller`. Bad credentials yield an identity that fails every {@link check}. */
+  identify(caller: Caller): Identity {
+    if (this.#options === undefined) return { principal: callerOf(caller), from: '' };
+    return identify(caller, this.#options.policy, this.#options.encrypted);
   }
 
   /** Returns undefined if the current policy allows `action`. Otherwise audits the denial and returns its error. */
@@ -61,37 +60,6 @@ export class Gate {
   /** Returns `status` as `identity` may see it. */
   statusFor({ principal }: Identity, status: GetStatusAnswer): GetStatusAnswer {
     return this.#options === undefined ? status : statusFor(this.#options.policy, principal.name, status);
-  }
-
-  /**
-   * Checks a streaming call now and after each change of the policy, and returns its principal if it is allowed now.
-   * Calls `end` at most once, when the call is denied; it must then stop sending and end the stream with that error.
-   */
-  admitStream(
-    stream: IncomingCall & EventEmitter,
-    action: Action,
-    end: (denial: Failure) => void,
-  ): Principal | undefined {
-    const identity = this.identify(stream);
-    const denial = this.check(identity, action);
-    if (denial !== undefined) {
-      end(denial);
-      return undefined;
-    }
-    // grpc-js emits this event whenever a call ends, even after a normal status.
-    stream.once('cancelled', this.whenDenied(identity, action, end));
-    return identity.principal;
-  }
-
-  /** Calls `end` once if a later policy denies `action`. Returns a function that unsubscribes. */
-  whenDenied(identity: Identity, action: Action, end: (denial: Failure) => void): () => void {
-    const unsubscribe = this.onChange(() => {
-      const denial = this.check(identity, action);
-      if (denial === undefined) return;
-      unsubscribe();
-      end(denial);
-    });
-    return unsubscribe;
   }
 
   /** Calls `listener` after each change of the policy, and each expiry. Returns a function that unsubscribes. */

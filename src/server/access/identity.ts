@@ -1,17 +1,27 @@
-/** Finds out who sent a call, from its bearer token or its certificate. */
+/**
+ * Finds out who sent a call, from its bearer token or its certificate. An authenticated principal owns its request ids,
+ * so another client that learns an id cannot use it to renew or release the lease.
+ */
 import { X509Certificate } from 'node:crypto';
 import type { PeerCertificate } from 'node:tls';
-import type { ServerUnaryCall } from '@grpc/grpc-js';
 import { isLoopback } from '../../base/address.js';
 import type { Principal } from '../../replica/types.js';
 import { hashOfToken, type Policy } from './policy.js';
 
 /** RFC 6750, section 2.1. The name of the scheme is case-insensitive. */
 const BEARER = /^Bearer +(\S+)$/i;
+const IPV4_IN_IPV6 = '::ffff:';
+/** The subject is stored with every lease and request of its client, so its size is limited. */
+export const MAX_SUBJECT_BYTES = 512;
 
-/** A call of any kind, from the gRPC port or the API port. */
-export interface IncomingCall extends Caller {
-  readonly metadata: { get(key: string): readonly (string | Buffer)[] };
+/** What a port knows about the sender of a call. */
+export interface Caller {
+  /** The remote address and port: `127.0.0.1:53210`, or `::1:53210` without brackets. */
+  readonly peer: string;
+  /** The client's verified certificate. */
+  readonly certificate: PeerCertificate | undefined;
+  /** The first `authorization` header. */
+  readonly authorization: string | undefined;
 }
 
 /** The sender of a call. It is fixed when the call arrives, whereas its roles are looked up at each check. */
@@ -26,18 +36,17 @@ export interface Identity {
 }
 
 /**
- * Identifies the sender of `call`. A bearer token takes precedence over a certificate, and a bad token never falls back
+ * Identifies `caller`. A bearer token takes precedence over a certificate, and a bad token never falls back
  * to the certificate: the client would silently act as another principal. `encrypted` is true on a port with TLS.
  */
-export function identify(call: IncomingCall, policy: Policy, encrypted: boolean): Identity {
-  const peer = call.getPeer();
+export function identify(caller: Caller, policy: Policy, encrypted: boolean): Identity {
+  const { peer, authorization: header } = caller;
   const from = addressOf(peer);
-  const [header] = call.metadata.get('authorization');
-  if (header === undefined) return { principal: callerOf(call), from };
+  if (header === undefined) return { principal: callerOf(caller), from };
   const unproven = (problem: string): Identity => ({ principal: principalOf(peer), from, problem });
   if (!encrypted && !isLoopback({ host: from, port: 0 }))
     return unproven('a bearer token is accepted only over TLS or loopback; replace this one, and enable TLS');
-  const token = BEARER.exec(String(header))?.[1];
+  const token = BEARER.exec(header)?.[1];
   if (token === undefined) return unproven('the authorization header must be "Bearer" and a token');
   const tokenHash = hashOfToken(token);
   const name = policy.tokens.get(tokenHash)?.principal;
@@ -45,21 +54,12 @@ export function identify(call: IncomingCall, policy: Policy, encrypted: boolean)
   return { principal: { name, authenticated: true }, from, tokenHash };
 }
 
-const IPV4_IN_IPV6 = '::ffff:';
-/** The subject is stored with every lease and request of its client, so its size is limited. */
-export const MAX_SUBJECT_BYTES = 512;
-
-/** The connection information that every kind of call provides. */
-export type Caller = Pick<ServerUnaryCall<unknown, unknown>, 'getPeer' | 'getAuthContext'>;
-
 const subjects = new WeakMap<PeerCertificate, string>();
 
 /** Returns the subject of the caller's verified certificate, or the caller's address if it has no certificate. */
-export function callerOf(call: Caller): Principal {
-  const certificate = call.getAuthContext().sslPeerCertificate;
-  return certificate === undefined
-    ? principalOf(call.getPeer())
-    : { name: subjectOf(certificate), authenticated: true };
+export function callerOf(caller: Caller): Principal {
+  const { certificate } = caller;
+  return certificate === undefined ? principalOf(caller.peer) : { name: subjectOf(certificate), authenticated: true };
 }
 
 /** Returns the reason why a client certificate cannot identify a principal, or undefined if it can. */
@@ -88,11 +88,10 @@ export function principalOf(peer: string): Principal {
 }
 
 /**
- * Returns a remote address without its port. `peer` is the string from grpc-js: `127.0.0.1:53210`, or `::1:53210`
- * without brackets. A listener on `::` reports IPv4 clients as `::ffff:127.0.0.1`. They get the same address as on an
- * IPv4 listener.
+ * Returns a remote address without its port. A listener on `::` reports IPv4 clients as `::ffff:127.0.0.1`. They get
+ * the same address as on an IPv4 listener.
  */
-export function addressOf(peer: string): string {
+function addressOf(peer: string): string {
   const end = peer.lastIndexOf(':');
   const address = end > 0 ? peer.slice(0, end) : peer;
   return address.startsWith(IPV4_IN_IPV6) ? address.slice(IPV4_IN_IPV6.length) : address;

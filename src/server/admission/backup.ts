@@ -2,16 +2,16 @@
  * Handles SaveSnapshot calls at the pace at which the client reads. The next piece is read from the disk only after
  * HTTP/2 flow control has released the previous one, so a call holds one piece in memory.
  */
-import type { ServerWritableStream } from '@grpc/grpc-js';
 import type { Call } from '../../base/api.js';
 import { failure, type Failure } from '../../base/errors.js';
 import type { Domain } from '../../base/ids.js';
 import type { Revision } from '../../base/revision.js';
 import type { CallResult, Principal } from '../../replica/types.js';
-import type { BackupPiece, BackupRequest } from '../../wire/public/backup.js';
+import { type BackupPiece, type BackupRequest, SAVE_SNAPSHOT_METHOD } from '../../wire/public/backup.js';
 import { BACKUP_DOMAIN } from '../access/policy.js';
-import { callStatusOf, UNEXPECTED } from '../grpc/errors.js';
-import { type HandlerContext, notFormed } from './unary.js';
+import type { Admission } from './admission.js';
+import { type StreamCall, type StreamMethod, UNEXPECTED } from './call.js';
+import { type HandlerContext, notFormed, type Session } from './session.js';
 
 /** The order for one backup. */
 export interface BackupOrder {
@@ -44,31 +44,34 @@ const READ_MS = 5_000;
 /** The response to a linearizable read has a revision that covers every acknowledged change. Any domain will do. */
 const READ: Call = { type: 'get', domain: BACKUP_DOMAIN as Domain, freshness: 'linearizable' };
 
-type Stream = ServerWritableStream<{ readonly message?: BackupRequest }, BackupPiece>;
+type Stream = StreamCall<BackupPiece>;
 
-/** Creates the handler of `SaveSnapshot`. It never throws: unexpected errors go to `report` and become INTERNAL. */
-export function createBackupHandler(
+interface Request {
+  readonly message?: BackupRequest;
+}
+
+/** Creates `SaveSnapshot`. Its handler never throws: unexpected errors are reported and become INTERNAL. */
+export function backupMethod(
+  admission: Admission,
   context: HandlerContext,
   source: BackupSource,
-  report: (error: unknown) => void,
-): (stream: Stream) => void {
+): StreamMethod<Request, BackupPiece> {
   let open = 0;
-  return (stream) => {
+  const serve = (session: Session, stream: Stream, { message: request }: Request): void => {
     const ended = new AbortController();
     const { signal } = ended;
     const end = (error: Failure | undefined): void => {
       if (signal.aborted) return;
       ended.abort();
       if (error === undefined) stream.end();
-      else stream.emit('error', callStatusOf(error));
+      else stream.fail(error);
     };
-    stream.once('cancelled', () => {
+    stream.onClose(() => {
       ended.abort();
     });
-    const by = context.access.admitStream(stream, { type: 'saveSnapshot' }, end);
-    if (by === undefined) return;
-    const request = stream.request.message;
+    const by = session.principal;
     const send = async (local: boolean): Promise<void> => {
+      session.whenDenied(stream, { type: 'saveSnapshot' }, end);
       open++;
       try {
         const atLeast = local ? undefined : await currentRevision(context, by, signal);
@@ -78,7 +81,9 @@ export function createBackupHandler(
       }
       end(undefined);
     };
-    if (request === undefined) end(failure('INVALID_REQUEST', 'the request is not a SaveSnapshotRequest'));
+    const denial = session.check({ type: 'saveSnapshot' });
+    if (denial !== undefined) end(denial);
+    else if (request === undefined) end(failure('INVALID_REQUEST', 'the request is not a SaveSnapshotRequest'));
     else if (!context.calls.attached) end(notFormed(context));
     else if (open >= MAX_BACKUPS)
       end(failure('OVERLOADED', `node ${context.node} is already sending ${MAX_BACKUPS} backups`));
@@ -86,11 +91,12 @@ export function createBackupHandler(
       send(request.local).catch((error: unknown) => {
         if (error instanceof BackupFailed) end(error.failure);
         else if (!signal.aborted) {
-          report(error);
+          admission.report(error);
           end(UNEXPECTED);
         }
       });
   };
+  return { kind: 'serverStream', codec: SAVE_SNAPSHOT_METHOD, serve: admission.streamHandler('SaveSnapshot', serve) };
 }
 
 async function currentRevision({ calls }: HandlerContext, by: Principal, signal: AbortSignal): Promise<Revision> {
@@ -111,9 +117,8 @@ async function currentRevision({ calls }: HandlerContext, by: Principal, signal:
 async function write(stream: Stream, piece: BackupPiece, signal: AbortSignal): Promise<void> {
   const sent = await unlessAborted<boolean>(signal, (resolve) => {
     const timer = setTimeout(resolve, STALL_MS, false);
-    stream.write(piece, (error?: Error | null) => {
-      // A failed write is followed by `cancelled`.
-      if (error === undefined || error === null) resolve(true);
+    stream.send(piece, () => {
+      resolve(true);
     });
     return () => {
       clearTimeout(timer);

@@ -4,11 +4,7 @@ import { assert } from '../../base/assert.js';
 import { IntegerMap } from '../../base/collections/integer-map.js';
 import type { ClientPort } from '../../replica/ports.js';
 import type { CallId, CallResult, Event, Principal } from '../../replica/types.js';
-
-/** Receives the result of a call. */
-export interface ResultReceiver {
-  onResult(header: Header, result: CallResult): void;
-}
+import type { ResultReceiver } from './call.js';
 
 /** Assigns call ids, dispatches calls to the replica, and routes the responses back. */
 export class CallTable implements ClientPort {

@@ -4,7 +4,6 @@
  * sender.
  */
 import { performance } from 'node:perf_hooks';
-import { failure } from '../../base/errors.js';
 
 const MIB = 1024 * 1024;
 /** A request up to this size is decoded immediately. */
@@ -18,12 +17,6 @@ const MAX_PAUSE_MS = 1_000;
 /** When the node has queued this much, a connection may queue only its guaranteed share. */
 const NODE_BYTES = 32 * MIB;
 const GUARANTEED_BYTES = MIB;
-
-/** The error of a unary request for which {@link Intake.hasRoom} is false. */
-export const INTAKE_FULL = failure(
-  'OVERLOADED',
-  'too many large requests of this connection wait to be decoded; send fewer at a time',
-);
 
 interface ConnectionQueue {
   readonly requests: { readonly bytes: number; readonly decode: () => void }[];

@@ -13,7 +13,7 @@ import {
 import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt';
 import { errorMessage } from '../../base/error-message.js';
 import { MAX_METADATA_BYTES, MAX_RENEW_LEASES } from '../../base/limits.js';
-import { MAX_REQUEST_BYTES } from '../grpc/http2.js';
+import { MAX_REQUEST_BYTES } from '../admission/account.js';
 import { servedDescriptors } from '../schema.js';
 
 /** No valid request has this many JSON values. Parsing the 300 000 that fit into a request would stall the node. */

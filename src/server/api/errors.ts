@@ -1,11 +1,12 @@
 /** Converts a gRPC status to an error of the Connect protocol (https://connectrpc.com/docs/protocol#error-codes). */
 import { type DescMessage, fromBinary, type JsonValue, toJson } from '@bufbuild/protobuf';
 import type { Any } from '@bufbuild/protobuf/wkt';
-import type { Metadata } from '@grpc/grpc-js';
 import { assert } from '../../base/assert.js';
-import { TRAILER_DETAILS } from '../../wire/public/status.js';
+import { failure, type Failure } from '../../base/errors.js';
+import { type CallStatus, failureToStatus, TRAILER_DETAILS } from '../../wire/public/status.js';
 import { schema } from './codec.js';
 
+const UNIMPLEMENTED = 12;
 /** The Connect name and the HTTP status of each gRPC status code that a node returns. */
 const CODES: Readonly<Record<number, readonly [name: string, httpStatus: number]>> = {
   3: ['invalid_argument', 400],
@@ -20,13 +21,6 @@ const CODES: Readonly<Record<number, readonly [name: string, httpStatus: number]
   16: ['unauthenticated', 401],
 };
 
-/** The status with which a handler fails a call. */
-export interface ErrorStatus {
-  readonly code: number;
-  readonly details: string;
-  readonly metadata?: Metadata;
-}
-
 /** An error as the Connect protocol sends it. */
 export interface ConnectError {
   /** The status of a unary response. */
@@ -36,19 +30,29 @@ export interface ConnectError {
   readonly body: { readonly code: string; readonly message: string; readonly details: readonly JsonValue[] };
 }
 
+/** Returns the error for a request that is not a well-formed call. */
+export function invalid(problem: string): Failure {
+  return failure('INVALID_REQUEST', problem);
+}
+
+/** Like {@link invalid}, for a method or an encoding that the port lacks. The protocol prescribes this code. */
+export function unimplemented(problem: string): CallStatus {
+  return { ...failureToStatus(invalid(problem)), code: UNIMPLEMENTED };
+}
+
 /** Converts a status. */
-export function connectError({ code, details: message, metadata }: ErrorStatus): ConnectError {
+export function connectError({ code, message, trailers: all }: CallStatus): ConnectError {
   const [name, httpStatus] = CODES[code] ?? ['unknown', 500];
-  const { [TRAILER_DETAILS]: status, ...trailers } = metadata?.getMap() ?? {};
+  const { [TRAILER_DETAILS]: status, ...trailers } = Object.fromEntries(all);
   const headers = Object.fromEntries(Object.entries(trailers).map(([key, value]) => [key, String(value)]));
   return {
     httpStatus,
     headers,
-    body: { code: name, message, details: status instanceof Buffer ? detailsOf(status) : [] },
+    body: { code: name, message, details: typeof status === 'object' ? detailsOf(status) : [] },
   };
 }
 
-function detailsOf(status: Buffer): JsonValue[] {
+function detailsOf(status: Uint8Array): JsonValue[] {
   const { details } = fromBinary(typeOf('google.rpc.Status'), status) as unknown as {
     readonly details: readonly Any[];
   };

@@ -1,7 +1,6 @@
 /** The pages that the API port serves for GET and HEAD. */
-import type { Gate } from '../access/gate.js';
-import { callStatusOf, UNEXPECTED } from '../grpc/errors.js';
-import { ApiCall } from './call.js';
+import type { Admission } from '../admission/admission.js';
+import { UNEXPECTED } from '../admission/call.js';
 import type { Exchange } from './exchange.js';
 
 /** A page may load only this port's own files, and no other site may embed it. */
@@ -45,18 +44,11 @@ export function healthPage(serving: () => boolean): ApiPage {
   };
 }
 
-/** Responds with `page`. If its body throws, the error goes to `report` and the response is INTERNAL. */
-export async function servePage(
-  exchange: Exchange,
-  page: ApiPage,
-  access: Gate,
-  report: (error: unknown) => void,
-): Promise<void> {
+/** Responds with `page`. If its body throws, the error is reported and the response is INTERNAL. */
+export async function servePage(exchange: Exchange, page: ApiPage, admission: Admission): Promise<void> {
   try {
-    const denial = page.restricted
-      ? access.check(access.identify(new ApiCall(exchange)), { type: 'getStatus' })
-      : undefined;
-    if (denial !== undefined) exchange.fail(callStatusOf(denial));
+    const denial = page.restricted ? admission.statusDenial(exchange) : undefined;
+    if (denial !== undefined) exchange.fail(denial);
     else
       exchange.send(
         page.status?.() ?? 200,
@@ -64,7 +56,7 @@ export async function servePage(
         Buffer.from(await page.body()),
       );
   } catch (error) {
-    report(error);
-    exchange.fail(callStatusOf(UNEXPECTED));
+    admission.report(error);
+    exchange.fail(UNEXPECTED);
   }
 }

@@ -1,19 +1,16 @@
 /** The API port: RPCs over the Connect protocol, and the dashboard's pages. It speaks HTTP/1.1. */
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import { status } from '@grpc/grpc-js';
-import type { ConnectionPool } from '../../base/connection-pool.js';
 import { failure } from '../../base/errors.js';
-import type { Gate } from '../access/gate.js';
-import type { Backlog } from '../admission/backlog.js';
-import type { ServedMethod } from '../admission/meter.js';
-import { callStatusOf, UNEXPECTED } from '../grpc/errors.js';
-import { isServing } from '../health.js';
-import { Listener, type ListenerOptions } from '../listener.js';
+import type { Connection } from '../admission/account.js';
+import type { Admission } from '../admission/admission.js';
+import { UNEXPECTED } from '../admission/call.js';
+import type { Port } from '../listener.js';
+import { invalid, unimplemented } from './errors.js';
 import { type ApiConnection, Exchange } from './exchange.js';
 import { hostProblem, originProblem } from './origin.js';
 import { type ApiPage, healthPage, servePage } from './pages.js';
-import { Rpc, type RpcContext } from './rpc.js';
+import { type ApiMethod, Rpc } from './rpc.js';
 import { closeVanished } from './vanished.js';
 
 /** A connection without a running call is closed after this many milliseconds without traffic. */
@@ -33,94 +30,64 @@ export interface ApiOptions {
   readonly pages: ReadonlyMap<string, ApiPage>;
 }
 
-/** The parts that the API port shares with the gRPC port, so that their limits apply to the sum of both. */
-export interface SharedParts extends RpcContext, Pick<ListenerOptions, 'acceptor'> {
-  readonly methods: readonly ServedMethod[];
-  readonly pool: ConnectionPool;
-  readonly backlog: Backlog;
-  readonly access: Gate;
-}
-
-interface OpenConnection extends ApiConnection {
-  readonly exchanges: Set<Exchange>;
-}
-
 /** The server of the API port. */
-export class ApiServer {
+export class ApiServer implements Port {
+  readonly name = 'API';
+  readonly protocol = 'http/1.1';
   readonly #options: ApiOptions;
-  readonly #shared: SharedParts;
+  readonly #admission: Admission;
   readonly #rpcs: ReadonlyMap<string, Rpc>;
   readonly #pages: ApiOptions['pages'];
   readonly #vanishedCheck: NodeJS.Timeout;
-  readonly #listener: Listener;
-  readonly #connections = new Map<Socket, OpenConnection>();
+  readonly #connections = new Map<Socket, ApiConnection>();
+  readonly #http = createServer({ keepAliveTimeout: IDLE_MS }, (request, response) => {
+    this.#open(request, response);
+  });
   #closing = false;
 
-  constructor(options: ApiOptions, shared: SharedParts) {
+  /** `serving` returns the node's health. */
+  constructor(methods: readonly ApiMethod[], admission: Admission, options: ApiOptions, serving: () => boolean) {
     this.#options = options;
-    this.#shared = shared;
-    this.#rpcs = new Map(shared.methods.map((method) => [method.definition.path, new Rpc(method, shared)]));
-    this.#pages = new Map(options.pages).set(
-      '/health',
-      healthPage(() => isServing(shared.methods)),
-    );
-    const http = createServer({ keepAliveTimeout: IDLE_MS }, (request, response) => {
-      this.#open(request, response);
-    });
-    http.timeout = IDLE_MS;
-    const { pool, acceptor, report } = shared;
-    const connected = (socket: Socket, tcp: Socket): void => {
-      this.#track(socket, tcp);
-      http.emit('connection', socket);
-    };
-    this.#listener = new Listener({ port: 'API', pool, acceptor, connected, report });
+    this.#admission = admission;
+    this.#rpcs = new Map(methods.map((method) => [method.codec.path, new Rpc(method, admission)]));
+    this.#pages = new Map(options.pages).set('/health', healthPage(serving));
+    this.#http.timeout = IDLE_MS;
     this.#vanishedCheck = setInterval(() => {
       const sending = [...this.#connections.values()].filter(({ exchanges }) =>
         [...exchanges].some(({ response }) => response.headersSent),
       );
-      closeVanished(sending.map(({ tcp }) => tcp)).catch(report);
+      closeVanished(sending.map(({ tcp }) => tcp)).catch(admission.report);
     }, VANISHED_CHECK_MS).unref();
   }
 
-  /** Binds and resolves with the port. Rejects with an error that names the address. */
-  listen(): Promise<number> {
-    return this.#listener.listen(this.#options.address);
-  }
-
-  /** Stops accepting connections, gives open calls `graceMs` to finish, then ends them. */
-  close(graceMs: number): Promise<void> {
+  drain(): void {
     clearInterval(this.#vanishedCheck);
-    return this.#listener.close(graceMs, () => {
-      this.#closing = true;
-      for (const [socket, { exchanges }] of this.#connections) if (exchanges.size === 0) socket.destroySoon();
-    });
+    this.#closing = true;
+    for (const [socket, { exchanges }] of this.#connections) if (exchanges.size === 0) socket.destroySoon();
   }
 
-  #track(socket: Socket, tcp: Socket): void {
-    const { pool, backlog } = this.#shared;
+  accept(socket: Socket, connection: Connection): void {
+    const { tcp } = connection;
     // A waiting Acquire sends nothing, so only keepalive notices that its client has vanished.
     tcp.setKeepAlive(true, VANISHED_CHECK_MS);
-    const holding = backlog.open(() => {
-      pool.shed(tcp);
-    });
     const exchanges = new Set<Exchange>();
     const peer = `${tcp.remoteAddress ?? 'unknown'}:${tcp.remotePort ?? 0}`;
-    this.#connections.set(socket, { tcp, peer, pool, backlog, holding, exchanges });
+    this.#connections.set(socket, { ...connection, peer, exchanges });
     tcp.once('close', () => {
       this.#connections.delete(socket);
       // Node.js emits no event for a pipelined response that never got its turn.
       for (const exchange of exchanges) exchange.close();
-      backlog.forget(holding);
     });
+    this.#http.emit('connection', socket);
   }
 
   #open(request: IncomingMessage, response: ServerResponse): void {
     const { socket } = request;
     const connection = this.#connections.get(socket);
     if (connection === undefined || connection.tcp.destroyed) return;
-    const { exchanges, pool, tcp } = connection;
+    const { exchanges } = connection;
     if (exchanges.size >= MAX_OPEN_REQUESTS) {
-      pool.shed(tcp);
+      connection.shed();
       return;
     }
     const exchange = new Exchange(request, response, connection);
@@ -134,8 +101,8 @@ export class ApiServer {
     try {
       this.#route(exchange);
     } catch (error) {
-      this.#shared.report(error);
-      exchange.fail(callStatusOf(UNEXPECTED));
+      this.#admission.report(error);
+      exchange.fail(UNEXPECTED);
     }
   }
 
@@ -149,19 +116,20 @@ export class ApiServer {
     const problem =
       hostProblem(request, hosts) ?? (page?.restricted === false ? undefined : originProblem(request, hosts));
     if (problem !== undefined) {
-      exchange.fail(callStatusOf(failure('PERMISSION_DENIED', problem)));
+      exchange.fail(failure('PERMISSION_DENIED', problem));
       return;
     }
     if (target === undefined) {
       const details = `${JSON.stringify(path)} is not served here; the methods are ${[...this.#rpcs.keys()].join(', ')}`;
-      exchange.fail({ ...callStatusOf(failure('INVALID_REQUEST', details)), code: status.UNIMPLEMENTED }, 404);
+      exchange.fail(unimplemented(details), 404);
       return;
     }
     const allowed = target instanceof Rpc ? ['POST'] : ['GET', 'HEAD'];
     if (!allowed.includes(request.method ?? '')) {
       response.setHeader('allow', allowed.join(', '));
-      exchange.reject(405, `${path} needs the HTTP method ${allowed.join(' or ')}, not ${request.method ?? 'none'}`);
+      const text = `${path} needs the HTTP method ${allowed.join(' or ')}, not ${request.method ?? 'none'}`;
+      exchange.fail(invalid(text), 405);
     } else if (target instanceof Rpc) target.serve(exchange);
-    else servePage(exchange, target, this.#shared.access, this.#shared.report).catch(this.#shared.report);
+    else servePage(exchange, target, this.#admission).catch(this.#admission.report);
   }
 }

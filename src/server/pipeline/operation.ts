@@ -3,7 +3,7 @@ import { nameOf } from '../../base/domain.js';
 import { contentFootprint } from '../../replica/health/memory.js';
 import type { CallId, CallResult } from '../../replica/types.js';
 import type { PipelineCall } from '../../wire/public/pipeline-messages.js';
-import type { ResultReceiver } from '../admission/call-table.js';
+import type { ResultReceiver } from '../admission/call.js';
 import type { Ordered } from './ordering.js';
 
 /** This many leases or metadata entries count as one more operation in the window, because they take as much heap. */

@@ -4,7 +4,7 @@ import { type OperationOutcome, ResponseBatch } from '../../wire/public/response
 /** Result bytes are reported to the sink when this many have gathered, and at each flush. */
 const REPORT_BYTES = 1_024;
 
-/** The writable half of a grpc-js stream. */
+/** The writable half of a stream of messages. */
 export interface ResultSink {
   /** Returns false to signal backpressure, which lasts until {@link ResultWriter.drained}. */
   write(bytes: Buffer): boolean;

@@ -9,7 +9,7 @@ import type { PipelineCall } from '../../wire/public/pipeline-messages.js';
 import type { PipelineOperation } from '../../wire/public/pipeline-scan.js';
 import { operationCountProblem, readOperations } from '../../wire/public/read-operations.js';
 import type { OperationOutcome } from '../../wire/public/response-batch.js';
-import type { ResultReceiver } from '../admission/call-table.js';
+import type { ResultReceiver } from '../admission/call.js';
 import { type CallMeter, CANCELLED } from '../admission/meter.js';
 import type { ScheduledStream, StreamScheduler } from '../admission/scheduler.js';
 import { Operation, type ResultHandler } from './operation.js';
@@ -49,7 +49,7 @@ export interface StreamPorts {
   requestPoll(): void;
 }
 
-/** Both halves of a grpc-js stream. */
+/** Both halves of a stream of messages. */
 export interface PipelineDuplex extends ResultSink {
   pause(): unknown;
   resume(): unknown;

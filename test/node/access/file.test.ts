@@ -1,16 +1,15 @@
 /** Which access files are rejected, how a node reloads its file, and what it logs. */
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { Metadata } from '@grpc/grpc-js';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { NodeId } from '../../../src/base/ids.js';
 import { AccessFile } from '../../../src/node/access/access-file.js';
 import { DENIAL_INTERVAL_MS, DenialLog, MAX_DENIAL_LINES } from '../../../src/node/access/denial-log.js';
-import { checkNamedFiles } from '../../../src/node/config/named-files.js';
 import { newBearerToken } from '../../../src/node/access/new-token.js';
 import { loadAccess } from '../../../src/node/access/node-access.js';
 import { parsePolicy } from '../../../src/node/access/parse.js';
 import { loadConfig } from '../../../src/node/config/load.js';
+import { checkNamedFiles } from '../../../src/node/config/named-files.js';
 import type { NodeConfig } from '../../../src/node/config/types.js';
 import { createLog, type LogFields } from '../../../src/node/log/log.js';
 import type { Denial } from '../../../src/server/access/gate.js';
@@ -41,9 +40,7 @@ function open(text: string | Buffer, more: Partial<NodeConfig> = {}, name = 'acc
   };
   /** Asks the gate about a status call that seems to come from `peer`. No connection is made. */
   const ask = (authorization = `Bearer ${token}`, peer = '127.0.0.1:5'): string => {
-    const metadata = new Metadata();
-    metadata.set('authorization', authorization);
-    const identity = file.gate.identify({ metadata, getPeer: () => peer, getAuthContext: () => ({}) });
+    const identity = file.gate.identify({ peer, authorization, certificate: undefined });
     return file.gate.check(identity, { type: 'getStatus' })?.message ?? 'allowed';
   };
   return { path, file, lines, reload, ask };

@@ -10,6 +10,7 @@ import { WATCH_METHOD } from '../../../src/wire/public/watch.js';
 import { poolOf } from '../../support/pools.js';
 import { samplesOf } from '../../support/samples.js';
 import { until } from '../../support/until.js';
+import { ACQUIRE, JSON_TYPE, post } from '../api/kit.js';
 import { ANSWERING, atEnd, CALLS, clientOf, contextOf, endAll, HEADER, REQUEST_ID, sendCall } from '../kit.js';
 import { acquireOf, releaseOf, renewOf, StockStream } from '../pipeline/kit.js';
 
@@ -40,7 +41,14 @@ async function metered() {
         .filter(([name, value]) => name.startsWith(`${metric}{`) && value !== 0)
         .map(([name, value]) => [[...name.matchAll(/"(.*?)"/g)].map(([, label]) => label).join(' '), value]),
     );
-  return { address, calls, counts, logged: () => log.flush().then(() => lines.join('')) };
+  return {
+    server,
+    watches: context.watches,
+    address,
+    calls,
+    counts,
+    logged: () => log.flush().then(() => lines.join('')),
+  };
 }
 
 it('unary calls are counted by result, and an acquire that may wait is timed apart', async () => {
@@ -93,4 +101,15 @@ it('pipeline operations are counted one by one, and streams while they are open 
     'Watch stream NOT_FORMED': 1,
   });
   expect(await counts('rpc_seconds_count')).toEqual({ 'Acquire pipeline false': 1, 'Release pipeline false': 1 });
+});
+
+it('the API port counts its calls alike, also a watch that the port itself ends', async () => {
+  const { server, watches, counts } = await metered();
+  watches.attach(() => undefined);
+  const port = await server.serveApi({ address: '127.0.0.1:0', hosts: [], pages: new Map() }).listen();
+  const url = `http://127.0.0.1:${port}`;
+  await post(url + ACQUIRE, { domain: 'a', holder: 'b' });
+  await post(url + WATCH_METHOD.path, {}, { ...JSON_TYPE, 'connect-timeout-ms': 1 });
+  await until('the watch to end', () => watches.size === 0);
+  expect(await counts()).toEqual({ 'Acquire unary OK': 1, 'Watch stream TIMED_OUT': 1 });
 });

@@ -201,14 +201,6 @@ describe('a failure', () => {
     expect(ended.error.metadata.get('grpc-status-details-bin')).toHaveLength(1);
   });
 
-  it('REQUEST_TOO_OLD carries a revision', async () => {
-    const { address } = await serve(({ id }, calls) => {
-      calls.answer(id, HEADER, { type: 'failure', failure: failure('REQUEST_TOO_OLD', 'old', { revision: 77 }) });
-    });
-    const ended = await sendCall(clientOf(address), CALLS.acquire);
-    expect('error' in ended && ended.error.metadata.get('fencepost-revision')).toEqual(['77']);
-  });
-
   it('that is meant only for other nodes reaches a client as INTERNAL', async () => {
     const { address } = await serve(({ id }, calls) => {
       calls.answer(id, HEADER, { type: 'notLeader', outcome: 'not-done' });

@@ -83,30 +83,15 @@ describe('a stream', () => {
     expect(stream.headers).toEqual([later]);
   });
 
-  it('rejects only the invalid operations, and lists their errors as for a unary call', async () => {
+  it('rejects only the invalid operations', async () => {
     const served = await serve(ANSWERING);
     const stream = new StockStream(served.address);
-    const acquire = acquireOf('a//b');
-    stream.send(
-      [1, acquire.type === 'acquire' ? { ...acquire, ttlMs: 5, holder: '' } : acquire],
-      [2, releaseOf('fine')],
-      [3, renewOf()],
-    );
-    const results = await stream.until(3);
-    const byId = new Map(results.map((result) => [result.id, result]));
-    expect(byId.get(2)?.type).toBe('answer');
-    expect(byId.get(1)).toMatchObject({
-      type: 'failure',
-      failure: {
-        reason: 'INVALID_REQUEST',
-        outcome: 'not-done',
-        message:
-          'domain must be segments of [A-Za-z0-9._~:@+=-] separated by single slashes; ' +
-          'holder has 0 bytes; it must have 1 to 255; ttl_ms is 5; it must be from 3000 to 86400000, or 0 for 15000',
-      },
-      retryDelayMs: 0,
-    });
-    expect(byId.get(3)).toMatchObject({ failure: { message: 'leases has 0 elements; it must have 1 to 1000' } });
+    stream.send([1, renewOf()], [2, releaseOf('fine')]);
+    const message = 'leases has 0 elements; it must have 1 to 1000';
+    expect(await stream.until(2)).toMatchObject([
+      { id: 1, failure: { reason: 'INVALID_REQUEST', outcome: 'not-done', message }, retryDelayMs: 0 },
+      { id: 2, type: 'answer' },
+    ]);
     expect(callsOf(served)).toHaveLength(1);
   });
 

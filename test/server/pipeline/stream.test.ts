@@ -1,7 +1,7 @@
 /** Tests the backpressure and scheduling of pipeline streams, without a connection. */
 import { describe, expect, it } from 'vitest';
 import type { Call } from '../../../src/base/api.js';
-import type { ResultReceiver } from '../../../src/server/admission/call-table.js';
+import type { ResultReceiver } from '../../../src/server/admission/call.js';
 import { MAX_NODE_FOOTPRINT, MAX_NODE_RUNNING, StreamScheduler } from '../../../src/server/admission/scheduler.js';
 import { MAX_STREAM_RUNNING, PipelineStream, STREAM_WINDOW } from '../../../src/server/pipeline/stream.js';
 import { readResults } from '../../../src/wire/public/read-results.js';

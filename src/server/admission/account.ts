@@ -1,0 +1,139 @@
+/** Charges the calls of every port to the node's connection pool and backlog. */
+import type { Socket } from 'node:net';
+import type { ConnectionPool } from '../../base/connection-pool.js';
+import { failure, type Failure, type Outcome } from '../../base/errors.js';
+import type { Backlog, ConnectionAccount, Direction } from './backlog.js';
+
+/** The size limit of one request. The largest valid request, a Renew of 1 000 leases, is about 300 KiB. */
+export const MAX_REQUEST_BYTES = 1024 * 1024;
+/** Every Acquire is smaller. Acquires may wait for long, and must not crowd out their client's renewals. */
+const LARGE_REQUEST_BYTES = 32 * 1024;
+/** The heap overhead of a queued message. It ensures that empty messages count too. */
+const MESSAGE_OVERHEAD_BYTES = 256;
+
+/** A client's connection. */
+export interface Connection {
+  /** The TCP socket, also with TLS. */
+  readonly tcp: Socket;
+  /** Counts a new call, which may close this connection or another. The port must close the account. */
+  openCall(): CallAccount;
+  /** Closes the connection because it holds too much. */
+  shed(): void;
+}
+
+/** Keeps the account of a connection until its socket closes. */
+export function openConnection(tcp: Socket, pool: ConnectionPool, backlog: Backlog): Connection {
+  const shed = (): void => {
+    pool.shed(tcp);
+  };
+  const holding = backlog.open(shed);
+  tcp.once('close', () => {
+    backlog.forget(holding);
+  });
+  return { tcp, shed, openCall: () => new CallAccount(tcp, pool, backlog, holding) };
+}
+
+/** The bytes that one call holds. */
+export class CallAccount {
+  readonly #tcp: Socket;
+  readonly #pool: ConnectionPool;
+  readonly #backlog: Backlog;
+  readonly #holding: ConnectionAccount;
+  readonly #held: Record<Direction, number> = { requests: 0, responses: 0 };
+  /** The sizes of the messages that a bidirectional handler has not taken yet; undefined for other calls. */
+  #queued: number[] | undefined;
+  #closed = false;
+
+  constructor(tcp: Socket, pool: ConnectionPool, backlog: Backlog, holding: ConnectionAccount) {
+    this.#tcp = tcp;
+    this.#pool = pool;
+    this.#backlog = backlog;
+    this.#holding = holding;
+    pool.callOpened(tcp);
+    backlog.addCall(holding, 1);
+  }
+
+  get closed(): boolean {
+    return this.#closed;
+  }
+
+  get isBidirectional(): boolean {
+    return this.#queued !== undefined;
+  }
+
+  /**
+   * Declares the call bidirectional. Its handler queues messages in both directions, so the handler reports them
+   * through {@link requestTaken}, {@link responseQueued} and {@link responseSent}.
+   */
+  bidirectional(): this {
+    this.#queued = [];
+    return this;
+  }
+
+  /**
+   * Charges the announced length of a message at once, so that an admitted request can always be completed. Returns an
+   * error instead if the connection has no room for a large request.
+   */
+  requestAnnounced(length: number): Failure | undefined {
+    if (!this.isBidirectional && length > LARGE_REQUEST_BYTES && !this.#backlog.hasRoom(this.#holding, 'requests')) {
+      const text = `${this.#holding.requests} bytes of requests on this connection are pending; send fewer at a time`;
+      return failure('OVERLOADED', text);
+    }
+    this.#queued?.push(length + MESSAGE_OVERHEAD_BYTES);
+    this.#add('requests', length + MESSAGE_OVERHEAD_BYTES);
+    return undefined;
+  }
+
+  /** Charges a part of a request whose length was not announced. */
+  requestGrew(bytes: number): void {
+    this.#add('requests', bytes);
+  }
+
+  /** A whole message has arrived, so the connection is in use. */
+  requestArrived(): void {
+    this.#pool.active(this.#tcp);
+  }
+
+  /** The client has sent everything. A small request is freed, because its call may stay open for long. */
+  requestsEnded(): void {
+    if (!this.isBidirectional && this.#held.requests <= LARGE_REQUEST_BYTES) this.requestTaken();
+  }
+
+  /** Frees the request, or the oldest message of a bidirectional call. */
+  requestTaken(): void {
+    this.#add('requests', -(this.#queued === undefined ? this.#held.requests : (this.#queued.shift() ?? 0)));
+  }
+
+  /** Charges response bytes that the node now buffers for the client. */
+  responseQueued(bytes: number): void {
+    this.#add('responses', bytes);
+  }
+
+  /** A response of this size has left the process. */
+  responseSent(bytes: number): void {
+    this.#add('responses', -bytes);
+    this.#pool.active(this.#tcp);
+  }
+
+  /** Returns the error that replaces a large response if too many responses are unread; otherwise undefined. */
+  overload(outcome: Outcome): Failure | undefined {
+    if (this.#backlog.hasRoom(this.#holding, 'responses')) return undefined;
+    const text = `${this.#holding.responses} bytes of responses on this connection are unread; read them, then retry`;
+    return failure('OVERLOADED', text, { outcome });
+  }
+
+  /** Frees everything that the call holds. Call it once. */
+  close(): void {
+    this.#add('requests', -this.#held.requests);
+    this.#add('responses', -this.#held.responses);
+    this.#closed = true;
+    this.#backlog.addCall(this.#holding, -1);
+    this.#pool.callClosed(this.#tcp);
+  }
+
+  #add(direction: Direction, bytes: number): void {
+    if (this.#closed) return;
+    this.#held[direction] += bytes;
+    this.#backlog.addBytes(this.#holding, direction, bytes);
+  }
+}

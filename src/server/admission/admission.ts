@@ -1,0 +1,87 @@
+import type { Socket } from 'node:net';
+import type { ConnectionPool } from '../../base/connection-pool.js';
+import { failure, type Failure } from '../../base/errors.js';
+import type { Caller } from '../access/identity.js';
+import { type Connection, openConnection } from './account.js';
+import type { Backlog } from './backlog.js';
+import type { IncomingCall, StreamCall } from './call.js';
+import { Intake } from './intake.js';
+import type { CallMeter } from './meter.js';
+import { StreamScheduler } from './scheduler.js';
+import { type HandlerContext, Session } from './session.js';
+
+const INTAKE_FULL = failure(
+  'OVERLOADED',
+  'too many large requests of this connection wait to be decoded; send fewer at a time',
+);
+
+/** The settings of an {@link Admission}. */
+export interface AdmissionOptions {
+  readonly pool: ConnectionPool;
+  readonly backlog: Backlog;
+  /** Whether every client must present a certificate. */
+  readonly authenticates: boolean;
+  /** Receives unexpected errors. */
+  readonly report: (error: unknown) => void;
+}
+
+/** Admits the connections and calls of a node's clients. All ports share it, so each limit applies to their sum. */
+export class Admission {
+  readonly intake = new Intake();
+  readonly scheduler = new StreamScheduler();
+  readonly meter: CallMeter | undefined;
+  readonly report: AdmissionOptions['report'];
+  readonly #context: HandlerContext;
+  readonly #options: AdmissionOptions;
+
+  constructor(context: HandlerContext, options: AdmissionOptions) {
+    this.#context = context;
+    this.#options = options;
+    this.meter = context.meter;
+    this.report = options.report;
+  }
+
+  /** Opens the account of a connection that the pool has accepted. */
+  connect(tcp: Socket): Connection {
+    return openConnection(tcp, this.#options.pool, this.#options.backlog);
+  }
+
+  /**
+   * Runs `decode` when a request of this size has its turn, unless the call has closed by then. Returns an error instead
+   * if too many requests are waiting. `decode` must not throw.
+   */
+  pace(call: IncomingCall, bytes: number, decode: () => void): Failure | undefined {
+    const { peer } = call.caller;
+    if (!this.intake.hasRoom(peer, bytes)) return INTAKE_FULL;
+    this.intake.submit(peer, bytes, () => {
+      if (!call.closed) decode();
+    });
+    return undefined;
+  }
+
+  /** Identifies the sender of `call`. Returns undefined if the call must be dropped. */
+  session({ caller, account }: IncomingCall): Session | undefined {
+    // The certificate is unavailable once the connection has closed. Such a call must not be served as unauthenticated.
+    if (this.#options.authenticates && caller.certificate === undefined) return undefined;
+    return new Session(this.#context, caller, account);
+  }
+
+  /** Returns the denial if `caller` may not see the node's status. */
+  statusDenial(caller: Caller): Failure | undefined {
+    return new Session(this.#context, caller, undefined).check({ type: 'getStatus' });
+  }
+
+  /** Returns the handler of the streaming method `name`. It counts each call, and passes it to `serve` with a session. */
+  streamHandler<Request, Response>(
+    name: string,
+    serve: (session: Session, call: StreamCall<Response>, request: Request) => void,
+  ): (call: StreamCall<Response>, request: Request) => void {
+    const meter = this.meter?.method(name, 'stream');
+    return (call, request) => {
+      meter?.opened();
+      call.onClose(() => meter?.ended(call.ending));
+      const session = this.session(call);
+      if (session !== undefined) serve(session, call, request);
+    };
+  }
+}

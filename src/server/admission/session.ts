@@ -1,0 +1,178 @@
+/** The steps between a decoded request and its response. Unary calls, streams and pipelined operations share them. */
+import { randomUUID } from 'node:crypto';
+import type { Answer, Call, GetStatusAnswer, Header } from '../../base/api.js';
+import { violation } from '../../base/assert.js';
+import { failure, type Failure } from '../../base/errors.js';
+import type { NodeId, RequestId } from '../../base/ids.js';
+import { ZERO_REVISION } from '../../base/revision.js';
+import type { CallId, CallResult, Principal } from '../../replica/types.js';
+import { parseRequest, type TtlLimits } from '../../wire/public/request-parse.js';
+import type { PublicResponse } from '../../wire/public/response-encode.js';
+import type { WireRequest } from '../../wire/public/types.js';
+import type { Gate } from '../access/gate.js';
+import type { Caller, Identity } from '../access/identity.js';
+import type { Action } from '../access/policy.js';
+import type { CallAccount } from './account.js';
+import type { CallTable } from './call-table.js';
+import type { IncomingCall, ResultReceiver } from './call.js';
+import type { CallMeter } from './meter.js';
+import type { WatchTable } from './watch-table.js';
+
+/** A Renew response with more ended leases than this is large. Each takes up to 1.3 KiB; a live one, a few bytes. */
+const FEW_ENDED_LEASES = 16;
+
+/** The parts of the node that the handlers use. */
+export interface HandlerContext {
+  readonly node: NodeId;
+  readonly cluster: string;
+  readonly version: string;
+  readonly limits: TtlLimits;
+  readonly access: Gate;
+  readonly calls: CallTable;
+  readonly watches: WatchTable;
+  readonly meter?: CallMeter;
+  /** Whether the request is queued in this node's applied state. */
+  readonly isWaiting: (request: RequestId) => boolean;
+  /** The conditions that the node is waiting for before it can bootstrap or join a cluster, one line each. */
+  readonly waitingFor: () => readonly string[];
+  /** Adds what the node knows outside its replica. */
+  readonly completeStatus: (status: GetStatusAnswer) => GetStatusAnswer;
+}
+
+/** A result that a client may see. */
+export type ClientResult = Exclude<CallResult, { readonly type: 'notLeader' }>;
+
+/** An identified caller's way to the replica. It lasts for one RPC, which may carry many requests. */
+export class Session {
+  readonly #context: HandlerContext;
+  readonly #identity: Identity;
+  readonly #account: CallAccount | undefined;
+
+  constructor(context: HandlerContext, caller: Caller, account: CallAccount | undefined) {
+    this.#context = context;
+    this.#identity = context.access.identify(caller);
+    this.#account = account;
+  }
+
+  get principal(): Principal {
+    return this.#identity.principal;
+  }
+
+  /** Validates a request and checks its role. An Acquire without a request id gets one, which its response returns. */
+  admit(request: WireRequest): Call | Failure {
+    const parsed = parseRequest(request, this.#context.limits);
+    if ('problems' in parsed) return this.invalid(parsed.problems);
+    const { ok } = parsed;
+    if (ok.type !== request.type) throw violation`a request of type ${request.type} was parsed as ${ok.type}`;
+    const needsId = ok.type === 'acquire' && ok.requestId === undefined;
+    const call = needsId ? { ...ok, requestId: randomUUID() as RequestId } : (ok as Call);
+    return this.check(call) ?? call;
+  }
+
+  /** Returns the error for a request that failed validation. Only a principal with a role learns the problems. */
+  invalid(problems: readonly string[]): Failure {
+    return this.check({ type: 'invalidRequest' }) ?? failure('INVALID_REQUEST', problems.join('; '));
+  }
+
+  /** Returns undefined if the current policy allows `action`. Otherwise audits the denial and returns its error. */
+  check(action: Action): Failure | undefined {
+    return this.#context.access.check(this.#identity, action);
+  }
+
+  /**
+   * Checks `action` again after each change of the policy, until `call` closes or the returned function is called. Calls
+   * `denied` at most once, and `allowed` after each other change.
+   */
+  whenDenied(call: IncomingCall, action: Action, denied: (denial: Failure) => void, allowed?: () => void): () => void {
+    const unsubscribe = this.#context.access.onChange(() => {
+      const denial = this.check(action);
+      if (denial === undefined) allowed?.();
+      else {
+        unsubscribe();
+        denied(denial);
+      }
+    });
+    call.onClose(unsubscribe);
+    return unsubscribe;
+  }
+
+  /** Dispatches an admitted call, or returns an error if the replica has not started. See {@link CallTable.open}. */
+  open(call: Call, timeoutMs: number, receiver: ResultReceiver): CallId | Failure {
+    const { calls } = this.#context;
+    return calls.attached ? calls.open(this.principal, timeoutMs, call, receiver) : notFormed(this.#context);
+  }
+
+  /** Cancels a call that {@link open} has dispatched. */
+  cancel(id: CallId): void {
+    this.#context.calls.cancel(id);
+  }
+
+  /** See {@link HandlerContext.isWaiting}. */
+  isWaiting(request: RequestId): boolean {
+    return this.#context.isWaiting(request);
+  }
+
+  /** Returns what the client gets for the replica's result. A response of the wrong type is a bug and ends the node. */
+  resultFor(call: Call, result: CallResult): ClientResult {
+    if (result.type === 'failure') return result;
+    // Routing handles this result between nodes, so it should never reach a client.
+    if (result.type === 'notLeader')
+      return { type: 'failure', failure: failure('INTERNAL', 'the response came from a node that is not the leader') };
+    const { answer } = result;
+    if (answer.type !== call.type) throw violation`expected a response to ${call.type}, got ${answer.type}`;
+    if (!isBulk(answer)) return result;
+    const overload = this.#account?.overload(answer.type === 'list' || answer.type === 'get' ? 'not-done' : 'unknown');
+    return overload === undefined ? result : { type: 'failure', failure: overload };
+  }
+
+  /** Builds a unary response. A status shows only what this caller may see. */
+  responseOf(header: Header, answer: Answer): PublicResponse {
+    const { access, completeStatus, version } = this.#context;
+    const shown = answer.type === 'getStatus' ? access.statusFor(this.#identity, completeStatus(answer)) : answer;
+    return { header, answer: shown, version };
+  }
+
+  /** Returns the response header for use when the replica has not supplied one. */
+  defaultHeader(): Header {
+    const { cluster, node } = this.#context;
+    return { cluster, incarnation: '', revision: ZERO_REVISION, node, leader: undefined };
+  }
+
+  /** Returns the status of a node whose replica has not started. */
+  statusBeforeBootstrap(): GetStatusAnswer {
+    return {
+      type: 'getStatus',
+      node: this.#context.node,
+      leader: undefined,
+      role: 'stopped',
+      term: 0,
+      base: ZERO_REVISION,
+      lastRevision: ZERO_REVISION,
+      durableRevision: ZERO_REVISION,
+      committedRevision: ZERO_REVISION,
+      appliedRevision: ZERO_REVISION,
+      members: [],
+      alarms: this.#context.waitingFor(),
+      limits: undefined,
+    };
+  }
+}
+
+/** Returns the error for every call except GetStatus before the node has bootstrapped or joined a cluster. */
+export function notFormed({ node, waitingFor }: HandlerContext): Failure {
+  const waits = waitingFor().join('; ');
+  return failure('NOT_FORMED', `node ${node} is not part of a cluster yet: ${waits || 'it is starting'}`);
+}
+
+/**
+ * Whether a response may be large, and so is replaced by an error if the client has too many unread responses. The kind
+ * of response decides, not its size, because encoding a page only to discard it would take milliseconds. Grants and
+ * releases are never replaced.
+ */
+function isBulk(answer: Answer): boolean {
+  if (answer.type === 'renew') return answer.results.filter(({ type }) => type === 'ended').length > FEW_ENDED_LEASES;
+  if (answer.type === 'acquire') {
+    return 'current' in answer.outcome && (answer.outcome.current?.metadata.length ?? 0) > 0;
+  }
+  return answer.type === 'list' || answer.type === 'get';
+}
