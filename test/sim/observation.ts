@@ -32,8 +32,6 @@ export interface Observer {
   stepped(step: Step): void;
   /** The process has ended through a crash, a stop or a failed write. */
   ended(process: Process): void;
-  /** The run has ended. */
-  finished?(): void;
 }
 
 /** A broken rule. docs/testing/simulator.md and docs/testing/scenarios.md list the values of `code`. */

@@ -264,7 +264,6 @@ export class World {
   finish(): void {
     this.clients.finish();
     for (const replay of this.#replays.values()) replay.check(this.clients.attempts.all, this.report);
-    this.clients.observer.finished?.();
   }
 
   /** Fails the run because of an unhandled exception. */

@@ -11,7 +11,7 @@ import { createMemoryDisk, type MemoryDisk, type MemoryStore } from '../../src/t
 import { entryCodec } from '../../src/wire/record/command.js';
 import { defaultOptions } from './replica-options.js';
 
-type LogLine = Omit<Extract<Effect, { readonly type: 'log' }>, 'type'>;
+type LogLine = Pick<Extract<Effect, { readonly type: 'log' }>, 'level' | 'message' | 'fields'>;
 
 /** The services that one process needs from its cluster. */
 export interface NodeRuntime {
