@@ -246,5 +246,5 @@ function inputOf(command: Command, args: readonly string[]): Input {
   const rest = dashes && command.args[at] === '--' ? command.args.toSpliced(at, 1) : command.args;
   const values: Record<string, unknown> = {};
   for (const option of command.options) values[option.name()] = command.getOptionValue(option.attributeName());
-  return new Input({ rest, dashes, literal, options: values });
+  return new Input(command.name(), { rest, dashes, literal, options: values });
 }

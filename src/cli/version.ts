@@ -9,7 +9,7 @@ export const spec: CommandSpec = {
   notes: 'Prints the version of this command. `fencepost status` shows the versions of the nodes.',
   exitCodes: 'Exit codes: 0 success; 2 usage error.',
   run(input, io) {
-    input.finish('version');
+    input.finish();
     io.out(input.has('json') ? JSON.stringify({ version: ownVersion() }) : ownVersion());
     return Promise.resolve(EXIT.ok);
   },

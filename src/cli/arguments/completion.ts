@@ -35,7 +35,7 @@ export function completionSpec(list: () => Promise<readonly Completable[]>): Com
       const word = input.optionalOperand();
       const shell = SHELLS.find((each) => each === word);
       if (shell === undefined) input.addProblem(`the shell must be one of ${SHELLS.join(', ')}`);
-      input.finish('completion');
+      input.finish();
       if (shell !== undefined) io.out(SCRIPTS[shell](await list()));
       return EXIT.ok;
     },

@@ -36,13 +36,15 @@ const HABITS: Readonly<Record<string, readonly [flag: string, hint: string]>> = 
 export class Input {
   /** Whether the command line has `--`, even with nothing after it. */
   readonly hasDashes: boolean;
+  readonly #command: string;
   readonly #operands: string[] = [];
   /** How many of the last operands follow `--`. */
   readonly #literal: number;
   readonly #options: Readonly<Record<string, unknown>>;
   readonly #problems: string[] = [];
 
-  constructor(words: RawArgs) {
+  constructor(command: string, words: RawArgs) {
+    this.#command = command;
     this.#options = inMilliseconds(words.options, this.#problems);
     this.hasDashes = words.dashes;
     this.#literal = words.literal;
@@ -64,10 +66,13 @@ export class Input {
   }
 
   /** Throws a usage error if there was any problem, including an unread operand. */
-  finish(command: string): void {
+  finish(): void {
     this.rejectExtraOperands();
     if (this.#problems.length > 0)
-      throw new UsageError(`fencepost ${command} cannot be run (fencepost ${command} --help)`, this.#problems);
+      throw new UsageError(
+        `fencepost ${this.#command} cannot be run (fencepost ${this.#command} --help)`,
+        this.#problems,
+      );
   }
 
   /** Reports unread operands, unless there is a problem already: they may be the values of unknown flags. */

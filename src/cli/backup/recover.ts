@@ -37,7 +37,7 @@ See docs/operations/backup.md.`,
       if ((await isWithin(options.dataDir, file)) || (await isWithin(survivor, file)))
         input.addProblem('--save must be outside both data directories');
     }
-    input.finish('recover');
+    input.finish();
     return await printOutcome(io, input.has('json'), 'recover', async () =>
       restoredView(file, options.dataDir, await recoverMember(survivor, file, options)),
     );

@@ -52,7 +52,7 @@ export const spec: CommandSpec = {
     const file = backupPath(input.operand('the file'), input, io);
     const connection = action === 'save' ? readEndpoints(input, io) : undefined;
     const options = action === 'restore' ? readRestoreOptions(input, io) : undefined;
-    input.finish('snapshot');
+    input.finish();
     return await printOutcome(io, input.has('json'), 'snapshot', async () => {
       if (connection !== undefined) return savedView(file, await saveBackup(io, file, connection, input.has('local')));
       if (options !== undefined) return restoredView(file, options.dataDir, await restoreBackup(file, options));

@@ -35,7 +35,7 @@ For development only: the CA keys are stored unencrypted, and certificates canno
     const nodes = input.texts('node').map((text) => readNode(input, text));
     const clients = input.texts('client');
     checkNames(input, [...nodes.map(({ name }) => name), ...clients]);
-    input.finish('cert');
+    input.finish();
     try {
       await writeCertificates(resolve(io.folder, dir), nodes, clients);
     } catch (error) {

@@ -1,7 +1,7 @@
 import type { MemberView } from '../../base/api.js';
 import type { NodeId } from '../../base/ids.js';
 import type { CommandSpec } from '../arguments/command.js';
-import { CLUSTER_OPTIONS, readEndpoints, withCluster } from '../connection/options.js';
+import { CLUSTER_OPTIONS, runOnCluster } from '../connection/options.js';
 import { EXIT } from '../io.js';
 import { printableJson } from '../output/printable.js';
 import { toned } from '../output/table.js';
@@ -16,7 +16,7 @@ import {
   queryCluster,
   tokenWarningsOf,
   withNextStep,
-} from './status.js';
+} from './survey.js';
 
 /** `fencepost health`. */
 export const spec: CommandSpec = {
@@ -26,9 +26,7 @@ export const spec: CommandSpec = {
   exitCodes:
     'Exit codes: 0 there is a leader, every member is up, and no node has an alarm; 1 a member is down, a node has an\nalarm, or the access files differ; 2 usage error; 3 no endpoint knows a leader, or an endpoint denied the call.',
   async run(input, io) {
-    const where = readEndpoints(input, io);
-    input.finish('health');
-    const status = await withCluster(io, where, queryCluster);
+    const status = await runOnCluster(input, io, queryCluster);
     const leader = leaderOf(status.nodes);
     const problems = problemsOf(status, leader);
     const warnings = warningsOf(status);

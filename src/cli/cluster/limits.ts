@@ -7,15 +7,16 @@ import {
   type SharedLimits,
 } from '../../base/shared-limits.js';
 import { errorWith } from '../../client/errors.js';
-import { FIELDS, flagName, parseSetting } from '../../node/config/fields.js';
+import { FIELDS, flagName } from '../../node/config/fields.js';
+import { formatQuotas, parseSetting } from '../../node/config/values.js';
 import type { CommandSpec } from '../arguments/command.js';
 import type { Input } from '../arguments/input.js';
 import type { Cluster } from '../connection/cluster.js';
-import { CLUSTER_OPTIONS, readEndpoints, withCluster } from '../connection/options.js';
+import { CLUSTER_OPTIONS, runOnCluster } from '../connection/options.js';
 import { EXIT, type Io } from '../io.js';
 import { print } from '../output/print.js';
 import type { Cell } from '../output/table.js';
-import { queryStatus } from './status.js';
+import { queryEndpoints } from './survey.js';
 
 const NAMES = [...LIMIT_NAMES, 'prefixQuotas'] as const;
 const FLAGS = NAMES.map((name) => flagName(name).slice(2));
@@ -44,10 +45,8 @@ export const spec: CommandSpec = {
     if (operand === 'set' && given.length === 0) input.addProblem(`set needs at least one of --${FLAGS.join(', --')}`);
     if (operand === undefined && given.length > 0)
       input.addProblem(`--${given[0] ?? ''} needs set: fencepost limits set …`);
-    const where = readEndpoints(input, io);
-    input.finish('limits');
     const json = input.has('json');
-    return await withCluster(io, where, (cluster) =>
+    return await runOnCluster(input, io, (cluster) =>
       operand === 'set' ? set(cluster, change, io, json) : show(cluster, io, json),
     );
   },
@@ -66,7 +65,7 @@ async function set(cluster: Cluster, change: LimitsChange, io: Io, json: boolean
 }
 
 async function show(cluster: Cluster, io: Io, json: boolean): Promise<number> {
-  const nodes = await Promise.all(cluster.endpoints.map((endpoint) => queryStatus(cluster, endpoint)));
+  const nodes = await queryEndpoints(cluster);
   let newest: { readonly limits: SharedLimits; readonly at: number } | undefined;
   for (const node of nodes) {
     if (!('answered' in node)) continue;
@@ -86,10 +85,9 @@ async function show(cluster: Cluster, io: Io, json: boolean): Promise<number> {
 
 /** Formats the limits in the syntax of the flags and environment variables. */
 function formatLimits(limits: SharedLimits): Readonly<Record<string, string>> {
-  const quotas = limits.prefixQuotas.map(({ prefix, leases, waiters }) => `${prefix}=${leases}/${waiters}`);
   return {
     ...Object.fromEntries(LIMIT_NAMES.map((name) => [name, String(limits[name])] as const)),
-    prefixQuotas: quotas.length === 0 ? 'none' : quotas.join(','),
+    prefixQuotas: formatQuotas(limits.prefixQuotas) || 'none',
   };
 }
 

@@ -9,7 +9,7 @@ import { CLUSTER_OPTIONS, readEndpoints, withCluster } from '../connection/optio
 import { EXIT, type Io } from '../io.js';
 import { printable, printableJson } from '../output/printable.js';
 import { toned } from '../output/table.js';
-import { membersOf, queryStatus } from './status.js';
+import { membersOf, queryEndpoints, queryStatus } from './survey.js';
 import { membersAsJson, memberTable } from './views.js';
 
 const ACTIONS = ['list', 'add', 'promote', 'remove', 'replace', 'set-address'] as const;
@@ -73,7 +73,7 @@ It is safe to interrupt: run the same command again to resume.`,
     const force = input.has('force');
     if (change === undefined && force) input.addProblem('--force applies only to a membership change');
     const where = readEndpoints(input, io);
-    input.finish('member');
+    input.finish();
     const json = input.has('json');
     return await withCluster(io, where, async (cluster) => {
       if (change === undefined) return await list(cluster, io, json);
@@ -91,7 +91,7 @@ It is safe to interrupt: run the same command again to resume.`,
 };
 
 async function list(cluster: Cluster, io: Io, json: boolean): Promise<number> {
-  const nodes = await Promise.all(cluster.endpoints.map((endpoint) => queryStatus(cluster, endpoint)));
+  const nodes = await queryEndpoints(cluster);
   const known = membersOf(nodes);
   if (json) io.out(printableJson(membersAsJson(known)));
   else if (known.members.length > 0) io.out(memberTable(known, io.colour));

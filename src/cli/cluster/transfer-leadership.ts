@@ -1,5 +1,5 @@
 import type { CommandSpec } from '../arguments/command.js';
-import { CLUSTER_OPTIONS, readEndpoints, withCluster } from '../connection/options.js';
+import { CLUSTER_OPTIONS, runOnCluster } from '../connection/options.js';
 import { EXIT } from '../io.js';
 import { print } from '../output/print.js';
 
@@ -10,9 +10,7 @@ export const spec: CommandSpec = {
   notes: 'If no node is given, the most up-to-date voter becomes leader. No lease is shortened.',
   async run(input, io) {
     const to = input.optionalNode();
-    const where = readEndpoints(input, io);
-    input.finish('transfer-leadership');
-    return await withCluster(io, where, async (cluster) => {
+    return await runOnCluster(input, io, async (cluster) => {
       const { answer } = await cluster.call({ type: 'transferLeadership', to });
       print(io, input.has('json'), { leader: answer.leader }, [['leader', { text: answer.leader, tone: 'good' }]]);
       return EXIT.ok;

@@ -121,6 +121,13 @@ export async function withCluster<T>(
   }
 }
 
+/** Reads {@link CLUSTER_OPTIONS} as a command's last arguments, finishes `input`, and calls `use` with a connection. */
+export function runOnCluster<T>(input: Input, io: Io, use: (cluster: Cluster) => Promise<T>): Promise<T> {
+  const connection = readEndpoints(input, io);
+  input.finish();
+  return withCluster(io, connection, use);
+}
+
 /** The flag that lets a read skip the leader. */
 export const LOCAL_OPTION: OptionSpec = {
   flag: 'local',

@@ -37,7 +37,7 @@ export const spec: CommandSpec = {
     const configDir = input.text('config-dir');
     if (configDir !== undefined && (dataDir !== undefined || input.has('nodes')))
       input.addProblem('--config-dir cannot be combined with --data-dir or --nodes: its files define the nodes');
-    input.finish('dev');
+    input.finish();
     const stop = stopSignals();
     if (configDir !== undefined) {
       const found = await loadNodes(configDir);

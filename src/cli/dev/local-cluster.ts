@@ -11,7 +11,7 @@ import { parseAddress } from '../../base/address.js';
 import { DEFAULT_ENDPOINTS, ENDPOINTS_VARIABLE } from '../../base/endpoints.js';
 import { NO_HTTP, type NodeConfig } from '../../node/config/types.js';
 import { UsageError } from '../../node/config/usage-error.js';
-import { leaderOf, type NodeStatus, queryStatus } from '../cluster/status.js';
+import { leaderOf, type NodeStatus, queryEndpoints } from '../cluster/survey.js';
 import type { Io } from '../io.js';
 import { type Cell, pairs, toned } from '../output/table.js';
 import { isRoutine, readableLine, StartupLog } from './log.js';
@@ -158,7 +158,7 @@ async function announce(
   try {
     const until = performance.now() + LEADER_MS;
     for (;;) {
-      const nodes = await Promise.all(endpoints.map((endpoint) => queryStatus(cluster, endpoint)));
+      const nodes = await queryEndpoints(cluster);
       if (cancelled.aborted) return;
       const late = performance.now() > until;
       if (nodes.every(knowsLeader)) log.discard();

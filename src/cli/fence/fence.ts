@@ -91,7 +91,7 @@ Keep passwords off the command line where you can: pg reads PGPASSWORD and ~/.pg
     const domain = action === 'show' ? input.optionalOperand() : undefined;
     const request = action === 'reset' ? readReset(input) : undefined;
     const where = readEndpoints(input, io);
-    input.finish('fence');
+    input.finish();
     const json = input.has('json');
     // Unreachable: `finish` throws if the address is missing or invalid.
     if (kind === undefined) throw new Error('no resource');

@@ -29,7 +29,7 @@ whose update strategy is OnDelete, one at a time and only while the others are a
     const { KUBERNETES_SERVICE_HOST: host = '', KUBERNETES_SERVICE_PORT: port = '443' } = io.environment;
     if (host === '') input.addProblem('KUBERNETES_SERVICE_HOST is not set: run this command in a pod');
     const access = { host, port, directory: input.text('service-account') ?? SERVICE_ACCOUNT };
-    input.finish('update-pods');
+    input.finish();
     // The first process of a container ignores the signals that it does not handle.
     const stop = new AbortController();
     for (const signal of ['SIGTERM', 'SIGINT']) {

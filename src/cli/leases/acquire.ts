@@ -11,7 +11,7 @@ import { dieBy, onStopSignals } from '../../node/process/signals.js';
 import type { CommandSpec } from '../arguments/command.js';
 import type { Input } from '../arguments/input.js';
 import type { Cluster } from '../connection/cluster.js';
-import { CLUSTER_OPTIONS, readEndpoints, withCluster } from '../connection/options.js';
+import { CLUSTER_OPTIONS, runOnCluster } from '../connection/options.js';
 import { EXIT, type Io } from '../io.js';
 import { printFailure } from '../output/failure.js';
 import { print } from '../output/print.js';
@@ -48,10 +48,8 @@ export const spec: CommandSpec = {
     'The lease is not renewed automatically. Run `fencepost renew` within its TTL, counted from when you started this\ncommand. Pass the token to every resource that you change.',
   async run(input, io) {
     const args = read(input);
-    const where = readEndpoints(input, io);
-    input.finish('acquire');
     const format = input.has('json') ? 'json' : input.has('token-only') ? 'token' : 'text';
-    return await withCluster(io, where, async (cluster) => {
+    return await runOnCluster(input, io, async (cluster) => {
       for (;;) {
         const code = await request(cluster, args, format, io);
         if (code !== undefined) return code;

@@ -1,6 +1,6 @@
 import { MAX_NOTE_BYTES } from '../../base/limits.js';
 import type { CommandSpec } from '../arguments/command.js';
-import { CLUSTER_OPTIONS, readEndpoints, withCluster } from '../connection/options.js';
+import { CLUSTER_OPTIONS, runOnCluster } from '../connection/options.js';
 import { EXIT } from '../io.js';
 import { print } from '../output/print.js';
 
@@ -16,9 +16,7 @@ export const spec: CommandSpec = {
   async run(input, io) {
     const domain = input.leasedDomain();
     const note = input.note();
-    const where = readEndpoints(input, io);
-    input.finish('end-cool-down');
-    return await withCluster(io, where, async (cluster) => {
+    return await runOnCluster(input, io, async (cluster) => {
       const { answer, header } = await cluster.call({ type: 'get', domain, freshness: 'linearizable' });
       // The revision keeps a late retry from ending the next cool-down. A node of an older release takes it for a
       // lease's token, so the call is made only if the domain had no lease at that revision.

@@ -1,6 +1,6 @@
 import { MAX_NOTE_BYTES } from '../../base/limits.js';
 import type { CommandSpec } from '../arguments/command.js';
-import { CLUSTER_OPTIONS, readEndpoints, withCluster } from '../connection/options.js';
+import { CLUSTER_OPTIONS, runOnCluster } from '../connection/options.js';
 import { EXIT } from '../io.js';
 import { print } from '../output/print.js';
 
@@ -21,9 +21,7 @@ export const spec: CommandSpec = {
     const domain = input.leasedDomain();
     const token = input.token();
     const note = input.note();
-    const where = readEndpoints(input, io);
-    input.finish('force-release');
-    return await withCluster(io, where, async (cluster) => {
+    return await runOnCluster(input, io, async (cluster) => {
       const { answer } = await cluster.call({ type: 'forceRelease', domain, token, note });
       const { released, currentToken } = answer;
       const live = currentToken === 0 ? null : String(currentToken);

@@ -1,5 +1,5 @@
 import type { CommandSpec } from '../arguments/command.js';
-import { CLUSTER_OPTIONS, LOCAL_OPTION, readEndpoints, readFreshness, withCluster } from '../connection/options.js';
+import { CLUSTER_OPTIONS, LOCAL_OPTION, readFreshness, runOnCluster } from '../connection/options.js';
 import { EXIT } from '../io.js';
 import { print } from '../output/print.js';
 import { leaseJson, leaseRows, waiterJson } from './views.js';
@@ -13,9 +13,7 @@ export const spec: CommandSpec = {
   async run(input, io) {
     const domain = input.leasedDomain();
     const freshness = readFreshness(input);
-    const where = readEndpoints(input, io);
-    input.finish('get');
-    return await withCluster(io, where, async (cluster) => {
+    return await runOnCluster(input, io, async (cluster) => {
       const { answer } = await cluster.call({ type: 'get', domain, freshness });
       const { lease, leftMs, queueLength, waiters, coolDownLeftMs } = answer;
       print(

@@ -1,7 +1,7 @@
 import type { DomainView } from '../../base/api.js';
 import { MAX_PAGE_SIZE } from '../../base/limits.js';
 import type { CommandSpec } from '../arguments/command.js';
-import { CLUSTER_OPTIONS, LOCAL_OPTION, readEndpoints, readFreshness, withCluster } from '../connection/options.js';
+import { CLUSTER_OPTIONS, LOCAL_OPTION, readFreshness, runOnCluster } from '../connection/options.js';
 import { EXIT } from '../io.js';
 import { printLines } from '../output/print.js';
 import { printableJson } from '../output/printable.js';
@@ -29,9 +29,7 @@ export const spec: CommandSpec = {
   async run(input, io) {
     const prefix = input.optionalOperand() ?? '';
     const freshness = readFreshness(input);
-    const where = readEndpoints(input, io);
-    input.finish('list');
-    return await withCluster(io, where, async (cluster) => {
+    return await runOnCluster(input, io, async (cluster) => {
       // Keep only the rows in memory: each view also holds up to 4 KiB of metadata.
       const rows: (readonly Cell[])[] = [];
       let after = '';

@@ -1,5 +1,5 @@
 import type { CommandSpec } from '../arguments/command.js';
-import { CLUSTER_OPTIONS, readEndpoints, withCluster } from '../connection/options.js';
+import { CLUSTER_OPTIONS, runOnCluster } from '../connection/options.js';
 import { EXIT } from '../io.js';
 import { print } from '../output/print.js';
 import { endedJson, endedRows } from './views.js';
@@ -10,9 +10,7 @@ export const spec: CommandSpec = {
   options: CLUSTER_OPTIONS,
   async run(input, io) {
     const lease = { domain: input.leasedDomain(), token: input.token() };
-    const where = readEndpoints(input, io);
-    input.finish('release');
-    return await withCluster(io, where, async (cluster) => {
+    return await runOnCluster(input, io, async (cluster) => {
       const { answer } = await cluster.call({ type: 'release', lease });
       const { released, ended } = answer;
       const json = {

@@ -1,5 +1,5 @@
 import type { CommandSpec } from '../arguments/command.js';
-import { CLUSTER_OPTIONS, readEndpoints, withCluster } from '../connection/options.js';
+import { CLUSTER_OPTIONS, runOnCluster } from '../connection/options.js';
 import { showLeaseState } from './views.js';
 
 /** `fencepost renew <domain> <token>`. */
@@ -8,9 +8,7 @@ export const spec: CommandSpec = {
   options: CLUSTER_OPTIONS,
   async run(input, io) {
     const lease = { domain: input.leasedDomain(), token: input.token() };
-    const where = readEndpoints(input, io);
-    input.finish('renew');
-    return await withCluster(io, where, async (cluster) => {
+    return await runOnCluster(input, io, async (cluster) => {
       const { answer } = await cluster.call({ type: 'renew', leases: [lease] });
       const [result] = answer.results;
       if (result === undefined) throw new TypeError('the Renew response has no result');

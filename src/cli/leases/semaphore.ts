@@ -9,7 +9,7 @@ import {
 import type { CommandSpec } from '../arguments/command.js';
 import type { Input } from '../arguments/input.js';
 import type { Cluster } from '../connection/cluster.js';
-import { CLUSTER_OPTIONS, readEndpoints, withCluster } from '../connection/options.js';
+import { CLUSTER_OPTIONS, runOnCluster } from '../connection/options.js';
 import { EXIT, type Io } from '../io.js';
 import { print, printLines } from '../output/print.js';
 import { printableJson } from '../output/printable.js';
@@ -65,10 +65,8 @@ export const spec: CommandSpec = {
       );
     const change = action === undefined ? undefined : readChange(input, action);
     const prefix = change === undefined ? (input.optionalOperand() ?? '') : '';
-    const where = readEndpoints(input, io);
-    input.finish('semaphore');
     const json = input.has('json');
-    return await withCluster(io, where, (cluster) =>
+    return await runOnCluster(input, io, (cluster) =>
       change === undefined ? list(cluster, prefix, io, json) : apply(cluster, change, io, json),
     );
   },

@@ -1,5 +1,5 @@
 import type { CommandSpec } from '../arguments/command.js';
-import { CLUSTER_OPTIONS, LOCAL_OPTION, readEndpoints, readFreshness, withCluster } from '../connection/options.js';
+import { CLUSTER_OPTIONS, LOCAL_OPTION, readFreshness, runOnCluster } from '../connection/options.js';
 import { showLeaseState } from './views.js';
 
 /** `fencepost verify <domain> <token>`. */
@@ -11,9 +11,7 @@ export const spec: CommandSpec = {
   async run(input, io) {
     const lease = { domain: input.leasedDomain(), token: input.token() };
     const freshness = readFreshness(input);
-    const where = readEndpoints(input, io);
-    input.finish('verify');
-    return await withCluster(io, where, async (cluster) => {
+    return await runOnCluster(input, io, async (cluster) => {
       const { answer } = await cluster.call({ type: 'verify', lease, freshness });
       return showLeaseState(io, input.has('json'), 'live', lease, answer.outcome);
     });

@@ -3,7 +3,7 @@ import { CompactedError, FencepostError } from '../../client/errors.js';
 import type { DomainChange } from '../../client/views.js';
 import type { Observation } from '../../client/watch/observe.js';
 import type { CommandSpec } from '../arguments/command.js';
-import { CLUSTER_OPTIONS, readEndpoints, withCluster } from '../connection/options.js';
+import { CLUSTER_OPTIONS, runOnCluster } from '../connection/options.js';
 import { EXIT, type Io } from '../io.js';
 import { printFailure } from '../output/failure.js';
 import { printable, printableJson } from '../output/printable.js';
@@ -29,10 +29,8 @@ export const spec: CommandSpec = {
     if (bytes > MAX_DOMAIN_BYTES)
       input.addProblem(`the prefix has ${bytes} bytes; at most ${MAX_DOMAIN_BYTES} are allowed`);
     const from = input.revision('from');
-    const where = readEndpoints(input, io);
-    input.finish('watch');
     const json = input.has('json');
-    return await withCluster(io, where, async (cluster) => {
+    return await runOnCluster(input, io, async (cluster) => {
       let known: bigint | undefined;
       try {
         for await (const observation of cluster.observe(prefix, from === undefined ? undefined : BigInt(from))) {

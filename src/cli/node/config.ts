@@ -2,6 +2,7 @@ import { FIELD_NAMES } from '../../node/config/fields.js';
 import type { ExplainedConfig } from '../../node/config/load.js';
 import { checkNamedFiles } from '../../node/config/named-files.js';
 import type { NodeConfig } from '../../node/config/types.js';
+import { formatMembers, formatQuotas } from '../../node/config/values.js';
 import type { CommandSpec } from '../arguments/command.js';
 import type { Input } from '../arguments/input.js';
 import { EXIT, type Io } from '../io.js';
@@ -39,7 +40,7 @@ ${SETTING_NOTES}`,
 function readFile(input: Input): string | undefined {
   if (input.optionalOperand() !== 'check') {
     input.addProblem('the subcommand must be check: fencepost config check [file]');
-    input.finish('config');
+    input.finish();
   }
   const operand = input.optionalOperand();
   const flag = input.text('config');
@@ -62,9 +63,9 @@ function printSettings({ config, given }: ExplainedConfig, io: Io): void {
 function textOf(config: NodeConfig, name: keyof NodeConfig): string {
   const text =
     name === 'members'
-      ? config.members.map(({ nodeId, peerAddress }) => `${nodeId}=${peerAddress}`).join(',')
+      ? formatMembers(config.members)
       : name === 'prefixQuotas'
-        ? config.prefixQuotas.map(({ prefix, leases, waiters }) => `${prefix}=${leases}/${waiters}`).join(',')
+        ? formatQuotas(config.prefixQuotas)
         : String(config[name]);
   return text === '' || (name === 'floor' && config.floor === 0) ? 'none' : text;
 }

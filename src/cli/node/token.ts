@@ -41,7 +41,7 @@ domain. This command calls no cluster and changes no access file.`,
     const { token, hash } = newBearerToken();
     const { entry, warnings } = readEntry(input, hash);
     const out = input.text('out');
-    input.finish('token');
+    input.finish();
     if (out !== undefined) await save(resolve(io.folder, out), token);
     const json = input.has('json');
     print(io, json, out === undefined ? { token, hash, entry } : { file: out, hash, entry }, [

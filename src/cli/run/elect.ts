@@ -7,7 +7,7 @@ import type { Lease } from '../../client/lease/lease.js';
 import type { CommandSpec, OptionSpec } from '../arguments/command.js';
 import type { Input } from '../arguments/input.js';
 import type { Cluster } from '../connection/cluster.js';
-import { CLUSTER_OPTIONS, readEndpoints, withCluster } from '../connection/options.js';
+import { CLUSTER_OPTIONS, readEndpoints, runOnCluster } from '../connection/options.js';
 import { EXIT, type Io } from '../io.js';
 import { ACQUIRE_OPTIONS, type AcquireArgs, readAcquireArgs } from '../leases/acquire-options.js';
 import { leaseJson, leaseRows, viewOf } from '../leases/views.js';
@@ -52,7 +52,7 @@ async function campaign(input: Input, io: Io): Promise<number> {
   if (extra !== undefined) input.addProblem(`unexpected argument ${JSON.stringify(extra)}; put -- before a command`);
   const job = readOptionalJob(input, command, args.ttlMs);
   const connection = readEndpoints(input, io);
-  input.finish('elect');
+  input.finish();
   const json = input.has('json');
   return await Session.use({ name: 'elect', connection, holder: args.holder, json }, io, async (session) => {
     if (job !== undefined) return await leadWith(session, args, job);
@@ -78,9 +78,7 @@ async function listen(input: Input, io: Io): Promise<number> {
   const domain = input.domain();
   for (const { flag } of CANDIDATE_OPTIONS)
     if (input.has(flag)) input.addProblem(`--${flag} applies only to a candidate, not to --listen`);
-  const connection = readEndpoints(input, io);
-  input.finish('elect');
-  return await withCluster(io, connection, async (cluster) => {
+  return await runOnCluster(input, io, async (cluster) => {
     for await (const lease of leadersOf(cluster, domain)) {
       if (input.has('json')) io.out(printableJson(leaderJson(domain, lease)));
       else if (lease === undefined) io.err(`${domain} has no leader`);

@@ -34,7 +34,7 @@ ${RUN_EXIT.failed} the cluster was unreachable or returned an error; ${RUN_EXIT.
     const args = input.has('wait-ms') || given.minHoldMs !== undefined ? given : { ...given, waitMs: Infinity };
     const job = readOptionalJob(input, command, args.ttlMs);
     const connection = readEndpoints(input, io);
-    input.finish('lock');
+    input.finish();
     const json = input.has('json');
     return await Session.use({ name: 'lock', connection, holder: args.holder, json }, io, async (session) => {
       if (job !== undefined) {

@@ -35,7 +35,7 @@ ${RUN_EXIT.notExecutable} the command cannot be executed; ${RUN_EXIT.notFound} t
       input.addProblem('the command is missing: fencepost run <domain> -- <command> [argument…]');
     const job = readJob(input, command, args.ttlMs);
     const connection = readEndpoints(input, io);
-    input.finish('run');
+    input.finish();
     return await Session.use({ name: 'run', connection, holder: args.holder, json: false }, io, async (session) => {
       const run = await session.prepare(job);
       return typeof run === 'number' ? run : await withLease(session, args, run);

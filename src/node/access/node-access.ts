@@ -1,10 +1,11 @@
 /** Sets up the access control of a node. */
-import { Counter, Gauge, type Registry } from 'prom-client';
+import type { Registry } from 'prom-client';
 import { isLoopback, parseAddress } from '../../base/address.js';
 import { Gate } from '../../server/access/gate.js';
 import { keepPolling } from '../config/polled-files.js';
 import type { NodeConfig } from '../config/types.js';
 import type { Log } from '../log/log.js';
+import { scraped } from '../metrics/scraped.js';
 import { AccessFile } from './access-file.js';
 
 /** A timer for the moment of an expiry would miss a step of the wall clock, and a poll can hang on its volume. */
@@ -63,30 +64,21 @@ function warnIfReachable({ clientAddress, apiAddress }: NodeConfig, log: Log): v
 }
 
 function addMetrics(registry: Registry, file: AccessFile | undefined): void {
-  new Counter({
-    name: 'fencepost_access_denials_total',
-    help: 'Calls, pipelined operations and streams that this node denied or ended because of its access file.',
-    labelNames: ['reason'],
-    registers: [registry],
-    collect() {
-      this.reset();
-      for (const [reason, count] of Object.entries(file?.denials.totals ?? {})) this.inc({ reason }, count);
-    },
-  });
-  new Gauge({
-    name: 'fencepost_bearer_token_expiry_timestamp_seconds',
-    help: 'Unix time of the earliest expiry among the tokens in the access file; +Inf if none expires.',
-    registers: [registry],
-    collect() {
-      this.set((file?.firstExpiry ?? Infinity) / 1_000);
-    },
-  });
-  new Gauge({
-    name: 'fencepost_access_reload_failing',
-    help: '1 while the access file is invalid and its older contents remain in use.',
-    registers: [registry],
-    collect() {
-      this.set(Number(file?.reloadFailing ?? false));
-    },
-  });
+  const { gauge, counterBy } = scraped(registry);
+  counterBy(
+    'reason',
+    'fencepost_access_denials_total',
+    'Calls, pipelined operations and streams that this node denied or ended because of its access file.',
+    () => Object.entries(file?.denials.totals ?? {}),
+  );
+  gauge(
+    'fencepost_bearer_token_expiry_timestamp_seconds',
+    'Unix time of the earliest expiry among the tokens in the access file; +Inf if none expires.',
+    () => (file?.firstExpiry ?? Infinity) / 1_000,
+  );
+  gauge(
+    'fencepost_access_reload_failing',
+    '1 while the access file is invalid and its older contents remain in use.',
+    () => Number(file?.reloadFailing ?? false),
+  );
 }

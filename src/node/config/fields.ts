@@ -304,5 +304,3 @@ export function environmentName(key: string): string {
 export function flagName(key: string): string {
   return `--${key.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
 }
-
-export { parseSetting } from './values.js';

@@ -1,6 +1,6 @@
 /** Converts values as people write them into the types of the settings. A malformed value is left for the schema. */
 import { DURATION_FORM, parseDuration, parseSize, SIZE_FORM } from '../../base/units.js';
-import { NO_HTTP } from './types.js';
+import { NO_HTTP, type NodeConfig } from './types.js';
 
 /** Selects how a string is converted. A `choice` is one of a few words, in any letter case. */
 export type Kind =
@@ -51,6 +51,16 @@ export function parseSetting(kind: Kind, value: unknown): unknown {
     case 'boolean':
       return BOOLEANS.get(wordOf(value)) ?? value;
   }
+}
+
+/** Formats members as {@link parseSetting} reads them. */
+export function formatMembers(members: NodeConfig['members']): string {
+  return members.map(({ nodeId, peerAddress }) => `${nodeId}=${peerAddress}`).join(',');
+}
+
+/** Formats quotas as {@link parseSetting} reads them. The text is empty for none. */
+export function formatQuotas(quotas: NodeConfig['prefixQuotas']): string {
+  return quotas.map(({ prefix, leases, waiters }) => `${prefix}=${leases}/${waiters}`).join(',');
 }
 
 function wordOf(text: string): string {

@@ -1,8 +1,9 @@
 /** The metrics of client calls. Every label value comes from a fixed list, so no client can add a series at will. */
-import { Counter, Gauge, type Registry } from 'prom-client';
+import { Counter, type Registry } from 'prom-client';
 import type { CallError, CallMeter, MethodMeter } from '../../server/admission/meter.js';
 import type { Log } from '../log/log.js';
 import { addLabelledHistogram, type Durations, type Labels } from './histogram.js';
+import { scraped } from './scraped.js';
 
 /** A request id is a bearer secret, and some error messages quote one. */
 const REQUEST_ID = /[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}/gi;
@@ -68,16 +69,9 @@ export function createCallMeter(registry: Registry, log: Log): CallMeter {
       }
     },
   });
-  new Gauge({
-    name: 'fencepost_rpc_streams',
-    help: "Open streams of this node's clients.",
-    labelNames: ['method'],
-    registers: [registry],
-    collect() {
-      for (const { labels, streams } of methods)
-        if (labels.kind === 'stream') this.set({ method: labels.method }, streams);
-    },
-  });
+  scraped(registry).gaugeBy('method', 'fencepost_rpc_streams', "Open streams of this node's clients.", () =>
+    methods.filter(({ labels }) => labels.kind === 'stream').map(({ labels, streams }) => [labels.method, streams]),
+  );
   const addSeries = addLabelledHistogram(
     registry,
     'fencepost_rpc_seconds',

@@ -2,6 +2,7 @@
 import type { X509Certificate } from 'node:crypto';
 import { Gauge, type Registry } from 'prom-client';
 import type { Certificates } from '../tls/certificates.js';
+import { scraped } from './scraped.js';
 
 /** Registers the gauges for the ports that use TLS. A node without TLS has none. */
 export function addCertificateGauges(registry: Registry, ports: readonly Certificates[]): void {
@@ -18,15 +19,12 @@ export function addCertificateGauges(registry: Registry, ports: readonly Certifi
       }
     },
   });
-  new Gauge({
-    name: 'fencepost_certificate_reload_failing',
-    help: '1 while the certificate files of a port are invalid and older certificates remain in use.',
-    labelNames: ['port'],
-    registers: [registry],
-    collect() {
-      for (const { port, reloadFailing } of ports) this.set({ port }, Number(reloadFailing));
-    },
-  });
+  scraped(registry).gaugeBy(
+    'port',
+    'fencepost_certificate_reload_failing',
+    '1 while the certificate files of a port are invalid and older certificates remain in use.',
+    () => ports.map(({ port, reloadFailing }) => [port, Number(reloadFailing)]),
+  );
 }
 
 function firstExpiry(certificates: readonly X509Certificate[]): number {

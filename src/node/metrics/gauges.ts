@@ -1,11 +1,12 @@
-/** Gauges for a replica's state. They are computed at scrape time and cost nothing between scrapes. */
+/** Gauges for a replica's state. */
 import { getHeapStatistics } from 'node:v8';
-import { Gauge, type Registry } from 'prom-client';
+import type { Registry } from 'prom-client';
 import { commitIndex, followers, lastIndex, leaderOf, roleName, stableIndex } from '../../raft/view.js';
 import { currentConfiguration } from '../../replica/membership/current.js';
 import { revisionHeadroomUs } from '../../replica/revisions/headroom.js';
 import type { Context } from '../../replica/state.js';
 import { applyLag } from '../monitor/readiness.js';
+import { scraped } from './scraped.js';
 
 const ROLES = ['leader', 'candidate', 'follower'] as const;
 
@@ -17,28 +18,7 @@ export function addGauges(
   alarms: () => number,
 ): void {
   const { raft } = context;
-  const registers = [registry];
-  const gauge = (name: string, help: string, read: () => number) =>
-    new Gauge({
-      name,
-      help,
-      registers,
-      collect() {
-        this.set(read());
-      },
-    });
-  const gaugeBy = (label: string, name: string, help: string, read: () => Iterable<readonly [string, number]>) =>
-    new Gauge({
-      name,
-      help,
-      labelNames: [label],
-      registers,
-      collect() {
-        this.reset();
-        for (const [key, value] of read()) this.set({ [label]: key }, value);
-      },
-    });
-
+  const { gauge, gaugeBy } = scraped(registry);
   gaugeBy('role', 'fencepost_role', '1 for the role of this node, 0 for the others.', () =>
     ROLES.map((role) => [role, Number(role === roleName(raft))] as const),
   );

@@ -1,25 +1,18 @@
 /** Counters and histograms for a replica. No label value comes from a client, so the number of series is fixed. */
-import { Counter, type Registry } from 'prom-client';
+import type { Registry } from 'prom-client';
 import type { Meter } from '../../replica/metrics.js';
 import { addHistogram } from './histogram.js';
+import { scraped } from './scraped.js';
 
 /** These series start at 0, because `increase()` misses an event that creates its series. */
 const END_REASONS = ['expired', 'force_released', 'released', 'withdrawn', 'left_queue'] as const;
 
 /** Creates a meter and registers its metrics. The meter counts in plain numbers, which prom-client reads at a scrape. */
 export function createMeter(registry: Registry, applied: Meter['applied']): Meter {
-  const registers = [registry];
+  const metrics = scraped(registry);
   const counter = (name: string, help: string) => {
     const total = { count: 0 };
-    new Counter({
-      name,
-      help,
-      registers,
-      collect() {
-        this.reset();
-        this.inc(total.count);
-      },
-    });
+    metrics.counter(name, help, () => total.count);
     return total;
   };
   const histogram = (name: string, help: string) => addHistogram(registry, name, help);
@@ -37,16 +30,12 @@ export function createMeter(registry: Registry, applied: Meter['applied']): Mete
   );
   const grants = counter('fencepost_grants_total', 'Leases that this node granted as leader.');
   const ends: Record<string, number> = Object.fromEntries(END_REASONS.map((reason) => [reason, 0]));
-  new Counter({
-    name: 'fencepost_leases_ended_total',
-    help: 'Leases that this node ended as leader; expired and force_released are losses.',
-    labelNames: ['reason'],
-    registers,
-    collect() {
-      this.reset();
-      for (const [reason, count] of Object.entries(ends)) this.inc({ reason }, count);
-    },
-  });
+  metrics.counterBy(
+    'reason',
+    'fencepost_leases_ended_total',
+    'Leases that this node ended as leader; expired and force_released are losses.',
+    () => Object.entries(ends),
+  );
   const expiry = histogram('fencepost_expiry_delay_seconds', "Time from a lease's deadline at the leader to its end.");
 
   return {

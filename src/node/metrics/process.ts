@@ -4,42 +4,18 @@
  */
 import { readdir } from 'node:fs/promises';
 import { performance } from 'node:perf_hooks';
-import { Counter, Gauge, type Registry } from 'prom-client';
+import { Gauge, type Registry } from 'prom-client';
 import { descriptorLimit } from '../connections.js';
+import { scraped } from './scraped.js';
 
 /** Registers the metrics. `version` is the version of Fencepost. */
 export function addProcessMetrics(registry: Registry, version: string): void {
-  const registers = [registry];
-  const counter = (name: string, help: string, read: () => number) =>
-    new Counter({
-      name,
-      help,
-      registers,
-      collect() {
-        this.reset();
-        this.inc(read());
-      },
-    });
-  const gauge = (name: string, help: string, read: () => number | Promise<number>) =>
-    new Gauge({
-      name,
-      help,
-      registers,
-      async collect() {
-        try {
-          this.set(await read());
-        } catch {
-          // Reading /proc needs a file descriptor. If none is left, the other metrics must still be served.
-          this.set(NaN);
-        }
-      },
-    });
-
+  const { gauge, counter } = scraped(registry);
   new Gauge({
     name: 'fencepost_build_info',
     help: 'Always 1; the labels name the versions of Fencepost and Node.js.',
     labelNames: ['version', 'nodejs'],
-    registers,
+    registers: [registry],
   }).set({ version, nodejs: process.versions.node }, 1);
   counter('process_cpu_seconds_total', 'User and system CPU time of all threads.', () => {
     const { user, system } = process.cpuUsage();
@@ -50,11 +26,27 @@ export function addProcessMetrics(registry: Registry, version: string): void {
     'Time in which the event loop was not idle; a rate near 1 means that the node is saturated.',
     () => performance.eventLoopUtilization().active / 1_000,
   );
-  gauge('process_resident_memory_bytes', 'Resident memory of the process.', () => process.memoryUsage.rss());
+  gauge(
+    'process_resident_memory_bytes',
+    'Resident memory of the process.',
+    orNaN(() => process.memoryUsage.rss()),
+  );
   gauge('process_start_time_seconds', 'Unix time at which the process started.', () => performance.timeOrigin / 1_000);
   if (process.platform !== 'linux') return;
   const limit = descriptorLimit();
   // Listing the descriptors takes one itself.
-  gauge('process_open_fds', 'Open file descriptors.', async () => (await readdir('/proc/self/fd')).length - 1);
+  gauge(
+    'process_open_fds',
+    'Open file descriptors.',
+    orNaN(async () => (await readdir('/proc/self/fd')).length - 1),
+  );
   gauge('process_max_fds', 'The open-file limit.', () => limit);
+}
+
+/** Reading /proc needs a file descriptor. If none is left, the other metrics must still be served. */
+function orNaN(read: () => number | Promise<number>): () => Promise<number> {
+  return () =>
+    Promise.resolve()
+      .then(read)
+      .catch(() => NaN);
 }

@@ -12,11 +12,11 @@ import { NO_HTTP } from '../config/types.js';
 import { ChangeCounts } from '../dashboard/activity.js';
 import type { Log } from '../log/log.js';
 import { createCallMeter } from '../metrics/calls.js';
-import { addComparisonMetrics } from '../metrics/comparison.js';
 import { addGauges } from '../metrics/gauges.js';
 import { addHistogram } from '../metrics/histogram.js';
 import { createMeter } from '../metrics/meter.js';
 import { addProcessMetrics } from '../metrics/process.js';
+import { scraped } from '../metrics/scraped.js';
 import { createHttpServer, type HttpServer, type Page } from './http-server.js';
 import { ownStatus, PeerStatuses } from './peer-status.js';
 import { notReadyReasons, notVotingReasons } from './readiness.js';
@@ -179,4 +179,17 @@ export class Monitor {
     if (stopping) reasons.unshift('draining: this node is shutting down');
     return reasons.length === 0 ? OK : { status: 503, body: `${reasons.join('\n')}\n` };
   }
+}
+
+function addComparisonMetrics(registry: Registry, comparison: StateComparison): void {
+  const { gauge, counterBy } = scraped(registry);
+  counterBy(
+    'result',
+    'fencepost_state_comparisons_total',
+    'Members whose state hash this node compared with its own: equal, different or skipped.',
+    () => Object.entries(comparison.results),
+  );
+  gauge('fencepost_state_mismatch', '1 while this node knows a member whose state differs from its own.', () =>
+    Number(comparison.mismatch),
+  );
 }

@@ -7,6 +7,7 @@ import { isDiskFull } from '../../storage/database.js';
 import { CHECK_DISK, DirectoryRefused, START_NEWER_VERSION } from '../../storage/refused.js';
 import { NewerFormat } from '../../wire/codec/newer-format.js';
 import type { NodeConfig } from '../config/types.js';
+import { formatMembers, formatQuotas } from '../config/values.js';
 import { createLog, type Log } from '../log/log.js';
 import { type Ending, Node } from '../node.js';
 import { ownVersion } from '../version.js';
@@ -61,8 +62,8 @@ export async function runNode(config: NodeConfig, warnings: readonly string[]): 
   log.info('starting', {
     ...config,
     apiHosts: config.apiHosts.join(','),
-    members: config.members.map(({ nodeId, peerAddress }) => `${nodeId}=${peerAddress}`).join(','),
-    prefixQuotas: config.prefixQuotas.map((each) => `${each.prefix}=${each.leases}/${each.waiters}`).join(','),
+    members: formatMembers(config.members),
+    prefixQuotas: formatQuotas(config.prefixQuotas),
   });
   for (const warning of warnings) log.warn(warning);
   const offSignals = onStopSignals(() => {
