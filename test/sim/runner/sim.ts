@@ -61,12 +61,14 @@ async function runMany(module: string, options: SimOptions, print: (line: string
     await inParallel(numbers(from, seeds), jobs, async (seed, job) => {
       const result = await run(workers, job, seed, { judges, without });
       totals.add(result);
+      const { failure } = result;
+      if (failure !== undefined) print(`seed ${seed} failed: ${failure.code} ${failure.text.split('\n', 1).join('')}`);
       const now = performance.now();
       if (now - printedAt >= PROGRESS_EVERY_MS) {
         printedAt = now;
         print(`${totals.seeds} of ${seeds} seeds, ${totals.failures.length} failed`);
       }
-      return all || result.failure === undefined;
+      return all || failure === undefined;
     });
     const minutes = (performance.now() - startedAt) / 60_000;
     print('How often each fault and each rare path occurred:');
@@ -79,8 +81,6 @@ async function runMany(module: string, options: SimOptions, print: (line: string
     const gaps = coverageGaps(totals, requiredCoverage(totals.seeds));
     for (const line of gaps) print(`Insufficient coverage: ${line}`);
     const failures = totals.failures.sort((left, right) => left.seed - right.seed);
-    for (const { seed, failure } of failures.slice(1))
-      print(`seed ${seed} failed too: ${failure?.code ?? ''} ${failure?.text.split('\n', 1).join('') ?? ''}`);
     const [first] = failures;
     if (first !== undefined) {
       const [worker] = workers;
