@@ -109,6 +109,7 @@ export function leaderTick(context: Context, leadership: Leadership): void {
   if (context.lease.holding && !leadership.endHoldProposed && freezeLeftMs(context) <= 0) {
     const resume = (): void => {
       if (!context.lease.holding) grantFreezeEnded(context, leadership);
+      serveWaiting(context, leadership);
     };
     const command = { type: 'endHold', term: leadership.term } as const;
     leadership.endHoldProposed = proposeInternal(context, leadership, command, { resume }) !== undefined;

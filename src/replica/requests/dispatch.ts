@@ -36,7 +36,7 @@ export function serve(context: Context, leadership: Leadership, request: LeaderR
   else start(context, leadership, request);
 }
 
-/** Starts the requests that waited for the leader's no-op or first Advance, or for a transfer that was aborted. */
+/** Starts the requests that waited for the leader's no-op, first Advance or EndHold, or for an aborted transfer. */
 export function serveWaiting(context: Context, leadership: Leadership): void {
   for (const request of leadership.waiting.splice(0)) if (!request.done) start(context, leadership, request);
 }
@@ -226,7 +226,9 @@ export function startAcquire(context: Context, leadership: Leadership, request: 
     case 'finished':
       break;
   }
-  propose(context, leadership, command, request);
+  // An entry right behind the EndHold would take a free domain before the leader can offer it to its queue.
+  if (context.lease.holding && leadership.endHoldProposed) leadership.waiting.push(request);
+  else propose(context, leadership, command, request);
 }
 
 /**

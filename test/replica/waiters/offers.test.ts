@@ -193,3 +193,14 @@ describe('a free domain whose waiter calls during a leadership transfer', () => 
     expect(cluster.leader()).toBe(leader);
   });
 });
+
+it('an acquire that arrives while the end of a grant freeze is in flight does not overtake the queue', async () => {
+  const { cluster, leader } = await scene({ holdMs: 4_000 });
+  await wait(cluster, leader, 'first');
+  const { pending } = cluster.replica(leader).context.leadership ?? {};
+  await cluster.until('the EndHold', () =>
+    [...(pending?.values() ?? [])].some(({ command }) => command.type === 'endHold'),
+  );
+  const late = cluster.call(leader, acquireOf('d', { holder: 'late' }));
+  expect(await outcomeOf(cluster, late)).toMatchObject({ type: 'notGranted', current: { holder: 'first' } });
+});
