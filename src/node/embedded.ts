@@ -105,9 +105,9 @@ export async function startEmbeddedNode({ cluster, createStore, failed }: Embedd
       if (token === undefined) return false;
       while (ending === undefined && leaseOf(replica.context.lease, domain)?.token === token) {
         const { leadership, time } = replica.context;
-        const timer = leadership?.clock.timers.get(domain);
+        const timer = leadership?.expiry.clock.timers.get(domain);
         // Repeat in every iteration, because a renewal in flight extends the deadline again.
-        if (leadership !== undefined && timer?.token === token) expireNow(leadership.clock, timer, time.nowMs);
+        if (leadership !== undefined && timer?.token === token) expireNow(leadership.expiry.clock, timer, time.nowMs);
         dispatch({ type: 'tick' });
         await delay(POLL_MS);
       }

@@ -267,7 +267,7 @@ export type Input =
   | { readonly type: 'snapshotSent'; readonly to: Member; readonly index: number; readonly ok: boolean }
   /** A stream to `to` ended, so the messages in flight may be lost. */
   | { readonly type: 'unreachable'; readonly to: Member }
-  /** This node has observed that the leader's process exited. See `replica/health/failure-detector.ts`. */
+  /** This node has observed that the leader's process exited. See `replica/peers/failure-detector.ts`. */
   | { readonly type: 'peerDown'; readonly leader: Member; readonly term: number }
   /** The disk or the event loop has stalled beyond the election timeout, or the stall has ended. */
   | { readonly type: 'stalled'; readonly stalled: boolean }

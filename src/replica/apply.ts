@@ -1,22 +1,23 @@
 /** Applies committed entries. A leader then responds to the requests for which it proposed them in its current term. */
 import { assert, violation } from '../base/assert.js';
-import { StringMap } from '../base/collections/string-map.js';
 import { apply } from '../lease/apply.js';
 import type { Applied } from '../lease/types.js';
 import { entriesBetween, step } from '../raft/raft.js';
 import type { Entry, SnapshotMeta } from '../raft/types.js';
 import { audit } from './audit.js';
-import { trackCheckpoints } from './expiry/checkpoint-deadlines.js';
-import { deadlineOf, leaderTtl, startTimer, stopTimer } from './expiry/clock.js';
-import { settleCoolDowns } from './expiry/cool-down.js';
-import { trackHolds } from './expiry/holds.js';
+import { forgetCheckpoints, settleTimers, trackDeadlines } from './expiry/tracking.js';
+import { settleCoolDowns } from './holds/cool-down.js';
+import { forgetHolds, trackHolds } from './holds/elapsed.js';
+import { respondToEntry } from './leader/dispatch.js';
+import { takePending } from './leader/propose.js';
+import type { PendingEntry } from './leader/state.js';
 import { becomeReady } from './leadership.js';
 import { warnIfLimitsDiffer } from './limits.js';
 import { newLeaderApplied } from './membership/leader-transfer.js';
-import { respondToEntry } from './requests/dispatch.js';
 import { revisionOf } from './revisions/mapping.js';
 import { entryApplied, resetSnapshotState } from './snapshot/save.js';
-import { type Context, type Leadership, log, type PendingEntry } from './state.js';
+import { takeStaged } from './snapshot/transfer.js';
+import { type Context, type Leadership, log } from './state.js';
 import { settleWaits } from './waiters/queue.js';
 import { countFreeing } from './waiters/skip.js';
 import { changesLost, noteChanges, revisionsSkipped } from './watch/delivery.js';
@@ -30,25 +31,19 @@ export function applyUpTo(context: Context, index: number): void {
 
 /** Replaces the state with the received snapshot. */
 export function restore(context: Context, meta: SnapshotMeta): void {
-  const { incoming } = context;
-  assert(
-    incoming?.state !== undefined && incoming.meta.index === meta.index && incoming.meta.term === meta.term,
-    () => `no staged snapshot at ${meta.index}`,
-  );
+  const { state, records } = takeStaged(context, meta);
   assert(meta.index > context.applied, () => `snapshot at ${meta.index} is not after applied index ${context.applied}`);
-  context.incoming = undefined;
   const before = context.lease.limits;
-  context.lease = incoming.state;
-  // The skipped entries may have cleared any of the checkpoints.
-  context.checkpointDeadlines = new StringMap();
-  context.holdStarts = undefined;
+  context.lease = state;
+  forgetCheckpoints(context);
+  forgetHolds(context);
   warnIfLimitsDiffer(context, before);
   context.applied = meta.index;
   context.appliedTerm = meta.term;
   resetSnapshotState(context, meta);
   changesLost(context, context.lease.revision);
   step(context.raft, { type: 'applied', index: meta.index });
-  log(context, 'info', 'installed a snapshot', { index: meta.index, records: incoming.records.length });
+  log(context, 'info', 'installed a snapshot', { index: meta.index, records });
 }
 
 function applyEntry(context: Context, entry: Entry): void {
@@ -62,7 +57,7 @@ function applyEntry(context: Context, entry: Entry): void {
   context.appliedTerm = entry.term;
   context.meter?.applied(entry.index, applied);
   entryApplied(context, entry);
-  trackCheckpoints(context, command, applied);
+  trackDeadlines(context, command, applied);
   trackHolds(context, command, applied);
   noteChanges(context, revision, command, applied);
   if (context.lease.revision > revision) revisionsSkipped(context, revision);
@@ -77,16 +72,6 @@ function applyEntry(context: Context, entry: Entry): void {
   audit(context, command, applied, revision);
 }
 
-function takePending(leadership: Leadership | undefined, entry: Entry): PendingEntry | undefined {
-  const pending = leadership?.pending.get(entry.index);
-  if (leadership === undefined || pending === undefined) return undefined;
-  if (pending.term !== entry.term)
-    throw violation`entry ${entry.index} of term ${entry.term} was proposed in term ${pending.term}`;
-  leadership.pending.delete(entry.index);
-  leadership.proposedFootprint -= pending.footprint;
-  return pending;
-}
-
 /**
  * Updates the leader after an entry. The timers come first, so that responses see them. The entry's own request is
  * next, followed by the requests that waited for the outcome of an ended lease.
@@ -98,34 +83,17 @@ function afterApply(
   pending: PendingEntry | undefined,
   index: number,
 ): void {
-  if (pending !== undefined) measure(context, leadership, applied, pending);
-  if (pending !== undefined) countFreeing(leadership, pending.frees, -1);
-  const released: (() => void)[] = [];
-  for (const { lease } of applied.ended) {
-    for (const resume of stopTimer(leadership.clock, lease.domain, lease.token)) released.push(resume);
+  if (pending !== undefined) {
+    // Only the proposer measures an entry, so the cluster counts it once.
+    context.meter?.committed(context.time.nowMs - pending.at, applied);
+    countFreeing(leadership, pending.frees, -1);
   }
-  // A waiter's TTL starts at the grant, because its call may have arrived long before.
-  const { nowMs } = context.time;
-  const from = applied.left.length > 0 ? nowMs : (pending?.request?.arrivedAt ?? nowMs);
-  for (const lease of applied.granted) startTimer(leadership.clock, lease, from, leaderTtl(lease.ttlMs));
+  const released = settleTimers(context, leadership, applied, pending);
   settleCoolDowns(context, leadership, applied);
   settleWaits(context, leadership, applied, index);
   if (pending !== undefined) {
-    const { command } = pending;
-    if (command.type === 'expire' || command.type === 'checkpoint') leadership.leasesInFlight -= command.leases.length;
-    if (leadership.leasesInFlight < 0) throw violation`the count of leases in flight is ${leadership.leasesInFlight}`;
     respondToEntry(context, leadership, pending, applied);
     pending.resume?.();
   }
   for (const resume of released) resume();
-}
-
-/** Only the proposer measures an entry, so the cluster counts it once. Must run before the ended timers are removed. */
-function measure({ meter, time }: Context, { clock }: Leadership, applied: Applied, pending: PendingEntry): void {
-  if (meter === undefined) return;
-  meter.committed(time.nowMs - pending.at, applied);
-  for (const { lease, reason } of applied.ended) {
-    const deadline = reason === 'expired' ? deadlineOf(clock, lease) : undefined;
-    if (deadline !== undefined) meter.expired(time.nowMs - deadline);
-  }
 }

@@ -3,12 +3,12 @@
  * leader that applies the entry writes the line. A request id is a bearer secret, so lines contain only its digest.
  */
 import { assert } from '../base/assert.js';
-import { digestString, digestHex } from '../base/digest.js';
+import { digestHex, digestString } from '../base/digest.js';
 import type { Revision } from '../base/revision.js';
 import type { Command, CommandOf } from '../lease/commands.js';
 import type { Applied, Lease, Result } from '../lease/types.js';
 import { formatLimits } from './limits.js';
-import type { Context } from './state.js';
+import { type Context, log } from './state.js';
 import type { LogFields } from './types.js';
 
 /** Writes the audit lines for the entry at `revision`. */
@@ -37,7 +37,7 @@ export function audit(context: Context, command: Command | undefined, applied: A
   }
   if (command?.type === 'forceRelease' && applied.opened.length > 0) {
     const fields = { domain: command.domain, by: command.by, note: command.note, revision };
-    context.out.push({ type: 'log', level: 'audit', message: 'cool-down ended', fields, detail: false });
+    log(context, 'audit', 'cool-down ended', fields);
   }
   if (command?.type === 'limits') auditLimitsChange(context, command, applied.result, revision);
   if (command?.type === 'changeSemaphore') auditSemaphoreChange(context, command, applied.result, revision);
@@ -57,7 +57,7 @@ function auditLimitsChange(context: Context, { by }: CommandOf<'limits'>, result
     return [name, was === now ? now : `${was} -> ${now}`] as const;
   });
   const fields = { ...Object.fromEntries(changes), by, revision };
-  context.out.push({ type: 'log', level: 'audit', message: 'limits changed', fields, detail: false });
+  log(context, 'audit', 'limits changed', fields);
 }
 
 function auditSemaphoreChange(
@@ -71,17 +71,12 @@ function auditSemaphoreChange(
   if (outcome !== 'done' || before === undefined || before.slots === slots) return;
   const message = action === 'delete' ? 'semaphore deleted' : 'semaphore resized';
   const fields = { domain: name, slots: `${before.slots} -> ${slots}`, by, revision };
-  context.out.push({ type: 'log', level: 'audit', message, fields, detail: false });
+  log(context, 'audit', message, fields);
 }
 
 function auditLease(context: Context, message: string, lease: Lease, more: LogFields, detail = false): void {
   const { domain, token, holder, principal } = lease;
   const request = digestHex(digestString(lease.requestId));
-  context.out.push({
-    type: 'log',
-    level: 'audit',
-    message,
-    fields: { domain, token, holder, principal, request, ...more },
-    detail,
-  });
+  const fields = { domain, token, holder, principal, request, ...more };
+  context.out.push({ type: 'log', level: 'audit', message, fields, detail });
 }

@@ -21,3 +21,8 @@ export function* batches<T>(items: readonly T[], sizeOf: (item: T, before: T | u
   }
   if (batch.length > 0) yield batch;
 }
+
+/** Estimates the bytes of an item that consists of a domain and a few numbers. */
+export function itemBytes({ domain }: { readonly domain: string }): number {
+  return 24 + domain.length;
+}

@@ -3,28 +3,25 @@
  * applied. All of it is discarded at step-down, so no timer or request survives into a later term.
  */
 import { assert } from '../base/assert.js';
-import { IntegerMap } from '../base/collections/integer-map.js';
-import { StringMap } from '../base/collections/string-map.js';
-import { liveLeases } from '../lease/lookup.js';
 import { isLeader } from '../raft/view.js';
 import { continueCheckpoints } from './expiry/before-transfer.js';
-import { createClock, inheritLeases, startInheritedTimers } from './expiry/clock.js';
-import { scanCoolDowns, inheritCoolDowns } from './expiry/cool-down.js';
-import { freezeLeftMs, scanHolds } from './expiry/holds.js';
-import { proposeDue } from './expiry/propose-due.js';
 import { proposeClearCheckpoints } from './expiry/renewal.js';
-import { advanceMemberWork, inheritedChange } from './membership/change.js';
-import { returnRequests, serveWaiting } from './requests/dispatch.js';
-import { OpenRequests } from './requests/open-requests.js';
-import { createPacedQueue } from './requests/pacing.js';
-import { proposeInternal } from './requests/propose.js';
-import { continueAdvance, followClocks, startAdvance } from './revisions/advance.js';
-import { checkHeadroom } from './revisions/headroom.js';
-import { createRevisionState } from './revisions/state.js';
+import * as expiry from './expiry/state.js';
+import { inheritTimers } from './expiry/tracking.js';
+import { clearAlarm } from './health/alarms.js';
+import { inheritCoolDowns } from './holds/cool-down.js';
+import * as holds from './holds/state.js';
+import { returnRequests, serveWaiting } from './leader/dispatch.js';
+import * as leader from './leader/state.js';
+import { advanceMemberWork } from './membership/change.js';
+import * as membership from './membership/state.js';
+import { continueAdvance, startAdvance } from './revisions/advance.js';
+import * as revisions from './revisions/state.js';
+import * as snapshot from './snapshot/state.js';
+import { abortSnapshots } from './snapshot/transfer.js';
 import { type Context, type Leadership, log } from './state.js';
-import { createTimerWheel } from './timer-wheel.js';
-import { createWaits, grantFreezeEnded, inheritWaiters } from './waiters/queue.js';
-import { scanWaits } from './waiters/timeouts.js';
+import { inheritWaiters } from './waiters/queue.js';
+import * as waiters from './waiters/state.js';
 
 /** Creates or discards the leader's state after the Raft role, term or leader changed. */
 export function syncLeadership(context: Context): void {
@@ -35,12 +32,9 @@ export function syncLeadership(context: Context): void {
   if (leadership !== undefined && (!leads || leadership.term !== term)) {
     context.leadership = undefined;
     // Only a leader updates these alarms, so a follower would never clear them.
-    context.alarms.delete('headroom');
-    context.alarms.delete('clock');
-    for (const { to, keepUntil } of context.outgoing.values()) {
-      if (keepUntil === undefined) context.out.push({ type: 'abortSnapshot', to });
-    }
-    context.outgoing.clear();
+    clearAlarm(context, 'headroom');
+    clearAlarm(context, 'clock');
+    abortSnapshots(context);
     returnRequests(context, leadership);
     log(context, 'info', 'stopped leading', { term: leadership.term });
   }
@@ -48,28 +42,13 @@ export function syncLeadership(context: Context): void {
     context.leadership = {
       term,
       ready: undefined,
-      revisions: createRevisionState(),
-      requests: new OpenRequests(),
-      pending: new IntegerMap(),
-      rounds: [],
-      clock: createClock(),
-      leasesInFlight: 0,
-      clearsWanted: [],
-      beforeTransfer: undefined,
-      waiting: [],
-      holderCalls: createPacedQueue(context.options.stepBudget),
-      largeRenewals: createPacedQueue(context.options.stepBudget),
-      otherCalls: createPacedQueue(context.options.stepBudget),
-      proposedFootprint: 0,
-      waits: createWaits(),
-      coolDownTimers: new StringMap(),
-      coolDownsDue: createTimerWheel(),
-      inheritedCoolDowns: undefined,
-      holdScan: { dueAt: 0, domains: undefined },
-      endHoldProposed: false,
-      sentSnapshot: new Set(),
-      memberWork: [],
-      memberChange: inheritedChange(context),
+      ...leader.createLeaderState(context.options.stepBudget),
+      expiry: expiry.createLeaderState(),
+      holds: holds.createLeaderState(),
+      membership: membership.createLeaderState(raft),
+      revisions: revisions.createLeaderState(),
+      snapshot: snapshot.createLeaderState(),
+      waiters: waiters.createLeaderState(),
     };
     log(context, 'info', 'elected leader', { term });
   }
@@ -83,7 +62,7 @@ export function becomeReady(context: Context, leadership: Leadership): void {
   assert(leadership.ready === undefined, () => `the leader of term ${leadership.term} is already ready`);
   const { nowMs } = context.time;
   leadership.ready = { since: nowMs };
-  inheritLeases(leadership.clock, liveLeases(context.lease), nowMs, context.checkpointDeadlines);
+  inheritTimers(context, leadership);
   inheritWaiters(context, leadership);
   inheritCoolDowns(context, leadership);
   startAdvance(context, leadership);
@@ -96,27 +75,4 @@ export function finishLeaderStep(context: Context, leadership: Leadership): void
   proposeClearCheckpoints(context, leadership);
   continueCheckpoints(context, leadership);
   advanceMemberWork(context, leadership);
-}
-
-/**
- * Proposes the internal commands that are due. Called after the step's other events, so pending renewals come first.
- */
-export function leaderTick(context: Context, leadership: Leadership): void {
-  const { ready, clock } = leadership;
-  if (ready === undefined) return;
-  startInheritedTimers(clock, context.options.timersPerTick);
-  if (!leadership.revisions.grantsBlocked) proposeDue(context, leadership);
-  if (context.lease.holding && !leadership.endHoldProposed && freezeLeftMs(context) <= 0) {
-    const resume = (): void => {
-      if (!context.lease.holding) grantFreezeEnded(context, leadership);
-      serveWaiting(context, leadership);
-    };
-    const command = { type: 'endHold', term: leadership.term } as const;
-    leadership.endHoldProposed = proposeInternal(context, leadership, command, { resume }) !== undefined;
-  }
-  scanWaits(context, leadership);
-  scanCoolDowns(context, leadership);
-  scanHolds(context, leadership);
-  followClocks(context, leadership);
-  checkHeadroom(context, leadership);
 }

@@ -6,7 +6,7 @@
 import type { Header } from '../base/api.js';
 import type { Command } from '../lease/commands.js';
 import type { Configuration, LogWrite } from '../raft/types.js';
-import type { CallId, CallResult, SnapshotWrite, Effect, EncodedRecord, Loaded, SnapshotChunk } from './types.js';
+import type { CallId, CallResult, Effect, EncodedRecord, Loaded, SnapshotChunk, SnapshotWrite } from './types.js';
 
 /** Encodes and decodes entry payloads. All methods are pure. `decode` throws on bytes that no release has encoded. */
 export interface EntryCodec {

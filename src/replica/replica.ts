@@ -5,57 +5,55 @@
 import { assert } from '../base/assert.js';
 import { flush, step } from '../raft/raft.js';
 import type { Effect as RaftEffect } from '../raft/types.js';
-import { lastIndex, leaderOf, stableIndex } from '../raft/view.js';
 import { applyUpTo, restore } from './apply.js';
 import { createContext } from './create-context.js';
-import { roundConfirmed } from './expiry/renewal.js';
 import { alarmRolledBack } from './health/alarms.js';
 import { recordDiskFree } from './health/disk-space.js';
-import { heardFrom, probeAgain, probed, streamEnded, handleHello } from './health/failure-detector.js';
-import { checkMemory, updateMemoryLimits } from './health/memory.js';
-import { watchDisk, watchLoop, writeAge, writeStarted, writeEnded } from './health/watchdog.js';
+import { reportServing, startStopping, stopWhenIdle } from './health/serving.js';
+import { watchLoop, writeEnded, writeStarted } from './health/watchdog.js';
 import { idleMs, skipIdleTicks } from './idle.js';
-import { finishLeaderStep, syncLeadership, leaderTick } from './leadership.js';
+import { serveWaiting } from './leader/dispatch.js';
+import { roundConfirmed } from './leader/propose.js';
+import { abandonForwarded, forwarderLost } from './leader/respond.js';
+import { resumeCalls } from './leader/tick.js';
+import { finishLeaderStep, syncLeadership } from './leadership.js';
 import { handleIdentified } from './membership/change.js';
-import { currentConfiguration, listedMembers, reportMembers } from './membership/current.js';
-import { scanTransfers, transferAborted, transferBeforeStop } from './membership/leader-transfer.js';
+import { listedMembers, reportMembers } from './membership/current.js';
+import { transferAborted } from './membership/leader-transfer.js';
+import { updateMemoryLimits } from './memory/quota.js';
 import type { Meter } from './metrics.js';
+import { PARTS } from './parts.js';
+import { handleHello, heardFrom, probed, streamEnded } from './peers/failure-detector.js';
 import type { EntryCodec } from './ports.js';
-import { serve, serveWaiting } from './requests/dispatch.js';
-import { resumeHash } from './requests/local-reads.js';
-import { resumePaced } from './requests/pacing.js';
-import { abandon, complete } from './requests/respond.js';
+import { resumeReads } from './reads/tick.js';
+import { noteClock, withClock } from './revisions/clocks.js';
 import {
+  acceptCall,
   cancelCall,
   forwardLost,
+  handleForwarded,
+  handleForwardResult,
   returnResults,
   routeAll,
-  scanCalls,
-  acceptCall,
-  handleForwardResult,
-} from './requests/route.js';
-import { noteClock, withClock } from './revisions/clocks.js';
-import { saveSnapshotIfDue, snapshotWritten } from './snapshot/save.js';
+} from './routing/route.js';
+import { isSaving, saveSnapshotIfDue, snapshotWritten } from './snapshot/save.js';
 import {
-  chunkStaged,
   chunksEnded,
-  loadSnapshot,
+  chunkStaged,
+  handleChunk,
   sendSnapshot,
   snapshotRejected,
   snapshotSent,
-  handleChunk,
 } from './snapshot/transfer.js';
-import { type Context, log, type LeaderRequest } from './state.js';
+import { type Context, log } from './state.js';
 import type { Effect, Event, Loaded, ReplicaOptions, Time } from './types.js';
 import { deliverChanges } from './watch/delivery.js';
-import { endWatchers, openWatch, scanWatchers, stoppingWatch, watchClosed, watchReady } from './watch/subscriptions.js';
+import { openWatch, watchClosed, watchReady } from './watch/subscriptions.js';
 
 /**
  * A late tick counts as at most this many, so that a node which resumes from a pause does not fire all its timeouts.
  */
 const MAX_TICKS_AT_ONCE = 10;
-/** How long a stopping node waits for its leadership transfer and its open calls, in maximum election timeouts. */
-const STOP_WAITS = 2;
 
 /** One member of a cluster. */
 export interface Replica {
@@ -94,7 +92,8 @@ export function createReplica(
       assert(context.out.length === 0, 'a step began during another step');
       context.time = time;
       handle(context, watchLoop(context));
-      resumeDeferred(context);
+      if (context.leadership !== undefined) resumeCalls(context.leadership);
+      resumeReads(context);
       let ticked = false;
       for (const event of events) {
         if (event.type === 'tick') ticked = true;
@@ -135,12 +134,10 @@ function handleEvent(context: Context, event: Exclude<Event, { type: 'tick' }>):
       handleForwarded(context, event);
       return;
     case 'forwardCancelled':
-      dropForwarded(context, { type: 'peer', node: event.from, id: event.id });
+      abandonForwarded(context, event.from, event.id);
       return;
     case 'forwarderLost':
-      for (const { origin } of context.leadership?.requests.values() ?? []) {
-        if (origin.type === 'peer' && origin.node === event.node) dropForwarded(context, origin);
-      }
+      forwarderLost(context, event.node);
       return;
     case 'forwardResult':
       handleForwardResult(context, event.from, event.id, event.result);
@@ -166,11 +163,12 @@ function handleEvent(context: Context, event: Exclude<Event, { type: 'tick' }>):
       handle(context, handleHello(context, event));
       updateMemoryLimits(context);
       return;
-    case 'written':
-      context.meter?.written(writeAge(context, `log ${event.seq}`));
-      writeEnded(context, `log ${event.seq}`);
+    case 'written': {
+      const ms = writeEnded(context, `log ${event.seq}`);
+      context.meter?.written(ms);
       handle(context, step(context.raft, { type: 'written', seq: event.seq }));
       return;
+    }
     case 'snapshotWritten':
       writeEnded(context, 'saveSnapshot');
       snapshotWritten(context, event.index);
@@ -191,21 +189,8 @@ function handleEvent(context: Context, event: Exclude<Event, { type: 'tick' }>):
       recordDiskFree(context, event.bytes);
       return;
     case 'stop':
-      if (context.stopping !== undefined) return;
-      context.stopping = { since: context.time.nowMs, transferring: context.leadership !== undefined, done: false };
-      if (context.leadership !== undefined) transferBeforeStop(context, context.leadership);
-      endWatchers(context, stoppingWatch(context));
+      startStopping(context);
   }
-}
-
-/** Continues the work for which earlier steps had no budget. */
-function resumeDeferred({ leadership, reads }: Context): void {
-  if (leadership !== undefined) {
-    resumePaced(leadership.holderCalls);
-    resumePaced(leadership.largeRenewals);
-    resumePaced(leadership.otherCalls);
-  }
-  resumePaced(reads);
 }
 
 function tick(context: Context): void {
@@ -219,15 +204,7 @@ function tick(context: Context): void {
       ? time.nowMs
       : (context.lastTickAt ?? time.nowMs - options.tickMs) + ticks * options.tickMs;
   for (let i = 0; i < ticks; i++) handle(context, step(context.raft, { type: 'tick' }));
-  handle(context, watchDisk(context));
-  if (context.leadership !== undefined) leaderTick(context, context.leadership);
-  probeAgain(context);
-  scanCalls(context);
-  scanTransfers(context);
-  scanWatchers(context);
-  checkMemory(context);
-  resumeHash(context);
-  handle(context, loadSnapshot(context));
+  for (const part of PARTS) part.tick?.(context, handle);
 }
 
 /** Collects the effects of the batch. It loops, because handling an effect can produce further effects. */
@@ -236,15 +213,12 @@ function finishStep(context: Context): void {
     if (context.leadership !== undefined) finishLeaderStep(context, context.leadership);
     const effects = flush(context.raft);
     handle(context, effects);
-    returnResults(context);
-    if (effects.length === 0 && context.completed.length === 0) break;
+    if (effects.length === 0) break;
   }
   deliverChanges(context);
   saveSnapshotIfDue(context);
-  if (context.snapshots.inFlight !== undefined && !context.watchdog.writes.has('saveSnapshot'))
-    writeStarted(context, 'saveSnapshot');
-  if (context.reportedMembers !== currentConfiguration(context)) updateMemoryLimits(context);
-  reportMembers(context);
+  if (isSaving(context)) writeStarted(context, 'saveSnapshot');
+  if (reportMembers(context)) updateMemoryLimits(context);
   reportServing(context);
   stopWhenIdle(context);
 }
@@ -304,56 +278,4 @@ function handleOne(context: Context, effect: RaftEffect): void {
     case 'rejected':
       assert(false, () => `the effect ${effect.type} should have been handled by the proposer`);
   }
-}
-
-function handleForwarded(context: Context, event: Extract<Event, { type: 'forwarded' }>): void {
-  const { from, id, term, principal, holdMs, call } = event;
-  const { nowMs } = context.time;
-  const request: LeaderRequest = {
-    origin: { type: 'peer', node: from, id },
-    principal,
-    call,
-    arrivedAt: nowMs,
-    lastIndexAtArrival: lastIndex(context.raft),
-    holdUntil: nowMs + holdMs,
-    proposed: false,
-    done: false,
-  };
-  // A forwarded call is never forwarded again; two nodes with outdated views could otherwise pass it back and forth.
-  // A copy addressed to an earlier term of this node is also rejected. The peer may since have sent the call to another
-  // leader and returned that response. Entries of earlier terms are decided before a leader responds to anything, but
-  // this copy would take effect after the response.
-  if (context.leadership?.term !== term) complete(context, request, { type: 'notLeader', outcome: 'not-done' });
-  else serve(context, context.leadership, request);
-}
-
-function dropForwarded(context: Context, origin: LeaderRequest['origin']): void {
-  const request = context.leadership?.requests.get(origin);
-  if (request !== undefined) abandon(context, request);
-}
-
-/**
- * Reports changes of this node's health. It can serve if it is a ready leader or knows the leader, and is not stopping.
- */
-function reportServing(context: Context): void {
-  const leader = leaderOf(context.raft)?.node;
-  const leads = leader === context.options.self.node;
-  const serving =
-    context.stopping === undefined && leader !== undefined && (!leads || context.leadership?.ready !== undefined);
-  if (context.serving?.serving === serving && context.serving.leader === leader) return;
-  context.serving = { serving, leader };
-  context.out.push({ type: 'serving', serving, leader });
-}
-
-function stopWhenIdle(context: Context): void {
-  const { stopping, options, time } = context;
-  if (stopping === undefined || stopping.done) return;
-  // The transfer is complete only when the next leader is known. At step-down this node's vote may still be needed.
-  if (context.leadership === undefined && leaderOf(context.raft) !== undefined) stopping.transferring = false;
-  // A leader without a successor is the only member that has its last checkpoints.
-  const saved = context.leadership === undefined || stableIndex(context.raft) === lastIndex(context.raft);
-  const idle = saved && !stopping.transferring && context.calls.size === 0;
-  if (!idle && time.nowMs - stopping.since < STOP_WAITS * options.electionMaxMs) return;
-  stopping.done = true;
-  context.out.push({ type: 'stopped' });
 }

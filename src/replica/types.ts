@@ -327,7 +327,7 @@ export interface ReplicaOptions {
   readonly floor?: Revision;
   /** See the Raft option of this name. */
   readonly immediateCommit?: boolean;
-  /** The heap that leases and waiters may take on this node, in bytes. See `health/memory.ts`. */
+  /** The heap that leases and waiters may take on this node, in bytes. See `memory/quota.ts`. */
   readonly memoryQuotaBytes: number;
   /** `base/limits.ts` describes this setting and the following ones, and has their defaults. */
   readonly diskFloorBytes: number;

@@ -13,7 +13,7 @@ import { createState } from '../../src/lease/load.js';
 import { leaseOf } from '../../src/lease/lookup.js';
 import type { State } from '../../src/lease/state.js';
 import type { Result } from '../../src/lease/types.js';
-import { leaseState, leaseView } from '../../src/replica/requests/views.js';
+import { leaseState, leaseView } from '../../src/replica/reads/views.js';
 import { domainAnswer, notGranted, PLAIN } from '../support/answers.js';
 import type { CheckedCall, Operation, Outcome } from './operations.js';
 

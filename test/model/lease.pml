@@ -198,7 +198,7 @@ inline follow(v, t) {
 inline judge(n) {
   committed = applied[n];
 #ifdef TRANSFERS
-  /* src/replica/expiry/checkpoint-deadlines.ts */
+  /* src/replica/expiry/tracking.ts */
   if
   :: kindOf(e) == CHECKPOINT && tokOf(e) == token[n] && (counted == 0 || counted > argOf(e) + 1) -> counted = argOf(e) + 1
 #ifndef DEADLINE_KEPT

@@ -62,7 +62,7 @@ class TestNode {
   /** Repeats the change until the members equal `members`. Learners are in parentheses. */
   async change(change: MemberChange, members: string): Promise<void> {
     await until(`${change.type} ${change.node} is done`, () => {
-      if (this.replica?.context.calls.size === 0)
+      if (this.replica?.context.routing.calls.size === 0)
         this.#dispatch({
           type: 'call',
           id: ++this.#calls,
@@ -76,7 +76,7 @@ class TestNode {
 
   /** The members in this node's current configuration. */
   get members(): string {
-    const configuration = this.replica?.context.reportedMembers;
+    const configuration = this.replica?.context.membership.reportedMembers;
     if (configuration === undefined) return '';
     const { voters, outgoing, learners } = configuration;
     return [...voters, ...outgoing, ...learners.map(({ node }) => ({ node: `(${node})` }))]

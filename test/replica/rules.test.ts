@@ -39,7 +39,7 @@ describe('a renewal that waited in the inbox during a stall', () => {
     if (lease === undefined) throw new Error('the lease has expired already');
     const call = { type: 'renew', leases: [refOf(lease)] } as const;
     step(60, { type: 'tick' }, { type: 'call', id: 1, principal: PRINCIPAL, timeoutMs: 10_000, call });
-    const timed = cluster.replica(leader).context.leadership?.clock.timers.get(lease.domain);
+    const timed = cluster.replica(leader).context.leadership?.expiry.clock.timers.get(lease.domain);
     expect(timed?.expiring).toBeUndefined();
     expect(timed?.deadline).toBeGreaterThan(cluster.now + 3_000);
   });

@@ -101,7 +101,7 @@ function shortName({ node, directory }: Member): string {
 /** Whether all links are up and no leader is working on a membership change. */
 export function isQuiet(members: readonly SimMember[], { wire }: SimNetwork): boolean {
   return members.every(({ node, replica }) => {
-    const work = replica?.context.leadership?.memberWork ?? [];
+    const work = replica?.context.leadership?.membership.work ?? [];
     return work.length === 0 && members.every((other) => !wire.isPartitioned(node, other.node));
   });
 }

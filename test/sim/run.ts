@@ -298,7 +298,10 @@ class Run {
     return this.#world.members.every((member) => {
       const context = member.replica?.context;
       if (context === undefined) return !this.#isActiveMember(member);
-      const { calls, parked: held, completed, transfers, leadership, incoming } = context;
+      const { leadership } = context;
+      const { calls, parked: held, completed } = context.routing;
+      const { transfers } = context.membership;
+      const { incoming } = context.snapshot;
       const open =
         leadership === undefined ? 0 : leadership.requests.size + leadership.rounds.length + leadership.waiting.length;
       return (
@@ -316,7 +319,7 @@ class Run {
   #unwatched(): boolean {
     return this.#world.members.every(({ replica, watched }) => {
       if (replica === undefined) return true;
-      const { watchers, streams, principals, byPrefix, prefixLengths, due } = replica.context.watching;
+      const { watchers, streams, principals, byPrefix, prefixLengths, due } = replica.context.watch;
       return (
         [watchers, streams, principals, byPrefix, prefixLengths, due].every(({ size }) => size === 0) && watched === 0
       );

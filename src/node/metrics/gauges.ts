@@ -60,7 +60,7 @@ export function addGauges(
   gauge(
     'fencepost_disk_free_bytes',
     'Free space on the file system of the data directory.',
-    () => context.diskFree ?? NaN,
+    () => context.health.diskFree ?? NaN,
   );
   gauge(
     'fencepost_disk_floor_bytes',
@@ -73,7 +73,7 @@ export function addGauges(
   gauge(
     'fencepost_memory_quota_bytes',
     'The smallest memory quota among the members.',
-    () => context.memoryQuota.bytes,
+    () => context.memory.quota.bytes,
   );
   gauge('fencepost_heap_used_bytes', 'Heap in use, garbage included.', () => getHeapStatistics().used_heap_size);
   gauge(

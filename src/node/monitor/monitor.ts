@@ -4,6 +4,7 @@ import { assert } from '../../base/assert.js';
 import type { ConnectionPool } from '../../base/connection-pool.js';
 import type { Meter } from '../../replica/metrics.js';
 import type { ClientPort } from '../../replica/ports.js';
+import { statusResponse } from '../../replica/reads/responses.js';
 import type { Context } from '../../replica/state.js';
 import type { Event } from '../../replica/types.js';
 import type { CallMeter } from '../../server/admission/meter.js';
@@ -18,7 +19,7 @@ import { createMeter } from '../metrics/meter.js';
 import { addProcessMetrics } from '../metrics/process.js';
 import { scraped } from '../metrics/scraped.js';
 import { createHttpServer, type HttpServer, type Page } from './http-server.js';
-import { ownStatus, PeerStatuses } from './peer-status.js';
+import { PeerStatuses } from './peer-status.js';
 import { notReadyReasons, notVotingReasons } from './readiness.js';
 import { StateComparison } from './state-comparison.js';
 import { HASH_FORMAT, StateHasher } from './state-hasher.js';
@@ -88,7 +89,7 @@ export class Monitor {
     this.#hashScheme = hashScheme;
     this.calls = createCallMeter(this.registry, log);
     this.reporter = {
-      status: () => ({ status: this.completeStatus(ownStatus(this.#parts.context)), version, hashScheme }),
+      status: () => ({ status: this.completeStatus(statusResponse(this.#parts.context)), version, hashScheme }),
       hash: (request) =>
         request.hashScheme === hashScheme
           ? this.#parts.hasher.hashAt(request.index)

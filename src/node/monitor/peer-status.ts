@@ -1,15 +1,13 @@
 /** Serves GetStatus with `allMembers`. It waits for the network, so it stays outside the replica. */
-import type { GetStatusAnswer, PeerStatus } from '../../base/api.js';
-import { assert } from '../../base/assert.js';
+import type { PeerStatus } from '../../base/api.js';
 import { errorMessage } from '../../base/error-message.js';
 import type { NodeId } from '../../base/ids.js';
 import type { MemberAddress } from '../../raft/types.js';
-import { listedMembers } from '../../replica/membership/current.js';
+import { otherNodes } from '../../replica/membership/current.js';
 import type { ClientPort } from '../../replica/ports.js';
-import { headerOf } from '../../replica/requests/header.js';
-import { localResult } from '../../replica/requests/local-responses.js';
-import type { Context } from '../../replica/state.js';
-import type { CallResult, Event, ListedMember } from '../../replica/types.js';
+import { statusResponse } from '../../replica/reads/responses.js';
+import { type Context, headerOf } from '../../replica/state.js';
+import type { CallResult, Event } from '../../replica/types.js';
 import { MEMBER_STATUS_MS, type PeerMonitor, UnsupportedByPeer } from '../../transport/monitor.js';
 
 /** Asks the other members for their status. */
@@ -28,7 +26,7 @@ export class PeerStatuses {
   async respond({ id, timeoutMs }: Extract<Event, { type: 'call' }>, clients: ClientPort): Promise<void> {
     const waitMs = Math.min(Math.ceil(timeoutMs / 2), MEMBER_STATUS_MS);
     const peers = await Promise.all(otherNodes(this.#context).map((peer) => this.#within(waitMs, peer)));
-    const status = ownStatus(this.#context);
+    const status = statusResponse(this.#context);
     const result: CallResult = { type: 'answer', answer: { ...status, peers }, revision: status.appliedRevision };
     clients.answer(id, headerOf(this.#context, result), result);
   }
@@ -56,17 +54,4 @@ export class PeerStatuses {
       return { type: 'failed', node, error: errorMessage(error) };
     }
   }
-}
-
-/** Returns the response that this node would give to GetStatus now. */
-export function ownStatus(context: Readonly<Context>): GetStatusAnswer {
-  const result = localResult(context, { type: 'getStatus' });
-  assert(result?.type === 'answer' && result.answer.type === 'getStatus', 'the replica did not report its status');
-  return result.answer;
-}
-
-/** Returns the other nodes of the current configuration. A node that is being replaced is listed twice there. */
-export function otherNodes(context: Readonly<Context>): ListedMember[] {
-  const others = listedMembers(context).filter(({ node }) => node !== context.options.self.node);
-  return [...new Map(others.map((member) => [member.node, member])).values()];
 }

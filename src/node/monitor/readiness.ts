@@ -16,7 +16,7 @@ export function applyLag({ applied }: Readonly<Context>, leaderCommit: number): 
 
 /** Returns the reasons why the member is not ready, each prefixed with the name of its check. Empty if it is ready. */
 export function notReadyReasons(context: Readonly<Context>, leaderCommit: number): string[] {
-  const { raft, appliedTerm, watchdog } = context;
+  const { raft, appliedTerm, health } = context;
   const lag = applyLag(context, leaderCommit);
   const reasons: string[] = [];
   // A leader without a quorum steps down and its followers forget it, so a known leader implies a quorum.
@@ -31,7 +31,7 @@ export function notReadyReasons(context: Readonly<Context>, leaderCommit: number
     reasons.push("applied: this member's log has not matched the leader's yet");
   if (lag > MAX_READY_LAG)
     reasons.push(`applied: ${lag} committed entries have not been applied yet, more than ${MAX_READY_LAG}`);
-  if (watchdog.stalled) reasons.push('disk: a write has taken longer than the election timeout');
+  if (health.watchdog.stalled) reasons.push('disk: a write has taken longer than the election timeout');
   if (!isMember(raft)) reasons.push('member: the cluster does not list this node; see fencepost status');
   return reasons;
 }

@@ -9,12 +9,11 @@ import type { NodeId } from '../../base/ids.js';
 import { sameMember } from '../../raft/member.js';
 import type { Member, MemberAddress } from '../../raft/types.js';
 import { isLeader, isMember, lastIndex } from '../../raft/view.js';
-import { listedMembers } from '../../replica/membership/current.js';
+import { listedMembers, otherNodes } from '../../replica/membership/current.js';
 import type { Context } from '../../replica/state.js';
 import type { PeerMonitor } from '../../transport/monitor.js';
 import type { StateHash } from '../../wire/peer/monitor.js';
 import type { Log } from '../log/log.js';
-import { otherNodes } from './peer-status.js';
 import type { StateHasher } from './state-hasher.js';
 
 /** The interval at which a node checks whether a comparison is due. */
@@ -148,7 +147,7 @@ export class StateComparison {
     this.results.equal += hashes.length - different.length;
     if (different.length > 0) {
       const text = alarmText([own, ...hashes], own.revision);
-      context.alarms.set(ALARM, text);
+      context.health.alarms.set(ALARM, text);
       log.error(text);
     }
     const notCompared = this.#different.filter((member) => !hashes.some((each) => sameMember(each, member)));
@@ -160,7 +159,7 @@ export class StateComparison {
     const { context, log } = this.#ports;
     const listed = isMember(context.raft) ? listedMembers(context) : [];
     this.#different = members.filter((member) => listed.some((each) => sameMember(each, member)));
-    if (!this.mismatch && context.alarms.delete(ALARM)) log.info('the states of the members no longer differ');
+    if (!this.mismatch && context.health.alarms.delete(ALARM)) log.info('the states of the members no longer differ');
   }
 }
 

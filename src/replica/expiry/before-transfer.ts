@@ -6,9 +6,10 @@
  * the next leader sees no renewal, and checkpoints the lease before its own transfer.
  */
 import { liveLeases } from '../../lease/lookup.js';
+import { checkpointHolds, domainsWithHolds } from '../holds/elapsed.js';
+import { grantsBlocked } from '../revisions/state.js';
 import type { Context, Leadership } from '../state.js';
 import { type LeaseTimer, timerOf } from './clock.js';
-import { checkpointHolds } from './holds.js';
 import { leaseBudget, proposeCheckpoints, proposeDue } from './propose-due.js';
 
 /** A renewal is recent within this share of the TTL. The bundled client renews every third of the TTL. */
@@ -20,22 +21,23 @@ export function checkpointBefore(context: Context, leadership: Leadership, trans
     transfer();
     return;
   }
-  leadership.beforeTransfer ??= {
+  leadership.expiry.beforeTransfer ??= {
     leases: liveLeases(context.lease)[Symbol.iterator](),
-    holds: context.holdStarts?.keys() ?? [].values(),
+    holds: domainsWithHolds(context),
     until: context.time.nowMs + context.options.electionMaxMs,
     transfers: [],
   };
-  leadership.beforeTransfer.transfers.push(transfer);
+  leadership.expiry.beforeTransfer.transfers.push(transfer);
 }
 
 /** Checkpoints the next leases, and starts the transfer after the last one. Called at the end of each step. */
 export function continueCheckpoints(context: Context, leadership: Leadership): void {
-  const { beforeTransfer, ready, revisions } = leadership;
+  const { ready, revisions } = leadership;
+  const { beforeTransfer } = leadership.expiry;
   if (beforeTransfer === undefined || ready === undefined) return;
   const { nowMs } = context.time;
   if (nowMs < beforeTransfer.until) {
-    if (revisions.grantsBlocked) return;
+    if (grantsBlocked(revisions)) return;
     const timers: LeaseTimer[] = [];
     const limit = leaseBudget(leadership);
     let done = false;
@@ -43,7 +45,7 @@ export function continueCheckpoints(context: Context, leadership: Leadership): v
       const next = beforeTransfer.leases.next();
       if (next.done === true) done = true;
       else {
-        const timer = timerOf(leadership.clock, next.value);
+        const timer = timerOf(leadership.expiry.clock, next.value);
         if (needsCheckpoint(timer, ready.since, nowMs)) timers.push(timer);
       }
     }
@@ -53,7 +55,7 @@ export function continueCheckpoints(context: Context, leadership: Leadership): v
   }
   // A term may be shorter than a tick, and must still end the leases that are due.
   proposeDue(context, leadership);
-  leadership.beforeTransfer = undefined;
+  leadership.expiry.beforeTransfer = undefined;
   for (const transfer of beforeTransfer.transfers) transfer();
 }
 

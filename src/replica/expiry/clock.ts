@@ -43,7 +43,7 @@ interface InheritedLeases {
   readonly leases: Iterator<Lease>;
   /** The time at which the leader became ready. Each inherited timer counts from it, whenever it is created. */
   readonly from: number;
-  /** The deadlines of the checkpointed leases; see `checkpoint-deadlines.ts`. */
+  /** The deadlines of the checkpointed leases; see `tracking.ts`. */
   readonly deadlines: Pick<StringMap<Domain, number>, 'get'>;
 }
 

@@ -1,14 +1,14 @@
 /** Proposes the Expire and Checkpoint entries for the leases whose timers are due. */
 import { assert } from '../../base/assert.js';
 import { leaseOf } from '../../lease/lookup.js';
-import { batches } from '../batches.js';
-import { waitingSince } from '../requests/pacing.js';
-import { proposeInternal } from '../requests/propose.js';
+import { batches, itemBytes } from '../batches.js';
+import { heldFor } from '../holds/elapsed.js';
+import { proposeInternal } from '../leader/propose.js';
+import { holdersWaitingSince } from '../leader/state.js';
 import type { Context, Leadership } from '../state.js';
 import { MAX_DUE_PER_TICK } from '../timer-wheel.js';
 import { freeingBatches } from '../waiters/skip.js';
 import { checkpointIntervalMs, enqueue, expireIgnored, type LeaseTimer, takeDue } from './clock.js';
-import { heldFor } from './holds.js';
 import { isCheckpointed } from './renewal.js';
 
 /** The delay before retrying a proposal that a leadership transfer or overload blocked, in milliseconds. */
@@ -20,29 +20,25 @@ const RETRY_MS = 50;
 const LEASES_PER_TICK = MAX_DUE_PER_TICK / 2;
 
 /** Returns how many more leases may go into entries now, so that client calls do not queue behind a mass expiry. */
-export function leaseBudget({ leasesInFlight }: Leadership): number {
-  return Math.min(LEASES_PER_TICK, Math.max(0, MAX_DUE_PER_TICK - leasesInFlight));
+export function leaseBudget({ expiry }: Leadership): number {
+  return Math.min(LEASES_PER_TICK, Math.max(0, MAX_DUE_PER_TICK - expiry.leasesInFlight));
 }
 
 /** Proposes the entries that are due. It must follow the step's other events, so that pending renewals come first. */
 export function proposeDue(context: Context, leadership: Leadership): void {
   // A renewal that arrived in time may still wait for its step, and its lease must not expire meanwhile.
   const { nowMs } = context.time;
-  const dueAt = Math.min(nowMs, waitingSince(leadership.holderCalls), waitingSince(leadership.largeRenewals));
-  const due = takeDue(leadership.clock, dueAt, leaseBudget(leadership), (timer) => isCheckpointed(context, timer));
+  const dueAt = Math.min(nowMs, holdersWaitingSince(leadership));
+  const due = takeDue(leadership.expiry.clock, dueAt, leaseBudget(leadership), (timer) =>
+    isCheckpointed(context, timer),
+  );
   proposeExpire(context, leadership, due.expire);
   proposeCheckpoints(context, leadership, due.checkpoint, false);
 }
 
 function proposeExpire(context: Context, leadership: Leadership, due: readonly LeaseTimer[]): void {
-  const { clock } = leadership;
-  const parts = freeingBatches(
-    context,
-    leadership,
-    due,
-    ({ domain }) => domain,
-    ({ domain }) => 24 + domain.length,
-  );
+  const { clock } = leadership.expiry;
+  const parts = freeingBatches(context, leadership, due, ({ domain }) => domain, itemBytes);
   for (const part of parts) {
     const batch = part.map(({ item }) => item);
     const leases = part.map(({ item: { domain, token }, detached }) => {
@@ -62,7 +58,7 @@ function proposeExpire(context: Context, leadership: Leadership, due: readonly L
     };
     const frees = part.map(({ name }) => name);
     const index = proposeInternal(context, leadership, command, { resume, frees });
-    if (index !== undefined) leadership.leasesInFlight += batch.length;
+    if (index !== undefined) leadership.expiry.leasesInFlight += batch.length;
     for (const timer of batch) {
       if (index === undefined) enqueue(clock, timer, context.time.nowMs + RETRY_MS);
       else timer.expiring = [];
@@ -78,18 +74,18 @@ export function proposeCheckpoints(
   exempt: boolean,
 ): void {
   const { nowMs } = context.time;
-  for (const batch of batches(due, ({ domain }) => 24 + domain.length)) {
+  for (const batch of batches(due, itemBytes)) {
     const leases = batch.map(({ domain, token, deadline }) => ({
       domain,
       token,
       leftMs: Math.max(0, Math.ceil(deadline - nowMs)),
     }));
     const index = proposeInternal(context, leadership, { type: 'checkpoint', leases }, { exempt });
-    if (index !== undefined) leadership.leasesInFlight += batch.length;
+    if (index !== undefined) leadership.expiry.leasesInFlight += batch.length;
     for (const timer of batch) {
       if (index !== undefined) timer.checkpointIndex = index;
       const nextAt = Math.min(timer.deadline, nowMs + checkpointIntervalMs(timer.ttlMs));
-      enqueue(leadership.clock, timer, index === undefined ? nowMs + RETRY_MS : nextAt);
+      enqueue(leadership.expiry.clock, timer, index === undefined ? nowMs + RETRY_MS : nextAt);
     }
   }
 }

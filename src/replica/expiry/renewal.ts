@@ -10,14 +10,12 @@
  * See docs/internals/leases.md.
  */
 import type { LeaseRef } from '../../base/api.js';
-import { assert } from '../../base/assert.js';
 import { leaseOf, liveLease } from '../../lease/lookup.js';
 import type { Lease } from '../../lease/types.js';
-import { step } from '../../raft/raft.js';
 import { batches } from '../batches.js';
-import { proposeInternal } from '../requests/propose.js';
+import { afterRound, proposeInternal } from '../leader/propose.js';
 import type { Context, Leadership } from '../state.js';
-import { renewTimer, type LeaseTimer, timerOf } from './clock.js';
+import { type LeaseTimer, renewTimer, timerOf } from './clock.js';
 
 /**
  * Whether the lease has an applied checkpoint from any leader, or a Checkpoint in flight from this one. A lease counts
@@ -29,23 +27,6 @@ export function isCheckpointed(context: Context, timer: LeaseTimer): boolean {
   if (timer.checkpointIndex > context.applied) return true;
   const lease = leaseOf(context.lease, timer.domain);
   return lease?.token === timer.token && lease.checkpointLeftMs !== undefined;
-}
-
-/** Runs `resume` once a ReadIndex round sent after now is confirmed. It never runs if this node steps down first. */
-export function afterRound(context: Context, leadership: Leadership, resume: () => void): void {
-  const [effect] = step(context.raft, { type: 'confirm' });
-  assert(
-    effect?.type === 'pendingRound',
-    () => `a ready leader asked for a ReadIndex round and got ${effect?.type ?? 'nothing'}`,
-  );
-  leadership.rounds.push({ round: effect.round, resume });
-}
-
-/** Resumes all callbacks that wait for the confirmed round or an earlier one. */
-export function roundConfirmed(leadership: Leadership, round: number): void {
-  let ready = 0;
-  while ((leadership.rounds[ready]?.round ?? Infinity) <= round) ready++;
-  for (const waiter of leadership.rounds.splice(0, ready)) waiter.resume();
 }
 
 /**
@@ -68,15 +49,22 @@ export function renewNow(
     const lease = liveLease(context.lease, ref);
     if (lease === undefined) continue;
     open++;
-    renewOne(context, leadership, timerOf(leadership.clock, lease), arrivedAt, settled);
+    renewOne(context, leadership, timerOf(leadership.expiry.clock, lease), arrivedAt, settled);
   }
   afterRound(context, leadership, settled);
+}
+
+/** If an Expire of the live lease is in flight, runs `resume` after its outcome and returns true. */
+export function afterExpire({ expiry }: Leadership, lease: Lease, resume: () => void): boolean {
+  const { expiring } = timerOf(expiry.clock, lease);
+  expiring?.push(resume);
+  return expiring !== undefined;
 }
 
 /** Runs `resume` once none of the leases has an Expire in flight. One may have been proposed while the call waited. */
 function unlessExpiring(leadership: Leadership, refs: readonly LeaseRef[], resume: () => void): void {
   for (const { domain, token } of refs) {
-    const timer = leadership.clock.timers.get(domain);
+    const timer = leadership.expiry.clock.timers.get(domain);
     if (timer?.token !== token || timer.expiring === undefined) continue;
     timer.expiring.push(() => {
       unlessExpiring(leadership, refs, resume);
@@ -99,7 +87,7 @@ export function renewConfirmed(
   const live = liveLease(context.lease, lease);
   if (live === undefined) resume();
   else {
-    const timer = timerOf(leadership.clock, live);
+    const timer = timerOf(leadership.expiry.clock, live);
     renewOne(context, leadership, timer, arrivedAt, () => {
       unlessExpiring(leadership, [lease], resume);
     });
@@ -128,7 +116,7 @@ function renewOne(
   }
   if (timer.awaitingClear === undefined) {
     timer.awaitingClear = [];
-    leadership.clearsWanted.push(timer);
+    leadership.expiry.clearsWanted.push(timer);
   }
   timer.awaitingClear.push(settled);
 }
@@ -137,8 +125,8 @@ function renewOne(
  * Proposes the needed ClearCheckpoints in batches. Called at the end of each step, which also retries rejected ones.
  */
 export function proposeClearCheckpoints(context: Context, leadership: Leadership): void {
-  if (leadership.clearsWanted.length === 0) return;
-  const wanted = leadership.clearsWanted.splice(0).filter((timer) => timer.live);
+  if (leadership.expiry.clearsWanted.length === 0) return;
+  const wanted = leadership.expiry.clearsWanted.splice(0).filter((timer) => timer.live);
   for (const batch of batches(wanted, ({ domain }) => 40 + domain.length)) {
     const leases = batch.map(({ domain, token }) => ({ domain, token }));
     const waiting = batch.flatMap((timer) => timer.awaitingClear ?? []);
@@ -146,7 +134,7 @@ export function proposeClearCheckpoints(context: Context, leadership: Leadership
       for (const each of waiting) each();
     };
     const index = proposeInternal(context, leadership, { type: 'clearCheckpoint', leases }, { resume });
-    if (index === undefined) leadership.clearsWanted.push(...batch);
+    if (index === undefined) leadership.expiry.clearsWanted.push(...batch);
     else for (const timer of batch) timer.awaitingClear = undefined;
   }
 }

@@ -2,6 +2,7 @@
 import { step } from '../../raft/raft.js';
 import { followers, someDiskLow } from '../../raft/view.js';
 import { type Context, log } from '../state.js';
+import { clearAlarm, raiseAlarm } from './alarms.js';
 
 /** Whether to reject new acquires: the leader, or at least half of the voters, has less than `diskFloorBytes` free. */
 export function diskIsLow(context: Context): boolean {
@@ -16,21 +17,20 @@ export function diskIsLow(context: Context): boolean {
 /** Records a measurement of free space, and starts or ends the alarm. */
 export function recordDiskFree(context: Context, bytes: number): void {
   const before = ownDiskLow(context);
-  context.diskFree = bytes;
+  context.health.diskFree = bytes;
   const low = ownDiskLow(context);
   if (low === before) return;
   step(context.raft, { type: 'diskLow', low });
   const floor = context.options.diskFloorBytes;
   if (low) {
     const text = `${bytes} bytes are free on the data disk, less than the floor of ${floor}: new leases may be rejected; free some space`;
-    context.alarms.set('disk', text);
-    log(context, 'warn', text);
+    raiseAlarm(context, 'disk', text);
   } else {
-    context.alarms.delete('disk');
+    clearAlarm(context, 'disk');
     log(context, 'info', 'the data disk has enough free space again', { free: bytes, floor });
   }
 }
 
 function ownDiskLow(context: Context): boolean {
-  return context.diskFree !== undefined && context.diskFree < context.options.diskFloorBytes;
+  return context.health.diskFree !== undefined && context.health.diskFree < context.options.diskFloorBytes;
 }

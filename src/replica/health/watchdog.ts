@@ -6,45 +6,43 @@
 import { backoff } from '../../raft/backoff.js';
 import { step } from '../../raft/raft.js';
 import type { Effect as RaftEffect } from '../../raft/types.js';
-import { type Context, log, type WatchdogState } from '../state.js';
+import { type Context, log } from '../state.js';
+import { clearAlarm, raiseAlarm } from './alarms.js';
 
 /** This many slow writes in a row raise an alarm. */
 const SLOW_WRITES = 3;
 /** An idle node makes no write that could end the alarm, so it also ends after this time. */
 const SLOW_ALARM_MS = 60_000;
 
-/** Returns a watchdog with no writes in flight. */
-export function createWatchdog(): WatchdogState {
-  return { writes: new Map(), lastStepAt: undefined, stalled: false, slow: undefined };
+/** Records that a write is in flight, unless that is known. */
+export function writeStarted({ health: { watchdog }, time }: Context, name: string): void {
+  if (!watchdog.writes.has(name)) watchdog.writes.set(name, time.nowMs);
 }
 
-/** Records that a write was submitted to the store. */
-export function writeStarted(context: Context, name: string): void {
-  context.watchdog.writes.set(name, context.time.nowMs);
-}
-
-/** Returns how long a write has been in flight, in milliseconds. */
-export function writeAge({ watchdog, time }: Context, name: string): number {
-  return time.nowMs - (watchdog.writes.get(name) ?? time.nowMs);
-}
-
-/** Records that a write is durable. It was slow if an election, which needs two in a row, could have timed out. */
-export function writeEnded(context: Context, name: string): void {
-  const { watchdog, options, time } = context;
-  const ms = writeAge(context, name);
+/**
+ * Records that a write is durable, and returns its duration in milliseconds. It was slow if an election, which needs two
+ * in a row, could have timed out.
+ */
+export function writeEnded(context: Context, name: string): number {
+  const { options, time } = context;
+  const { watchdog } = context.health;
+  const ms = time.nowMs - (watchdog.writes.get(name) ?? time.nowMs);
   watchdog.writes.delete(name);
   const count = (watchdog.slow?.count ?? 0) + 1;
   watchdog.slow = 2 * ms < options.electionMinMs ? undefined : { count, ms, at: time.nowMs };
-  if (count === SLOW_WRITES) for (const text of slowDiskAlarm(context)) log(context, 'warn', text);
+  const alarm = count === SLOW_WRITES ? slowDiskAlarm(context) : undefined;
+  if (alarm !== undefined) log(context, 'warn', alarm);
+  return ms;
 }
 
 /** Returns the alarm about slow writes, if there is one. */
-export function slowDiskAlarm({ watchdog: { slow }, options, time }: Context): readonly string[] {
-  if (slow === undefined || slow.count < SLOW_WRITES || time.nowMs - slow.at > SLOW_ALARM_MS) return [];
-  return [
+export function slowDiskAlarm({ health, options, time }: Context): string | undefined {
+  const { slow } = health.watchdog;
+  if (slow === undefined || slow.count < SLOW_WRITES || time.nowMs - slow.at > SLOW_ALARM_MS) return undefined;
+  return (
     `the disk is slow: syncs take ${Math.round(slow.ms)} ms, at least half of the election timeout of ${options.electionMinMs} ms, ` +
-      'which delays grants and elections; use a faster disk, or raise electionMinMs and electionMaxMs',
-  ];
+    'which delays grants and elections; use a faster disk, or raise electionMinMs and electionMaxMs'
+  );
 }
 
 /**
@@ -52,7 +50,8 @@ export function slowDiskAlarm({ watchdog: { slow }, options, time }: Context): r
  * loop was blocked. The queued events are then outdated, so a leader steps down before it handles them.
  */
 export function watchLoop(context: Context): RaftEffect[] {
-  const { watchdog, options, time } = context;
+  const { options, time } = context;
+  const { watchdog } = context.health;
   const gap = watchdog.lastStepAt === undefined ? 0 : time.nowMs - watchdog.lastStepAt;
   watchdog.lastStepAt = time.nowMs;
   if (gap <= options.electionMaxMs || watchdog.stalled) return [];
@@ -65,7 +64,8 @@ export function watchLoop(context: Context): RaftEffect[] {
 
 /** Checks whether the oldest write has stalled. Called at each tick. */
 export function watchDisk(context: Context): RaftEffect[] {
-  const { watchdog, options, time, raft } = context;
+  const { options, time, raft } = context;
+  const { watchdog } = context.health;
   // The map keeps insertion order, so its first value is the oldest write.
   const [oldest] = watchdog.writes.values();
   const limitMs = options.electionMaxMs * backoff(raft);
@@ -74,10 +74,9 @@ export function watchDisk(context: Context): RaftEffect[] {
   watchdog.stalled = stalled;
   if (stalled) {
     const text = `a write to the disk has taken more than ${limitMs} ms: this node will not lead until the write completes`;
-    context.alarms.set('stall', text);
-    log(context, 'warn', text);
+    raiseAlarm(context, 'stall', text);
   } else {
-    context.alarms.delete('stall');
+    clearAlarm(context, 'stall');
     log(context, 'info', 'the disk responds again');
   }
   return step(raft, { type: 'stalled', stalled });

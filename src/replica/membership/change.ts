@@ -7,31 +7,25 @@ import { keyOf } from '../../raft/member.js';
 import { step } from '../../raft/raft.js';
 import type { MemberAddress } from '../../raft/types.js';
 import { followers, lastIndex, membershipOf } from '../../raft/view.js';
-import { memberViews } from '../requests/local-responses.js';
-import { respond, reject } from '../requests/respond.js';
+import { rolledBackMembers } from '../health/alarms.js';
+import { reject, respond } from '../leader/respond.js';
+import type { LeaderRequest } from '../leader/state.js';
 import { nextEntryVersion } from '../revisions/cluster-version.js';
 import { revisionOf } from '../revisions/mapping.js';
-import type { Context, Leadership, MemberWork, LeaderRequest } from '../state.js';
+import { type Context, type Leadership, log } from '../state.js';
 import type { Event } from '../types.js';
-import { listedMembers } from './current.js';
+import { listedMembers, memberViews } from './current.js';
 import { type MemberFacts, type MemberStep, nextStep } from './plan.js';
+import type { MemberWork } from './state.js';
 
 /** Accepts a membership call. A ReadIndex round must have confirmed that this node is the leader. */
 export function changeMembers(leadership: Leadership, request: LeaderRequest, call: ChangeMembersCall): void {
-  leadership.memberWork.push({ request, call, asked: undefined, found: undefined });
-}
-
-/**
- * Returns the audit fields for an unfinished change that a new leader inherits. Its requester is unknown. If the
- * previous leader already logged the change, it is logged twice.
- */
-export function inheritedChange({ raft }: Context): Leadership['memberChange'] {
-  return membershipOf(raft).settled ? undefined : { by: 'unknown', change: 'begun under an earlier leader' };
+  leadership.membership.work.push({ request, call, asked: undefined, found: undefined });
 }
 
 /** Records the identity that the process at a peer address reported. */
 export function handleIdentified(context: Context, event: Extract<Event, { type: 'identified' }>): void {
-  for (const work of context.leadership?.memberWork ?? []) {
+  for (const work of context.leadership?.membership.work ?? []) {
     if (work.call.change.node === event.node && work.asked === event.peerAddress) work.found = event.outcome;
   }
 }
@@ -40,10 +34,10 @@ export function handleIdentified(context: Context, event: Extract<Event, { type:
  * Advances every membership call. It runs before the Raft core settles, so a leader that removed itself still responds.
  */
 export function advanceMemberWork(context: Context, leadership: Leadership): void {
-  if (leadership.memberWork.length === 0 && leadership.memberChange === undefined) return;
+  if (leadership.membership.work.length === 0 && leadership.membership.change === undefined) return;
   auditChange(context, leadership);
-  for (const work of leadership.memberWork) if (!work.request.done) advance(context, leadership, work);
-  leadership.memberWork = leadership.memberWork.filter(({ request }) => !request.done);
+  for (const work of leadership.membership.work) if (!work.request.done) advance(context, leadership, work);
+  leadership.membership.work = leadership.membership.work.filter(({ request }) => !request.done);
 }
 
 function advance(context: Context, leadership: Leadership, work: MemberWork): void {
@@ -69,7 +63,10 @@ function advance(context: Context, leadership: Leadership, work: MemberWork): vo
       const [effect] = step(context.raft, { type: 'reconfigure', to: next.to });
       if (effect?.type === 'proposed') {
         request.proposed = true;
-        leadership.memberChange = { by: request.principal.name, change: `${call.change.type} ${call.change.node}` };
+        leadership.membership.change = {
+          by: request.principal.name,
+          change: `${call.change.type} ${call.change.node}`,
+        };
       } else progress = 'a leadership transfer is in progress';
     }
   }
@@ -89,7 +86,7 @@ function nextOf(context: Context, { call, found }: MemberWork): MemberStep {
     since: index,
     lastIndex: lastIndex(raft),
     followers: followers(raft),
-    rolledBack: [...context.rolledBack.values()].map(({ member }) => member),
+    rolledBack: rolledBackMembers(context),
   };
   return nextStep(facts, call, found);
 }
@@ -107,12 +104,12 @@ function reply(context: Context, request: LeaderRequest, done: boolean, progress
 /** Writes an audit line for each committed step, with the requester, the change and the resulting members. */
 function auditChange(context: Context, leadership: Leadership): void {
   const { configuration, index, settled } = membershipOf(context.raft);
-  const { memberChange } = leadership;
-  if (memberChange === undefined || !settled) return;
-  leadership.memberChange = undefined;
+  const { change } = leadership.membership;
+  if (change === undefined || !settled) return;
+  leadership.membership.change = undefined;
   const { voters, learners } = configuration;
   const fields = {
-    ...memberChange,
+    ...change,
     voters: voters.map(keyOf).join(' '),
     learners: learners.map(keyOf).join(' '),
     addresses: addressesOf(context)
@@ -120,5 +117,5 @@ function auditChange(context: Context, leadership: Leadership): void {
       .join(' '),
     revision: revisionOf(context, index),
   };
-  context.out.push({ type: 'log', level: 'audit', message: 'members changed', fields, detail: false });
+  log(context, 'audit', 'members changed', fields);
 }

@@ -1,9 +1,10 @@
 /**
  * The members of the current configuration and their addresses. The transport and bootstrap are told of each change.
  */
-import { listMembers } from '../../raft/member.js';
+import type { MemberView } from '../../base/api.js';
+import { listMembers, sameMember } from '../../raft/member.js';
 import type { Configuration, MemberAddress } from '../../raft/types.js';
-import { membershipOf } from '../../raft/view.js';
+import { followers, lastIndex, membershipOf } from '../../raft/view.js';
 import type { Context } from '../state.js';
 import type { ListedMember } from '../types.js';
 
@@ -26,11 +27,11 @@ export function listedMembers(context: Context): readonly ListedMember[] {
   }));
 }
 
-/** Emits `peers` and `configured` if the configuration has changed. Called at the end of every step. */
-export function reportMembers(context: Context): void {
+/** Emits `peers` and `configured` if the configuration has changed, and returns whether it has. */
+export function reportMembers(context: Context): boolean {
   const configuration = currentConfiguration(context);
-  if (context.reportedMembers === configuration) return;
-  context.reportedMembers = configuration;
+  if (context.membership.reportedMembers === configuration) return false;
+  context.membership.reportedMembers = configuration;
   const members = listedMembers(context);
   const peers = new Map<string, MemberAddress>();
   for (const { node, peerAddress } of members) {
@@ -38,4 +39,30 @@ export function reportMembers(context: Context): void {
     if (node !== context.options.self.node && peerAddress !== '') peers.set(node, { node, peerAddress });
   }
   context.out.push({ type: 'peers', peers: [...peers.values()] }, { type: 'configured', members });
+  return true;
+}
+
+/** Returns the members of the current configuration. Only the leader knows their reachability and lag. */
+export function memberViews(context: Context): MemberView[] {
+  const { raft, options } = context;
+  const { voters, outgoing } = currentConfiguration(context);
+  const seen = followers(raft);
+  const last = lastIndex(raft);
+  return listedMembers(context).map(({ node, directory, peerAddress }) => {
+    const member = { node, directory };
+    const peer = seen.find((each) => sameMember(each.member, member));
+    return {
+      ...member,
+      peerAddress,
+      voter: [...voters, ...outgoing].some((voter) => sameMember(voter, member)),
+      reachable: sameMember(member, options.self) || (peer?.active ?? false),
+      lag: peer === undefined ? 0 : Math.max(0, last - peer.match),
+    };
+  });
+}
+
+/** Returns the other nodes of the current configuration. A node that is being replaced is listed twice there. */
+export function otherNodes(context: Readonly<Context>): ListedMember[] {
+  const others = listedMembers(context).filter(({ node }) => node !== context.options.self.node);
+  return [...new Map(others.map((member) => [member.node, member])).values()];
 }

@@ -7,10 +7,9 @@
  */
 import { ADVANCE_VERSION } from '../../base/cluster-version.js';
 import type { Revision } from '../../base/revision.js';
-import { afterRound } from '../expiry/renewal.js';
-import { proposeInternal } from '../requests/propose.js';
+import { afterRound, proposeInternal } from '../leader/propose.js';
 import type { Context, Leadership } from '../state.js';
-import { AGREEMENT_MS, CHECK_EVERY_MS, checkClocks, isHugeJump, jumpMs, majorityClock } from './clocks.js';
+import { isHugeJump, majorityClock } from './clocks.js';
 import { awaitsHandshakes, nextEntryVersion, raiseClusterVersion } from './cluster-version.js';
 
 /** The least time between two Advances of one leader. */
@@ -28,19 +27,6 @@ export function startAdvance(context: Context, leadership: Leadership): void {
 /** Asks for another Advance, unless the last one is recent. */
 export function advanceAgain({ time }: Context, { revisions }: Leadership): void {
   if (time.nowMs - revisions.advancedAt >= INTERVAL_MS) revisions.wantedSince ??= time.nowMs;
-}
-
-/**
- * Compares the clocks once a second. The last Advance was too low if a slow clock has been set since, or a member with a
- * better clock has returned, so the leader then asks for another one. Called at each tick.
- */
-export function followClocks(context: Context, leadership: Leadership): void {
-  const { revisions } = leadership;
-  const { nowMs } = context.time;
-  if (nowMs - revisions.checkedAt < CHECK_EVERY_MS) return;
-  revisions.checkedAt = nowMs;
-  checkClocks(context, leadership);
-  if (jumpMs(context, leadership) > AGREEMENT_MS) advanceAgain(context, leadership);
 }
 
 /**

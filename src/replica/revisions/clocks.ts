@@ -12,13 +12,12 @@ import { keyOf } from '../../raft/member.js';
 import { quorumValue, voterSetsOf } from '../../raft/quorum.js';
 import type { HeartbeatReply, MemberKey, Message } from '../../raft/types.js';
 import { followers } from '../../raft/view.js';
+import { clearAlarm, raiseAlarm } from '../health/alarms.js';
 import { currentConfiguration } from '../membership/current.js';
-import { type Context, type Leadership, log } from '../state.js';
+import type { Context, Leadership } from '../state.js';
 
 /** Clocks this close together agree, so the leader need not wait for the remaining voters. */
 export const AGREEMENT_MS = 1_000;
-/** The time between two comparisons of the clocks. */
-export const CHECK_EVERY_MS = 1_000;
 
 /** The time that a majority of the voters has reached. */
 export interface MajorityClock {
@@ -82,12 +81,11 @@ export function checkClocks(context: Context, leadership: Leadership): void {
     ? `the wall clocks have jumped ${Math.round(jumpMs(context, leadership) / 86_400_000)} days ahead, and tokens will follow only at the next election (restart this node if the new time is right)`
     : clockProblem(clocks);
   if (problem === undefined) {
-    context.alarms.delete('clock');
+    clearAlarm(context, 'clock');
     return;
   }
   const text = `${problem}: set the clocks; tokens survive a rollback of the data directories only while a majority is right`;
-  if (!context.alarms.has('clock')) log(context, 'warn', text);
-  context.alarms.set('clock', text);
+  raiseAlarm(context, 'clock', text);
 }
 
 function clockProblem(clocks: readonly { readonly node: string; readonly unixMs: number }[]): string | undefined {

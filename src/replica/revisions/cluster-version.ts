@@ -4,7 +4,8 @@
  */
 import { FIRST_CLUSTER_VERSION } from '../../base/cluster-version.js';
 import { followers } from '../../raft/view.js';
-import { proposeInternal } from '../requests/propose.js';
+import { proposeInternal } from '../leader/propose.js';
+import { peerView } from '../peers/state.js';
 import { type Context, type Leadership, log } from '../state.js';
 
 /** Returns the cluster version that holds for the next entry of this leader. */
@@ -33,7 +34,7 @@ export function awaitsHandshakes(context: Context): boolean {
 /** Returns the version that each member allows. It is undefined for one that is down, which may return with any release. */
 function allowedVersions({ options, raft, peers }: Context): readonly (number | undefined)[] {
   const others = followers(raft).map(({ member, active }) => {
-    const peer = peers.get(member.node);
+    const peer = peerView(peers, member.node);
     const connected = active && peer?.directory === member.directory && peer.silentSince === undefined;
     return connected ? peer.maxClusterVersion : undefined;
   });

@@ -1,7 +1,8 @@
 /** Watches the distance between the revision and the wall clock. A restore or a rollback relies on the clock being ahead. */
 import { MAX_BOOTSTRAP_CLOCK_SPREAD_MS, MIN_REVISION_HEADROOM_US, RECOVERY_MARGIN_US } from '../../base/limits.js';
 import { lastIndex } from '../../raft/view.js';
-import { type Context, type Leadership, log } from '../state.js';
+import { clearAlarm, raiseAlarm } from '../health/alarms.js';
+import type { Context, Leadership } from '../state.js';
 import { revisionOf } from './mapping.js';
 
 /** Microseconds by which the wall clock is ahead of the last revision; negative when it is behind. */
@@ -30,10 +31,9 @@ export function checkHeadroom(context: Context, { revisions }: Leadership): void
   // The cause lasts until the clock is well past the floor.
   const acknowledged = floor + 2 * MIN_REVISION_HEADROOM_US >= nowUs && nowUs - headroomUs < floor + RECOVERY_MARGIN_US;
   if (acknowledged || justSet || headroomUs >= MIN_REVISION_HEADROOM_US || headroomUs >= Math.abs(sinceUs) / 2) {
-    context.alarms.delete('headroom');
+    clearAlarm(context, 'headroom');
     return;
   }
-  const known = context.alarms.has('headroom');
   const seconds = Math.floor(Math.abs(headroomUs) / 1_000_000);
   const text =
     `the next revision is ${headroomUs < 0 ? `${seconds} s ahead of` : `only ${seconds} s behind`} the wall clock ` +
@@ -42,6 +42,5 @@ export function checkHeadroom(context: Context, { revisions }: Leadership): void
     (headroomUs < 0
       ? `; to acknowledge this, restart each member with the setting floor "${context.lease.revision}"`
       : '');
-  context.alarms.set('headroom', text);
-  if (!known) log(context, 'warn', text);
+  raiseAlarm(context, 'headroom', text);
 }

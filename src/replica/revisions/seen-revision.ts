@@ -4,10 +4,11 @@
  */
 import type { AcquireCall } from '../../base/api.js';
 import { MAX_BOOTSTRAP_CLOCK_SPREAD_MS } from '../../base/limits.js';
-import { afterRound } from '../expiry/renewal.js';
 import { reportRevisionAhead } from '../health/alarms.js';
-import { reject } from '../requests/respond.js';
-import type { Context, LeaderRequest, Leadership } from '../state.js';
+import { afterRound } from '../leader/propose.js';
+import { reject } from '../leader/respond.js';
+import type { LeaderRequest } from '../leader/state.js';
+import type { Context, Leadership } from '../state.js';
 import { advanceAgain } from './advance.js';
 
 /** Whether an entry that is appended now might get a revision that the client has already seen. */
@@ -15,7 +16,7 @@ export function hasSeenMore({ lease }: Context, { revisions }: Leadership, { see
   return seenRevision > lease.revision && seenRevision > revisions.advancedTo;
 }
 
-/** Rejects the request, or calls `restart` if the revision has caught up in the meantime. */
+/** Rejects the request, or calls `restart` if the revision has caught up in the meantime. Grants must not be blocked. */
 export function rejectAhead(
   context: Context,
   leadership: Leadership,
@@ -23,10 +24,6 @@ export function rejectAhead(
   call: AcquireCall,
   restart: () => void,
 ): void {
-  if (leadership.revisions.grantsBlocked) {
-    leadership.waiting.push(request);
-    return;
-  }
   // A deposed leader is behind its successor's clients too. It never confirms the round, and the call is routed again.
   afterRound(context, leadership, () => {
     if (request.done) return;

@@ -3,7 +3,7 @@ import { type Revision, ZERO_REVISION } from '../../base/revision.js';
 import type { MemberKey } from '../../raft/types.js';
 
 /** The state of one leader term; see `advance.ts`. */
-export interface RevisionState {
+export interface RevisionsLeaderState {
   /** The latest wall clock that each member reported in this term, and when the report arrived. */
   readonly clocks: Map<MemberKey, { readonly unixMs: number; readonly at: number }>;
   /** True until this leader has appended its first Advance, or found that the cluster version allows none. */
@@ -21,7 +21,7 @@ export interface RevisionState {
 }
 
 /** Returns the state of a leader that has just been elected. */
-export function createRevisionState(): RevisionState {
+export function createLeaderState(): RevisionsLeaderState {
   return {
     clocks: new Map(),
     grantsBlocked: true,
@@ -31,4 +31,9 @@ export function createRevisionState(): RevisionState {
     proposedVersion: 0,
     checkedAt: -Infinity,
   };
+}
+
+/** Whether entries that can grant must still wait for the first Advance. */
+export function grantsBlocked(revisions: RevisionsLeaderState): boolean {
+  return revisions.grantsBlocked;
 }

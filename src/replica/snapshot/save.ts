@@ -10,61 +10,51 @@ import { entryAt } from '../../raft/log.js';
 import { step } from '../../raft/raft.js';
 import type { Entry, SnapshotMeta } from '../../raft/types.js';
 import { configurationAt, submittedIndex } from '../../raft/view.js';
-import { type Context, type SnapshotState, log } from '../state.js';
+import { type Context, log } from '../state.js';
+import { createState, keptBytesOf } from './state.js';
 
-/** The bytes counted for an entry in addition to its payload. */
-const ENTRY_OVERHEAD = 32;
-/** The heap that an entry takes beyond that: its object and the view of its payload. */
+/** The heap that an entry takes beyond its kept bytes: its object and the view of its payload. */
 const ENTRY_HEAP_BYTES = 170;
-
-/** Returns the snapshot state after startup or after an installed snapshot. */
-export function createSnapshotState(snapshotIndex: number, compactionIndex: number): SnapshotState {
-  return {
-    durable: snapshotIndex,
-    inFlight: undefined,
-    dirtySince: undefined,
-    keepFrom: compactionIndex + 1,
-    keptBytes: 0,
-  };
-}
 
 /** Accounts for an applied entry. */
 export function entryApplied(context: Context, entry: Entry): void {
-  const { snapshots } = context;
-  snapshots.dirtySince ??= context.time.nowMs;
-  snapshots.keptBytes += entry.payload.length + ENTRY_OVERHEAD;
+  const { snapshot } = context;
+  snapshot.dirtySince ??= context.time.nowMs;
+  snapshot.keptBytes += keptBytesOf(entry);
 }
 
 /** Saves a snapshot if one is due. Must be called after this step's log writes are submitted. */
 export function saveSnapshotIfDue(context: Context): void {
-  const { snapshots, applied, options } = context;
-  if (snapshots.inFlight !== undefined || snapshots.dirtySince === undefined || applied > submittedIndex(context.raft))
+  const { snapshot, applied, options } = context;
+  if (snapshot.inFlight !== undefined || snapshot.dirtySince === undefined || applied > submittedIndex(context.raft))
     return;
-  const aged = context.time.nowMs - snapshots.dirtySince >= options.snapshotAfterMs;
+  const aged = context.time.nowMs - snapshot.dirtySince >= options.snapshotAfterMs;
   if (!aged && changedBytes(context.lease) < options.snapshotAfterBytes) return;
   const { configuration, index } = configurationAt(context.raft, applied);
   const meta: SnapshotMeta = { index: applied, term: context.appliedTerm, configuration, configurationIndex: index };
   advanceKeepFrom(context);
-  snapshots.dirtySince = undefined;
-  snapshots.inFlight = { meta, keepFrom: snapshots.keepFrom };
+  snapshot.dirtySince = undefined;
+  snapshot.inFlight = { meta, keepFrom: snapshot.keepFrom };
   context.out.push({
     type: 'saveSnapshot',
-    snapshot: { meta, changes: takeChanges(context.lease), keepFrom: snapshots.keepFrom },
+    snapshot: { meta, changes: takeChanges(context.lease), keepFrom: snapshot.keepFrom },
   });
+}
+
+/** Whether a snapshot is being written. */
+export function isSaving({ snapshot }: Context): boolean {
+  return snapshot.inFlight !== undefined;
 }
 
 /** Handles a snapshot that became durable. Only now may it be sent to followers, and the log before it be compacted. */
 export function snapshotWritten(context: Context, index: number): void {
-  const { snapshots, raft } = context;
-  const { inFlight } = snapshots;
+  const { snapshot, raft } = context;
+  const { inFlight } = snapshot;
   // A snapshot from the leader may have replaced the state in the meantime. The completed write is then obsolete.
   if (inFlight?.meta.index !== index) return;
-  snapshots.inFlight = undefined;
-  assert(
-    index >= snapshots.durable,
-    () => `snapshot at ${index} is older than the durable one at ${snapshots.durable}`,
-  );
-  snapshots.durable = index;
+  snapshot.inFlight = undefined;
+  assert(index >= snapshot.durable, () => `snapshot at ${index} is older than the durable one at ${snapshot.durable}`);
+  snapshot.durable = index;
   step(raft, { type: 'snapshotTaken', meta: inFlight.meta });
   if (inFlight.keepFrom > raft.log.compactionPoint.index + 1)
     step(raft, { type: 'compact', index: inFlight.keepFrom - 1 });
@@ -72,7 +62,7 @@ export function snapshotWritten(context: Context, index: number): void {
 
 /** Resets the snapshot state after a received snapshot replaced the state and the log. */
 export function resetSnapshotState(context: Context, meta: SnapshotMeta): void {
-  Object.assign(context.snapshots, createSnapshotState(meta.index, meta.index));
+  Object.assign(context.snapshot, createState(meta.index, meta.index, []), { outgoing: context.snapshot.outgoing });
 }
 
 /**
@@ -81,7 +71,8 @@ export function resetSnapshotState(context: Context, meta: SnapshotMeta): void {
  * entries exceed a separate limit, the transfer is aborted instead.
  */
 function advanceKeepFrom(context: Context): void {
-  const { snapshots, options, outgoing, applied } = context;
+  const { snapshot, options, applied } = context;
+  const { outgoing } = snapshot;
   let needed = Infinity;
   for (const [key, { index, keepUntil }] of outgoing) {
     if (keepUntil !== undefined && keepUntil <= context.time.nowMs) outgoing.delete(key);
@@ -104,18 +95,18 @@ function advanceKeepFrom(context: Context): void {
   const maxHeapBytes = Math.min(LOG_KEEP_HEAP_BYTES, options.memoryQuotaBytes);
   while (
     keepsMoreThan(context, options.logKeepBytes, maxHeapBytes) &&
-    snapshots.keepFrom <= applied &&
-    snapshots.keepFrom < needed
+    snapshot.keepFrom <= applied &&
+    snapshot.keepFrom < needed
   ) {
-    const entry = entryAt(context.raft.log, snapshots.keepFrom);
-    assert(entry !== undefined, () => `kept entry ${snapshots.keepFrom} is missing from the log`);
-    snapshots.keptBytes -= entry.payload.length + ENTRY_OVERHEAD;
-    snapshots.keepFrom = entry.index + 1;
+    const entry = entryAt(context.raft.log, snapshot.keepFrom);
+    assert(entry !== undefined, () => `kept entry ${snapshot.keepFrom} is missing from the log`);
+    snapshot.keptBytes -= keptBytesOf(entry);
+    snapshot.keepFrom = entry.index + 1;
   }
 }
 
 /** Whether the kept log exceeds `maxBytes` on disk or `maxHeapBytes` in memory. */
-function keepsMoreThan({ snapshots, applied }: Context, maxBytes: number, maxHeapBytes: number): boolean {
-  const entries = applied - snapshots.keepFrom + 1;
-  return snapshots.keptBytes > maxBytes || snapshots.keptBytes + entries * ENTRY_HEAP_BYTES > maxHeapBytes;
+function keepsMoreThan({ snapshot, applied }: Context, maxBytes: number, maxHeapBytes: number): boolean {
+  const entries = applied - snapshot.keepFrom + 1;
+  return snapshot.keptBytes > maxBytes || snapshot.keptBytes + entries * ENTRY_HEAP_BYTES > maxHeapBytes;
 }

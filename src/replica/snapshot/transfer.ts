@@ -5,10 +5,11 @@
  */
 import { assert } from '../../base/assert.js';
 import { loadInSteps } from '../../lease/load.js';
+import type { State } from '../../lease/state.js';
 import { currentConfiguration, isVoter } from '../../raft/configuration.js';
 import { keyOf } from '../../raft/member.js';
 import { step } from '../../raft/raft.js';
-import type { Effect as RaftEffect, Member } from '../../raft/types.js';
+import type { Effect as RaftEffect, Member, SnapshotMeta } from '../../raft/types.js';
 import { isInstalling } from '../../raft/view.js';
 import { snapshotRevision } from '../revisions/mapping.js';
 import type { Context } from '../state.js';
@@ -21,17 +22,23 @@ const KEEP_BEHIND = 2;
 export function sendSnapshot(context: Context, effect: Extract<RaftEffect, { type: 'sendSnapshot' }>): void {
   const { to, request } = effect;
   const key = keyOf(to);
-  context.outgoing.set(key, { to, index: context.snapshots.durable, since: context.time.nowMs, keepUntil: undefined });
+  context.snapshot.outgoing.set(key, {
+    to,
+    index: context.snapshot.durable,
+    since: context.time.nowMs,
+    keepUntil: undefined,
+  });
   // Only a learner's first snapshot is paced. If it needs another, compaction may have outrun the paced transfer.
-  const first = context.leadership?.sentSnapshot.has(key) === false;
-  context.leadership?.sentSnapshot.add(key);
+  const first = context.leadership?.snapshot.sentTo.has(key) === false;
+  context.leadership?.snapshot.sentTo.add(key);
   const paced = first && !isVoter(currentConfiguration(context.raft.configurations), key);
   context.out.push({ type: 'sendSnapshot', to, term: context.raft.hard.term, request, paced });
 }
 
 /** Handles the end of a transfer to a follower. */
 export function snapshotSent(context: Context, to: Member, index: number, ok: boolean): RaftEffect[] {
-  const { outgoing, options, time } = context;
+  const { options, time } = context;
+  const { outgoing } = context.snapshot;
   const key = keyOf(to);
   const sent = outgoing.get(key);
   if (sent !== undefined && ok) {
@@ -40,6 +47,14 @@ export function snapshotSent(context: Context, to: Member, index: number, ok: bo
     outgoing.set(key, { ...sent, keepUntil: time.nowMs + keepMs });
   } else outgoing.delete(key);
   return step(context.raft, { type: 'snapshotSent', to, index, ok });
+}
+
+/** Ends all transfers to followers. Called at step-down. */
+export function abortSnapshots(context: Context): void {
+  for (const { to, keepUntil } of context.snapshot.outgoing.values()) {
+    if (keepUntil === undefined) context.out.push({ type: 'abortSnapshot', to });
+  }
+  context.snapshot.outgoing.clear();
 }
 
 /** Validates a received chunk and stages it. */
@@ -56,9 +71,9 @@ export function handleChunk(context: Context, from: Member, chunk: SnapshotChunk
   }
   if (sequence === 0) {
     const progress = { next: 0, last: undefined, loading: undefined, state: undefined };
-    context.incoming = { from, term, request, meta, summary, records: [], ...progress };
+    context.snapshot.incoming = { from, term, request, meta, summary, records: [], ...progress };
   }
-  const { incoming } = context;
+  const { incoming } = context.snapshot;
   if (
     incoming === undefined ||
     keyOf(incoming.from) !== keyOf(from) ||
@@ -75,13 +90,9 @@ export function handleChunk(context: Context, from: Member, chunk: SnapshotChunk
   for (const record of records) incoming.records.push(record);
   if (total !== undefined) {
     if (incoming.records.length !== total.count) {
-      context.incoming = undefined;
-      rejectChunk(
-        context,
-        from,
-        chunk,
-        `the snapshot has ${incoming.records.length} records and should have ${total.count}`,
-      );
+      context.snapshot.incoming = undefined;
+      const reason = `the snapshot has ${incoming.records.length} records and should have ${total.count}`;
+      rejectChunk(context, from, chunk, reason);
       return;
     }
     incoming.last = sequence;
@@ -91,7 +102,8 @@ export function handleChunk(context: Context, from: Member, chunk: SnapshotChunk
 
 /** Handles a chunk that became durable. After the last chunk, starts building the state. */
 export function chunkStaged(context: Context, request: number, sequence: number): RaftEffect[] {
-  const { incoming, genesis } = context;
+  const { genesis } = context;
+  const { incoming } = context.snapshot;
   if (incoming?.request !== request || incoming.last !== sequence) return [];
   const revision = snapshotRevision(genesis.history, incoming.meta.index, incoming.summary);
   incoming.loading = loadInSteps(incoming.summary, genesis.history, revision, incoming.records);
@@ -103,7 +115,8 @@ export function chunkStaged(context: Context, request: number, sequence: number)
  * state is complete, so installing it is a swap of one reference.
  */
 export function loadSnapshot(context: Context): RaftEffect[] {
-  const { incoming, options } = context;
+  const { options } = context;
+  const { incoming } = context.snapshot;
   if (incoming?.loading === undefined) return [];
   for (let left = options.stepBudget; incoming.state === undefined;) {
     if (left <= 0) return [];
@@ -124,19 +137,31 @@ export function loadSnapshot(context: Context): RaftEffect[] {
  * Handles the end of the snapshot connection. An incomplete transfer is dropped; a complete one may still be installed.
  */
 export function chunksEnded(context: Context, from: Member): void {
-  const { incoming } = context;
+  const { incoming } = context.snapshot;
   if (incoming !== undefined && keyOf(incoming.from) === keyOf(from) && incoming.last === undefined)
-    context.incoming = undefined;
+    context.snapshot.incoming = undefined;
+}
+
+/** Removes the staged snapshot that the Raft core has accepted. Returns its state and the number of its records. */
+export function takeStaged({ snapshot }: Context, meta: SnapshotMeta): { state: State; records: number } {
+  const { incoming } = snapshot;
+  assert(
+    incoming?.state !== undefined && incoming.meta.index === meta.index && incoming.meta.term === meta.term,
+    () => `no staged snapshot at ${meta.index}`,
+  );
+  snapshot.incoming = undefined;
+  return { state: incoming.state, records: incoming.records.length };
 }
 
 /** Drops the staged snapshot after the Raft core rejected it. */
 export function snapshotRejected(context: Context): void {
-  assert(context.incoming?.last !== undefined, 'the rejected snapshot was not staged');
-  context.incoming = undefined;
+  assert(context.snapshot.incoming?.last !== undefined, 'the rejected snapshot was not staged');
+  context.snapshot.incoming = undefined;
 }
 
 function rejectChunk(context: Context, from: Member, { term, request }: SnapshotChunk, reason: string): void {
   // The rejection closes the connection without a `chunksEnded` event, so the partial transfer must be dropped here.
-  if (context.incoming?.term === term && context.incoming.request === request) chunksEnded(context, from);
+  if (context.snapshot.incoming?.term === term && context.snapshot.incoming.request === request)
+    chunksEnded(context, from);
   context.out.push({ type: 'rejectChunks', from, reason });
 }

@@ -3,58 +3,45 @@
  * decides which waiter is granted, but only the leader knows which waiters would learn of a grant:
  *  - A waiter is disconnected once this leader has seen its last call end, or while its EndWait is in flight.
  *  - An inherited waiter that has not called yet counts as connected until its grace period ends.
- *  - While a waiter's EndWait is in flight (see `timeouts.ts`), its calls get no response, because the EndWait revokes
+ *  - While a waiter's EndWait is in flight (see `tick.ts`), its calls get no response, because the EndWait revokes
  *    any grant made in the meantime.
  */
-import { StringMap } from '../../base/collections/string-map.js';
 import { nameOf } from '../../base/domain.js';
 import type { Domain, RequestId } from '../../base/ids.js';
-import { currentToken, blockingLease, queueOf, queues } from '../../lease/lookup.js';
+import { blockingLease, currentToken, queueOf, queues } from '../../lease/lookup.js';
 import { firstFree } from '../../lease/slots.js';
 import type { Applied, Waiter } from '../../lease/types.js';
-import { afterRound } from '../expiry/renewal.js';
-import { proposeAcquire } from '../requests/propose.js';
-import { respondToAcquire, respondGranted, respondNotGranted } from '../requests/respond.js';
-import { endedView } from '../requests/views.js';
-import type { TrackedWaiter, Context, Leadership, LeaderRequest, Waits } from '../state.js';
-import { createTimerWheel } from '../timer-wheel.js';
-import { trackWaiter, trackedWaiterOf, untrackWaiter, reschedule } from './tracker.js';
+import { afterRound, proposeAcquire } from '../leader/propose.js';
+import { respondGranted, respondNotGranted, respondToAcquire } from '../leader/respond.js';
+import type { LeaderRequest } from '../leader/state.js';
+import { endedView } from '../reads/views.js';
+import type { Context, Leadership } from '../state.js';
+import type { TrackedWaiter } from './state.js';
+import { reschedule, trackedWaiterOf, trackWaiter, untrackWaiter } from './tracker.js';
 
 /** The interval at which rejected offers are retried, in milliseconds. */
 const RETRY_OFFER_MS = 20;
-
-/** Returns the state for a leader that tracks no waiters yet. */
-export function createWaits(): Waits {
-  return {
-    tracked: new StringMap(),
-    found: undefined,
-    due: createTimerWheel(),
-    freeing: new StringMap(),
-    unoffered: new Set(),
-    offeredAgainAt: 0,
-  };
-}
 
 /**
  * Inherits all waiters. Their waits and grace periods restart now. {@link trackInheritedWaiters} tracks them over
  * several ticks, because tracking a few hundred thousand at once would take almost an election timeout.
  */
-export function inheritWaiters({ lease, time }: Context, { waits }: Leadership): void {
-  waits.found = { queues: queues(lease)[Symbol.iterator](), from: time.nowMs };
+export function inheritWaiters({ lease, time }: Context, { waiters }: Leadership): void {
+  waiters.found = { queues: queues(lease)[Symbol.iterator](), from: time.nowMs };
 }
 
 /** Tracks about `limit` more inherited waiters, one whole queue at a time. Called at each tick. */
 export function trackInheritedWaiters(context: Context, leadership: Leadership, limit: number): void {
-  const { waits } = leadership;
-  for (let left = limit; waits.found !== undefined && left > 0;) {
-    const next = waits.found.queues.next();
+  const { waiters } = leadership;
+  for (let left = limit; waiters.found !== undefined && left > 0;) {
+    const next = waiters.found.queues.next();
     if (next.done === true) {
-      waits.found = undefined;
+      waiters.found = undefined;
       return;
     }
     const [name, queue] = next.value;
     for (const waiter of queue) trackedWaiterOf(context, leadership, waiter);
-    waits.unoffered.add(name);
+    waiters.unoffered.add(name);
     left -= queue.length;
   }
 }
@@ -106,7 +93,7 @@ function leave(context: Context, leadership: Leadership, applied: Applied, waite
 
 /** Handles an ended lease. Its waiter is still tracked only if it was granted while its EndWait was in flight. */
 function endWaitApplied(context: Context, leadership: Leadership, requestId: RequestId, index: number): void {
-  const trackedWaiter = leadership.waits.tracked.get(requestId);
+  const trackedWaiter = leadership.waiters.tracked.get(requestId);
   if (trackedWaiter !== undefined) respondEnded(context, leadership, trackedWaiter, index);
 }
 
@@ -156,7 +143,7 @@ function whenConfirmed(
  * happens when a handoff skipped the waiter, or after a grant freeze. Applying that entry triggers the next offer.
  */
 function offer(context: Context, leadership: Leadership, name: Domain): void {
-  const { tracked, unoffered } = leadership.waits;
+  const { tracked, unoffered } = leadership.waiters;
   if (unoffered.size > 0) unoffered.delete(name);
   const queue = queueOf(context.lease, name);
   if (queue.length === 0 || context.lease.holding || firstFree(context.lease, name) === undefined) return;
@@ -178,10 +165,10 @@ function offer(context: Context, leadership: Leadership, name: Domain): void {
  * Retries the offers that overload or a leadership transfer blocked, and offers inherited queues. Called at each tick.
  */
 export function offerAgain(context: Context, leadership: Leadership): void {
-  const { waits } = leadership;
+  const { waiters } = leadership;
   const { nowMs } = context.time;
-  if (waits.unoffered.size === 0 || nowMs - waits.offeredAgainAt < RETRY_OFFER_MS) return;
-  waits.offeredAgainAt = nowMs;
+  if (waiters.unoffered.size === 0 || nowMs - waiters.offeredAgainAt < RETRY_OFFER_MS) return;
+  waiters.offeredAgainAt = nowMs;
   // Iterates over a copy, because a rejected offer adds its name to the set again.
-  for (const name of [...waits.unoffered]) offer(context, leadership, name);
+  for (const name of [...waiters.unoffered]) offer(context, leadership, name);
 }

@@ -19,7 +19,7 @@ import { queueOf } from '../../lease/lookup.js';
 import { freeCount } from '../../lease/slots.js';
 import { batches } from '../batches.js';
 import type { Context, Leadership } from '../state.js';
-import { trackedWaiterOf, isDisconnected } from './tracker.js';
+import { isDisconnected, trackedWaiterOf } from './tracker.js';
 
 /** The encoded size of one request id in a skip list, in bytes. */
 const ID_BYTES = 38;
@@ -55,8 +55,8 @@ export function waitersToSkip(context: Context, leadership: Leadership, name: Do
 }
 
 /** Returns the maximum number of domains or slots of `name` that are free once the entries in flight are applied. */
-export function maxFree({ lease }: Context, { waits }: Leadership, name: Domain): number {
-  return freeCount(lease, name) + (waits.freeing.get(name) ?? 0);
+export function maxFree({ lease }: Context, { waiters }: Leadership, name: Domain): number {
+  return freeCount(lease, name) + (waiters.freeing.get(name) ?? 0);
 }
 
 /** Returns the maximum number of slots that a change adds. Entries in flight may shrink the semaphore first. */
@@ -72,7 +72,7 @@ export function freedBy(command: Command): readonly Domain[] {
 }
 
 /** Counts an entry that may free one domain or slot for each of `names`, when it is appended (1) or applied (−1). */
-export function countFreeing({ waits: { freeing } }: Leadership, names: readonly Domain[], by: 1 | -1): void {
+export function countFreeing({ waiters: { freeing } }: Leadership, names: readonly Domain[], by: 1 | -1): void {
   for (const name of names) {
     const now = (freeing.get(name) ?? 0) + by;
     if (now < 0) throw violation`the count of entries in flight that free ${name} is ${now}`;

@@ -1,8 +1,11 @@
 /** Tracks each waiter at the leader: its open calls and its next timeout. */
 import { assert } from '../../base/assert.js';
+import type { RequestId } from '../../base/ids.js';
 import type { Waiter } from '../../lease/types.js';
-import type { TrackedWaiter, Context, Leadership, LeaderRequest } from '../state.js';
+import type { LeaderRequest } from '../leader/state.js';
+import type { Context, Leadership } from '../state.js';
 import { dropDue, setDue } from '../timer-wheel.js';
+import type { TrackedWaiter } from './state.js';
 
 /** Starts tracking a waiter that was just queued. */
 export function trackWaiter(context: Context, leadership: Leadership, waiter: Waiter): void {
@@ -11,7 +14,7 @@ export function trackWaiter(context: Context, leadership: Leadership, waiter: Wa
 
 /** Returns the leader's record of a waiter. Creates it if the waiter is inherited and not tracked yet. */
 export function trackedWaiterOf(context: Context, leadership: Leadership, waiter: Waiter): TrackedWaiter {
-  const { tracked, found } = leadership.waits;
+  const { tracked, found } = leadership.waiters;
   const known = tracked.get(waiter.requestId);
   if (known !== undefined) return known;
   assert(found !== undefined, () => `waiter ${waiter.requestId} is not tracked by the leader`);
@@ -26,7 +29,7 @@ function createTracked(
   from: number,
 ): TrackedWaiter {
   const { requestId, waitMs } = waiter;
-  const { tracked } = leadership.waits;
+  const { tracked } = leadership.waiters;
   assert(!tracked.has(requestId), () => `waiter ${requestId} is already tracked`);
   const trackedWaiter: TrackedWaiter = {
     waiter,
@@ -45,15 +48,15 @@ function createTracked(
 }
 
 /** Stops tracking a waiter. */
-export function untrackWaiter({ waits }: Leadership, trackedWaiter: TrackedWaiter): void {
-  waits.tracked.delete(trackedWaiter.waiter.requestId);
-  dropDue(waits.due, trackedWaiter);
+export function untrackWaiter({ waiters }: Leadership, trackedWaiter: TrackedWaiter): void {
+  waiters.tracked.delete(trackedWaiter.waiter.requestId);
+  dropDue(waiters.due, trackedWaiter);
 }
 
 /** Removes an ended call from its waiter's long polls. The grace period counts from the end of the last one. */
 export function removeLongPoll(context: Context, leadership: Leadership, request: LeaderRequest): void {
   if (request.call.type !== 'acquire') return;
-  const trackedWaiter = leadership.waits.tracked.get(request.call.requestId);
+  const trackedWaiter = leadership.waiters.tracked.get(request.call.requestId);
   if (trackedWaiter?.calls.delete(request) !== true) return;
   trackedWaiter.silentSince = context.time.nowMs;
   trackedWaiter.seen = true;
@@ -71,11 +74,11 @@ export function isDisconnected(
 }
 
 /** Schedules the waiter's next timeout. Must be called after each change to its record. */
-export function reschedule({ options }: Context, { waits }: Leadership, trackedWaiter: TrackedWaiter): void {
+export function reschedule({ options }: Context, { waiters }: Leadership, trackedWaiter: TrackedWaiter): void {
   const { calls, seen, silentSince, waitUntil, offered, ending } = trackedWaiter;
   // No timeout may send a response while the EndWait is in flight.
   if (ending !== undefined) {
-    dropDue(waits.due, trackedWaiter);
+    dropDue(waiters.due, trackedWaiter);
     return;
   }
   let at = Infinity;
@@ -84,5 +87,10 @@ export function reschedule({ options }: Context, { waits }: Leadership, trackedW
     if (calls.size > 0 || seen) at = Math.min(at, waitUntil);
     if (calls.size === 0) at = Math.min(at, silentSince + options.waiterGraceMs);
   }
-  setDue(waits.due, trackedWaiter, at);
+  setDue(waiters.due, trackedWaiter, at);
+}
+
+/** Returns the callbacks that run after the EndWait of `requestId`, or undefined if none is in flight. */
+export function endWaitOf({ waiters }: Leadership, requestId: RequestId): (() => void)[] | undefined {
+  return waiters.tracked.get(requestId)?.ending?.waiting;
 }

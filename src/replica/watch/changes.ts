@@ -11,8 +11,8 @@ import { metadataFootprint } from '../../lease/footprint.js';
 import { currentToken, finishedLease, queueOf } from '../../lease/lookup.js';
 import type { State } from '../../lease/state.js';
 import type { Applied, Lease } from '../../lease/types.js';
-import { leaseBytes, RECORD_BYTES } from '../requests/sizes.js';
-import { leaseView } from '../requests/views.js';
+import { leaseBytes, RECORD_BYTES } from '../reads/sizes.js';
+import { leaseView } from '../reads/views.js';
 
 /** The memory of one buffered change without its characters, in bytes: its row, an unused row, and string headers. */
 const CHANGE_HEAP_BYTES = 240;

@@ -13,7 +13,7 @@ import type { Context } from '../state.js';
 import { changesOf, changeView } from './changes.js';
 import type { ChangeRing } from './ring.js';
 import { next, type Watcher, type WatchState } from './state.js';
-import { appliedRevision, sendMessage } from './subscriptions.js';
+import { sendMessage } from './subscriptions.js';
 
 /** The revisions that one watcher reads in a turn, and that all watchers together read in a step. */
 const READ_A_TURN = 2_000;
@@ -28,40 +28,39 @@ export function noteChanges(
   command: Command | undefined,
   applied: Applied,
 ): void {
-  const { watching, lease, options } = context;
+  const { watch, lease, options } = context;
   const changes = changesOf(lease, command, applied);
   if (changes.length === 0) return;
   const maxFootprint = Math.min(WATCH_HISTORY_HEAP_BYTES, options.memoryQuotaBytes);
-  watching.ring.append(revision, changes, options.watch.ringBytes, maxFootprint);
-  if (watching.watchers.size === 0) return;
+  watch.ring.append(revision, changes, options.watch.ringBytes, maxFootprint);
+  if (watch.watchers.size === 0) return;
   for (const { domain } of changes) {
-    for (const length of watching.prefixLengths.keys()) {
+    for (const length of watch.prefixLengths.keys()) {
       if (length > domain.length) continue;
-      for (const watcher of watching.byPrefix.get(domain.slice(0, length)) ?? []) wake(watching, watcher, revision);
+      for (const watcher of watch.byPrefix.get(domain.slice(0, length)) ?? []) wake(watch, watcher, revision);
     }
   }
 }
 
 /** Handles an installed snapshot at `revision`. The events up to it are unknown, so watchers that need them end. */
-export function changesLost({ watching }: Context, revision: Revision): void {
-  watching.ring.clear(next(revision));
-  for (const watcher of watching.watchers.values()) {
+export function changesLost({ watch }: Context, revision: Revision): void {
+  watch.ring.clear(next(revision));
+  for (const watcher of watch.watchers.values()) {
     // A watcher that starts after the snapshot has missed nothing.
-    if (!watcher.behind && watcher.from <= revision) setBehind(watching, watcher);
+    if (!watcher.behind && watcher.from <= revision) setBehind(watch, watcher);
   }
 }
 
 /** Handles an Advance that skipped the revisions from `first` up to the applied one, exclusive. */
 export function revisionsSkipped(context: Context, first: Revision): void {
-  const { watching } = context;
-  watching.gaps.push({ first, last: (appliedRevision(context) - 1) as Revision });
-  const dropped = watching.gaps.length > MAX_GAPS ? watching.gaps.shift() : undefined;
+  const { watch } = context;
+  watch.gaps.push({ first, last: (context.lease.revision - 1) as Revision });
+  const dropped = watch.gaps.length > MAX_GAPS ? watch.gaps.shift() : undefined;
   // The oldest gap grows to cover the dropped one, so a watcher that resumes from there must still start over.
-  const [oldest] = watching.gaps;
-  if (dropped !== undefined && oldest !== undefined) watching.gaps[0] = { first: dropped.first, last: oldest.last };
-  for (const watcher of watching.watchers.values()) {
-    if (!watcher.behind && watcher.from > first && watcher.from < appliedRevision(context))
-      setBehind(watching, watcher);
+  const [oldest] = watch.gaps;
+  if (dropped !== undefined && oldest !== undefined) watch.gaps[0] = { first: dropped.first, last: oldest.last };
+  for (const watcher of watch.watchers.values()) {
+    if (!watcher.behind && watcher.from > first && watcher.from < context.lease.revision) setBehind(watch, watcher);
   }
 }
 
@@ -76,7 +75,7 @@ function oldestFor({ ring, gaps }: WatchState, { from }: Watcher): Revision {
 
 /** Sends pending events to the watchers that are ready. Called at the end of each step. */
 export function deliverChanges(context: Context): void {
-  const { due } = context.watching;
+  const { due } = context.watch;
   if (due.size === 0) return;
   let left = READ_A_STEP;
   for (const watcher of [...due]) {
@@ -84,30 +83,30 @@ export function deliverChanges(context: Context): void {
     due.delete(watcher);
     left -= deliver(context, watcher);
     // A watcher that is still behind goes to the back of the line.
-    if (watcher.behind && watcher.ready && context.watching.watchers.has(watcher.id)) due.add(watcher);
+    if (watcher.behind && watcher.ready && context.watch.watchers.has(watcher.id)) due.add(watcher);
   }
 }
 
 /** Marks an up-to-date watcher as behind, because an event at `revision` matches its prefix. */
-function wake(watching: WatchState, watcher: Watcher, revision: Revision): void {
+function wake(watch: WatchState, watcher: Watcher, revision: Revision): void {
   if (watcher.behind || watcher.from > revision) return;
   watcher.from = revision;
-  setBehind(watching, watcher);
+  setBehind(watch, watcher);
 }
 
-function setBehind(watching: WatchState, watcher: Watcher): void {
+function setBehind(watch: WatchState, watcher: Watcher): void {
   watcher.behind = true;
-  if (watcher.ready) watching.due.add(watcher);
+  if (watcher.ready) watch.due.add(watcher);
 }
 
 /** Reads the ring from the watcher's position and sends the matching events. Returns the cost in revisions read. */
 function deliver(context: Context, watcher: Watcher): number {
-  const { watching, options } = context;
-  const { ring } = watching;
+  const { watch, options } = context;
+  const { ring } = watch;
   assert(watcher.behind && watcher.ready, () => `watch ${watcher.id} is not due for delivery`);
-  const oldest = oldestFor(watching, watcher);
+  const oldest = oldestFor(watch, watcher);
   if (watcher.from < oldest) {
-    sendMessage(context, watcher, appliedRevision(context), { type: 'compacted', oldest });
+    sendMessage(context, watcher, context.lease.revision, { type: 'compacted', oldest });
     return 1;
   }
   const { batchBytes, messageBytes } = options.watch;
@@ -130,7 +129,7 @@ function deliver(context: Context, watcher: Watcher): number {
     watcher.skip = 0;
     start = end;
   }
-  const complete = watcher.behind ? ((watcher.from - 1) as Revision) : appliedRevision(context);
+  const complete = watcher.behind ? ((watcher.from - 1) as Revision) : context.lease.revision;
   if (events.length > 0) sendMessage(context, watcher, complete, { type: 'events', events });
   return read + 1;
 }
@@ -140,7 +139,7 @@ function deliver(context: Context, watcher: Watcher): number {
  * names the previous revision, as this one is incomplete.
  */
 function sendPart(context: Context, watcher: Watcher, start: number, positions: readonly number[]): number {
-  const { ring } = context.watching;
+  const { ring } = context.watch;
   const revision = ring.revisionAt(start);
   const events: ChangeView[] = [];
   let bytes = 0;

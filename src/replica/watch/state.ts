@@ -42,7 +42,7 @@ export interface WatchState {
 }
 
 /** Returns the state without watchers. The ring starts at the revision after `applied`. */
-export function createWatchState(applied: Revision, { batchBytes, messageBytes }: WatchLimits): WatchState {
+export function createState(applied: Revision, { batchBytes, messageBytes }: WatchLimits): WatchState {
   // A split revision is sent in messages of its own. This limit ensures that the current batch is empty at that point.
   assert(
     batchBytes <= messageBytes,
@@ -67,17 +67,17 @@ export function next(revision: Revision): Revision {
 }
 
 /** Ends a watch. Its stream counts against the quota until it is closed. */
-export function dropWatcher(watching: WatchState, watcher: Watcher): void {
+export function dropWatcher(watch: WatchState, watcher: Watcher): void {
   const { id, prefix } = watcher;
-  watching.watchers.delete(id);
-  watching.due.delete(watcher);
-  const same = watching.byPrefix.get(prefix);
+  watch.watchers.delete(id);
+  watch.due.delete(watcher);
+  const same = watch.byPrefix.get(prefix);
   same?.delete(watcher);
   if (same?.size !== 0) return;
-  watching.byPrefix.delete(prefix);
-  const lengths = (watching.prefixLengths.get(prefix.length) ?? 0) - 1;
-  if (lengths > 0) watching.prefixLengths.set(prefix.length, lengths);
-  else watching.prefixLengths.delete(prefix.length);
+  watch.byPrefix.delete(prefix);
+  const lengths = (watch.prefixLengths.get(prefix.length) ?? 0) - 1;
+  if (lengths > 0) watch.prefixLengths.set(prefix.length, lengths);
+  else watch.prefixLengths.delete(prefix.length);
 }
 
 /** Registers a watcher for delivery. */

@@ -4,7 +4,7 @@ import { setImmediate as nextTurn, setTimeout as delay } from 'node:timers/promi
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
 import type { Domain, NodeId } from '../../../src/base/ids.js';
 import { createLog } from '../../../src/node/log/log.js';
-import { ownStatus } from '../../../src/node/monitor/peer-status.js';
+import { statusResponse } from '../../../src/replica/reads/responses.js';
 import { StateHasher } from '../../../src/node/monitor/state-hasher.js';
 import { Monitor } from '../../../src/node/monitor/monitor.js';
 import type { Hello } from '../../../src/replica/types.js';
@@ -78,7 +78,13 @@ async function monitored(versions: Readonly<Record<string, string>> = {}) {
     await until('a comparison', () => work().then(async () => (await total()) >= before + 2), { everyMs: 1 });
     return results(name);
   };
-  return { ...made, results, skip, round, alarms: (name: string) => ownStatus(cluster.replica(name).context).alarms };
+  return {
+    ...made,
+    results,
+    skip,
+    round,
+    alarms: (name: string) => statusResponse(cluster.replica(name).context).alarms,
+  };
 }
 
 /** Changes a lease on one member only, as a bug would. */

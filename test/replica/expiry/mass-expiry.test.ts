@@ -76,7 +76,7 @@ it('expiries and checkpoints are proposed no faster than they are applied', asyn
     expect(context.leadership).toBeDefined();
     expect(onTheWay(type)).toBe(MAX_DUE_PER_TICK);
     cluster.heal();
-    await cluster.until('all decided', () => context.leadership?.leasesInFlight === 0, 1_000);
+    await cluster.until('all decided', () => context.leadership?.expiry.leasesInFlight === 0, 1_000);
   }
   await cluster.until('all gone', () => context.lease.leases.size === 0, 2_000);
 }, 60_000);

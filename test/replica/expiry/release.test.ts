@@ -124,7 +124,7 @@ describe('a release', () => {
     expect(responseOf(await cluster.answered(renewal))).toMatchObject({
       results: [{ type: 'ended', ended: { reason: 'released', currentToken: 0 } }],
     });
-    expect(cluster.replica(leader).context.leadership?.clock.timers.size).toBe(0);
+    expect(cluster.replica(leader).context.leadership?.expiry.clock.timers.size).toBe(0);
     await granted(cluster, leader, acquireOf('d'));
   });
 });
@@ -139,7 +139,7 @@ describe('a withdrawal', () => {
     cluster.call(leader, { type: 'withdraw', domain, requestId });
     await cluster.run(100);
     const { leadership } = cluster.replica(leader).context;
-    expect(leadership?.waits.tracked.get(requestId)?.ending).toMatchObject({ timedOut: true });
+    expect(leadership?.waiters.tracked.get(requestId)?.ending).toMatchObject({ timedOut: true });
     cluster.heal();
     expect(await outcomeOf(cluster, waiting.call)).toMatchObject({ type: 'ended', ended: { reason: 'withdrawn' } });
   });

@@ -84,7 +84,7 @@ describe('a leader that inherits many leases', () => {
   }
 
   const timed = ({ context }: Awaited<ReturnType<typeof successor>>): number | undefined =>
-    context.leadership?.clock.timers.size;
+    context.leadership?.expiry.clock.timers.size;
 
   it('serves before it starts their timers, and starts a bounded number per tick', async () => {
     // Starting a million timers in one step took longer than the election timeout.

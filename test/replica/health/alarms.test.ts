@@ -44,7 +44,7 @@ it("a leader's alarm about its clock ends with its leadership", async () => {
   const transfer = cluster.call(leader, { type: 'transferLeadership', to: followers[0] as NodeId });
   await cluster.until('the leader to step down', () => {
     // The virtual clock is right, so each tick of the leader would clear the alarm.
-    if (context.leadership !== undefined) context.alarms.set('headroom', 'ahead of the wall clock');
+    if (context.leadership !== undefined) context.health.alarms.set('headroom', 'ahead of the wall clock');
     return context.leadership === undefined;
   });
   await cluster.answered(transfer);

@@ -60,7 +60,7 @@ describe('snapshots', () => {
         await granted(cluster, leader, acquireOf(`d${i}`, { ttlMs: 600_000, metadata: [['k', 'x'.repeat(200)]] }));
       await cluster.run(200);
       cluster.start(away);
-      await cluster.until('a snapshot on its way', () => cluster.replica(away).context.incoming !== undefined);
+      await cluster.until('a snapshot on its way', () => cluster.replica(away).context.snapshot.incoming !== undefined);
       await cluster.run(step);
       cluster.kill(away);
       await cluster.run(300);
@@ -96,7 +96,7 @@ describe('a snapshot transfer in flight', () => {
     for (let i = 0; i < 40; i++) await granted(cluster, leader, acquireOf(`d${i}`, { ttlMs: 600_000 }));
     await cluster.run(200);
     cluster.start(away);
-    await cluster.until('a transfer', () => cluster.replica(leader).context.outgoing.size > 0);
+    await cluster.until('a transfer', () => cluster.replica(leader).context.snapshot.outgoing.size > 0);
     // No message reaches the member while the log grows.
     cluster.partition(leader, away);
     const message = 'ended a snapshot transfer that kept too much log';
@@ -121,7 +121,7 @@ describe('a snapshot that has arrived', () => {
     });
     const leader = await cluster.untilLeader();
     const [away = ''] = others(cluster, leader);
-    const { outgoing } = cluster.replica(leader).context;
+    const { outgoing } = cluster.replica(leader).context.snapshot;
     const load = async (ms: number): Promise<void> => {
       const end = cluster.now + ms;
       while (cluster.now < end) {
@@ -243,7 +243,7 @@ describe('a snapshot that is rejected', () => {
       total: undefined,
     };
     replica.step(time, [{ type: 'chunk', from, chunk }]);
-    expect(replica.context.incoming).toBeDefined();
+    expect(replica.context.snapshot.incoming).toBeDefined();
     // Another leader takes over during the transfer.
     const [, second = ''] = others(cluster, leader);
     const next = cluster.node(second).member;
@@ -258,7 +258,7 @@ describe('a snapshot that is rejected', () => {
     replica.step(time, [{ type: 'message', message: heartbeat }]);
     const effects = replica.step(time, [{ type: 'chunk', from, chunk: { ...chunk, sequence: 1 } }]);
     expect(effects.map(({ type }) => type)).toContain('rejectChunks');
-    expect(replica.context.incoming).toBeUndefined();
+    expect(replica.context.snapshot.incoming).toBeUndefined();
   });
 });
 

@@ -23,7 +23,7 @@ const ONE_BY_ONE: Partial<ReplicaOptions> = { maxAppendBytes: 1, maxInflightAppe
 /** True while an EndWait of the request is proposed and not applied. */
 function isOpen({ cluster, leader }: Scene, { acquire }: Waiting): boolean {
   const { leadership } = cluster.replica(leader).context;
-  return leadership?.waits.tracked.get(acquire.requestId)?.ending !== undefined;
+  return leadership?.waiters.tracked.get(acquire.requestId)?.ending !== undefined;
 }
 
 /**

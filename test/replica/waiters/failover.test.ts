@@ -166,7 +166,7 @@ describe('a leader with long polls for a free domain', () => {
     await cluster.run(2_800);
     cluster.cancel(first.call);
     const due = (): boolean =>
-      cluster.replica(leader).context.leadership?.clock.timers.get('d' as never)?.expiring !== undefined;
+      cluster.replica(leader).context.leadership?.expiry.clock.timers.get('d' as never)?.expiring !== undefined;
     await cluster.run(200);
     cluster.partition(leader, ...followers);
     const { domain, requestId } = second.acquire;

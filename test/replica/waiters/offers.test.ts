@@ -118,7 +118,7 @@ describe('a free domain whose waiter calls while the leader is overloaded', () =
     cluster.partition(leader, ...followers);
     const other = cluster.call(leader, acquireOf('other'));
     await cluster.run(5);
-    const waits = cluster.replica(leader).context.leadership?.waits;
+    const waits = cluster.replica(leader).context.leadership?.waiters;
     callAgain(cluster, leader, second);
     callAgain(cluster, leader, first);
     await cluster.run(100);

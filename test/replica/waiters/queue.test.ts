@@ -373,7 +373,7 @@ describe('a leader with many waiters', () => {
     const held = await wait(cluster, leader, 'held', { ttlMs: 3_000 });
     const over = await wait(cluster, leader, 'over', { waitMs: 1_000 });
     const gone = await wait(cluster, followers[0], 'gone');
-    const { tracked: attachments } = cluster.replica(leader).context.leadership?.waits ?? {};
+    const { tracked: attachments } = cluster.replica(leader).context.leadership?.waiters ?? {};
     const allLookedAt = (): never => {
       throw new Error('all waiters are looked at');
     };

@@ -50,7 +50,7 @@ describe('a leader that inherits many waiters', () => {
   it('serves before it tracks them, and starts to track a bounded number per tick', async () => {
     const made = await left();
     const { leadership } = await successor(made);
-    await expectSteps(made.cluster, () => leadership.waits.tracked.size);
+    await expectSteps(made.cluster, () => leadership.waiters.tracked.size);
   });
 
   it('counts every grace period from the start of its leadership', async () => {
@@ -72,7 +72,7 @@ describe('a leader that inherits many waiters', () => {
       throw new RangeError(`${COUNT} expected`);
     }
     callAgain(cluster, next, called);
-    const known = leadership.waits.tracked;
+    const known = leadership.waiters.tracked;
     expect([known.has(called.acquire.requestId), known.has(silent.acquire.requestId)]).toEqual([false, false]);
     await release(cluster, next, first);
     expect((await grantOf(cluster, called.call)).holder).toBe(called.acquire.holder);
@@ -98,7 +98,7 @@ describe('a leader that inherits many cool-downs', () => {
   it('serves before it starts their timers, and starts a bounded number per tick', async () => {
     const made = await closed();
     const { leadership } = await successor(made);
-    await expectSteps(made.cluster, () => leadership.coolDownTimers.size);
+    await expectSteps(made.cluster, () => leadership.holds.coolDownTimers.size);
   });
 
   it('counts each from its expiry, and reports it before its timer starts', async () => {
@@ -111,7 +111,7 @@ describe('a leader that inherits many cool-downs', () => {
     if (last === undefined) throw new RangeError('nothing is closed');
     const refused = acquire(cluster, next, acquireOf(last));
     const told = await refused;
-    expect(leadership.coolDownTimers.has(last)).toBe(false);
+    expect(leadership.holds.coolDownTimers.has(last)).toBe(false);
     expect(told).toMatchObject({
       reason: 'cool_down',
       coolDownLeftMs: expect.closeTo(until - cluster.now, -2) as number,

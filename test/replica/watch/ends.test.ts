@@ -72,7 +72,7 @@ describe('watch quotas', () => {
     expect(again.failure).toBeUndefined();
     for (const each of [again, ...theirs]) cluster.watches.close(each);
     await cluster.run(100);
-    const { streams, principals, watchers, byPrefix, prefixLengths, due } = cluster.replica(leader).context.watching;
+    const { streams, principals, watchers, byPrefix, prefixLengths, due } = cluster.replica(leader).context.watch;
     expect([streams, principals, watchers, byPrefix, prefixLengths, due].map(({ size }) => size)).toEqual([
       0, 0, 0, 0, 0, 0,
     ]);
@@ -89,7 +89,7 @@ describe('watch quotas', () => {
     const node = cluster.node(leader);
     cluster.dispatchTo(node, { type: 'watch', id: 9_001, principal, call });
     await cluster.run(50);
-    const { watching } = cluster.replica(leader).context;
+    const watching = cluster.replica(leader).context.watch;
     expect(watching.watchers.size).toBe(0);
     const second = cluster.watches.open(leader, '', 0, 'addr:x');
     await cluster.run(50);

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { Revision } from '../../../src/base/revision.js';
-import { leaseView } from '../../../src/replica/requests/views.js';
+import { leaseView } from '../../../src/replica/reads/views.js';
 import { bytesOf, type Change, footprintOf } from '../../../src/replica/watch/changes.js';
 import { ChangeRing } from '../../../src/replica/watch/ring.js';
 import * as any from '../../wire/arbitraries.js';

@@ -3,7 +3,7 @@ import type { Domain } from '../../../src/base/ids.js';
 import { WATCH_LIMITS } from '../../../src/base/limits.js';
 import type { Revision } from '../../../src/base/revision.js';
 import { bytesOf } from '../../../src/replica/watch/changes.js';
-import { createWatchState } from '../../../src/replica/watch/state.js';
+import { createState } from '../../../src/replica/watch/state.js';
 import { MemoryCluster } from '../../support/memory-cluster.js';
 import { changesSeen, describeChange, type MemoryWatch, seenUpTo } from '../../support/memory-watches.js';
 import { acquireOf, responseOf, granted, others, release } from '../helpers.js';
@@ -234,7 +234,7 @@ describe('a snapshot that is installed', () => {
     const installed = 'installed a snapshot';
     await cluster.until('a snapshot', () => cluster.node(away).logs.some(({ message }) => message === installed));
     await cluster.until('both ends', () => [watch, deaf].every((each) => each.messages.length === 2));
-    const oldest = cluster.replica(away).context.watching.ring.oldest;
+    const oldest = cluster.replica(away).context.watch.ring.oldest;
     for (const each of [watch, deaf]) expect(each.messages[1]?.update).toEqual({ type: 'compacted', oldest });
     expect(ahead.messages).toEqual([]);
     for (let i = 100; i < 150; i++) await granted(cluster, leader, acquireOf(`d${i}`, LONG));
@@ -258,7 +258,7 @@ describe('a slow watcher', () => {
       await cluster.until('the grants', () => changesSeen(fast).length === i + 50);
     }
     expect(slow.messages).toHaveLength(1);
-    const { ring, watchers } = cluster.replica(leader).context.watching;
+    const { ring, watchers } = cluster.replica(leader).context.watch;
     expect(bufferedSize(ring, bytesOf)).toBeLessThanOrEqual(ringBytes);
     expect(historyLength(cluster, leader)).toBeLessThan(250);
     // The node keeps only the watcher's position.
@@ -299,7 +299,7 @@ describe('a slow watcher', () => {
 });
 
 function historyLength(cluster: MemoryCluster, node: string): number {
-  const { ring } = cluster.replica(node).context.watching;
+  const { ring } = cluster.replica(node).context.watch;
   return ring.end - ring.positionOf(ring.oldest);
 }
 
@@ -336,8 +336,8 @@ describe('watch limits', () => {
   it('are rejected if a batch could exceed a message', () => {
     const applied = 7 as Revision;
     const limits = { ...WATCH_LIMITS, batchBytes: 1_000, messageBytes: 999 };
-    expect(() => createWatchState(applied, limits)).toThrow('a batch of 1000 bytes does not fit into a message of 999');
-    expect(createWatchState(applied, { ...limits, messageBytes: 1_000 }).ring.oldest).toBe(8);
+    expect(() => createState(applied, limits)).toThrow('a batch of 1000 bytes does not fit into a message of 999');
+    expect(createState(applied, { ...limits, messageBytes: 1_000 }).ring.oldest).toBe(8);
   });
 });
 

@@ -254,7 +254,7 @@ export const REPLICA_COMMANDS: Readonly<Record<string, Command>> = {
   snap: (world, words) => {
     for (const name of words) {
       const { context } = world.node(name).up();
-      context.snapshots.dirtySince = -Infinity;
+      context.snapshot.dirtySince = -Infinity;
       world.step(world.node(name), [NO_OP_EVENT]);
     }
   },

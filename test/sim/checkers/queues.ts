@@ -133,9 +133,9 @@ export class QueueChecker implements Observer {
     const { lease, leadership, raft } = context;
     if (lease.queues.size === 0 && seen.free.size === 0) return;
     const { role, log, commit } = raft;
-    const loaded = log.compactionPoint.index + log.entries.length > commit && leadership?.waits.unoffered.size !== 0;
+    const loaded = log.compactionPoint.index + log.entries.length > commit && leadership?.waiters.unoffered.size !== 0;
     const busy = role.type !== 'leader' || mayNotPropose(context) || lease.holding || loaded;
-    const limitMs = leadership?.waits.found === undefined ? OFFER_MS : SCAN_MS + SCAN_TICKS * context.options.tickMs;
+    const limitMs = leadership?.waiters.found === undefined ? OFFER_MS : SCAN_MS + SCAN_TICKS * context.options.tickMs;
     const names = new Set<Domain>();
     for (const { requestId, domain } of busy ? [] : waitersOf(lease)) {
       if (!isFree(lease, domain) || isEnding(leadership, requestId)) continue;

@@ -5,10 +5,10 @@ import type { Report, Step } from '../observation.js';
 
 /** Checks one step of a member. */
 export function checkSizes({ effects, context }: Step, report: Report, coverage: Coverage): void {
-  const { leadership, reads, localReads, incoming, options } = context;
-  if (reads.waiting.length > 0) coverage.count('read deferred');
-  if (localReads.hash !== undefined) coverage.count('state hash deferred');
-  if (incoming?.loading !== undefined) coverage.count('snapshot load deferred');
+  const { leadership, reads, snapshot, options } = context;
+  if (reads.deferred.waiting.length > 0) coverage.count('read deferred');
+  if (reads.hash !== undefined) coverage.count('state hash deferred');
+  if (snapshot.incoming?.loading !== undefined) coverage.count('snapshot load deferred');
   if ((leadership?.holderCalls.waiting.length ?? 0) > 0) coverage.count('renewal or release deferred');
   if ((leadership?.otherCalls.waiting.length ?? 0) > 0) coverage.count('other call deferred');
   for (const effect of effects) {

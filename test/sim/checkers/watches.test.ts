@@ -74,7 +74,7 @@ class Node {
       lease: { revision: this.applied },
       raft: { leader: this.leader },
       options: { electionMaxMs: ELECTION_MS, tickMs: TICK_MS },
-      watching: { watchers: { size: this.has } },
+      watch: { watchers: { size: this.has } },
     };
     const step = { process: PROCESS, at, time: { nowMs: at, unixMs: at }, events, effects, context };
     this.judge.stepped(step as unknown as Step);

@@ -107,7 +107,7 @@ export class WatchChecker implements Observer {
         if (streams.delete(effect.id)) this.#coverage.count(`watch ended ${effect.failure.reason}`);
       } else if (effect.type === 'watchUpdate') this.#checkSent(step, streams, effect);
     }
-    const kept = step.context.watching.watchers.size;
+    const kept = step.context.watch.watchers.size;
     if (kept !== streams.size) {
       const text = `${step.process.member.node} has ${kept} watchers; expected ${streams.size}`;
       this.#report({ code: 'WATCH_KEPT', text });

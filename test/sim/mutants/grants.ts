@@ -75,7 +75,7 @@ export const GRANT_MUTANTS: readonly Mutant[] = [
   {
     name: 'hold-ends-at-once',
     area: 'lease',
-    file: 'src/replica/leadership.ts',
+    file: 'src/replica/expiry/tick.ts',
     text: 'freezeLeftMs(context) <= 0',
     replacement: 'freezeLeftMs(context) < Infinity',
     rule: 'The grant freeze lasts for the time given in Genesis, measured on the clock of a single leader.',

@@ -6,7 +6,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
   {
     name: 'call-for-another-leadership-served',
     area: 'lease',
-    file: 'src/replica/replica.ts',
+    file: 'src/replica/routing/route.ts',
     text: 'if (context.leadership?.term !== term) complete(',
     replacement: 'if (context.leadership === undefined) complete(',
     rule: 'A call forwarded in one term is not served in another, where it could take effect after its response.',
@@ -101,12 +101,12 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
   {
     name: 'recorded-grant-answered',
     area: 'lease',
-    file: 'src/replica/requests/respond.ts',
+    file: 'src/replica/leader/respond.ts',
     text: 'if (now?.token === lease.token) {',
     replacement: 'if (now?.token === lease.token || lease.token > 0) {',
     also: [
       {
-        file: 'src/replica/requests/respond.ts',
+        file: 'src/replica/leader/respond.ts',
         text: "respondToAcquire(context, request, { type: 'granted', lease: leaseView(now) });",
         replacement: "respondToAcquire(context, request, { type: 'granted', lease: leaseView(now ?? lease) });",
       },
@@ -206,16 +206,16 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
   {
     name: 'served-before-the-noop',
     area: 'lease',
-    file: 'src/replica/requests/dispatch.ts',
+    file: 'src/replica/leader/dispatch.ts',
     text: `if (leadership.ready === undefined) leadership.waiting.push(request);
   else start(context, leadership, request);`,
     replacement: 'start(context, leadership, request);',
     // The wait for the first Advance would still hold back the proposals.
     also: [
       {
-        file: 'src/replica/requests/propose.ts',
-        text: 'if (leadership.revisions.grantsBlocked) return {',
-        replacement: 'if (leadership.ready !== undefined && leadership.revisions.grantsBlocked) return {',
+        file: 'src/replica/leader/propose.ts',
+        text: 'if (grantsBlocked(leadership.revisions)) return {',
+        replacement: 'if (leadership.ready !== undefined && grantsBlocked(leadership.revisions)) return {',
       },
     ],
     rule: 'A leader serves no call before its own no-op is applied.',
@@ -242,10 +242,10 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     name: 'wall-clock-deadline',
     area: 'lease',
     file: 'src/replica/leadership.ts',
-    text: `  inheritLeases(leadership.clock, liveLeases(context.lease), nowMs, context.checkpointDeadlines);
+    text: `  inheritTimers(context, leadership);
 `,
-    replacement: `  inheritLeases(leadership.clock, liveLeases(context.lease), nowMs, context.checkpointDeadlines);
-  (leadership.clock as { unixMs?: number }).unixMs = context.time.unixMs;
+    replacement: `  inheritTimers(context, leadership);
+  (leadership.expiry.clock as { unixMs?: number }).unixMs = context.time.unixMs;
 `,
     also: [
       {
@@ -265,21 +265,21 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     file: 'src/replica/leadership.ts',
     text: '  if (leadership !== undefined && (!leads || leadership.term !== term)) {\n    context.leadership = undefined;\n',
     replacement:
-      '  const kept = context as { clock?: Leadership["clock"] };\n  if (leadership !== undefined && (!leads || leadership.term !== term)) {\n    kept.clock = leadership.clock;\n    context.leadership = undefined;\n',
+      '  const kept = context as { clock?: Leadership["expiry"]["clock"] };\n  if (leadership !== undefined && (!leads || leadership.term !== term)) {\n    kept.clock = leadership.expiry.clock;\n    context.leadership = undefined;\n',
     also: [
       {
         file: 'src/replica/leadership.ts',
-        text: 'clock: createClock(),',
-        replacement: 'clock: kept.clock ?? createClock(),',
+        text: 'expiry: expiry.createLeaderState(),',
+        replacement: 'expiry: { ...expiry.createLeaderState(), ...(kept.clock && { clock: kept.clock }) },',
       },
       {
         file: 'src/replica/leadership.ts',
-        text: `  inheritLeases(leadership.clock, liveLeases(context.lease), nowMs, context.checkpointDeadlines);
+        text: `  inheritTimers(context, leadership);
 `,
-        replacement: `  for (const [domain, { token }] of leadership.clock.timers) {
-    if (context.lease.leases.get(domain)?.token !== token) leadership.clock.timers.delete(domain);
+        replacement: `  for (const [domain, { token }] of leadership.expiry.clock.timers) {
+    if (context.lease.leases.get(domain)?.token !== token) leadership.expiry.clock.timers.delete(domain);
   }
-  inheritLeases(leadership.clock, liveLeases(context.lease), nowMs, context.checkpointDeadlines);
+  inheritTimers(context, leadership);
 `,
       },
     ],
@@ -289,10 +289,10 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
   {
     name: 'granted-lease-not-timed',
     area: 'lease',
-    file: 'src/replica/apply.ts',
-    text: 'for (const lease of applied.granted) startTimer(leadership.clock, lease, from, leaderTtl(lease.ttlMs));',
+    file: 'src/replica/expiry/tracking.ts',
+    text: 'for (const lease of applied.granted) startTimer(expiry.clock, lease, from, leaderTtl(lease.ttlMs));',
     replacement:
-      'for (const lease of applied.granted) startTimer(leadership.clock, lease, from, leaderTtl(lease.ttlMs) * 1e6);',
+      'for (const lease of applied.granted) startTimer(expiry.clock, lease, from, leaderTtl(lease.ttlMs) * 1e6);',
     rule: 'A lease that is not renewed expires within the takeover bound.',
     source: 'docs/guarantees.md',
   },
@@ -300,27 +300,28 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
   {
     name: 'read-without-round',
     area: 'lease',
-    file: 'src/replica/requests/dispatch.ts',
-    text: `      afterRound(context, leadership, () => {
-        respondToRead(context, request, () => getResponse(context, call.domain));
-      });`,
-    replacement: '      respondToRead(context, request, () => getResponse(context, call.domain));',
+    file: 'src/replica/leader/dispatch.ts',
+    text: `  afterRound(context, leadership, () => {
+    paceRead(context.reads, request.arrivedAt, task);
+  });`,
+    replacement: `  if (request.call.type === 'get') paceRead(context.reads, request.arrivedAt, task);
+  else afterRound(context, leadership, () => paceRead(context.reads, request.arrivedAt, task));`,
     rule: 'A linearizable read waits for a ReadIndex round.',
     source: 'Raft thesis §6.4; scenario RD2',
   },
   {
     name: 'handed-back-as-not-done',
     area: 'lease',
-    file: 'src/replica/requests/dispatch.ts',
-    text: "result: { type: 'notLeader', outcome: request.proposed ? 'unknown' : 'not-done' },",
-    replacement: "result: { type: 'notLeader', outcome: 'not-done' },",
+    file: 'src/replica/leader/dispatch.ts',
+    text: "const outcome = request.proposed ? 'unknown' : 'not-done';",
+    replacement: "const outcome = 'not-done';",
     rule: 'A deposed leader reports an unknown outcome for a call whose entry may be in a log.',
     source: 'docs/internals/raft.md',
   },
   {
     name: 'earlier-attempt-forgotten',
     area: 'lease',
-    file: 'src/replica/requests/route.ts',
+    file: 'src/replica/routing/route.ts',
     text: "if (outcome === 'unknown') clientRequest.attempted = true;",
     replacement: 'if (outcome === undefined) clientRequest.attempted = true;',
     rule: 'If an earlier attempt had an unknown outcome, so does the call, even if its last attempt was rejected.',

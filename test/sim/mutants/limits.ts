@@ -17,7 +17,7 @@ export const LIMITS_MUTANTS: readonly Mutant[] = [
   {
     name: 'limits-taken-when-proposed',
     area: 'lease',
-    file: 'src/replica/requests/dispatch.ts',
+    file: 'src/replica/leader/dispatch.ts',
     text: 'change: stateChange(call.change), by',
     replacement: 'change: { ...context.lease.limits, ...stateChange(call.change) }, by',
     rule: 'A change applies to the limits at the time of its entry, not to those that its proposer saw.',

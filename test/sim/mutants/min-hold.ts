@@ -31,7 +31,7 @@ export const MIN_HOLD_MUTANTS: readonly Mutant[] = [
   {
     ...COMMON,
     name: 'hold-counted-by-wall-clocks',
-    file: 'src/replica/expiry/holds.ts',
+    file: 'src/replica/holds/elapsed.ts',
     text: 'elapsedMs(context, lease.domain)',
     replacement: 'Math.max(elapsedMs(context, lease.domain), context.time.unixMs - lease.grantedAtUnixMs)',
     rule: "A new leader counts a hold on its own monotonic clock, not from the granting leader's wall-clock time.",
@@ -39,7 +39,7 @@ export const MIN_HOLD_MUTANTS: readonly Mutant[] = [
   {
     ...COMMON,
     name: 'hold-from-a-snapshot-taken-as-served',
-    file: 'src/replica/expiry/holds.ts',
+    file: 'src/replica/holds/elapsed.ts',
     text: 'if (minHoldMs !== undefined) starts.set(domain, time.nowMs - heldMs);',
     replacement: 'if (minHoldMs !== undefined) starts.set(domain, time.nowMs - heldMs - minHoldMs);',
     rule: 'A new leader that has a lease from a snapshot counts its hold from the load of that snapshot.',
@@ -47,9 +47,9 @@ export const MIN_HOLD_MUTANTS: readonly Mutant[] = [
   {
     ...COMMON,
     name: 'hold-counted-from-the-start',
-    file: 'src/replica/expiry/holds.ts',
+    file: 'src/replica/holds/elapsed.ts',
     text: 'starts.set(lease.domain, nowMs)',
-    replacement: 'starts.set(lease.domain, context.firstAppliedAt)',
+    replacement: 'starts.set(lease.domain, context.expiry.firstAppliedAt ?? nowMs)',
     rule: 'A member counts a hold from the moment at which it applied the grant.',
   },
   {

@@ -383,9 +383,9 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: 'sleep-through-lease-timer',
     area: 'lease',
-    file: 'src/replica/idle.ts',
-    text: 'clock.queue.first?.queuedAt ?? horizon',
-    replacement: 'clock.queue.first === undefined ? horizon : Infinity',
+    file: 'src/replica/expiry/tick.ts',
+    text: 'clock.queue.first?.queuedAt ?? Infinity',
+    replacement: 'Infinity',
     rule: 'An idle leader wakes up when a lease is due.',
     source: 'docs/internals/architecture.md',
     code: 'IDLE',

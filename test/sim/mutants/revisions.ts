@@ -17,8 +17,8 @@ export const REVISION_MUTANTS: readonly Mutant[] = [
   {
     name: 'grant-before-the-advance',
     area: 'lease',
-    file: 'src/replica/requests/propose.ts',
-    text: "if (leadership.revisions.grantsBlocked) return { type: 'rejected'",
+    file: 'src/replica/leader/propose.ts',
+    text: "if (grantsBlocked(leadership.revisions)) return { type: 'rejected'",
     replacement: "if (leadership.term < 0) return { type: 'rejected'",
     also: [
       {
@@ -53,7 +53,7 @@ export const REVISION_MUTANTS: readonly Mutant[] = [
   {
     name: 'corrected-clocks-ignored',
     area: 'lease',
-    file: 'src/replica/revisions/advance.ts',
+    file: 'src/replica/revisions/tick.ts',
     text: '> AGREEMENT_MS)',
     replacement: '> AGREEMENT_MS * Infinity)',
     rule: 'A leader appends another Advance when a majority of the clocks is ahead of its last one.',
@@ -102,7 +102,7 @@ export const REVISION_MUTANTS: readonly Mutant[] = [
   {
     name: 'deadline-outlives-its-checkpoint',
     area: 'lease',
-    file: 'src/replica/expiry/checkpoint-deadlines.ts',
+    file: 'src/replica/expiry/tracking.ts',
     text: "if (command?.type === 'clearCheckpoint') {",
     replacement: "if (command?.type === 'clearCheckpoint' && time.nowMs < 0) {",
     rule: "A ClearCheckpoint also ends the deadline that each member derived from the lease's Checkpoint.",
@@ -111,7 +111,7 @@ export const REVISION_MUTANTS: readonly Mutant[] = [
   {
     name: 'deadline-outlives-its-lease',
     area: 'lease',
-    file: 'src/replica/expiry/checkpoint-deadlines.ts',
+    file: 'src/replica/expiry/tracking.ts',
     text: 'for (const each of ended) deadlines',
     replacement: 'for (const each of ended.slice(0, 0)) deadlines',
     rule: "The next lease of a domain does not inherit the deadline of its predecessor's Checkpoint.",

@@ -111,7 +111,7 @@ export const WAITING_MUTANTS: readonly Mutant[] = [
   {
     name: 'end-wait-although-called-for',
     area: 'lease',
-    file: 'src/replica/waiters/timeouts.ts',
+    file: 'src/replica/waiters/tick.ts',
     text: 'if (calls.size === 0 && time.nowMs - silentSince >= options.waiterGraceMs) return true;',
     replacement: 'if (time.nowMs - silentSince >= options.waiterGraceMs) return true;',
     rule: 'A waiter with an open long poll stays in the queue until its wait times out.',
@@ -121,7 +121,7 @@ export const WAITING_MUTANTS: readonly Mutant[] = [
   {
     name: 'silent-waiter-kept',
     area: 'lease',
-    file: 'src/replica/waiters/timeouts.ts',
+    file: 'src/replica/waiters/tick.ts',
     text: 'if (calls.size === 0 && time.nowMs - silentSince >= options.waiterGraceMs) return true;',
     replacement: 'if (calls.size < 0 && time.nowMs - silentSince >= options.waiterGraceMs) return true;',
     rule: 'A waiter that has made no call for the grace period leaves the queue.',
@@ -131,7 +131,7 @@ export const WAITING_MUTANTS: readonly Mutant[] = [
   {
     name: 'wait-never-over',
     area: 'lease',
-    file: 'src/replica/waiters/timeouts.ts',
+    file: 'src/replica/waiters/tick.ts',
     text: 'return time.nowMs >= waitUntil && (calls.size > 0 || seen);',
     replacement: 'return time.nowMs >= 2 * waitUntil && (calls.size > 0 || seen);',
     rule: 'The leader proposes an EndWait when wait_ms has elapsed.',
@@ -171,7 +171,7 @@ export const WAITING_MUTANTS: readonly Mutant[] = [
   {
     name: 'held-for-ever',
     area: 'lease',
-    file: 'src/replica/waiters/timeouts.ts',
+    file: 'src/replica/waiters/tick.ts',
     text: 'if (request === offered || context.time.nowMs < request.holdUntil) continue;',
     replacement: 'if (request === offered || context.time.nowMs < 2 * request.holdUntil) continue;',
     rule: 'A long poll returns "queued" after a bounded time.',
@@ -214,7 +214,7 @@ export const WAITING_MUTANTS: readonly Mutant[] = [
   {
     name: 'cool-down-cut-short',
     area: 'lease',
-    file: 'src/replica/expiry/cool-down.ts',
+    file: 'src/replica/holds/cool-down.ts',
     text: 'until: from + ms,',
     replacement: 'until: from + ms / 2,',
     rule: 'The leader waits for the full cool-down.',

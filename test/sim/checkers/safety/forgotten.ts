@@ -12,7 +12,7 @@ import { mayNotPropose } from '../../observation.js';
 export function isIdle(context: Readonly<Context>): boolean {
   const { leadership } = context;
   if (leadership === undefined || mayNotPropose(context)) return false;
-  if (leadership.beforeTransfer !== undefined) return false;
+  if (leadership.expiry.beforeTransfer !== undefined) return false;
   const { pending, rounds, waiting, holderCalls, largeRenewals, otherCalls } = leadership;
   if ([holderCalls, largeRenewals, otherCalls].some((queue) => queue.waiting.length > 0)) return false;
   return pending.size + rounds.length + waiting.length === 0;
@@ -20,9 +20,9 @@ export function isIdle(context: Readonly<Context>): boolean {
 
 /** Describes a call that the process holds without any pending work for it. Returns undefined if there is none. */
 export function forgottenCall(context: Readonly<Context>): string | undefined {
-  const { calls, leadership } = context;
+  const { routing, leadership } = context;
   if (leadership === undefined) {
-    for (const { at, call } of calls.values()) {
+    for (const { at, call } of routing.calls.values()) {
       if (at.type === 'served' && call.type !== 'transferLeadership')
         return `a ${call.type} call waits for a leader term that has ended`;
     }

@@ -206,7 +206,7 @@ export class PathCounter implements Observer {
   #role({ process, context }: Step): void {
     const { run } = process;
     const before = this.#before.get(run) ?? INITIAL_STATE;
-    const { raft, leadership, watchdog } = context;
+    const { raft, leadership, health } = context;
     const leading = leadership !== undefined;
     const term = raft.hard.term;
     if (leading && !before.leading) {
@@ -225,7 +225,7 @@ export class PathCounter implements Observer {
     const candidate = raft.role.type === 'candidate';
     if (candidate && !before.candidate) this.#count('campaign');
     if (before.candidate && candidate && term > before.term) this.#count('campaign without a winner');
-    if (watchdog.stalled && !before.stalled) this.#count('stall noticed');
+    if (health.watchdog.stalled && !before.stalled) this.#count('stall noticed');
     const now: MemberState = {
       leading,
       rounds: leadership?.rounds.length ?? 0,
@@ -233,7 +233,7 @@ export class PathCounter implements Observer {
       served: leadership?.requests.size ?? 0,
       term,
       candidate,
-      stalled: watchdog.stalled,
+      stalled: health.watchdog.stalled,
       expiring: hasExpire(leadership),
     };
     this.#before.set(run, now);

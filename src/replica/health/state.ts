@@ -1,0 +1,46 @@
+/** Whether this node is fit to serve: its disk, its alarms and its shutdown. */
+import type { NodeId } from '../../base/ids.js';
+import type { Member } from '../../raft/types.js';
+
+/** The start times of the writes in flight, by name, and whether the Raft core was told of a disk stall. */
+interface WatchdogState {
+  /** Set if the last write was slow: the number of such writes in a row, and the last one's duration and end. */
+  slow: { readonly count: number; readonly ms: number; readonly at: number } | undefined;
+  readonly writes: Map<string, number>;
+  lastStepAt: number | undefined;
+  stalled: boolean;
+}
+
+/** The state of every member. */
+export interface HealthState {
+  readonly watchdog: WatchdogState;
+  /** Free bytes; undefined until first reported. */
+  diskFree: number | undefined;
+  /** Alarms by name, one line each. */
+  readonly alarms: Map<string, string>;
+  /** The members that reported a shorter log than they had acknowledged, with the alarm. See `alarms.ts`. */
+  readonly rolledBack: Map<NodeId, { readonly member: Member; readonly text: string }>;
+  /** The alarm about the last client that had seen a higher revision than this node. */
+  revisionAhead: { readonly alarm: string | undefined; readonly untilMs: number } | undefined;
+  serving: { readonly serving: boolean; readonly leader: NodeId | undefined } | undefined;
+  stopping:
+    | { readonly since: number; /** True until the leadership transfer ends. */ transferring: boolean; done: boolean }
+    | undefined;
+}
+
+export function createState(): HealthState {
+  return {
+    watchdog: { writes: new Map(), lastStepAt: undefined, stalled: false, slow: undefined },
+    diskFree: undefined,
+    alarms: new Map(),
+    rolledBack: new Map(),
+    revisionAhead: undefined,
+    serving: undefined,
+    stopping: undefined,
+  };
+}
+
+/** Whether the process is shutting down. */
+export function isStopping({ stopping }: HealthState): boolean {
+  return stopping !== undefined;
+}

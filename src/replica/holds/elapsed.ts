@@ -1,0 +1,103 @@
+/**
+ * Measures how long each hold has lasted. A hold is a live lease's minimum hold or a cool-down, and a domain has at most
+ * one. Every member counts from the moment at which it applied the hold's first entry, which is never before the commit,
+ * so a leader change neither shortens nor restarts it. A restart would lose that moment. The leader therefore logs the
+ * elapsed time on the schedule of a lease's checkpoints, and members count on from there.
+ */
+import { assert } from '../../base/assert.js';
+import { HOLD_CHECKPOINT_VERSION } from '../../base/cluster-version.js';
+import { StringMap } from '../../base/collections/string-map.js';
+import type { Domain } from '../../base/ids.js';
+import type { Command, HeldFor, HoldCheckpoint } from '../../lease/commands.js';
+import { coolDowns, holdOf, liveLeases } from '../../lease/lookup.js';
+import type { Applied, Lease } from '../../lease/types.js';
+import { batches, itemBytes } from '../batches.js';
+import { checkpointIntervalMs } from '../expiry/clock.js';
+import { proposeInternal } from '../leader/propose.js';
+import { nextEntryVersion } from '../revisions/cluster-version.js';
+import type { Context, Leadership } from '../state.js';
+
+/** Less time than this is not worth an entry. It is also the least pause between two scans. */
+export const MIN_CHECKPOINT_MS = 1_000;
+
+/** Updates the starts of the holds after an entry was applied. */
+export function trackHolds(context: Context, command: Command | undefined, applied: Applied): void {
+  const { nowMs } = context.time;
+  const starts = (context.holds.starts ??= loadedStarts(context));
+  for (const { lease } of applied.ended) if (lease.minHoldMs !== undefined) starts.delete(lease.domain);
+  for (const { domain } of applied.opened) starts.delete(domain);
+  for (const { domain } of applied.closed) starts.set(domain, nowMs);
+  for (const lease of applied.granted) if (lease.minHoldMs !== undefined) starts.set(lease.domain, nowMs);
+  if (command?.type !== 'checkpointHolds') return;
+  for (const { domain } of command.holds) {
+    const hold = holdOf(context.lease, domain);
+    if (hold !== undefined) starts.set(domain, Math.min(holdStart(context, domain), nowMs - hold.heldMs));
+  }
+}
+
+/** Handles an installed snapshot. The next entry derives the starts from its state. */
+export function forgetHolds({ holds }: Context): void {
+  holds.starts = undefined;
+}
+
+/** Returns a live iterator over the domains that have a hold. */
+export function domainsWithHolds({ holds }: Context): Iterator<Domain> {
+  return holds.starts?.keys() ?? [].values();
+}
+
+function loadedStarts({ lease, time }: Context): StringMap<Domain, number> {
+  const starts = new StringMap<Domain, number>();
+  for (const { domain, heldMs = 0 } of coolDowns(lease)) starts.set(domain, time.nowMs - heldMs);
+  for (const { domain, minHoldMs, heldMs = 0 } of liveLeases(lease))
+    if (minHoldMs !== undefined) starts.set(domain, time.nowMs - heldMs);
+  return starts;
+}
+
+/** Returns the time from which the hold of `domain` counts. */
+export function holdStart({ holds }: Context, domain: Domain): number {
+  const start = holds.starts?.get(domain);
+  assert(start !== undefined, () => `the hold of ${domain} has no start`);
+  return start;
+}
+
+/**
+ * Returns the field for a command that ends `lease`, or undefined if the lease has no minimum hold. The state machine
+ * closes the domain for the remainder.
+ */
+export function heldFor(context: Context, lease: Lease | undefined): HeldFor | undefined {
+  if (lease?.minHoldMs === undefined) return undefined;
+  return { heldMs: Math.min(lease.minHoldMs, elapsedMs(context, lease.domain)) };
+}
+
+/**
+ * Visits the next `domains`, and returns true after the last one. Before a transfer, every hold is due, and load limits
+ * do not apply. A checkpoint that is rejected is due again at the next scan.
+ */
+export function checkpointHolds(
+  context: Context,
+  leadership: Leadership,
+  domains: Iterator<Domain>,
+  beforeTransfer: boolean,
+): boolean {
+  const due: HoldCheckpoint[] = [];
+  let done = nextEntryVersion(context) < HOLD_CHECKPOINT_VERSION;
+  for (let visits = 0; !done && visits <= context.options.timersPerTick; visits++) {
+    const next = domains.next();
+    done = next.done === true;
+    const hold = next.done === true ? undefined : holdOf(context.lease, next.value);
+    if (hold === undefined || hold.ms - hold.heldMs < MIN_CHECKPOINT_MS) continue;
+    const { domain, since, ms } = hold;
+    const heldMs = elapsedMs(context, domain);
+    // A cool-down is about to end anyway, but a lease may outlive its hold.
+    if (ms - heldMs < MIN_CHECKPOINT_MS && context.lease.coolDowns.has(domain)) continue;
+    const intervalMs = Math.max(MIN_CHECKPOINT_MS, beforeTransfer ? 0 : checkpointIntervalMs(ms));
+    if (heldMs - hold.heldMs >= intervalMs) due.push({ domain, since, heldMs: Math.min(ms, heldMs) });
+  }
+  for (const holds of batches(due, itemBytes))
+    proposeInternal(context, leadership, { type: 'checkpointHolds', holds }, { exempt: beforeTransfer });
+  return done;
+}
+
+function elapsedMs(context: Context, domain: Domain): number {
+  return Math.floor(context.time.nowMs - holdStart(context, domain));
+}

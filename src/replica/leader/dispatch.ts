@@ -1,0 +1,294 @@
+/**
+ * Dispatches requests at the leader. No request starts before the leader's no-op is applied. At step-down, all open
+ * requests return to the nodes that accepted them, so a deposed leader never responds from its outdated view. A request
+ * gets the result of an entry only if both the index and the term match its proposal.
+ */
+import { assert, violation } from '../../base/assert.js';
+import { nameOf } from '../../base/domain.js';
+import type { Domain } from '../../base/ids.js';
+import { differenceOf } from '../../lease/acquire.js';
+import type { Command, SkipList, Timestamped } from '../../lease/commands.js';
+import { findRequest, liveLease } from '../../lease/lookup.js';
+import type { Applied } from '../../lease/types.js';
+import { afterExpire, renewNow } from '../expiry/renewal.js';
+import { isFreezeEnding } from '../expiry/tracking.js';
+import { diskIsLow } from '../health/disk-space.js';
+import { heldFor } from '../holds/elapsed.js';
+import { stateChange } from '../limits.js';
+import { changeMembers } from '../membership/change.js';
+import { transferTo } from '../membership/leader-transfer.js';
+import { overMemoryQuota } from '../memory/quota.js';
+import { bulkOf, callCost, charge, hasBudget, pace, type PacedQueue, type ReadAnswer, readCost } from '../pacing.js';
+import { getResponse, listResponse, semaphoresResponse } from '../reads/responses.js';
+import { paceRead } from '../reads/state.js';
+import { belongsToOther, leaseState, leaseView, renewedState } from '../reads/views.js';
+import { hasSeenMore, rejectAhead } from '../revisions/seen-revision.js';
+import { grantsBlocked } from '../revisions/state.js';
+import { queueResult } from '../routing/state.js';
+import type { Context, Leadership } from '../state.js';
+import { startLongPoll } from '../waiters/queue.js';
+import { freedByChange, waitersToSkip } from '../waiters/skip.js';
+import { endWaitOf } from '../waiters/tracker.js';
+import { tooNewToServe } from './needed-version.js';
+import { acquireBytes, acquireCommand, afterRound, ownerOf, tryPropose } from './propose.js';
+import { reject, rejectReuse, respond, respondGranted, respondToAcquire, respondWithResult } from './respond.js';
+import type { LeaderRequest, PendingEntry } from './state.js';
+
+/** Accepts a request. It gets exactly one result, unless it is cancelled. */
+export function serve(context: Context, leadership: Leadership, request: LeaderRequest): void {
+  leadership.requests.add(request);
+  if (leadership.ready === undefined) leadership.waiting.push(request);
+  else start(context, leadership, request);
+}
+
+/** Starts the requests that waited for the leader's no-op, first Advance or EndHold, or for an aborted transfer. */
+export function serveWaiting(context: Context, leadership: Leadership): void {
+  for (const request of leadership.waiting.splice(0)) if (!request.done) start(context, leadership, request);
+}
+
+/** Ends every open request with `notLeader`, so that it can be routed again. Called at step-down. */
+export function returnRequests(context: Context, leadership: Leadership): void {
+  for (const request of leadership.requests.values()) {
+    // A transfer request outlives the leadership and gets the outcome of the transfer.
+    if (request.call.type === 'transferLeadership') continue;
+    request.done = true;
+    const outcome = request.proposed ? 'unknown' : 'not-done';
+    queueResult(context.routing, request, { type: 'notLeader', outcome });
+  }
+  leadership.requests.clear();
+}
+
+/** Starts a call now, or in a later step if too many have arrived at once. */
+function start(context: Context, leadership: Leadership, request: LeaderRequest): void {
+  const queue = queueFor(leadership, request);
+  // Nearly every call starts at once, and then needs no closure.
+  if (hasBudget(queue)) charge(queue, startUnlessDone(context, leadership, request));
+  else pace(queue, request.arrivedAt, () => startUnlessDone(context, leadership, request));
+}
+
+/** Returns the cost. */
+function startUnlessDone(context: Context, leadership: Leadership, request: LeaderRequest): number {
+  if (request.done) return 1;
+  startNow(context, leadership, request);
+  return callCost(request.call);
+}
+
+function queueFor(leadership: Leadership, { call }: LeaderRequest): PacedQueue {
+  if (call.type !== 'renew' && call.type !== 'release') return leadership.otherCalls;
+  return bulkOf(call) === undefined ? leadership.holderCalls : leadership.largeRenewals;
+}
+
+/**
+ * Responds to a read after a ReadIndex round. The response may be built in a later step: a newer state is still
+ * linearizable, and a leader that steps down hands the call back.
+ */
+function read(context: Context, leadership: Leadership, request: LeaderRequest, build: () => ReadAnswer): void {
+  const task = (): number => {
+    if (request.done) return 1;
+    const response = build();
+    respond(context, request, response);
+    return readCost(response);
+  };
+  afterRound(context, leadership, () => {
+    paceRead(context.reads, request.arrivedAt, task);
+  });
+}
+
+function startNow(context: Context, leadership: Leadership, request: LeaderRequest): void {
+  const { call } = request;
+  const tooNew = tooNewToServe(context, call);
+  if (tooNew !== undefined) {
+    // A new leader raises the version before its first Advance, if all members allow that.
+    if (grantsBlocked(leadership.revisions)) leadership.waiting.push(request);
+    else reject(context, request, 'INVALID_REQUEST', tooNew);
+    return;
+  }
+  const owner = ownerOf(request);
+  switch (call.type) {
+    case 'acquire':
+      startAcquire(context, leadership, request);
+      return;
+    case 'renew': {
+      const own = call.leases.filter((ref) => !belongsToOther(context.lease, ref, owner));
+      renewNow(context, leadership, own, request.arrivedAt, () => {
+        const results = call.leases.map((ref) => renewedState(context.lease, ref, owner));
+        respond(context, request, { type: 'renew', results });
+      });
+      return;
+    }
+    case 'release': {
+      const { domain, token } = call.lease;
+      const { detached, atUnixMs } = handoffFields(context, leadership, domain);
+      const command = { type: 'release', domain, token, owner, detached, atUnixMs } as const;
+      const held = heldFor(context, liveLease(context.lease, command));
+      propose(context, leadership, held === undefined ? command : { ...command, ...held }, request);
+      return;
+    }
+    case 'withdraw': {
+      const { domain, requestId } = call;
+      const handoff = handoffFields(context, leadership, domain);
+      propose(context, leadership, { type: 'withdraw', domain, requestId, owner, ...handoff }, request);
+      return;
+    }
+    case 'forceRelease': {
+      const command = { ...call, by: request.principal.name, ...handoffFields(context, leadership, call.domain) };
+      propose(context, leadership, command, request);
+      return;
+    }
+    case 'changeLimits': {
+      const command = { type: 'limits', change: stateChange(call.change), by: request.principal.name } as const;
+      propose(context, leadership, command, request);
+      return;
+    }
+    case 'changeSemaphore': {
+      const detached = waitersToSkip(context, leadership, call.name, freedByChange(call));
+      const command = { ...call, by: request.principal.name, detached, atUnixMs: context.time.unixMs };
+      propose(context, leadership, command, request);
+      return;
+    }
+    case 'listSemaphores':
+      read(context, leadership, request, () => semaphoresResponse(context, call));
+      return;
+    case 'verify':
+      afterRound(context, leadership, () => {
+        respond(context, request, { type: 'verify', outcome: leaseState(context.lease, call.lease) });
+      });
+      return;
+    case 'get':
+      read(context, leadership, request, () => getResponse(context, call.domain));
+      return;
+    case 'list':
+      read(context, leadership, request, () => listResponse(context, call));
+      return;
+    case 'changeMembers':
+      // The round also covers calls that change nothing: a deposed leader must not report an outdated configuration.
+      afterRound(context, leadership, () => {
+        changeMembers(leadership, request, call);
+      });
+      return;
+    case 'transferLeadership':
+      transferTo(context, leadership, request, call.to);
+      return;
+  }
+}
+
+/** Starts an acquire, or restarts it after the Expire or EndWait that it waited for is applied. */
+function startAcquire(context: Context, leadership: Leadership, request: LeaderRequest): void {
+  const { call } = request;
+  if (call.type !== 'acquire') throw violation`expected an acquire, got ${call.type}`;
+  if (deferForEndWait(context, leadership, request)) return;
+  if (hasSeenMore(context, leadership, call)) {
+    if (grantsBlocked(leadership.revisions)) leadership.waiting.push(request);
+    else rejectAhead(context, leadership, request, call, restartOf(context, leadership, request));
+    return;
+  }
+  const known = findRequest(context.lease, call.requestId);
+  const command = acquireCommand(context, request, call);
+  switch (known?.type) {
+    case undefined: {
+      if (diskIsLow(context)) {
+        const floor = context.options.diskFloorBytes;
+        const message = `less than ${floor} bytes are free on the leader, or on at least half of the voters`;
+        reject(context, request, 'DISK_FULL', message);
+        return;
+      }
+      const over = overMemoryQuota(context, leadership.proposedFootprint, command);
+      if (over === undefined) break;
+      reject(context, request, 'QUOTA_EXCEEDED', over);
+      return;
+    }
+    case 'live':
+      // A repeated Acquire is a renewal and follows the same rules, because the client counts its deadline from this
+      // call. It waits for an Expire in flight. Its own entry then confirms the leadership in place of a round.
+      if (afterExpire(leadership, known.lease, restartOf(context, leadership, request))) return;
+      break;
+    case 'waiting': {
+      // A `queued` response promises nothing, so no entry is needed. If the domain is free, `offer` proposes the call.
+      const difference = differenceOf(context.lease, command, known);
+      if (difference === undefined) startLongPoll(context, leadership, request, known.waiter);
+      else rejectReuse(context, request, difference);
+      return;
+    }
+    case 'finished':
+      break;
+  }
+  // An entry right behind the EndHold would take a free domain before the leader can offer it to its queue.
+  if (isFreezeEnding(context, leadership)) leadership.waiting.push(request);
+  else propose(context, leadership, command, request);
+}
+
+/**
+ * Defers an acquire while an EndWait of its id is in flight, and returns whether it did. The EndWait revokes any grant
+ * made in the meantime, so the client must not learn of one. The acquire restarts after the outcome.
+ */
+function deferForEndWait(context: Context, leadership: Leadership, request: LeaderRequest): boolean {
+  if (request.call.type !== 'acquire') return false;
+  const ending = endWaitOf(leadership, request.call.requestId);
+  ending?.push(restartOf(context, leadership, request));
+  return ending !== undefined;
+}
+
+function restartOf(context: Context, leadership: Leadership, request: LeaderRequest): () => void {
+  return () => {
+    if (!request.done) startAcquire(context, leadership, request);
+  };
+}
+
+/** Returns the skip list and the timestamp for a command that may free `domain`. */
+function handoffFields(context: Context, leadership: Leadership, domain: Domain): SkipList & Timestamped {
+  return { detached: waitersToSkip(context, leadership, nameOf(domain)), atUnixMs: context.time.unixMs };
+}
+
+function propose(context: Context, leadership: Leadership, command: Command, request: LeaderRequest): void {
+  const effect = tryPropose(context, leadership, command, request);
+  if (effect.type === 'proposed') return;
+  assert(effect.type === 'rejected', () => `a proposal had the unexpected effect ${effect.type}`);
+  switch (effect.reason) {
+    case 'uncommittedLimit': {
+      context.meter?.rejected();
+      const most = context.options.maxUncommittedBytes;
+      const limit =
+        request.call.type === 'acquire'
+          ? `${acquireBytes(context)} bytes wait to be committed, of ${most} at most: acquires are rejected first`
+          : `${most} bytes wait to be committed`;
+      reject(context, request, 'OVERLOADED', `more than ${limit}`);
+      return;
+    }
+    case 'unappliedLimit':
+      context.meter?.rejected();
+      reject(
+        context,
+        request,
+        'OVERLOADED',
+        `more than ${context.options.maxUnappliedEntries} entries wait to be applied`,
+      );
+      return;
+    case 'grantsBlocked':
+    case 'transferring':
+      // Both end within an election timeout. The request then starts here, or is routed to the new leader.
+      leadership.waiting.push(request);
+      return;
+    case 'notLeader':
+    case 'termChanged':
+    case 'ownTermNotCommitted':
+    case 'reconfiguring':
+    case 'notVoter':
+      assert(false, () => `a ready leader's proposal was rejected: ${effect.reason}`);
+  }
+}
+
+/** Responds to the request of an applied entry. A grant or a queued request may have to wait longer. */
+export function respondToEntry(context: Context, leadership: Leadership, entry: PendingEntry, applied: Applied): void {
+  const { request } = entry;
+  if (request === undefined || request.done) return;
+  const { result } = applied;
+  // Another Acquire of this id may have been in flight when its EndWait was proposed. The EndWait revokes that grant.
+  if (result.type === 'granted' && deferForEndWait(context, leadership, request)) return;
+  // The timer of a lease that this entry granted already counts from the call's arrival or later. No Checkpoint or Expire
+  // of that lease can exist yet, so the response has nothing to renew or to wait for.
+  if (result.type === 'granted' && result.lease === applied.granted[0])
+    respondToAcquire(context, request, { type: 'granted', lease: leaseView(result.lease) });
+  else if (result.type === 'granted') respondGranted(context, leadership, request, result.lease);
+  else if (result.type === 'queued') startLongPoll(context, leadership, request, result.waiter);
+  else respondWithResult(context, request, result);
+}

@@ -1,0 +1,36 @@
+/** Finds the calls that need a higher cluster version than the cluster has. */
+import type { ForwardableCall } from '../../base/api.js';
+import { COOL_DOWN_CONTROL_VERSION, MIN_HOLD_VERSION, SEMAPHORE_CHANGE_VERSION } from '../../base/cluster-version.js';
+import type { NodeId } from '../../base/ids.js';
+import { peerView } from '../peers/state.js';
+import { nextEntryVersion } from '../revisions/cluster-version.js';
+import type { Context } from '../state.js';
+
+/** A feature, as an error names it, and the cluster version that introduced it. */
+type Need = readonly [what: string, version: number];
+
+/** Returns the reason why the leader cannot serve `call` at the current cluster version, or undefined if it can. */
+export function tooNewToServe(context: Context, call: ForwardableCall): string | undefined {
+  const minHold = call.type === 'acquire' && call.minHoldMs !== undefined;
+  return unmet(minHold ? ['min_hold_ms', MIN_HOLD_VERSION] : operatorNeed(call), nextEntryVersion(context));
+}
+
+/**
+ * Returns the reason why `call` must not be forwarded to `leader`, or undefined. A leader of an older release drops the
+ * whole stream at a method that it does not know, which would interrupt other clients' calls. It ignores an unknown field.
+ */
+export function tooNewToForward({ lease, peers }: Context, call: ForwardableCall, leader: NodeId): string | undefined {
+  const need = operatorNeed(call);
+  return need && unmet(need, Math.max(lease.clusterVersion, peerView(peers, leader)?.maxClusterVersion ?? 0));
+}
+
+function operatorNeed(call: ForwardableCall): Need | undefined {
+  if (call.type === 'changeSemaphore' || call.type === 'listSemaphores')
+    return ['managing semaphores', SEMAPHORE_CHANGE_VERSION];
+  return call.type === 'forceRelease' && call.coolDown ? ['ending a cool-down', COOL_DOWN_CONTROL_VERSION] : undefined;
+}
+
+function unmet(need: Need | undefined, version: number): string | undefined {
+  if (need === undefined || version >= need[1]) return undefined;
+  return `${need[0]} needs cluster version ${need[1]}; fencepost status names the members that hold it back`;
+}

@@ -1,0 +1,129 @@
+/** The requests that this node serves as leader, and the entries and ReadIndex rounds that they wait for. */
+import type { ForwardableCall } from '../../base/api.js';
+import { IntegerMap } from '../../base/collections/integer-map.js';
+import type { Domain, NodeId } from '../../base/ids.js';
+import type { Command } from '../../lease/commands.js';
+import { createPacedQueue, type PacedQueue, waitingSince } from '../pacing.js';
+import type { CallId, Principal } from '../types.js';
+
+/** The node that accepted a call from its client, and the call's id there. */
+type Origin =
+  { readonly type: 'own'; readonly id: CallId } | { readonly type: 'peer'; readonly node: NodeId; readonly id: CallId };
+
+/** A call that this node handles as leader. It exists until the call is completed or the node steps down. */
+export interface LeaderRequest {
+  readonly origin: Origin;
+  readonly principal: Principal;
+  readonly call: ForwardableCall;
+  /** The time at which it reached this leader. A renewal counts from it. */
+  readonly arrivedAt: number;
+  /** The last log index at its arrival. An entry with a higher index was appended after the call arrived. */
+  readonly lastIndexAtArrival: number;
+  /** The end of the long poll, when a waiting acquire gets `queued`. */
+  readonly holdUntil: number;
+  /** True once an entry was appended for it. */
+  proposed: boolean;
+  /** True once it is completed, cancelled or returned for rerouting. It then gets no further result. */
+  done: boolean;
+}
+
+/** A callback that waits for a ReadIndex round. */
+interface RoundWaiter {
+  readonly round: number;
+  readonly resume: () => void;
+}
+
+/** An entry that this leader proposed and has not applied yet. */
+export interface PendingEntry {
+  readonly term: number;
+  readonly command: Command;
+  /** The time at which it was appended. */
+  readonly at: number;
+  /** The request that gets its result; undefined for an internal command. */
+  readonly request: LeaderRequest | undefined;
+  /** Runs after an internal command is applied. */
+  readonly resume: (() => void) | undefined;
+  /** One name for each domain or slot that the entry may free; see `waiters/skip.ts`. */
+  readonly frees: readonly Domain[];
+  /** Its part of `LeaderState.proposedFootprint`. */
+  readonly footprint: number;
+}
+
+/** The open requests of a leader, by origin. */
+class OpenRequests {
+  readonly #own = new IntegerMap<LeaderRequest>();
+  readonly #forwarded = new Map<NodeId, IntegerMap<LeaderRequest>>();
+
+  /** The number of requests. */
+  get size(): number {
+    let size = this.#own.size;
+    for (const requests of this.#forwarded.values()) size += requests.size;
+    return size;
+  }
+
+  /** Adds a request, or replaces the one with the same origin. */
+  add(request: LeaderRequest): void {
+    const { origin } = request;
+    if (origin.type === 'peer' && !this.#forwarded.has(origin.node)) this.#forwarded.set(origin.node, new IntegerMap());
+    this.#tableOf(origin)?.set(origin.id, request);
+  }
+
+  get(origin: Origin): LeaderRequest | undefined {
+    return this.#tableOf(origin)?.get(origin.id);
+  }
+
+  delete(origin: Origin): void {
+    this.#tableOf(origin)?.delete(origin.id);
+  }
+
+  clear(): void {
+    this.#own.clear();
+    this.#forwarded.clear();
+  }
+
+  /** Iterates over the requests of each node in the order of their ids. Requests may be deleted meanwhile. */
+  *values(): Generator<LeaderRequest, undefined> {
+    yield* this.#own.values();
+    for (const requests of this.#forwarded.values()) yield* requests.values();
+  }
+
+  #tableOf(origin: Origin): IntegerMap<LeaderRequest> | undefined {
+    return origin.type === 'own' ? this.#own : this.#forwarded.get(origin.node);
+  }
+}
+
+/** The state of one leader term. */
+export interface LeaderState {
+  /** The open requests, by origin. */
+  readonly requests: OpenRequests;
+  /** The proposed entries that are not applied yet, by log index. */
+  readonly pending: IntegerMap<PendingEntry>;
+  /** The callbacks that wait for a ReadIndex round, in round order. */
+  readonly rounds: RoundWaiter[];
+  /** The requests that arrived before `ready`, or that wait for the first Advance, an EndHold or a leadership transfer. */
+  readonly waiting: LeaderRequest[];
+  /** Calls deferred to a later step. Renewals and releases have their own queues, so other calls cannot delay them. */
+  readonly holderCalls: PacedQueue;
+  readonly largeRenewals: PacedQueue;
+  readonly otherCalls: PacedQueue;
+  /** The heap that the acquires in `pending` may add to the state, in bytes. */
+  proposedFootprint: number;
+}
+
+export function createLeaderState(stepBudget: number): LeaderState {
+  return {
+    requests: new OpenRequests(),
+    pending: new IntegerMap(),
+    rounds: [],
+    waiting: [],
+    holderCalls: createPacedQueue(stepBudget),
+    largeRenewals: createPacedQueue(stepBudget),
+    otherCalls: createPacedQueue(stepBudget),
+    proposedFootprint: 0,
+  };
+}
+
+/** Returns the arrival of the oldest renewal or release that waits for a later step, or Infinity. */
+export function holdersWaitingSince({ holderCalls, largeRenewals }: LeaderState): number {
+  return Math.min(waitingSince(holderCalls), waitingSince(largeRenewals));
+}

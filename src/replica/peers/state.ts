@@ -1,0 +1,28 @@
+/** The facts that handshakes and streams reveal about the other members' processes. */
+import type { BootId, DirectoryId, NodeId } from '../../base/ids.js';
+
+/** The last known facts about another member's process. */
+export interface PeerView {
+  boot: BootId | undefined;
+  directory: DirectoryId | undefined;
+  memoryQuotaBytes: number | undefined;
+  maxClusterVersion: number | undefined;
+  /** Set when its incoming stream ends, and cleared by its next message. */
+  silentSince: number | undefined;
+  probesLeft: number;
+  nextProbeAt: number;
+}
+
+/** The state of every member. */
+export interface PeersState {
+  readonly views: Map<NodeId, PeerView>;
+}
+
+export function createState(): PeersState {
+  return { views: new Map() };
+}
+
+/** Returns the facts about `node`, if there are any. */
+export function peerView({ views }: PeersState, node: NodeId): Readonly<PeerView> | undefined {
+  return views.get(node);
+}

@@ -1,0 +1,38 @@
+/** The reads that wait for a later step, because they are too expensive to run all at once. */
+import type { Revision } from '../../base/revision.js';
+import { createPacedQueue, pace, type PacedQueue, type Task } from '../pacing.js';
+import type { CallId } from '../types.js';
+
+/** The state of every member. */
+export interface ReadsState {
+  /** Get and List calls whose responses wait for a later step. */
+  readonly deferred: PacedQueue;
+  /** The local reads that have no response yet and are not cancelled. */
+  readonly open: Set<CallId>;
+  /** The hash being computed, and the calls that arrived at its revision. */
+  hash: { readonly revision: Revision; readonly steps: Iterator<number, string>; readonly calls: CallId[] } | undefined;
+  /** The calls that arrived later. They share the next hash. */
+  readonly nextHash: CallId[];
+  /** The budget that hashing may still spend before the next tick. */
+  hashBudget: number;
+}
+
+export function createState(stepBudget: number): ReadsState {
+  return {
+    deferred: createPacedQueue(stepBudget),
+    open: new Set(),
+    hash: undefined,
+    nextHash: [],
+    hashBudget: stepBudget,
+  };
+}
+
+/** Runs a read now if the budget allows it, and otherwise in a later step. */
+export function paceRead({ deferred }: ReadsState, arrivedAt: number, task: Task): void {
+  pace(deferred, arrivedAt, task);
+}
+
+/** Drops a local read without a response. */
+export function cancelRead({ open }: ReadsState, id: CallId): void {
+  open.delete(id);
+}
