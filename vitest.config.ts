@@ -28,10 +28,13 @@ const servers = [
 ];
 const processes = ['test/{process,chaos}/**/*.test.ts'];
 /** The one test of real processes in the quick tier. */
-const failover = ['test/process/failover.test.ts'];
+const failover = ['test/process/failover/failover.test.ts'];
 /** Tests that keep the machine under full load. They would gain nothing from a neighbour, and would stall its nodes. */
 const loaded = [
-  'test/process/{all-limits,bad-conditions,leader-kill,leases-through-failures,lock-set,members,members-kill,memory,storm}.test.ts',
+  'test/process/failover/{leader-kill,leases-through-failures}.test.ts',
+  'test/process/limits/{all-limits,memory,storm}.test.ts',
+  'test/process/members/{members,members-kill}.test.ts',
+  'test/process/{guards/lock-set,node/bad-conditions}.test.ts',
   'test/chaos/chaos.test.ts',
   // The shell workers start buf for every call, which misses their timeouts when another test takes the CPU.
   'test/process/languages/languages.test.ts',
@@ -48,16 +51,18 @@ const fullOnly = [
   'test/deploy/rolling-update.test.ts',
   // Longer forms of what the simulator, the chaos run and the conformance suites check in the gate.
   'test/{compat/runbook,guard/service-races,storage/damage}.test.ts',
-  'test/process/{bad-conditions,leader-kill,leader-stall,leases-through-failures,members,members-kill}.test.ts',
-  'test/process/{client-loss,clocks,lock-set,pipeline,queue,slots-and-cool-downs,watch}.test.ts',
-  'test/process/{*-guard,outbox,guards/*}.test.ts',
+  'test/process/failover/{leader-kill,leader-stall,leases-through-failures,pipeline}.test.ts',
+  'test/process/members/{members,members-kill}.test.ts',
+  'test/process/{guards,leases}/**/*.test.ts',
   // Commands and operating procedures that start many processes.
-  'test/process/{dashboard/dashboard,elect,monitoring,operator-signals,run-job,start,stopping,tls}.test.ts',
+  'test/process/commands/{elect,run-job,start}.test.ts',
+  'test/process/node/{bad-conditions,monitoring,operator-signals,stopping,tls}.test.ts',
+  'test/process/dashboard/dashboard.test.ts',
   // Nodes at their limits.
-  'test/process/{all-limits,connections,dashboard/scale,limits,memory,quotas,storm}.test.ts',
+  'test/process/{limits/*,dashboard/scale}.test.ts',
   // The model, the test tools, the benchmark and the example workers.
   'test/{model/model,sim/mutants/quick,support/tally}.test.ts',
-  'test/process/{bench,languages/languages,three-languages}.test.ts',
+  'test/process/{commands/bench,languages/languages,docs/three-languages}.test.ts',
 ];
 
 const BUILD = 'test/support/built.setup.ts';

@@ -1,7 +1,7 @@
 /** Controls the node processes of a chaos run. */
 import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { ProcessCluster, type ProcessNode, until } from '../process/cluster.js';
+import { ProcessCluster, type ProcessNode, until } from '../process/harness/cluster.js';
 import { now } from './clock.js';
 import type { Mesh } from './mesh.js';
 

@@ -4,7 +4,7 @@ import { randomUUID } from 'node:crypto';
 import type { Domain, RequestId } from '../../src/base/ids.js';
 import { createRandom, nextInt, nextUint32, type Random } from '../../src/base/random.js';
 import { ZERO_REVISION } from '../../src/base/revision.js';
-import { until } from '../process/cluster.js';
+import { until } from '../process/harness/cluster.js';
 import { PLAIN } from '../support/answers.js';
 import { type Counts, ChaosChecker } from './checker.js';
 import { CLIENT_FAULTS, CONNECTION_FAULTS } from './client-faults.js';

@@ -4,7 +4,7 @@ import { appendFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createRandom, nextUint32 } from '../../src/base/random.js';
-import { ProcessCluster } from '../process/cluster.js';
+import { ProcessCluster } from '../process/harness/cluster.js';
 import { freePorts } from '../support/ports.js';
 import type { ResourceConfig, WorkerConfig } from './child-config.js';
 import { Program } from './children.js';

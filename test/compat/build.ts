@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { createRequire } from 'node:module';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import { commandOf } from '../process/cluster.js';
+import { commandOf } from '../process/harness/cluster.js';
 
 /** The root of the repository. */
 export const ROOT = resolve(import.meta.dirname, '../..');

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { type ServiceError, status as grpcStatus } from '@grpc/grpc-js';
-import { ProcessCluster, type ProcessNode, until } from '../process/cluster.js';
+import { ProcessCluster, type ProcessNode, until } from '../process/harness/cluster.js';
 import { freePort } from '../support/ports.js';
 import { type AcquireRequest, type AcquireResponse, ApiClient, type Status } from './api-client.js';
 import type { Build } from './build.js';

@@ -9,7 +9,7 @@ import type * as fencepost from 'fencepost';
 import type * as guard from 'fencepost/guard/postgres';
 import { expect, test } from 'vitest';
 import { FencedDatabase } from '../guard/postgres/database.js';
-import { commandOf, ProcessCluster, type ProcessNode, until } from '../process/cluster.js';
+import { commandOf, ProcessCluster, type ProcessNode, until } from '../process/harness/cluster.js';
 import { POSTGRES } from '../servers/postgres.js';
 import { type Build, CURRENT, run } from './build.js';
 import { buildRelease } from './history.js';

@@ -1,7 +1,7 @@
 /** A cluster of each release is upgraded to the current build, one node at a time, under load. */
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
-import { ProcessCluster, type ProcessNode, until } from '../process/cluster.js';
+import { ProcessCluster, type ProcessNode, until } from '../process/harness/cluster.js';
 import { type Build, CURRENT } from './build.js';
 import { buildRelease } from './history.js';
 import { connectWith, Load } from './load.js';

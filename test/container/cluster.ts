@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import type { Answer, Call, GetStatusAnswer } from '../../src/base/api.js';
 import { PlainGrpcChannels } from '../chaos/plain-grpc.js';
-import { until } from '../process/cluster.js';
+import { until } from '../process/harness/cluster.js';
 import { docker, inspect } from './engine.js';
 import type { Network } from './network.js';
 

@@ -9,8 +9,8 @@ import { Program } from '../chaos/children.js';
 import { now } from '../chaos/clock.js';
 import type { Applied, ClientEvent } from '../chaos/events.js';
 import { Tail } from '../chaos/tail.js';
-import { until } from '../process/cluster.js';
-import { bundle } from '../process/ipc-child.js';
+import { until } from '../process/harness/cluster.js';
+import { bundle } from '../process/harness/ipc-child.js';
 import type { ContainerCluster } from './cluster.js';
 import { docker, inspect, ROOT } from './engine.js';
 import type { Network } from './network.js';
@@ -50,7 +50,7 @@ export class Load {
   }
 
   async start(cluster: ContainerCluster): Promise<void> {
-    const programs = await bundle('containers', '../chaos/worker.ts', '../chaos/resource.ts');
+    const programs = await bundle('containers', 'chaos/worker.ts', 'chaos/resource.ts');
     this.#programs = programs;
     await this.#runInside('resource', programs, 'resource.mjs', {
       host: '0.0.0.0',

@@ -5,7 +5,7 @@ import { existsSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { until } from '../process/cluster.js';
+import { until } from '../process/harness/cluster.js';
 import { inspect, output, works } from './engine.js';
 
 /** The reason why packet faults cannot be injected on this machine, or undefined if they can. */

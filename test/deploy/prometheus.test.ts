@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ERRORS } from '../../src/base/errors.js';
 import { loadConfig } from '../../src/node/config/load.js';
-import { ProcessCluster, until } from '../process/cluster.js';
+import { ProcessCluster, until } from '../process/harness/cluster.js';
 import { acquireOf } from '../replica/helpers.js';
 import { samplesOf } from '../support/samples.js';
 import { startPrometheus } from './prometheus-server.js';

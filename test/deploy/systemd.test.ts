@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it, type TestContext } from 'vitest';
 import { EXIT } from '../../src/node/process/main.js';
-import { ProcessCluster, until } from '../process/cluster.js';
-import { probe, untilReadyz } from '../process/http.js';
+import { ProcessCluster, until } from '../process/harness/cluster.js';
+import { probe, untilReadyz } from '../process/harness/http.js';
 import { tool } from './tool.js';
 
 const FILE = 'cluster/systemd/fencepost.service';

@@ -20,7 +20,7 @@ import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { DevCluster, warningsIn, writeNodeConfigs } from '../support/dev-cluster.js';
+import { DevCluster, warningsIn, writeNodeConfigs } from '../process/harness/dev-cluster.js';
 import { releaseMissing } from './release-tools.js';
 
 const ROOT = resolve(import.meta.dirname, '../..');

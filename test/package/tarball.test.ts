@@ -8,7 +8,7 @@ import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { startTestServer, type TestServer } from 'fencepost/testing';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { ProcessCluster } from '../process/cluster.js';
+import { ProcessCluster } from '../process/harness/cluster.js';
 import { snippetsIn, UserProject } from '../support/snippets.js';
 import { HELM, releaseMissing } from './release-tools.js';
 

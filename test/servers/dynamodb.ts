@@ -7,7 +7,7 @@ import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join, resolve } from 'node:path';
 import type * as sdk from '@aws-sdk/client-dynamodb';
-import { until } from '../process/cluster.js';
+import { until } from '../process/harness/cluster.js';
 import { freePorts } from '../support/ports.js';
 
 export type { DynamoDB, TransactWriteItem } from '@aws-sdk/client-dynamodb';

@@ -7,7 +7,7 @@ import { existsSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { until } from '../process/cluster.js';
+import { until } from '../process/harness/cluster.js';
 import { freePort } from '../support/ports.js';
 
 const BIN = process.env['FENCEPOST_MINIO_BIN'];

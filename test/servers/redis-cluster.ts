@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import type { Redis } from 'ioredis';
 import { Mutex } from '../../src/guard/core/mutex.js';
-import { until } from '../process/cluster.js';
+import { until } from '../process/harness/cluster.js';
 import { freePort } from '../support/ports.js';
 import { newIoredis, type RedisKind, RedisServer } from './redis.js';
 

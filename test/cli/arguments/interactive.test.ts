@@ -5,7 +5,7 @@ import { text } from 'node:stream/consumers';
 import { expect, it, onTestFinished } from 'vitest';
 import { connect } from '../../../src/client/index.js';
 import { startTestServer } from '../../../src/testing/index.js';
-import { until } from '../../process/cluster.js';
+import { until } from '../../process/harness/cluster.js';
 import { freePort } from '../../support/ports.js';
 import { run } from '../kit.js';
 

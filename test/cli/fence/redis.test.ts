@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { redisFence, type RedisFence } from '../../../src/guard/redis/index.js';
 import { fenceKey } from '../../../src/guard/redis/script.js';
-import { until } from '../../process/cluster.js';
+import { until } from '../../process/harness/cluster.js';
 import {
   IOVALKEY,
   NODE_REDIS_4,

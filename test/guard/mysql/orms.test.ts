@@ -7,7 +7,7 @@ import ts from 'typescript';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { mysql } from '../../../src/guard/mysql/admin/store.js';
 import { mysqlFence } from '../../../src/guard/mysql/index.js';
-import { IpcChild } from '../../process/ipc-child.js';
+import { IpcChild } from '../../process/harness/ipc-child.js';
 import { MARIADB_AND_MYSQL } from '../../servers/mariadb.js';
 import { UserProject } from '../../support/snippets.js';
 import { FencedDatabase, lease } from './database.js';

@@ -2,7 +2,7 @@
 import { copyFile, readFile, symlink, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { expect, it } from 'vitest';
-import { IpcChild } from '../../process/ipc-child.js';
+import { IpcChild } from '../../process/harness/ipc-child.js';
 import { ETCD, EtcdServer } from '../../servers/etcd.js';
 import { POSTGRES } from '../../servers/postgres.js';
 import { snippetsIn, UserProject } from '../../support/snippets.js';

@@ -6,7 +6,7 @@ import {
   postgresFence,
   type PostgresFence,
 } from '../../../src/guard/postgres/index.js';
-import { until } from '../../process/cluster.js';
+import { until } from '../../process/harness/cluster.js';
 import { type Pool, POSTGRES } from '../../servers/postgres.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
 import { D, FencedDatabase } from './database.js';

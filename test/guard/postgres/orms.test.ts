@@ -8,7 +8,7 @@ import ts from 'typescript';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { postgresFence } from '../../../src/guard/postgres/index.js';
 import { fence as command } from '../../cli/fence/support.js';
-import { IpcChild } from '../../process/ipc-child.js';
+import { IpcChild } from '../../process/harness/ipc-child.js';
 import { PGBOUNCER, PgBouncer } from '../../servers/pgbouncer.js';
 import { type Pool, POSTGRES, PostgresServer } from '../../servers/postgres.js';
 import { UserProject } from '../../support/snippets.js';

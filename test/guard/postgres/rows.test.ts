@@ -1,7 +1,7 @@
 /** Tests the PostgreSQL guard that keeps the fence in the row. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { type FencedLease, postgresRows, type PostgresRows } from '../../../src/guard/postgres/index.js';
-import { until } from '../../process/cluster.js';
+import { until } from '../../process/harness/cluster.js';
 import { type Pool, POSTGRES, PostgresServer } from '../../servers/postgres.js';
 import { viaJson } from '../json.js';
 

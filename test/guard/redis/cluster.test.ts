@@ -12,7 +12,7 @@ import {
 } from '../../../src/guard/redis/index.js';
 import { fenceKey } from '../../../src/guard/redis/script.js';
 import { fence as fenceCommand } from '../../cli/fence/support.js';
-import { until } from '../../process/cluster.js';
+import { until } from '../../process/harness/cluster.js';
 import { RedisCluster, type SlotMove } from '../../servers/redis-cluster.js';
 import {
   IOREDIS,

@@ -11,7 +11,7 @@ import {
   type RedisCommand,
   redisFence,
 } from '../../../src/guard/redis/index.js';
-import { until } from '../../process/cluster.js';
+import { until } from '../../process/harness/cluster.js';
 import { RedisCluster } from '../../servers/redis-cluster.js';
 import {
   IOREDIS,

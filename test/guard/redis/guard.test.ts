@@ -10,7 +10,7 @@ import {
   redisFence,
   type RedisFence,
 } from '../../../src/guard/redis/index.js';
-import { until } from '../../process/cluster.js';
+import { until } from '../../process/harness/cluster.js';
 import { REDIS_DRIVERS, REDIS_MISSING, type RedisConnection, RedisServer } from '../../servers/redis.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
 import { viaJson } from '../json.js';

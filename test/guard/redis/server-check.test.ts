@@ -6,7 +6,7 @@ import {
   redisFence,
   type RedisServer as Asked,
 } from '../../../src/guard/redis/index.js';
-import { until } from '../../process/cluster.js';
+import { until } from '../../process/harness/cluster.js';
 import { REDIS_DRIVERS, REDIS_MISSING, type RedisConnection, RedisServer } from '../../servers/redis.js';
 
 const KEY = '{orders/eu}:stock';

@@ -5,7 +5,7 @@ import type { NodeId } from '../../../src/base/ids.js';
 import { createHttpServer } from '../../../src/node/monitor/http-server.js';
 import { createLog } from '../../../src/node/log/log.js';
 import { Monitor } from '../../../src/node/monitor/monitor.js';
-import { probe } from '../../process/http.js';
+import { probe } from '../../process/harness/http.js';
 import { acquireOf } from '../../replica/helpers.js';
 import { scene } from '../../replica/waiters/kit.js';
 import type { MemoryCluster } from '../../support/memory-cluster.js';

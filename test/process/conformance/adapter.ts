@@ -1,7 +1,7 @@
 /** Drives an adapter program. `docs/testing/client-conformance.md` specifies the protocol. */
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
-import { until } from '../cluster.js';
+import { until } from '../harness/cluster.js';
 
 /** A line from an adapter. */
 export interface Message {

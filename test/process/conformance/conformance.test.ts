@@ -1,7 +1,7 @@
 /** Runs every client through the same faults, on one cluster. */
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { patchedPackage, ProcessCluster } from '../cluster.js';
+import { patchedPackage, ProcessCluster } from '../harness/cluster.js';
 import { buildAdapter, goMissing } from '../go/toolchain.js';
 import { installedWheel, pythonMissing } from '../python/environment.js';
 import * as scenarios from './scenarios.js';

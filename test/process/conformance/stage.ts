@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { expect } from 'vitest';
 import { type Client, connect } from '../../../src/client/index.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
-import { type ProcessCluster, until } from '../cluster.js';
+import { type ProcessCluster, until } from '../harness/cluster.js';
 import { Adapter, type HeldLease } from './adapter.js';
 
 /** A client under test. */

@@ -6,8 +6,8 @@ import { issue } from '../../../src/cli/cert/authority.js';
 import { connect } from '../../../src/client/index.js';
 import { hashOfToken } from '../../../src/server/access/policy.js';
 import { SERVER, temporaryFolder, TEST_CA, writeCertificateFiles } from '../../support/certificates.js';
-import { ProcessCluster } from '../cluster.js';
-import { untilReadyz } from '../http.js';
+import { ProcessCluster } from '../harness/cluster.js';
+import { untilReadyz } from '../harness/http.js';
 import { chromiumMissing, openTab } from './browser.js';
 import { expectNoOverflow, LONG_TTL_MS, untilDomains } from './kit.js';
 

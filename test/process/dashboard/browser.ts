@@ -1,6 +1,6 @@
 /** Opens a page in headless Chromium, and records what it requests and what goes wrong in it. */
 import { chromiumMissing, launchChromium, type Page, type PageOptions } from '../../servers/chromium.js';
-import { until } from '../cluster.js';
+import { until } from '../harness/cluster.js';
 
 export { chromiumMissing };
 

@@ -2,7 +2,7 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import type { LeaseRef } from '../../../src/base/api.js';
 import { type Client, connect } from '../../../src/client/index.js';
-import { ProcessCluster, type ProcessNode, until } from '../cluster.js';
+import { ProcessCluster, type ProcessNode, until } from '../harness/cluster.js';
 import { chromiumMissing, openTab, type Tab } from './browser.js';
 import { acquireCall, callsOf, expectNoOverflow, grant, LONG_TTL_MS, untilDomains } from './kit.js';
 

@@ -5,7 +5,7 @@ import type { AcquireCall, LeaseRef } from '../../../src/base/api.js';
 import type { Domain, RequestId } from '../../../src/base/ids.js';
 import { ZERO_REVISION } from '../../../src/base/revision.js';
 import { PLAIN } from '../../support/answers.js';
-import { type ProcessCluster, type ProcessNode, until } from '../cluster.js';
+import { type ProcessCluster, type ProcessNode, until } from '../harness/cluster.js';
 import type { Tab } from './browser.js';
 
 /** No lease with this TTL expires during a test. */

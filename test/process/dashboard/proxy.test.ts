@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { temporaryFolder } from '../../support/certificates.js';
 import { freePort } from '../../support/ports.js';
-import { ProcessCluster, until } from '../cluster.js';
+import { ProcessCluster, until } from '../harness/cluster.js';
 import { chromiumMissing, openTab } from './browser.js';
 import { acquireCall, grant } from './kit.js';
 

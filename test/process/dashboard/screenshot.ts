@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Client, connect } from '../../../src/client/index.js';
-import { ProcessCluster } from '../cluster.js';
+import { ProcessCluster } from '../harness/cluster.js';
 import { openTab } from './browser.js';
 
 const FILE = 'docs/dashboard.png';

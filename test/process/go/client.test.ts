@@ -5,7 +5,7 @@ import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, type TestContext } from 'vitest';
 import { MARIADB, type MariadbKind, MariadbServer, MYSQL } from '../../servers/mariadb.js';
 import { POSTGRES, type PostgresKind, PostgresServer } from '../../servers/postgres.js';
-import { commandOf, ProcessCluster, type ProcessNode, until } from '../cluster.js';
+import { commandOf, ProcessCluster, type ProcessNode, until } from '../harness/cluster.js';
 import { buildProgram, DRIVER_TESTS, goMissing, goTest, manualBlocks, MODULE, run } from './toolchain.js';
 
 const FENCEPOST = [process.execPath, commandOf(resolve(import.meta.dirname, '../../..'))];

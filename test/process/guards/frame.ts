@@ -9,8 +9,8 @@ import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Program } from '../../chaos/children.js';
 import { freePorts } from '../../support/ports.js';
-import { ProcessCluster, until } from '../cluster.js';
-import { bundle, IpcChild } from '../ipc-child.js';
+import { ProcessCluster, until } from '../harness/cluster.js';
+import { bundle, IpcChild } from '../harness/ipc-child.js';
 import type { RunningResource } from './resource.js';
 import type { ServerConfig } from './store-server-child.js';
 import type { StoreKind } from './stores.js';
@@ -37,7 +37,7 @@ export function describeStaleHolder(name: string, start: (stage: Folders) => Pro
     beforeAll(async () => {
       [cluster, programs, home] = await Promise.all([
         ProcessCluster.started({ nodes: 1 }),
-        bundle('guards', 'guards/worker-child.ts', 'guards/store-server-child.ts'),
+        bundle('guards', 'process/guards/worker-child.ts', 'process/guards/store-server-child.ts'),
         mkdtemp(join(tmpdir(), 'fencepost-guards-')),
       ]);
     });

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect } from 'vitest';
 import { fencedCall } from '../../../src/guard/grpc/index.js';
 import { GrpcCaller } from '../../guard/grpc/service.js';
 import { HTTP } from '../../guard/http/frameworks.js';
-import { bundle, IpcChild } from '../ipc-child.js';
+import { bundle, IpcChild } from '../harness/ipc-child.js';
 import { describeStaleHolder } from './frame.js';
 import type { RunningResource } from './resource.js';
 import type { ServiceConfig } from './service-child.js';
@@ -20,7 +20,7 @@ interface Listening {
 
 let programs: string;
 beforeAll(async () => {
-  programs = await bundle('services', 'guards/service-child.ts');
+  programs = await bundle('services', 'process/guards/service-child.ts');
 });
 afterAll(() => rm(programs, { recursive: true, force: true }));
 

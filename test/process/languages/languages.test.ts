@@ -5,7 +5,7 @@ import { type Client, connect } from '../../../src/client/index.js';
 import { postgresFence } from '../../../src/guard/postgres/index.js';
 import { type Pool, POSTGRES, PostgresServer } from '../../servers/postgres.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
-import { ProcessCluster, until } from '../cluster.js';
+import { ProcessCluster, until } from '../harness/cluster.js';
 import { pythonMissing } from '../python/environment.js';
 import {
   buildExamples,

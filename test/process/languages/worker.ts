@@ -1,6 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { delimiter, resolve } from 'node:path';
-import { until } from '../cluster.js';
+import { until } from '../harness/cluster.js';
 import { FOLDER } from './examples.js';
 
 /** Folders with `buf`. The native binary comes first, because the wrapper in `.bin` starts Node for every call. */

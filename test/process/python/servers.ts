@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { MARIADB, type MariadbKind, MariadbServer } from '../../servers/mariadb.js';
 import { POSTGRES, type PostgresKind, PostgresServer } from '../../servers/postgres.js';
-import { commandOf, ProcessCluster, until } from '../cluster.js';
+import { commandOf, ProcessCluster, until } from '../harness/cluster.js';
 import { output } from './environment.js';
 
 const ROOT = resolve(import.meta.dirname, '../../..');

@@ -1,0 +1,106 @@
+import { readFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { startTestServer } from 'fencepost/testing';
+import { describe, expect, it } from 'vitest';
+import { releasedFiles, requireRelease } from '../../compat/history.js';
+import { RELEASES } from '../../compat/releases.js';
+import { blocksIn, snippetsIn, UserProject } from '../../support/snippets.js';
+import { ProcessCluster } from '../harness/cluster.js';
+
+const ROOT = resolve(import.meta.dirname, '../../..');
+const SHOW =
+  "import { Level } from 'level';\nconst db = new Level('orders');\nconsole.log(await db.get('paid'));\nawait db.close();\n";
+
+describe('docs/client.md', () => {
+  it('has a guard example that runs unchanged, twice, against real nodes', async () => {
+    const snippet = snippetsIn(readFileSync(join(ROOT, 'docs/client.md'), 'utf8')).find(({ code }) =>
+      code.includes('fence'),
+    );
+    if (snippet === undefined) throw new Error('the page has no block with a guard');
+    await using cluster = await ProcessCluster.started();
+    await using project = await UserProject.create();
+    const endpoints = cluster.nodes.map(({ clientAddress }) => clientAddress);
+    // Only the addresses are replaced.
+    const here = snippet.code.replace(/127\.0\.0\.1:710(\d)/g, (_, at: string) => endpoints[Number(at) - 1] ?? '');
+    for (const paid of ['1', '2']) {
+      await project.run({ language: snippet.language, code: here });
+      expect((await project.run({ language: 'js', code: SHOW })).trim()).toBe(paid);
+    }
+  });
+});
+
+/** The output of each block of a released manual. */
+const PRINTS = [
+  /^applied\n$/,
+  /^the report is mine, under token \d{16}\njob 1, .*\njob 2, .*\njob 3, .*\nworking on gpu#0\n$/,
+  /^true\nThe lease of orders\/eu .*force_released/,
+];
+
+/** Leases of 0.1.0 had no `toJSON`. That method runs before the replacer, so the reviver now finds nothing to revive. */
+const SEND_LEASE = `import { connect } from 'fencepost';
+import { memoryFence } from 'fencepost/guard/memory';
+const client = connect({ endpoints: ['127.0.0.1:7101'] });
+const text = JSON.stringify(await client.acquire('sent'), (_, value) => typeof value === 'bigint' ? { digits: String(value) } : value);
+const lease = JSON.parse(text, (_, value) => value?.digits === undefined ? value : BigInt(value.digits));
+console.log((await memoryFence({}).open(lease)).status, await client.release(lease.domain, lease.token));
+await client.close();`;
+
+/** Pages whose current blocks run in other tests: those of each client, of the HTTP API, of the ORMs and of etcd. */
+const RUN_ELSEWHERE: Readonly<Record<string, string>> = {
+  'clients/python/README.md': 'python',
+  'clients/go/README.md': 'go',
+  'docs/http-api.md': 'sh',
+  'docs/guards/orms.md': 'ts',
+  'docs/guards/mysql-orms.md': 'ts',
+  'docs/guards/other-issuers.md': 'js',
+};
+
+describe('programs of earlier releases', () => {
+  it.for(RELEASES)("the examples in the client's manual of $version run unchanged", async (release, context) => {
+    await requireRelease(release, context);
+    const [manual = ''] = (
+      await releasedFiles(release, release.version === '0.1.0' ? 'README.md' : 'docs/client.md')
+    ).values();
+    const outputs = await outputsOf(blocksIn(manual, 'js', 'ts'));
+    expect(outputs).toEqual(PRINTS.map((prints): unknown => expect.stringMatching(prints)));
+  });
+
+  it('a lease that was sent with a bigint replacer and reviver works', async () => {
+    expect(await outputsOf([SEND_LEASE])).toEqual(['applied true\n']);
+  });
+
+  // 0.1.0 had none of these pages.
+  it.for(RELEASES.slice(1))(
+    'the other examples of $version are still among those that run',
+    async (release, context) => {
+      await requireRelease(release, context);
+      const pages = await releasedFiles(release, ...Object.keys(RUN_ELSEWHERE));
+      for (const [page, language] of Object.entries(RUN_ELSEWHERE)) {
+        const released = blocksIn(pages.get(page) ?? '', language);
+        const current = blocksIn(readFileSync(join(ROOT, page), 'utf8'), language);
+        expect(released, page).not.toEqual([]);
+        const advice = `${page} changed these blocks: make the page's test run their released text too`;
+        expect(
+          released.filter((code) => !current.includes(code)),
+          advice,
+        ).toEqual([]);
+      }
+    },
+  );
+});
+
+/** Runs programs against a test server. Only their addresses are replaced. */
+async function outputsOf(programs: readonly string[]): Promise<string[]> {
+  await using project = await UserProject.create();
+  const server = await startTestServer();
+  try {
+    const outputs: string[] = [];
+    for (const program of programs) {
+      const code = program.replace(/\['127\.0\.0\.1:7101'[^\]]*\]/g, JSON.stringify(server.endpoints));
+      outputs.push(await project.run({ language: 'ts', code }));
+    }
+    return outputs;
+  } finally {
+    await server.stop();
+  }
+}
