@@ -28,7 +28,7 @@ module.exports = {
     only(
       'public-wire-knows-base',
       '^src/wire/public',
-      '^src/(wire/public|wire/codec/(ascii|scanner|tags|writer)|base/)',
+      '^src/(wire/public|wire/codec/|wire/generated/(v1|google)|base/)',
       'The client must not load a server.',
     ),
     only(
@@ -51,7 +51,7 @@ module.exports = {
       from: { path: '^src/server/(grpc|api|pipeline)/' },
       to: {
         path: '^src/(server/[^/]+/|wire/public/request-parse)',
-        pathNot: '^src/server/($1/|generated/|admission/(account|admission|call|meter|scheduler|session)[.]ts)',
+        pathNot: '^src/server/($1/|admission/(account|admission|call|meter|scheduler|session)[.]ts)',
       },
     },
     {
@@ -76,7 +76,7 @@ module.exports = {
     only(
       'client',
       '^src/client/',
-      '^src/(client|wire/public|base/)',
+      '^src/(client|wire/public|wire/generated/v1|base/)',
       'A program that only wants leases loads no server.',
     ),
     {
@@ -85,7 +85,7 @@ module.exports = {
       severity: 'error',
       from: { path: '^src/client/' },
       to: {
-        path: '^src/(?!client/|wire/public|wire/codec/(ascii|scanner|tags|writer)|base/)|node_modules/(level|classic-level)/',
+        path: '^src/(?!client/|wire/public|wire/codec/|wire/generated/(v1|google)|base/)|node_modules/(level|classic-level)/',
         reachable: true,
       },
     },
@@ -96,7 +96,13 @@ module.exports = {
       from: { path: '^src/dashboard/' },
       to: { pathNot: '^src/dashboard/', dependencyTypesNot: ['type-only'] },
     },
-    only('guard', '^src/guard/', '^src/(guard|base)/', 'A guard lives in the process that owns the resource.'),
+    only('guard', '^src/guard/(?!grpc/)', '^src/(guard|base)/', 'A guard lives in the process that owns the resource.'),
+    only(
+      'grpc-guard',
+      '^src/guard/grpc/',
+      '^src/(guard/|base/|wire/codec/|wire/generated/google)',
+      'The gRPC guard also encodes error details.',
+    ),
     {
       name: 'guards-reach-no-admin',
       comment: 'Only `fencepost fence` uses the admin code, which loads drivers and reads files.',

@@ -11,7 +11,7 @@ const eagerMessage = {
 };
 
 export default defineConfig(
-  globalIgnores(['dist/', 'coverage/', '.fencepost/', '.cache/', 'cluster/examples/*/build/']),
+  globalIgnores(['dist/', 'coverage/', 'src/*/generated/', '.fencepost/', '.cache/', 'cluster/examples/*/build/']),
   js.configs.recommended,
   {
     files: ['**/*.ts'],

@@ -5,7 +5,19 @@
 import { spawnSync } from 'node:child_process';
 import { checkNode, install, installServers, npm, root } from './prepare.js';
 
-const CHECKS = ['types', 'lint', 'format', 'imports', 'unused', 'proto', 'breaking', 'api', 'docs', 'version'];
+const CHECKS = [
+  'types',
+  'lint',
+  'format',
+  'imports',
+  'unused',
+  'proto',
+  'generated',
+  'breaking',
+  'api',
+  'docs',
+  'version',
+];
 
 checkNode();
 install();

@@ -5,6 +5,7 @@
  * Tokens and revisions are safe integers here. The public TypeScript client exposes them as `bigint`.
  */
 import type { Domain, DirectoryId, Incarnation, NodeId, RequestId } from './ids.js';
+import type { LeaseOptions } from './lease-options.js';
 import type { Revision } from './revision.js';
 import type {
   ChangeSemaphoreAnswer,
@@ -22,19 +23,15 @@ export interface LeaseRef {
 
 /** Key-value pairs with unique keys, sorted by key so that every replica has the same order. */
 export type Metadata = readonly (readonly [key: string, value: string])[];
-/** Most leases have no metadata. They share this list, which saves an allocation that would last as long as they do. */
-export const NO_METADATA: Metadata = [];
 
 /** A lease as clients see it. */
-export interface LeaseView {
+export interface LeaseView extends LeaseOptions {
   readonly domain: Domain;
   readonly token: Revision;
   readonly holder: string;
   readonly metadata: Metadata;
   readonly ttlMs: number;
   readonly grantedAtUnixMs: number;
-  /** Absent for no minimum hold. */
-  readonly minHoldMs?: number;
 }
 
 /**
@@ -79,7 +76,7 @@ export interface EndedView {
 export type Freshness = 'linearizable' | 'local';
 
 /** Requests a lease. Every field has been validated, and defaults have been filled in. */
-export interface AcquireCall {
+export interface AcquireCall extends LeaseOptions {
   readonly type: 'acquire';
   readonly domain: Domain;
   readonly requestId: RequestId;
@@ -90,8 +87,6 @@ export interface AcquireCall {
   readonly metadata: Metadata;
   /** How long the domain stays closed if this lease expires. */
   readonly coolDownMs: number;
-  /** How long after the grant the domain stays closed, even if the lease ends earlier. Absent for no minimum hold. */
-  readonly minHoldMs?: number;
   /** 1 for an exclusive lease; n > 1 for one slot of a semaphore with n slots. */
   readonly slots: number;
   /** The highest revision that the client knew when it created the id. If it is 0, the receiving node fills it in. */

@@ -45,3 +45,8 @@ export function encodeUtf8(text: string): Uint8Array {
   }
   return bytes;
 }
+
+/** Invalid UTF-8 decodes to U+FFFD or lone surrogates. Accepting those could make two different names equal. */
+export function isCleanString(text: string): boolean {
+  return text === '' || (text.isWellFormed() && !text.includes('\ufffd'));
+}

@@ -1,6 +1,7 @@
 /** Downloads a backup from one node. */
 import type { StatusObject } from '@grpc/grpc-js';
-import { type BackupPiece, type BackupRequest, SAVE_SNAPSHOT_METHOD } from '../wire/public/backup.js';
+import type { SaveSnapshotRequest, SaveSnapshotResponse } from '../wire/generated/v1.js';
+import { SAVE_SNAPSHOT_METHOD } from '../wire/public/methods.js';
 import { onAbort } from './abort.js';
 import { errorFromFailure, errorWith, type FencepostError } from './errors.js';
 import { timeoutReason } from './rpc/channel.js';
@@ -9,10 +10,10 @@ import loadGrpc from './rpc/load-grpc.cjs';
 import type { Security } from './rpc/tls.js';
 import { replyFor } from './rpc/unary-channel.js';
 
-export type { BackupPiece };
+export type { SaveSnapshotResponse };
 
 /** The settings of one download. */
-export interface Download extends BackupRequest {
+export interface Download extends SaveSnapshotRequest {
   readonly security: Security;
   /** The longest wait for the next piece, in milliseconds. The whole download may take longer. */
   readonly timeoutMs: number;
@@ -26,7 +27,7 @@ const NOT_DONE = { outcome: 'not-done' } as const;
  * Yields the pieces of a backup from the node at `endpoint`, no faster than they are taken. It ends normally only if
  * the node reported success, and throws a `FencepostError` otherwise.
  */
-export async function* downloadBackup(endpoint: string, download: Download): AsyncGenerator<BackupPiece> {
+export async function* downloadBackup(endpoint: string, download: Download): AsyncGenerator<SaveSnapshotResponse> {
   const { security, timeoutMs, signal, local } = download;
   const connection = new GrpcConnection(endpoint, security);
   const { path, requestSerialize, responseDeserialize } = SAVE_SNAPSHOT_METHOD;
@@ -54,7 +55,7 @@ export async function* downloadBackup(endpoint: string, download: Download): Asy
   try {
     for await (const piece of stream) {
       clearTimeout(timer);
-      yield piece as BackupPiece;
+      yield piece as SaveSnapshotResponse;
       timer = setTimeout(timeOut, timeoutMs);
     }
   } catch (error) {

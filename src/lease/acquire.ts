@@ -1,7 +1,7 @@
 /** Applies the Acquire command. */
 import { FROZEN_SEMAPHORE_VERSION } from '../base/cluster-version.js';
 import type { Domain } from '../base/ids.js';
-import { withMinHold } from '../base/min-hold.js';
+import { withOptions } from '../base/lease-options.js';
 import type { CommandOf } from './commands.js';
 import { grantDomain, grantWaiter } from './grant-next.js';
 import { termsOf, endedRequest, findRequest, type FoundRequest, blockingLease, queueOf } from './lookup.js';
@@ -105,7 +105,7 @@ function notGranted(state: State, domain: Domain, reason: RejectReason): Result 
 
 function waiterFrom(state: State, command: AcquireCommand): Waiter {
   const { domain, requestId, holder, metadata, ttlMs, coolDownMs, slots, waitMs, atUnixMs, owner, principal } = command;
-  return withMinHold(
+  return withOptions(
     {
       domain,
       queuedAt: state.revision,
@@ -120,6 +120,6 @@ function waiterFrom(state: State, command: AcquireCommand): Waiter {
       owner,
       principal,
     },
-    command.minHoldMs,
+    command,
   );
 }

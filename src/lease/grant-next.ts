@@ -2,8 +2,8 @@
 import { appended } from '../base/collections/short-list.js';
 import { nameOf } from '../base/domain.js';
 import type { Domain, RequestId } from '../base/ids.js';
-import { withMinHold } from '../base/min-hold.js';
-import type { SkipList, Timestamped } from './commands.js';
+import { withOptions } from '../base/lease-options.js';
+import type { CommandOf, SkipList, Timestamped } from './commands.js';
 import { grant, leaveQueue } from './mutate.js';
 import { firstNotSkipped } from './queue.js';
 import { firstFree } from './slots.js';
@@ -72,10 +72,7 @@ export function grantWaiter(
 export function grantDomain(
   state: State,
   target: Domain,
-  request: Pick<
-    Waiter,
-    'requestId' | 'holder' | 'metadata' | 'ttlMs' | 'coolDownMs' | 'minHoldMs' | 'owner' | 'principal'
-  >,
+  request: Waiter | CommandOf<'acquire'>,
   atUnixMs: number,
   effects: ApplyEffects,
 ): Lease {
@@ -94,7 +91,7 @@ export function grantDomain(
     version: 0,
     checkpointLeftMs: undefined,
   };
-  const lease = withMinHold(plain, request.minHoldMs);
+  const lease = withOptions(plain, request);
   grant(state, lease);
   effects.granted = appended(effects.granted, lease);
   return lease;

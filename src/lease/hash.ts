@@ -5,6 +5,7 @@
  */
 import { FIRST_CLUSTER_VERSION } from '../base/cluster-version.js';
 import { addDigest, digestHex, digestValue } from '../base/digest.js';
+import { LEASE_OPTIONS } from '../base/lease-options.js';
 import { collectNext, createScan } from './hash-scan.js';
 import type { HashScan, State } from './state.js';
 import type { FinishedRequest, Lease, Semaphore, Waiter } from './types.js';
@@ -80,13 +81,17 @@ function leaseFields(lease: Lease): readonly unknown[] {
     owner,
     principal,
     clock,
-    ...present(lease.minHoldMs, lease.heldMs),
+    ...present(...optionsOf(lease), lease.heldMs),
   ];
 }
 
 /** A record without the newer fields must have the same hash as on a member of an older release. */
 function present(...fields: readonly unknown[]): readonly unknown[] {
   return fields.filter((field) => field !== undefined);
+}
+
+function optionsOf(record: Lease | Waiter): readonly unknown[] {
+  return LEASE_OPTIONS.map(({ name }) => record[name]);
 }
 
 function waiterFields(waiter: Waiter): readonly unknown[] {
@@ -105,7 +110,7 @@ function waiterFields(waiter: Waiter): readonly unknown[] {
     waitMs,
     owner,
     principal,
-    ...present(waiter.minHoldMs),
+    ...present(...optionsOf(waiter)),
   ];
 }
 

@@ -5,7 +5,7 @@ import { nameOf } from '../base/domain.js';
 import type { Domain, RequestId } from '../base/ids.js';
 import { type Revision, ZERO_REVISION } from '../base/revision.js';
 import type { SemaphoreView } from '../base/semaphores.js';
-import type { HoldCheckpoint, LeaseKey } from './commands.js';
+import type { HoldCheckpoint, LeaseKey } from '../base/generated/internal.js';
 import { namesFrom } from './names.js';
 import { indexOfWaiter, type Queue } from './queue.js';
 import { semaphoreView, slotDomain } from './slots.js';

@@ -5,7 +5,7 @@
 import { violation } from '../base/assert.js';
 import type { Domain, RequestId } from '../base/ids.js';
 import { at, shift } from '../base/collections/fifo.js';
-import { withMinHold } from '../base/min-hold.js';
+import { withOptions } from '../base/lease-options.js';
 import { coolDownFootprint, requestFootprint, semaphoreFootprint } from './footprint.js';
 import { beforeChange } from './hash-scan.js';
 import { dequeue, enqueue } from './queue.js';
@@ -61,7 +61,7 @@ export function setCheckpoint(state: State, lease: Lease, checkpointLeftMs: numb
   };
   beforeChange(state, domain);
   markDirty(state, state.changes.dirty.domain, lease.domain, true, recordBytes.asked(changed));
-  const kept = withMinHold(changed, lease.minHoldMs);
+  const kept = withOptions(changed, lease);
   state.leases.set(lease.domain, lease.heldMs === undefined ? kept : { ...kept, heldMs: lease.heldMs });
 }
 

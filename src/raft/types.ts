@@ -148,7 +148,7 @@ export interface HeartbeatReply extends Envelope {
   readonly round: number;
   readonly diskLow: boolean;
   /** The sender's wall clock in Unix milliseconds. The core neither sets nor reads it, and the first release sends none. */
-  readonly unixMs?: number;
+  readonly unixMs?: number | undefined;
 }
 /**
  * Asks the core to install a snapshot from `from` that is fully staged. The receiving node creates this message itself

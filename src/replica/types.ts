@@ -4,7 +4,8 @@
  */
 import type { Answer, Call, ForwardableCall, Header } from '../base/api.js';
 import type { Failure } from '../base/errors.js';
-import type { BootId, DirectoryId, Incarnation, NodeId } from '../base/ids.js';
+import type * as stored from '../base/generated/internal.js';
+import type { DirectoryId, Incarnation, NodeId } from '../base/ids.js';
 import type { History, Revision } from '../base/revision.js';
 import type { WatchCall, WatchUpdate } from '../base/watch.js';
 import type { StateChanges, StateLimits, StateRecord, StateSummary } from '../lease/types.js';
@@ -31,55 +32,19 @@ export interface Time {
  * The bootstrap record, which starts an incarnation and serves as the snapshot at `history.start`. A data directory
  * accepts only one Genesis.
  */
-export interface Genesis {
-  readonly incarnation: Incarnation;
-  readonly cluster: string;
+export interface Genesis extends Omit<stored.Genesis, keyof History> {
   readonly history: History;
-  /** The term at `history.start`; 0 for a new cluster. */
-  readonly startTerm: number;
-  /** The duration of the grant freeze after bootstrap; 0 unless the operator sets it. */
-  readonly holdMs: number;
-  readonly limits: StateLimits;
-  /** The voters, sorted by node id. */
-  readonly members: readonly Member[];
-  /** The digest of the initial state; '' for an empty state. */
-  readonly stateDigest: string;
 }
 
 /** A node's identity. It is part of every bootstrap message, and is the first frame of every peer stream. */
-export interface Hello {
-  readonly cluster: string;
-  /** '' until the node has a Genesis. */
-  readonly incarnation: Incarnation | '';
-  readonly node: NodeId;
-  readonly directory: DirectoryId;
-  readonly boot: BootId;
-  /** The highest cluster version that the node allows. In a bootstrap message, the highest that it supports. */
-  readonly format: number;
-  /** The bytes of leases and waiters that the node can hold. A node of the first release sends none. */
-  readonly memoryQuotaBytes?: number | undefined;
-}
+export type Hello = stored.Hello;
 
-/** A bootstrap message. It asks for the peer's state, and offers the sender's Genesis if it has one. */
-export interface FormRequest {
-  readonly hello: Hello;
-  /** The digest of the configured initial members, as 16 hex digits. All initial members must have the same list. */
-  readonly initialMembersDigest: string;
-  /** The sender's wall clock in Unix microseconds. */
-  readonly unixUs: number;
-  /** The digest of the sender's initial state; '' for an empty state. */
-  readonly stateDigest: string;
-  /** The sender's Genesis, if it has one. */
+/**
+ * A bootstrap message. It asks for the peer's state, and offers the sender's Genesis if it has one. A recipient that is
+ * not a member in Genesis accepts the record only if `listedDirectory` names its directory.
+ */
+export interface FormRequest extends Omit<stored.FormRequest, 'genesis'> {
   readonly genesis: Genesis | undefined;
-  /**
-   * The directory that the sender's configuration lists for the recipient, or '' for none. If it lists several, the
-   * recipient's current one is preferred. A recipient that is not a member in Genesis accepts the record only if this
-   * field names its directory.
-   */
-  readonly listedDirectory: DirectoryId | '';
-  /** The sender's floor and grant freeze, if it has any. Genesis gets the highest of all initial members. */
-  readonly floor?: Revision | undefined;
-  readonly holdMs?: number | undefined;
 }
 
 /** The recipient's state, in response to a bootstrap message. */

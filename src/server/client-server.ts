@@ -1,6 +1,6 @@
 /** The server for clients: leases, cluster, health and reflection over gRPC, and optionally the API port. */
 import type { ConnectionPool } from '../base/connection-pool.js';
-import { CLUSTER_SERVICE, LEASE_SERVICE } from '../wire/public/methods.js';
+import { METHOD_OF } from '../wire/public/methods.js';
 import { Admission } from './admission/admission.js';
 import { Backlog, BACKLOG_LIMITS, type BacklogBytes, type BacklogLimits } from './admission/backlog.js';
 import { backupMethod, type BackupSource } from './admission/backup.js';
@@ -43,9 +43,8 @@ export function createClientServer(
   const health = new Health();
   const pipelines = new Pipelines(admission);
   const methodsOfBothPorts = [
-    ...Object.entries({ ...LEASE_SERVICE, ...CLUSTER_SERVICE }).map(([name, codec]) =>
-      codec.responseStream ? watchMethod(admission, context) : unaryMethod(admission, name, codec),
-    ),
+    ...Object.values(METHOD_OF).map((codec) => unaryMethod(admission, codec)),
+    watchMethod(admission, context),
     health.check,
     health.list,
   ];

@@ -2,21 +2,10 @@
  * The standard gRPC health service, `grpc.health.v1.Health`. The stock implementation is not used because it reads a
  * `.proto` file when it is imported, which fails in a bundle.
  */
-import protobuf from 'protobufjs';
+import { decode, encode, type Init, type MessageType } from '../wire/codec/message.js';
+import * as proto from '../wire/generated/grpc.js';
 import type { Codec, StreamCall, StreamMethod, UnaryMethod } from './admission/call.js';
 
-const { root } = protobuf.parse(`
-  syntax = "proto3";
-  message CheckRequest { string service = 1; }
-  message CheckResponse { int32 status = 1; }
-  message ListRequest {}
-  message ListResponse { map<string, CheckResponse> statuses = 1; }
-`);
-
-/** The values of `HealthCheckResponse.ServingStatus`. */
-const SERVING = 1;
-const NOT_SERVING = 2;
-const SERVICE_UNKNOWN = 3;
 /** The gRPC status code of Check for an unknown service. */
 const NOT_FOUND = 5;
 
@@ -24,38 +13,34 @@ const NOT_FOUND = 5;
 const NEEDS_LEADER = ['', 'fencepost.v1.LeaseService'];
 const ALWAYS = 'fencepost.v1.ClusterService';
 
-interface CheckRequest {
-  readonly service: string;
-}
-
 /** The health service of one node. Its methods need no credentials, and the metrics do not count them. */
 export class Health {
   #serving = false;
   /** The watches of the services that need a leader. No other status ever changes. */
-  readonly #watches = new Set<StreamCall<object>>();
+  readonly #watches = new Set<StreamCall<proto.HealthCheckResponse>>();
 
-  readonly check: UnaryMethod<CheckRequest, object> = {
+  readonly check: UnaryMethod<proto.HealthCheckRequest, proto.HealthCheckResponse> = {
     kind: 'unary',
-    codec: codecOf('Check', 'Check'),
+    codec: codecOf(proto.Health.check),
     serve: (call, { service }) => {
       const response = this.#statusOf(service);
-      if (response.status !== SERVICE_UNKNOWN) call.respond(response);
+      if (response.status !== 'service_unknown') call.respond(response);
       else call.fail({ code: NOT_FOUND, message: `Health status unknown for service ${service}`, trailers: [] });
     },
   };
 
-  readonly list: UnaryMethod<unknown, object> = {
+  readonly list: UnaryMethod<unknown, proto.HealthListResponse> = {
     kind: 'unary',
-    codec: codecOf('List', 'List'),
+    codec: codecOf(proto.Health.list),
     serve: (call) => {
       const statuses = [ALWAYS, ...NEEDS_LEADER].map((service) => [service, this.#statusOf(service)] as const);
-      call.respond({ statuses: Object.fromEntries(statuses) });
+      call.respond({ statuses });
     },
   };
 
-  readonly watch: StreamMethod<CheckRequest, object> = {
+  readonly watch: StreamMethod<proto.HealthCheckRequest, proto.HealthCheckResponse> = {
     kind: 'serverStream',
-    codec: codecOf('Watch', 'Check'),
+    codec: codecOf(proto.Health.watch),
     serve: (call, { service }) => {
       if (NEEDS_LEADER.includes(service)) this.#watches.add(call);
       call.onClose(() => this.#watches.delete(call));
@@ -73,18 +58,20 @@ export class Health {
     for (const watch of this.#watches) watch.send(this.#statusOf(''), () => undefined);
   }
 
-  #statusOf(service: string): { readonly status: number } {
-    if (NEEDS_LEADER.includes(service)) return { status: this.#serving ? SERVING : NOT_SERVING };
-    return { status: service === ALWAYS ? SERVING : SERVICE_UNKNOWN };
+  #statusOf(service: string): proto.HealthCheckResponse {
+    if (NEEDS_LEADER.includes(service)) return { status: this.#serving ? 'serving' : 'not_serving' };
+    return { status: service === ALWAYS ? 'serving' : 'service_unknown' };
   }
 }
 
-function codecOf<Request>(method: string, messages: 'Check' | 'List'): Codec<Request, object> {
-  const request = root.lookupType(`${messages}Request`);
-  const response = root.lookupType(`${messages}Response`);
+function codecOf<Request extends object, Response extends object>(method: {
+  readonly path: string;
+  readonly request: MessageType<Request>;
+  readonly response: MessageType<Response>;
+}): Codec<Request, Init<Response>> {
   return {
-    path: `/grpc.health.v1.Health/${method}`,
-    requestDeserialize: (bytes) => request.decode(bytes) as Request,
-    responseSerialize: (message) => Buffer.from(response.encode(message).finish()),
+    ...method,
+    requestDeserialize: (bytes) => decode(method.request, bytes),
+    responseSerialize: (message) => encode(method.response, message),
   };
 }

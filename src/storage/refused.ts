@@ -1,5 +1,4 @@
-import type { CorruptBytes } from '../wire/codec/corrupt.js';
-import { NewerFormat } from '../wire/codec/newer-format.js';
+import { type CorruptBytes, NewerFormat } from '../wire/codec/corrupt.js';
 
 /**
  * Thrown for a data directory that must not be used. The node repairs and deletes nothing; it exits and leaves the

@@ -3,25 +3,18 @@
  * each has its own short-lived connection and never delays Raft messages.
  */
 import * as grpc from '@grpc/grpc-js';
+import type { GetStatusAnswer } from '../base/api.js';
 import { assert } from '../base/assert.js';
+import type { HashStateRequest, HashStateResponse } from '../base/generated/internal.js';
 import { handshakeProblemIn } from '../base/handshake.js';
 import type { MemberAddress } from '../raft/types.js';
 import type { Hello } from '../replica/types.js';
-import {
-  decodeHashRequest,
-  decodeHashResponse,
-  decodeStatusRequest,
-  decodeStatusResponse,
-  encodeHashRequest,
-  encodeHashResponse,
-  encodeStatusRequest,
-  encodeStatusResponse,
-  type HashRequest,
-  type Identified,
-  type MemberReport,
-  type StateHash,
-} from '../wire/peer/monitor.js';
-import { asBuffer, identity, PATHS } from './channel.js';
+import { decode, decodeInternal, encode } from '../wire/codec/message.js';
+import * as proto from '../wire/generated/internal.js';
+import { GetStatusResponse } from '../wire/generated/v1.js';
+import { METHOD_OF } from '../wire/public/methods.js';
+import { readStatus } from '../wire/public/response-decode.js';
+import { identity, PATHS } from './channel.js';
 import { Connection } from './connection.js';
 import { helloProblem } from './handshake.js';
 import type { PeerTls } from './peer-tls.js';
@@ -30,6 +23,24 @@ import type { PeerTls } from './peer-tls.js';
 export const MEMBER_STATUS_MS = 2_000;
 /** A hash of millions of leases takes minutes. The connection's keepalive detects a dead member much earlier. */
 const HASH_MS = 3_600_000;
+
+/** A member's report about itself. */
+export interface MemberReport {
+  readonly status: GetStatusAnswer;
+  /** The member's software version. */
+  readonly version: string;
+  /** Names the member's hash function. Only hashes of equal schemes can be compared. */
+  readonly hashScheme: string;
+}
+
+/** Asks for the hash of the state after the entry at a Raft index. */
+type HashRequest = Omit<HashStateRequest, 'hello'>;
+
+/** The hash of a member's state. */
+export type StateHash = Omit<HashStateResponse, 'hello'>;
+
+/** A message with its sender's identity. */
+export type Identified<T> = T & { readonly hello: Hello };
 
 /** Reports this node's status and state hash. */
 export interface MemberReporter {
@@ -54,8 +65,10 @@ type Greet = (caller: Hello) => Hello;
 
 /** Returns the response to a GetMemberStatus request. Throws if the request is malformed or rejected. */
 export function respondWithStatus(reporter: MemberReporter, request: Uint8Array, greet: Greet): Uint8Array {
-  const self = greet(decodeStatusRequest(request));
-  return encodeStatusResponse(self, reporter.status());
+  const hello = greet(decodeInternal(proto.GetMemberStatusRequest, request, 'member status request').hello);
+  const { status: answer, version, hashScheme } = reporter.status();
+  const status = METHOD_OF.getStatus.responseSerialize({ header: undefined, answer, version });
+  return encode(proto.GetMemberStatusResponse, { hello, status, hashScheme });
 }
 
 /** Resolves with the response to a HashState request. Rejects if the request is malformed or cannot be served. */
@@ -64,9 +77,9 @@ export async function respondWithHash(
   request: Uint8Array,
   greet: Greet,
 ): Promise<Uint8Array> {
-  const { hello, ...wanted } = decodeHashRequest(request);
+  const { hello, ...wanted } = decodeInternal(proto.HashStateRequest, request, 'state hash request');
   const self = greet(hello);
-  return encodeHashResponse(self, await reporter.hash(wanted));
+  return encode(proto.HashStateResponse, { hello: self, ...(await reporter.hash(wanted)) });
 }
 
 /** The {@link PeerMonitor} of the gRPC transport. */
@@ -82,12 +95,26 @@ export class MonitorClient implements PeerMonitor {
     this.#tls = tls;
   }
 
-  status(peer: MemberAddress): Promise<Identified<MemberReport>> {
-    return this.#ask(peer, PATHS.memberStatus, MEMBER_STATUS_MS, encodeStatusRequest, decodeStatusResponse);
+  async status(peer: MemberAddress): Promise<Identified<MemberReport>> {
+    const { hello, status, hashScheme } = await this.#ask(
+      peer,
+      PATHS.memberStatus,
+      MEMBER_STATUS_MS,
+      (self) => encode(proto.GetMemberStatusRequest, { hello: self }),
+      (bytes) => decodeInternal(proto.GetMemberStatusResponse, bytes, 'member status response'),
+    );
+    const { answer, version } = readStatus(decode(GetStatusResponse, status));
+    return { hello, status: answer, version, hashScheme };
   }
 
   hash(peer: MemberAddress, request: HashRequest): Promise<Identified<StateHash>> {
-    return this.#ask(peer, PATHS.hashState, HASH_MS, (self) => encodeHashRequest(self, request), decodeHashResponse);
+    return this.#ask(
+      peer,
+      PATHS.hashState,
+      HASH_MS,
+      (self) => encode(proto.HashStateRequest, { hello: self, ...request }),
+      (bytes) => decodeInternal(proto.HashStateResponse, bytes, 'state hash response'),
+    );
   }
 
   /** Cancels the calls in flight, and rejects all later ones. */
@@ -100,14 +127,14 @@ export class MonitorClient implements PeerMonitor {
     peer: MemberAddress,
     path: string,
     timeoutMs: number,
-    encode: (self: Hello) => Uint8Array,
-    decode: (bytes: Uint8Array) => T,
+    requestOf: (self: Hello) => Buffer,
+    readResponse: (bytes: Uint8Array) => T,
   ): Promise<T> {
     if (this.#closed) throw new Error('the asking node is stopping');
     if (peer.peerAddress === '') throw new Error('its peer address is unknown');
     const self = this.#self();
     assert(self !== undefined, 'the transport asked a member before it was activated');
-    const response = decode(await this.#send(peer, path, asBuffer(encode(self)), timeoutMs));
+    const response = readResponse(await this.#send(peer, path, requestOf(self), timeoutMs));
     const problem = helloProblem(self, response.hello, peer.node);
     if (problem !== undefined) throw new Error(problem);
     return response;

@@ -11,7 +11,7 @@ import {
   encodeFormRequest,
   encodeFormResponse,
 } from '../../src/wire/peer/hello.js';
-import { encodeGenesis } from '../../src/wire/record/genesis.js';
+import { encodeGenesis } from '../../src/wire/record/cluster.js';
 import { START_UNIX_MS } from '../support/memory-cluster.js';
 import { BootstrapFixture } from './fixture.js';
 

@@ -3,7 +3,6 @@ import { Client, connectivityState, credentials, Metadata, type ServiceError, st
 import type { Answer, Call } from '../../src/base/api.js';
 import { type Revision, ZERO_REVISION } from '../../src/base/revision.js';
 import { METHOD_OF } from '../../src/wire/public/methods.js';
-import { requestOf } from '../../src/wire/public/request-encode.js';
 import type { PublicResponse } from '../../src/wire/public/response-encode.js';
 
 /** How a call ended. */
@@ -45,7 +44,7 @@ export class PlainGrpcChannels {
         path,
         requestSerialize,
         responseDeserialize,
-        requestOf(call),
+        call,
         new Metadata(),
         { deadline: Date.now() + timeoutMs },
         (error: ServiceError | null, response?: PublicResponse) => {

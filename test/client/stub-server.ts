@@ -13,14 +13,17 @@ import type { Failure } from '../../src/base/errors.js';
 import type { Domain, NodeId } from '../../src/base/ids.js';
 import type { Revision } from '../../src/base/revision.js';
 import type { Channel, OpenChannel, Reply } from '../../src/client/rpc/channel.js';
-import { LEASE_SERVICE } from '../../src/wire/public/methods.js';
-import { readOperations } from '../../src/wire/public/read-operations.js';
-import type { PipelineAnswer } from '../../src/wire/public/pipeline-messages.js';
-import { PIPELINE_METHOD } from '../../src/wire/public/pipeline.js';
-import { type OperationOutcome, ResponseBatch } from '../../src/wire/public/response-batch.js';
+import { METHOD_OF } from '../../src/wire/public/methods.js';
+import {
+  type OperationOutcome,
+  PIPELINE_METHOD,
+  type PipelineAnswer,
+  readOperations,
+  ResponseBatch,
+} from '../../src/wire/public/pipeline.js';
 import type { PublicResponse } from '../../src/wire/public/response-encode.js';
 import { failureToStatus } from '../../src/wire/public/status.js';
-import type { WireRequest } from '../../src/wire/public/types.js';
+import type { WireRequest } from '../../src/wire/public/messages.js';
 import { freePort } from '../support/ports.js';
 import { BASE, grantEverything, header, requestId } from './world.js';
 
@@ -95,9 +98,9 @@ export async function serve(handler: Handler, { pipeline = true } = {}): Promise
       if (results.count > 0) raw.write(results.finish(of));
     });
   };
-  const unaries = Object.fromEntries(Object.keys(LEASE_SERVICE).map((name) => [name, unary]));
-  if (pipeline) server.addService({ ...LEASE_SERVICE, Pipeline: PIPELINE_METHOD }, { ...unaries, Pipeline: stream });
-  else server.addService(LEASE_SERVICE, unaries);
+  for (const { path, responseSerialize, requestDeserialize } of Object.values(METHOD_OF))
+    if (path.includes('LeaseService')) server.register(path, unary, responseSerialize, requestDeserialize, 'unary');
+  if (pipeline) server.addService({ Pipeline: PIPELINE_METHOD }, { Pipeline: stream });
   const port = await new Promise<number>((resolve, reject) => {
     server.bindAsync('127.0.0.1:0', ServerCredentials.createInsecure(), (error, bound) => {
       if (error === null) resolve(bound);

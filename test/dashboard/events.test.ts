@@ -15,7 +15,11 @@ function granted(token: number, domain = 'd'): WatchEvent {
   return { revision: String(token), granted: lease(token, domain) };
 }
 
-function ended(token: number, reason = 'RELEASED', endedAtUnixMs = '0'): WatchEvent {
+function ended(
+  token: number,
+  reason: 'RELEASED' | 'EXPIRED' | 'FORCE_RELEASED' = 'RELEASED',
+  endedAtUnixMs = '0',
+): WatchEvent {
   return { revision: String(token + 1), ended: { lease: lease(token), reason: `END_REASON_${reason}` }, endedAtUnixMs };
 }
 

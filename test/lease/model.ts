@@ -6,7 +6,8 @@ import type { EndedView } from '../../src/base/api.js';
 import type { Domain, RequestId } from '../../src/base/ids.js';
 import { type Revision, ZERO_REVISION } from '../../src/base/revision.js';
 import type { SemaphoreView } from '../../src/base/semaphores.js';
-import type { Command, CommandOf, HoldCheckpoint, LeaseKey, SkipList } from '../../src/lease/commands.js';
+import type { Command, CommandOf, SkipList } from '../../src/lease/commands.js';
+import type { HoldCheckpoint, LeaseKey } from '../../src/base/generated/internal.js';
 import type {
   AcquireTerms,
   CoolDown,

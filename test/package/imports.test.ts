@@ -41,15 +41,16 @@ describe('the main export', () => {
 
   it('loads only the client, the public wire format and the base module', () => {
     expect(roomsOf(graph)).toEqual(['base', 'client', 'wire']);
-    expect(graph.files.filter((file) => /^wire\/(?!public\/|codec\/(ascii|scanner|tags|writer))/.test(file))).toEqual(
-      [],
-    );
+    expect(graph.files.filter((file) => /^wire\/(?!public\/|codec\/|generated\/(v1|google))/.test(file))).toEqual([]);
     expect(graph.files).toContain('client/lease/renewer.js');
     expect(graph.files).toContain('wire/public/methods.js');
   });
 
   it('loads only the gRPC and protobuf packages', () => {
-    expect(graph.packages.filter((name) => !name.startsWith('node:'))).toEqual(['@grpc/grpc-js', 'protobufjs']);
+    expect(graph.packages.filter((name) => !name.startsWith('node:'))).toEqual([
+      '@grpc/grpc-js',
+      'protobufjs/minimal.js',
+    ]);
   });
 });
 
@@ -93,10 +94,13 @@ describe('the other exports', () => {
     expect(graph.packages.filter((name) => !name.startsWith('node:'))).toEqual([]);
   });
 
-  it('guard/grpc loads only the guard and base modules, grpc-js and protobufjs', () => {
+  it('guard/grpc loads only the guard and base modules, codecs, grpc-js and protobufjs', () => {
     const graph = graphOf('guard/grpc/index.js');
-    expect(roomsOf(graph)).toEqual(['base', 'guard']);
-    expect(graph.packages.filter((name) => !name.startsWith('node:'))).toEqual(['@grpc/grpc-js', 'protobufjs']);
+    expect(roomsOf(graph)).toEqual(['base', 'guard', 'wire']);
+    expect(graph.packages.filter((name) => !name.startsWith('node:'))).toEqual([
+      '@grpc/grpc-js',
+      'protobufjs/minimal.js',
+    ]);
   });
 
   it.each([

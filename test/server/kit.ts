@@ -24,11 +24,9 @@ import type { HandlerContext } from '../../src/server/admission/session.js';
 import { WatchTable } from '../../src/server/admission/watch-table.js';
 import { type ClientServer, createClientServer } from '../../src/server/client-server.js';
 import type { ClientTls } from '../../src/server/listener.js';
-import { pathOf } from '../../src/wire/public/messages.js';
+import { type CallType, METHODS } from '../../src/wire/public/messages.js';
 import { METHOD_OF } from '../../src/wire/public/methods.js';
-import { requestOf } from '../../src/wire/public/request-encode.js';
 import type { PublicResponse } from '../../src/wire/public/response-encode.js';
-import type { CallType } from '../../src/wire/public/types.js';
 import { domainAnswer, notGranted } from '../support/answers.js';
 import { poolOf } from '../support/pools.js';
 
@@ -334,7 +332,7 @@ export function sendCall(
   started: (call: ClientUnaryCall) => unknown = () => undefined,
 ): Promise<Ended<PublicResponse>> {
   const { requestSerialize, responseDeserialize } = METHOD_OF[call.type];
-  return send(client, pathOf(call.type), requestSerialize, responseDeserialize, requestOf(call), options, started);
+  return send(client, METHODS[call.type].path, requestSerialize, responseDeserialize, call, options, started);
 }
 
 function send<Q, R>(

@@ -11,7 +11,6 @@ import { connect, type TlsOptions } from '../../src/client/index.js';
 import type { Reply } from '../../src/client/rpc/channel.js';
 import { type Security, securityOf } from '../../src/client/rpc/tls.js';
 import { openGrpcChannel } from '../../src/client/rpc/unary-channel.js';
-import { wellFormed } from '../../src/wire/codec/fields.js';
 import {
   asClient,
   TEST_CA,
@@ -82,7 +81,7 @@ describe('the client port', () => {
     const { address, principals } = await secured();
     const garbled = await issue(TEST_CA, asClient('M\ufffdller'));
     await ask(address, securityOf(writeCertificateFiles(garbled)));
-    expect(principals().map(({ name }) => wellFormed(name, 'principal'))).toEqual(['CN=M\\EF\\BF\\BDller']);
+    expect(principals().map(({ name }) => name)).toEqual(['CN=M\\EF\\BF\\BDller']);
   });
 
   it('accepts TLS 1.2, rejects older versions, and resumes no session', async () => {

@@ -10,7 +10,7 @@ import type { Configuration, Entry, HardState, LogWrite, Member, SnapshotMeta } 
 import type { SnapshotReader, StoreListener } from '../../src/replica/ports.js';
 import type { SnapshotWrite, Genesis, SnapshotChunk } from '../../src/replica/types.js';
 import type { ExpectedOwner } from '../../src/storage/directory.js';
-import { encodeConfiguration } from '../../src/wire/record/configuration.js';
+import { encodeConfiguration } from '../../src/wire/record/cluster.js';
 import { decodeRecords } from '../support/chunks.js';
 
 export const EXPECTED: ExpectedOwner = { cluster: 'test', node: 'a' as NodeId };

@@ -10,7 +10,7 @@ import { encodeBlock } from '../../src/storage/format/log-block.js';
 import { storeGenesis } from '../../src/storage/initialize.js';
 import { levelDatabases } from '../../src/storage/leveldb/database.js';
 import { openStore } from '../../src/storage/open.js';
-import { encodeSummary } from '../../src/wire/record/summary.js';
+import { encodeSummary } from '../../src/wire/record/cluster.js';
 import { EXPECTED, freshPath, genesisFor, memberA, removePaths, SUMMARY } from './fixtures.js';
 
 afterAll(removePaths);

@@ -19,7 +19,7 @@ import type {
 import type { Configuration, Entry, Member, Message, Position, SnapshotMeta } from '../../src/raft/types.js';
 import type { FormRequest, FormResponse, Genesis, Hello, SnapshotChunk } from '../../src/replica/types.js';
 import type { TableMeta } from '../../src/storage/format/records.js';
-import { encodeConfiguration } from '../../src/wire/record/configuration.js';
+import { encodeConfiguration } from '../../src/wire/record/cluster.js';
 
 /** An integer from 0 to 2^53 − 1, biased towards both ends. */
 export const count = fc.oneof(

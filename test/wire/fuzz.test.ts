@@ -8,22 +8,14 @@ import { describe, expect, it } from 'vitest';
 import { crc32c } from '../../src/base/digest.js';
 import { createRandom, nextInt } from '../../src/base/random.js';
 import { CorruptBytes } from '../../src/wire/codec/corrupt.js';
-import { encodeFields, messageType } from '../../src/wire/codec/schema.js';
 import {
   decodeForwardedCall,
   decodeForwardedResult,
   encodeForwardedCall,
   encodeForwardedResult,
 } from '../../src/wire/peer/forward.js';
-import {
-  decodeDone,
-  decodeFrame,
-  doneFrame,
-  type Frame,
-  helloFrame,
-  numberFrame,
-  partFrame,
-} from '../../src/wire/peer/frames.js';
+import { decodeDone, decodeFrame, doneFrame, helloFrame, numberFrame, partFrame } from '../../src/wire/peer/frames.js';
+import type { Frame } from '../../src/base/generated/internal.js';
 import {
   decodeFormRequest,
   decodeFormResponse,
@@ -36,13 +28,18 @@ import { decodeMessage, encodeMessage } from '../../src/wire/peer/message.js';
 import { encodeCall, METHOD_OF } from '../../src/wire/public/methods.js';
 import { parseRequest } from '../../src/wire/public/request-parse.js';
 import { failureFromTrailers } from '../../src/wire/public/status.js';
-import { UnexpectedResponse } from '../../src/wire/public/unexpected-response.js';
+import { UnexpectedResponse } from '../../src/wire/public/response-decode.js';
 import { WATCH_METHOD } from '../../src/wire/public/watch.js';
 import { decodeCommand, encodeCommand } from '../../src/wire/record/command.js';
-import { decodeConfiguration, encodeConfiguration } from '../../src/wire/record/configuration.js';
-import { decodeGenesis, encodeGenesis } from '../../src/wire/record/genesis.js';
+import {
+  decodeConfiguration,
+  decodeGenesis,
+  decodeSummary,
+  encodeConfiguration,
+  encodeGenesis,
+  encodeSummary,
+} from '../../src/wire/record/cluster.js';
 import { decodeStateRecord, encodeStateRecord } from '../../src/wire/record/state.js';
-import { decodeSummary, encodeSummary } from '../../src/wire/record/summary.js';
 import { chunkBytes, chunkOf } from '../support/chunks.js';
 import * as any from './arbitraries.js';
 import { answer, call, header, LIMITS } from './arbitrary-answers.js';
@@ -50,6 +47,7 @@ import { forwardedCall, forwardedResult } from './arbitrary-forwards.js';
 import { watchMessage } from './arbitrary-watches.js';
 import { mutateBytes, deeplyNested, mutateFields } from './mutations.js';
 import { expectSane } from './sane.js';
+import { made } from './reference.js';
 
 interface Decoder<T> {
   readonly values: fc.Arbitrary<T>;
@@ -222,9 +220,9 @@ describe.each(Object.entries(decoders))('%s', (_name, one) => {
 /** Random mutation rarely reaches these edge cases. */
 describe('a decoder', () => {
   it('rejects an entry whose index exceeds 2^53 - 1', () => {
-    const member = { nodeId: 'n1', directoryId: 'a'.repeat(32) };
+    const member = { node: 'n1', directory: 'a'.repeat(32) };
     const after = (index: number): Uint8Array =>
-      encodeFields(messageType('CoreMessage'), {
+      made('CoreMessage', {
         ...{ from: member, to: member, term: 1 },
         append: { prev: { index, term: 1 }, entries: [{ term: 1, kind: 1 }], commit: 0, request: 1 },
       });
@@ -234,7 +232,7 @@ describe('a decoder', () => {
 
   it('rejects a request id in upper case', () => {
     const command = (requestId: string): Uint8Array =>
-      encodeFields(messageType('Command'), { format: 1, withdraw: { domain: 'a', requestId, owner: '' } });
+      made('Command', { format: 1, withdraw: { domain: 'a', requestId, owner: '' } });
     const id = '123e4567-e89b-42d3-a456-426614174000';
     expect(decodeCommand(command(id))).toMatchObject({ requestId: id });
     expect(() => decodeCommand(command(id.toUpperCase()))).toThrow(CorruptBytes);

@@ -11,10 +11,15 @@ import {
 } from '../../src/wire/peer/hello.js';
 import { decodeMessage, encodeMessage } from '../../src/wire/peer/message.js';
 import { decodeCommand, encodeCommand } from '../../src/wire/record/command.js';
-import { decodeConfiguration, encodeConfiguration } from '../../src/wire/record/configuration.js';
-import { decodeGenesis, encodeGenesis } from '../../src/wire/record/genesis.js';
+import {
+  decodeConfiguration,
+  decodeGenesis,
+  decodeSummary,
+  encodeConfiguration,
+  encodeGenesis,
+  encodeSummary,
+} from '../../src/wire/record/cluster.js';
 import { decodeStateRecord, encodeStateRecord } from '../../src/wire/record/state.js';
-import { decodeSummary, encodeSummary } from '../../src/wire/record/summary.js';
 import { chunkBytes, chunkOf } from '../support/chunks.js';
 import * as any from './arbitraries.js';
 

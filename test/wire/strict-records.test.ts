@@ -5,8 +5,8 @@ import type { Domain, RequestId } from '../../src/base/ids.js';
 import type { Revision } from '../../src/base/revision.js';
 import type { Lease, RecordKey, StateRecord } from '../../src/lease/types.js';
 import { CorruptBytes } from '../../src/wire/codec/corrupt.js';
-import { encodeFields, messageType } from '../../src/wire/codec/schema.js';
 import { decodeStateRecord, encodeStateRecord, recordKey } from '../../src/wire/record/state.js';
+import { made } from './reference.js';
 
 const ID = '123e4567-e89b-42d3-a456-426614174000' as RequestId;
 const ID_HEX = Buffer.from(ID).toString('hex');
@@ -32,8 +32,6 @@ const WAITS = {
   ...{ queuedAtUnixMs: 0, coolDownMs: 0, owner: '', metadata: [] },
 };
 
-/** Encodes `fields` without validation, to build messages that the real encoders would not write. */
-const made = (name: string, fields: object): Uint8Array => encodeFields(messageType(name), { ...fields });
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
 const unhex = (text: string): Uint8Array => Uint8Array.from(Buffer.from(text, 'hex'));
 

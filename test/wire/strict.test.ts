@@ -9,13 +9,17 @@ import type { Lease } from '../../src/lease/types.js';
 import type { Configuration, Message } from '../../src/raft/types.js';
 import type { Genesis } from '../../src/replica/types.js';
 import { CorruptBytes } from '../../src/wire/codec/corrupt.js';
-import { encodeFields, messageType } from '../../src/wire/codec/schema.js';
 import { decodeMessage, encodeMessage } from '../../src/wire/peer/message.js';
 import { decodeCommand, encodeCommand } from '../../src/wire/record/command.js';
-import { decodeConfiguration, encodeConfiguration } from '../../src/wire/record/configuration.js';
-import { decodeGenesis, encodeGenesis } from '../../src/wire/record/genesis.js';
+import {
+  decodeConfiguration,
+  decodeGenesis,
+  encodeConfiguration,
+  encodeGenesis,
+} from '../../src/wire/record/cluster.js';
 import { encodeStateRecord } from '../../src/wire/record/state.js';
 import { chunkBytes, chunkOf } from '../support/chunks.js';
+import { made } from './reference.js';
 
 const ID = '123e4567-e89b-42d3-a456-426614174000' as RequestId;
 const ID_HEX = Buffer.from(ID).toString('hex');
@@ -41,8 +45,6 @@ const lease: Lease = {
 };
 const configuration: Configuration = { voters: [member('n1', 'a')], outgoing: [], learners: [], addresses: [] };
 
-/** Encodes `fields` without validation, to build messages that the real encoders would not write. */
-const made = (name: string, fields: object): Uint8Array => encodeFields(messageType(name), { ...fields });
 /** 64-bit values that are not safe integers. */
 const TWO_TO_53 = { high: 2 ** 21, low: 0, unsigned: true };
 const TWO_TO_53_AND_1 = { high: 2 ** 21, low: 1, unsigned: true };
@@ -55,6 +57,9 @@ describe('a command', () => {
   it('with a missing or newer format version is rejected with the reason', () => {
     expect(() => decodeCommand(made('Command', { release: body }))).toThrow('command: has no format version');
     expect(() => decodeCommand(made('Command', { format: 99, release: body }))).toThrow(/start a newer version/);
+    // A newer version may allow values that this one rejects. They must not be reported as damage.
+    expect(() => decodeCommand(made('Command', { format: 99, release: {} }))).toThrow(/start a newer version/);
+    expect(() => decodeCommand(Uint8Array.of(0x08, 99, 0xff))).toThrow('is not a protobuf message');
     expect(() => decodeCommand(made('Command', { format: 2, release: body }))).toThrow('has format 2 instead of 1');
   });
 
@@ -205,8 +210,8 @@ describe('a Genesis record', () => {
 describe('a message', () => {
   const envelope = { from: member('n1', 'a'), to: member('n2', 'b'), term: 3 };
   const parts = {
-    from: { nodeId: 'n1', directoryId: 'a'.repeat(32) },
-    to: { nodeId: 'n2', directoryId: 'b'.repeat(32) },
+    from: { node: 'n1', directory: 'a'.repeat(32) },
+    to: { node: 'n2', directory: 'b'.repeat(32) },
     term: 3,
   };
 

@@ -1,5 +1,5 @@
 import { performance } from 'node:perf_hooks';
-import { type BackupPiece, downloadBackup } from '../../client/backup.js';
+import { type SaveSnapshotResponse, downloadBackup } from '../../client/backup.js';
 import { FencepostError } from '../../client/errors.js';
 import { bearerSource } from '../../client/rpc/bearer-source.js';
 import { withBearer } from '../../client/rpc/bearer.js';
@@ -118,7 +118,11 @@ async function saveBackup(
   throw best ?? new Error('there is no endpoint');
 }
 
-async function* withProgress(io: Io, endpoint: string, pieces: AsyncIterable<BackupPiece>): AsyncGenerator<Uint8Array> {
+async function* withProgress(
+  io: Io,
+  endpoint: string,
+  pieces: AsyncIterable<SaveSnapshotResponse>,
+): AsyncGenerator<Uint8Array> {
   let bytes = 0;
   let shownAt = -Infinity;
   for await (const { data, records, estimatedRecords } of pieces) {

@@ -4,7 +4,7 @@ import type { Metadata } from '../../base/api.js';
 import { MAX_SLOTS } from '../../base/domain.js';
 import type { Domain } from '../../base/ids.js';
 import { MAX_COOL_DOWN_MS, MAX_HOLDER_BYTES, MAX_MIN_HOLD_MS, MAX_TTL_MS, MAX_WAIT_MS } from '../../base/limits.js';
-import { withMinHold } from '../../base/min-hold.js';
+import { type LeaseOptions, withOptions } from '../../base/lease-options.js';
 import type { OptionSpec } from '../arguments/command.js';
 import { FOREVER } from '../arguments/durations.js';
 import type { Input } from '../arguments/input.js';
@@ -36,7 +36,7 @@ export const ACQUIRE_OPTIONS: readonly OptionSpec[] = [
 ];
 
 /** The parsed arguments of an acquire. `ttlMs` is undefined if `--ttl-ms` was not given. */
-export interface AcquireArgs {
+export interface AcquireArgs extends LeaseOptions {
   readonly domain: Domain;
   readonly holder: string;
   readonly metadata: Metadata;
@@ -44,7 +44,6 @@ export interface AcquireArgs {
   readonly waitMs: number;
   readonly slots: number;
   readonly coolDownMs: number;
-  readonly minHoldMs?: number;
 }
 
 /** Reads the domain, `--ttl-ms` and {@link ACQUIRE_OPTIONS}. */
@@ -61,7 +60,7 @@ export function readAcquireArgs(input: Input): AcquireArgs {
     else if (metadata.has(text.slice(0, at))) input.addProblem(`--meta sets the key ${text.slice(0, at)} twice`);
     else metadata.set(text.slice(0, at), text.slice(at + 1));
   }
-  return withMinHold(
+  return withOptions(
     {
       domain,
       holder,
@@ -71,7 +70,7 @@ export function readAcquireArgs(input: Input): AcquireArgs {
       slots: input.integer('slots', 1, MAX_SLOTS) ?? 1,
       coolDownMs: input.integer('cool-down-ms', 0, MAX_COOL_DOWN_MS) ?? 0,
     },
-    input.integer('min-hold-ms', 0, MAX_MIN_HOLD_MS),
+    { minHoldMs: input.integer('min-hold-ms', 0, MAX_MIN_HOLD_MS) ?? 0 },
   );
 }
 

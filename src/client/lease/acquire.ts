@@ -6,7 +6,7 @@ import type { AcquireCall, Call, EndReason, Header, LeaseView, NotGranted } from
 import { nameOf } from '../../base/domain.js';
 import type { Domain, RequestId } from '../../base/ids.js';
 import { MAX_WAIT_MS } from '../../base/limits.js';
-import { withMinHold } from '../../base/min-hold.js';
+import { withOptions } from '../../base/lease-options.js';
 import { type Revision, ZERO_REVISION } from '../../base/revision.js';
 import { elapsedMs, type Moment, type Timeline } from '../clock.js';
 import {
@@ -212,9 +212,9 @@ async function acquireWithId(
 function callOf({ holder }: AcquirePorts, settings: Acquisition['settings'], request: RequestIdentity): AcquireCall {
   const { domain, ttlMs, metadata, coolDownMs, slots } = settings;
   const { requestId, seenRevision, waitMs } = request;
-  return withMinHold(
+  return withOptions(
     { type: 'acquire', domain, holder, ttlMs, metadata, coolDownMs, slots, requestId, seenRevision, waitMs },
-    settings.minHoldMs,
+    settings,
   );
 }
 

@@ -5,7 +5,7 @@
  */
 import type { StatusObject } from '@grpc/grpc-js';
 import type { Call } from '../../base/api.js';
-import { PIPELINE_CALLS, type PipelineCall } from '../../wire/public/pipeline-messages.js';
+import { PIPELINE_CALLS, type PipelineCall } from '../../wire/public/pipeline.js';
 import { ReleaseOrder } from '../lease/release-order.js';
 import type { Channel, Reply } from './channel.js';
 import type { Phase } from './connect-phase.js';

@@ -2,10 +2,13 @@
 import type { Client, ClientDuplexStream, StatusObject } from '@grpc/grpc-js';
 import { IntegerMap } from '../../base/collections/integer-map.js';
 import { errorMessage } from '../../base/error-message.js';
-import { MAX_OPERATION_ID, type PipelineCall } from '../../wire/public/pipeline-messages.js';
-import { PIPELINE_METHOD } from '../../wire/public/pipeline.js';
-import { readResults } from '../../wire/public/read-results.js';
-import { RequestBatch } from '../../wire/public/request-batch.js';
+import {
+  MAX_OPERATION_ID,
+  PIPELINE_METHOD,
+  type PipelineCall,
+  readResults,
+  RequestBatch,
+} from '../../wire/public/pipeline.js';
 import { type Reply, type Send, timeoutReason } from './channel.js';
 import type { Phase } from './connect-phase.js';
 

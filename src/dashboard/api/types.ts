@@ -1,96 +1,31 @@
-/**
- * The fields of the JSON API that the dashboard reads; `proto/fencepost/v1` documents them. Protobuf's JSON form may
- * omit a field that has its default value, and writes 64-bit integers as strings.
- */
+/** Narrows the messages of the JSON API. Protobuf's JSON form may omit any field, but a node always sets these. */
+import type * as v1 from '../generated/v1.js';
 
-export type Metadata = Readonly<Record<string, string>>;
+/** `Message` with the fields `Names` required, and with narrower types for the fields in `Nested`. */
+type With<Message, Names extends keyof Message, Nested = unknown> = Omit<Message, keyof Nested> &
+  Required<Pick<Message, Names>> &
+  Readonly<Nested>;
 
-export interface Lease {
-  readonly domain: string;
-  readonly token: string;
-  readonly holder: string;
-  readonly metadata?: Metadata;
-  readonly ttlMs: number;
-  readonly grantedAtUnixMs?: string;
-  readonly minHoldMs?: number;
-}
+export type Metadata = NonNullable<v1.Lease['metadata']>;
+export type Lease = With<v1.Lease, 'domain' | 'token' | 'holder' | 'ttlMs'>;
+export type Domain = With<v1.Domain, 'name', { lease?: Lease; waiters?: readonly With<v1.Waiter, 'holder'>[] }>;
+export type ListResponse = With<v1.ListResponse, never, { domains?: readonly Domain[] }>;
+export type Semaphore = With<v1.Semaphore, 'name' | 'slots'>;
+export type ListSemaphoresResponse = With<v1.ListSemaphoresResponse, never, { semaphores?: readonly Semaphore[] }>;
+export type Ended = With<v1.Ended, never, { lease: Required<v1.LeaseRef> }>;
+export type WatchEvent = With<v1.Event, 'revision', { granted?: Lease; ended?: Ended }>;
 
-export interface Waiter {
-  readonly holder: string;
-  readonly metadata?: Metadata;
-  readonly queuedAtUnixMs?: string;
-}
-
-export interface Domain {
-  readonly name: string;
-  readonly lease?: Lease;
-  readonly leftMs?: number;
-  readonly queueLength?: number;
-  readonly waiters?: readonly Waiter[];
-  readonly coolDownLeftMs?: number;
-}
-
-export interface ListResponse {
-  readonly domains?: readonly Domain[];
-  readonly nextPageToken?: string;
-}
-
-export interface Semaphore {
-  readonly name: string;
-  readonly slots: number;
-  readonly taken?: number;
-}
-
-export interface ListSemaphoresResponse {
-  readonly semaphores?: readonly Semaphore[];
-  readonly nextPageToken?: string;
-}
-
-export interface Ended {
-  readonly lease: Pick<Lease, 'domain' | 'token'>;
-  readonly reason?: string;
-  readonly by?: string;
-  readonly note?: string;
-}
-
-export interface WatchEvent {
-  readonly revision: string;
-  readonly granted?: Lease;
-  readonly ended?: Ended;
-  readonly endedAtUnixMs?: string;
-}
-
-export interface WatchResponse {
-  readonly header: { readonly revision: string };
+export interface WatchResponse extends v1.WatchResponse {
+  readonly header: With<v1.ResponseHeader, 'revision'>;
   readonly events?: { readonly events: readonly WatchEvent[] };
-  readonly compacted?: { readonly oldestRevision: string };
 }
 
-export interface Member {
+export interface Status extends v1.GetStatusResponse {
   readonly nodeId: string;
-  readonly peerAddress?: string;
-  readonly directoryId?: string;
-  readonly voter?: boolean;
-  readonly reachable?: boolean;
-  readonly lag?: string;
-}
-
-export interface Status {
-  readonly cluster?: string;
-  readonly incarnation?: string;
-  readonly nodeId: string;
-  readonly leaderId?: string;
-  readonly role?: string;
-  readonly term?: string;
-  readonly base?: string;
-  readonly appliedRevision?: string;
-  readonly members?: readonly Member[];
-  readonly alarms?: readonly string[];
-  readonly version?: string;
-  readonly clusterVersion?: number;
-  readonly caller?: { readonly principal: string; readonly readablePrefixes?: readonly string[] };
-  readonly peers?: readonly { readonly nodeId: string; readonly status?: Status; readonly error?: string }[];
+  readonly members?: readonly With<v1.Member, 'nodeId'>[];
+  readonly caller?: With<v1.Caller, 'principal'>;
+  readonly peers?: readonly With<v1.PeerStatus, 'nodeId', { status?: Status }>[];
 }
 
 /** A linearizable read goes to the leader, which alone knows the time left. A local read works without a leader. */
-export type Freshness = 'FRESHNESS_LINEARIZABLE' | 'FRESHNESS_LOCAL';
+export type Freshness = Exclude<v1.Freshness, 'FRESHNESS_UNSPECIFIED'>;

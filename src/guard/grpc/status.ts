@@ -1,8 +1,9 @@
 /** Converts rejections to and from a gRPC status with `google.rpc.ErrorInfo`. */
 import { Metadata, status } from '@grpc/grpc-js';
-import protobuf from 'protobufjs';
 import { brandError } from '../../base/error-brand.js';
 import { serializable } from '../../base/json.js';
+import { decode, encode } from '../../wire/codec/message.js';
+import { ErrorInfo, Status } from '../../wire/generated/google.js';
 import type { LeaseMalformed, LeaseRequired } from '../core/request-leases.js';
 import type { LeaseInput, Missing, Rejected, Retry, Stale } from '../core/types.js';
 import type { IncomingMetadata } from './metadata.js';
@@ -54,14 +55,6 @@ const DETAILS = 'grpc-status-details-bin';
 const DOMAIN = 'fencepost';
 const ERROR_INFO = 'type.googleapis.com/google.rpc.ErrorInfo';
 
-const { root } = protobuf.parse(`
-  syntax = "proto3";
-  message Status { int32 code = 1; string message = 2; repeated Any details = 3; }
-  message Any { string typeUrl = 1; bytes value = 2; }
-  message ErrorInfo { string reason = 1; string domain = 2; map<string, string> metadata = 3; }`);
-const StatusMessage = root.lookupType('Status');
-const ErrorInfo = root.lookupType('ErrorInfo');
-
 /** Builds the error for a rejected call that carried these leases. Tokens appear as decimal strings. */
 export function refusalError(refusal: GrpcRefusal, leases: readonly LeaseInput[]): GrpcRefusalError {
   const { code, reason } = KINDS[refusal.status === 'rejected' ? refusal.reason : refusal.status];
@@ -73,10 +66,9 @@ export function refusalError(refusal: GrpcRefusal, leases: readonly LeaseInput[]
     ...(refusal.status === 'required' ? { required: refusal.domains.join(',') } : {}),
     ...(refusal.status === 'retry' ? { attempts: refusal.attempts.toString() } : {}),
   };
-  const value = ErrorInfo.encode({ reason, domain: DOMAIN, metadata: infoMetadata }).finish();
-  const bytes = StatusMessage.encode({ code, message, details: [{ typeUrl: ERROR_INFO, value }] }).finish();
+  const value = encode(ErrorInfo, { reason, domain: DOMAIN, metadata: Object.entries(infoMetadata) });
   const metadata = new Metadata();
-  metadata.set(DETAILS, Buffer.from(bytes));
+  metadata.set(DETAILS, encode(Status, { code, message, details: [{ typeUrl: ERROR_INFO, value }] }));
   return new GrpcRefusalError(code, message, metadata);
 }
 
@@ -116,7 +108,7 @@ export function outcomeFrom(error: GrpcError): Stale | Rejected | Missing | Retr
   const info = decodeErrorInfo(error.metadata.get(DETAILS)[0]);
   if (info?.domain !== DOMAIN) return undefined;
   const { details: message } = error;
-  const { fence = '', attempts = '' } = info.metadata;
+  const { fence = '', attempts = '' } = Object.fromEntries(info.metadata);
   const rejected = REASONS.find((each) => KINDS[each].reason === info.reason);
   if (rejected !== undefined) return { status: 'rejected', reason: rejected, message };
   switch (info.reason) {
@@ -133,21 +125,11 @@ export function outcomeFrom(error: GrpcError): Stale | Rejected | Missing | Retr
   }
 }
 
-interface Info {
-  readonly reason: string;
-  readonly domain: string;
-  readonly metadata: Readonly<Record<string, string>>;
-}
-
-function decodeErrorInfo(bytes: string | Uint8Array | undefined): Info | undefined {
+function decodeErrorInfo(bytes: string | Uint8Array | undefined): ErrorInfo | undefined {
   if (!(bytes instanceof Uint8Array)) return undefined;
   try {
-    const { details } = StatusMessage.toObject(StatusMessage.decode(bytes), { arrays: true }) as {
-      readonly details: readonly { readonly typeUrl?: string; readonly value?: Uint8Array }[];
-    };
-    const any = details.find(({ typeUrl }) => typeUrl === ERROR_INFO);
-    if (any?.value === undefined) return undefined;
-    return ErrorInfo.toObject(ErrorInfo.decode(any.value), { defaults: true }) as Info;
+    const any = decode(Status, bytes).details.find(({ typeUrl }) => typeUrl === ERROR_INFO);
+    return any && decode(ErrorInfo, any.value);
   } catch {
     return undefined;
   }

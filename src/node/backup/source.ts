@@ -8,8 +8,8 @@ import type { SnapshotReader, Store, StoredChunk } from '../../replica/ports.js'
 import type { Context } from '../../replica/state.js';
 import { BackupFailed, type BackupOrder, type BackupSource } from '../../server/admission/backup.js';
 import { BackupEncoder, type BackupHeader } from '../../storage/format/backup.js';
-import type { BackupPiece } from '../../wire/public/backup.js';
-import { encodeSummary } from '../../wire/record/summary.js';
+import type { SaveSnapshotResponse } from '../../wire/generated/v1.js';
+import { encodeSummary } from '../../wire/record/cluster.js';
 import type { Log } from '../log/log.js';
 import { revisionOfSnapshot } from './revisions.js';
 
@@ -46,7 +46,7 @@ async function* openCurrent(
   store: Store,
   { genesis, options }: Context,
   { atLeast, signal }: BackupOrder,
-): AsyncGenerator<BackupPiece, { readonly reader: SnapshotReader; readonly first: StoredChunk }> {
+): AsyncGenerator<SaveSnapshotResponse, { readonly reader: SnapshotReader; readonly first: StoredChunk }> {
   for (let waitedMs = 0; ; waitedMs += POLL_MS) {
     const reader = store.openSnapshot();
     let isCurrent = false;
@@ -93,7 +93,7 @@ async function* pieces(
   first: StoredChunk,
   reader: SnapshotReader,
   estimatedRecords: number,
-): AsyncGenerator<BackupPiece> {
+): AsyncGenerator<SaveSnapshotResponse> {
   const encoder = new BackupEncoder();
   let records = 0;
   yield { data: encoder.begin(header), records, estimatedRecords };

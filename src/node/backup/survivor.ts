@@ -14,7 +14,7 @@ import { adviceFor, CHECK_DISK, DirectoryRefused, REPLACE_MEMBER } from '../../s
 import { checkRestoreTarget } from '../../storage/restore.js';
 import { CorruptBytes } from '../../wire/codec/corrupt.js';
 import { encodeStateRecord } from '../../wire/record/state.js';
-import { encodeSummary } from '../../wire/record/summary.js';
+import { encodeSummary } from '../../wire/record/cluster.js';
 import { type InspectedBackup, restoreBackup, type RestoreOptions } from './restore.js';
 import { replay } from './revisions.js';
 

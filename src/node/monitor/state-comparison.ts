@@ -11,8 +11,7 @@ import type { Member, MemberAddress } from '../../raft/types.js';
 import { isLeader, isMember, lastIndex } from '../../raft/view.js';
 import { listedMembers, otherNodes } from '../../replica/membership/current.js';
 import type { Context } from '../../replica/state.js';
-import type { PeerMonitor } from '../../transport/monitor.js';
-import type { StateHash } from '../../wire/peer/monitor.js';
+import type { PeerMonitor, StateHash } from '../../transport/monitor.js';
 import type { Log } from '../log/log.js';
 import type { StateHasher } from './state-hasher.js';
 

@@ -7,7 +7,7 @@ import { performance } from 'node:perf_hooks';
 import { setTimeout as delay } from 'node:timers/promises';
 import { hashInSteps } from '../../lease/hash.js';
 import type { Context } from '../../replica/state.js';
-import type { StateHash } from '../../wire/peer/monitor.js';
+import type { StateHash } from '../../transport/monitor.js';
 
 /**
  * The version of the hash function. Raise it with every change of `lease/hash.ts` that changes a hash. Two builds can

@@ -5,7 +5,7 @@ import { logVerbosity, setLogVerbosity } from '@grpc/grpc-js';
 import { seedHashes } from '../../base/collections/hash.js';
 import { isDiskFull } from '../../storage/database.js';
 import { CHECK_DISK, DirectoryRefused, START_NEWER_VERSION } from '../../storage/refused.js';
-import { NewerFormat } from '../../wire/codec/newer-format.js';
+import { NewerFormat } from '../../wire/codec/corrupt.js';
 import type { NodeConfig } from '../config/types.js';
 import { formatMembers, formatQuotas } from '../config/values.js';
 import { createLog, type Log } from '../log/log.js';

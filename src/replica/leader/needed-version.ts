@@ -1,7 +1,8 @@
 /** Finds the calls that need a higher cluster version than the cluster has. */
 import type { ForwardableCall } from '../../base/api.js';
-import { COOL_DOWN_CONTROL_VERSION, MIN_HOLD_VERSION, SEMAPHORE_CHANGE_VERSION } from '../../base/cluster-version.js';
+import { COOL_DOWN_CONTROL_VERSION, SEMAPHORE_CHANGE_VERSION } from '../../base/cluster-version.js';
 import type { NodeId } from '../../base/ids.js';
+import { LEASE_OPTIONS } from '../../base/lease-options.js';
 import { peerView } from '../peers/state.js';
 import { nextEntryVersion } from '../revisions/cluster-version.js';
 import type { Context } from '../state.js';
@@ -11,8 +12,8 @@ type Need = readonly [what: string, version: number];
 
 /** Returns the reason why the leader cannot serve `call` at the current cluster version, or undefined if it can. */
 export function tooNewToServe(context: Context, call: ForwardableCall): string | undefined {
-  const minHold = call.type === 'acquire' && call.minHoldMs !== undefined;
-  return unmet(minHold ? ['min_hold_ms', MIN_HOLD_VERSION] : operatorNeed(call), nextEntryVersion(context));
+  const option = call.type === 'acquire' && LEASE_OPTIONS.findLast(({ name }) => call[name] !== undefined);
+  return unmet(option ? [option.field, option.version] : operatorNeed(call), nextEntryVersion(context));
 }
 
 /**

@@ -3,7 +3,7 @@ import type { AcquireCall } from '../../base/api.js';
 import { assert, violation } from '../../base/assert.js';
 import type { Domain } from '../../base/ids.js';
 import { ACQUIRE_SHARE } from '../../base/limits.js';
-import { withMinHold } from '../../base/min-hold.js';
+import { withOptions } from '../../base/lease-options.js';
 import type { AcquireCommand } from '../../lease/acquire.js';
 import type { Command } from '../../lease/commands.js';
 import { requestFootprint } from '../../lease/footprint.js';
@@ -64,7 +64,7 @@ export function proposeAcquire(context: Context, leadership: Leadership, request
 export function acquireCommand(context: Context, request: LeaderRequest, call: AcquireCall): AcquireCommand {
   const { domain, requestId, holder, ttlMs, waitMs, metadata, coolDownMs, slots, seenRevision } = call;
   const { principal } = request;
-  return withMinHold(
+  return withOptions(
     {
       type: 'acquire',
       domain,
@@ -80,7 +80,7 @@ export function acquireCommand(context: Context, request: LeaderRequest, call: A
       owner: ownerOf(request),
       principal: principal.name,
     },
-    call.minHoldMs,
+    call,
   );
 }
 

@@ -2,7 +2,7 @@
 import type { EndedView, LeaseRef, LeaseState, LeaseView, WaiterView } from '../../base/api.js';
 import { assert } from '../../base/assert.js';
 import type { RequestId } from '../../base/ids.js';
-import { withMinHold } from '../../base/min-hold.js';
+import { withOptions } from '../../base/lease-options.js';
 import { describeEnd, endedRequest, findRequest, leaseOf, liveLease } from '../../lease/lookup.js';
 import { hasOtherOwner } from '../../lease/reuse.js';
 import type { State } from '../../lease/state.js';
@@ -13,7 +13,7 @@ import type { Lease, Waiter } from '../../lease/types.js';
  */
 export function leaseView(lease: Lease): LeaseView {
   const { domain, token, holder, metadata, ttlMs, grantedAtUnixMs } = lease;
-  return withMinHold({ domain, token, holder, metadata, ttlMs, grantedAtUnixMs }, lease.minHoldMs);
+  return withOptions({ domain, token, holder, metadata, ttlMs, grantedAtUnixMs }, lease);
 }
 
 /** Returns the public fields of a waiter. */

@@ -7,7 +7,8 @@ import { failure, type Failure } from '../../base/errors.js';
 import type { Domain } from '../../base/ids.js';
 import type { Revision } from '../../base/revision.js';
 import type { CallResult, Principal } from '../../replica/types.js';
-import { type BackupPiece, type BackupRequest, SAVE_SNAPSHOT_METHOD } from '../../wire/public/backup.js';
+import type { SaveSnapshotRequest, SaveSnapshotResponse } from '../../wire/generated/v1.js';
+import { SAVE_SNAPSHOT_METHOD } from '../../wire/public/methods.js';
 import { BACKUP_DOMAIN } from '../access/policy.js';
 import type { Admission } from './admission.js';
 import { type StreamCall, type StreamMethod, UNEXPECTED } from './call.js';
@@ -23,7 +24,7 @@ export interface BackupOrder {
 }
 
 /** Produces a backup file piece by piece. It throws {@link BackupFailed} for a failure that the client should see. */
-export type BackupSource = (order: BackupOrder) => AsyncIterable<BackupPiece>;
+export type BackupSource = (order: BackupOrder) => AsyncIterable<SaveSnapshotResponse>;
 
 /** Ends a SaveSnapshot call with `failure`. */
 export class BackupFailed extends Error {
@@ -44,10 +45,10 @@ const READ_MS = 5_000;
 /** The response to a linearizable read has a revision that covers every acknowledged change. Any domain will do. */
 const READ: Call = { type: 'get', domain: BACKUP_DOMAIN as Domain, freshness: 'linearizable' };
 
-type Stream = StreamCall<BackupPiece>;
+type Stream = StreamCall<SaveSnapshotResponse>;
 
 interface Request {
-  readonly message?: BackupRequest;
+  readonly message: SaveSnapshotRequest | undefined;
 }
 
 /** Creates `SaveSnapshot`. Its handler never throws: unexpected errors are reported and become INTERNAL. */
@@ -55,7 +56,7 @@ export function backupMethod(
   admission: Admission,
   context: HandlerContext,
   source: BackupSource,
-): StreamMethod<Request, BackupPiece> {
+): StreamMethod<Request, SaveSnapshotResponse> {
   let open = 0;
   const serve = (session: Session, stream: Stream, { message: request }: Request): void => {
     const ended = new AbortController();
@@ -114,7 +115,7 @@ async function currentRevision({ calls }: HandlerContext, by: Principal, signal:
   throw new BackupFailed(result.type === 'failure' ? result.failure : failure('NO_LEADER', 'no leader responded'));
 }
 
-async function write(stream: Stream, piece: BackupPiece, signal: AbortSignal): Promise<void> {
+async function write(stream: Stream, piece: SaveSnapshotResponse, signal: AbortSignal): Promise<void> {
   const sent = await unlessAborted<boolean>(signal, (resolve) => {
     const timer = setTimeout(resolve, STALL_MS, false);
     stream.send(piece, () => {

@@ -3,6 +3,7 @@ import type { Readable, Writable } from 'node:stream';
 import type { Header } from '../../base/api.js';
 import { failure, type Failure } from '../../base/errors.js';
 import type { CallResult } from '../../replica/types.js';
+import type { MessageType } from '../../wire/codec/message.js';
 import { type CallStatus, failureToStatus } from '../../wire/public/status.js';
 import type { Caller } from '../access/identity.js';
 import type { CallAccount } from './account.js';
@@ -51,9 +52,11 @@ export interface StreamCall<Response = unknown> extends IncomingCall {
   end(): void;
 }
 
-/** The path and the binary messages of a method. */
+/** The path and the messages of a method. */
 export interface Codec<Request = unknown, Response = unknown> {
   readonly path: string;
+  readonly request: MessageType;
+  readonly response: MessageType;
   requestDeserialize(bytes: Buffer): Request;
   responseSerialize(response: Response): Buffer;
 }

@@ -3,7 +3,7 @@
  * those that never reach the replica count too.
  */
 import type { Reason } from '../../base/errors.js';
-import type { PipelineCall } from '../../wire/public/pipeline-messages.js';
+import type { PipelineCall } from '../../wire/public/pipeline.js';
 
 /** The reason why a call ended without a regular response. */
 export interface CallError {

@@ -8,7 +8,7 @@ import { ZERO_REVISION } from '../../base/revision.js';
 import type { CallId, CallResult, Principal } from '../../replica/types.js';
 import { parseRequest, type TtlLimits } from '../../wire/public/request-parse.js';
 import type { PublicResponse } from '../../wire/public/response-encode.js';
-import type { WireRequest } from '../../wire/public/types.js';
+import type { WireRequest } from '../../wire/public/messages.js';
 import type { Gate } from '../access/gate.js';
 import type { Caller, Identity } from '../access/identity.js';
 import type { Action } from '../access/policy.js';

@@ -5,7 +5,7 @@ import type { Failure } from '../../base/errors.js';
 import { DEFAULT_CALL_MS, MAX_CALL_MS } from '../../base/limits.js';
 import type { CallId, CallResult } from '../../replica/types.js';
 import type { PublicResponse } from '../../wire/public/response-encode.js';
-import type { WireRequest } from '../../wire/public/types.js';
+import type { WireRequest } from '../../wire/public/messages.js';
 import { isLongPoll } from '../access/gate.js';
 import type { Admission } from './admission.js';
 import { type Codec, type UnaryCall, type UnaryMethod, UNEXPECTED } from './call.js';
@@ -23,9 +23,9 @@ const PACED = ['Acquire', 'Renew'];
 /** Creates the method `name`. Its handlers never throw: unexpected errors are reported and become INTERNAL. */
 export function unaryMethod(
   admission: Admission,
-  name: string,
   codec: Codec<WireRequest, PublicResponse>,
 ): UnaryMethod<WireRequest, PublicResponse> {
+  const name = codec.path.slice(codec.path.lastIndexOf('/') + 1);
   const meter = admission.meter?.method(name, 'unary');
   const serve = (incoming: UnaryCall<PublicResponse>, request: WireRequest): void => {
     new OpenCall(admission, incoming, meter).start(request);

@@ -1,20 +1,10 @@
 /** Converts between protobuf's canonical JSON and its binary form, which is the only form that the handlers know. */
 import { gunzipSync } from 'node:zlib';
-import {
-  createFileRegistry,
-  type DescMessage,
-  type FileRegistry,
-  fromBinary,
-  fromJson,
-  type JsonValue,
-  toBinary,
-  toJsonString,
-} from '@bufbuild/protobuf';
-import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt';
 import { errorMessage } from '../../base/error-message.js';
 import { MAX_METADATA_BYTES, MAX_RENEW_LEASES } from '../../base/limits.js';
+import { fromJson, toJson } from '../../wire/codec/json.js';
+import { decode, encode, type MessageType } from '../../wire/codec/message.js';
 import { MAX_REQUEST_BYTES } from '../admission/account.js';
-import { servedDescriptors } from '../schema.js';
 
 /** No valid request has this many JSON values. Parsing the 300 000 that fit into a request would stall the node. */
 const MAX_VALUES = 8_192;
@@ -26,45 +16,31 @@ const [QUOTE, BACKSLASH, BRACKET, BRACE, COMMA] = Buffer.from('"\\[{,');
 /** Rejects invalid UTF-8, and drops a byte order mark. */
 const UTF8 = new TextDecoder('utf-8', { fatal: true });
 
-let registry: FileRegistry | undefined;
-
-/** Returns the types and services that a node serves. They are loaded at the first use. */
-export function schema(): FileRegistry {
-  return (registry ??= createFileRegistry(fromBinary(FileDescriptorSetSchema, servedDescriptors())));
-}
-
-/**
- * Converts a JSON request to a message of `type`, or returns what is wrong with it. An empty body is an empty message.
- * An unknown field is an error, because ignoring a misspelt `minHoldMs` or `slots` would give up a protection.
- */
-export function requestFromJson(type: DescMessage, body: Buffer): Buffer | { readonly problem: string } {
+/** Converts a JSON request to a message of `type`, or returns what is wrong with it. An empty body is an empty message. */
+export function requestFromJson(type: MessageType, body: Buffer): Buffer | { readonly problem: string } {
   const problem = sizeProblem(body);
   if (problem !== undefined) return { problem };
-  let json: JsonValue;
+  let json: unknown;
   try {
-    json = JSON.parse(UTF8.decode(body).trim() || '{}') as JsonValue;
+    json = JSON.parse(UTF8.decode(body).trim() || '{}');
   } catch (error) {
     return { problem: `the body is not JSON in UTF-8: ${errorMessage(error)}` };
   }
-  // The library would read an array as a map from its indices.
-  for (const { fieldKind, jsonName } of type.fields)
-    if (fieldKind === 'map' && Array.isArray((json as Record<string, unknown> | null)?.[jsonName]))
-      return { problem: `${jsonName} is an array; it must be an object, such as {"key": "value"}` };
   try {
-    const { buffer, byteOffset, byteLength } = toBinary(type, fromJson(type, json));
-    return Buffer.from(buffer, byteOffset, byteLength);
+    return encode(type, fromJson(type, json));
   } catch (error) {
-    const fields = type.fields.map(({ jsonName }) => jsonName).join(', ');
+    const fields = type.fields.map(({ name }) => name).join(', ');
     const expected = fields === '' ? 'without fields' : `with the fields ${fields}`;
     return { problem: `${errorMessage(error)}; ${type.name} is an object ${expected}` };
   }
 }
 
 /** Maps field names to their JSON form. It omits the names that `body` contains, which an error must quote unchanged. */
-export function jsonNames(type: DescMessage, body: Buffer, names = new Map<string, string>()): Map<string, string> {
-  for (const { name, jsonName, message } of type.fields) {
-    if (name !== jsonName && !body.includes(name)) names.set(name, jsonName);
-    if (message !== undefined) jsonNames(message, body, names);
+export function jsonNames(type: MessageType, body: Buffer, names = new Map<string, string>()): Map<string, string> {
+  for (const field of type.fields) {
+    const { name, protoName } = field;
+    if (protoName !== name && !body.includes(protoName)) names.set(protoName, name);
+    if (field.kind === 'message') jsonNames(field.type(), body, names);
   }
   return names;
 }
@@ -82,9 +58,9 @@ export function gunzip(message: Buffer): Buffer | { readonly problem: string } {
   }
 }
 
-/** Converts a message of `type` to JSON. Fields with default values are included, so that scripts need no fallbacks. */
-export function responseToJson(type: DescMessage, message: Uint8Array): Buffer {
-  return Buffer.from(toJsonString(type, fromBinary(type, message), { alwaysEmitImplicit: true }));
+/** Converts a message of `type` to JSON. */
+export function responseToJson(type: MessageType, message: Uint8Array): Buffer {
+  return Buffer.from(JSON.stringify(toJson(type, decode(type, message))));
 }
 
 /** Checks the body's values without building them. Each value follows a bracket, a brace or a comma. */

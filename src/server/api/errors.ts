@@ -1,10 +1,9 @@
 /** Converts a gRPC status to an error of the Connect protocol (https://connectrpc.com/docs/protocol#error-codes). */
-import { type DescMessage, fromBinary, type JsonValue, toJson } from '@bufbuild/protobuf';
-import type { Any } from '@bufbuild/protobuf/wkt';
-import { assert } from '../../base/assert.js';
 import { failure, type Failure } from '../../base/errors.js';
+import { toJson } from '../../wire/codec/json.js';
+import { decode, type MessageType } from '../../wire/codec/message.js';
+import { ErrorInfo, RetryInfo, Status } from '../../wire/generated/google.js';
 import { type CallStatus, failureToStatus, TRAILER_DETAILS } from '../../wire/public/status.js';
-import { schema } from './codec.js';
 
 const UNIMPLEMENTED = 12;
 /** The Connect name and the HTTP status of each gRPC status code that a node returns. */
@@ -27,7 +26,7 @@ export interface ConnectError {
   readonly httpStatus: number;
   /** The plain-text trailers of gRPC. */
   readonly headers: Readonly<Record<string, string>>;
-  readonly body: { readonly code: string; readonly message: string; readonly details: readonly JsonValue[] };
+  readonly body: { readonly code: string; readonly message: string; readonly details: readonly object[] };
 }
 
 /** Returns the error for a request that is not a well-formed call. */
@@ -52,22 +51,13 @@ export function connectError({ code, message, trailers: all }: CallStatus): Conn
   };
 }
 
-function detailsOf(status: Uint8Array): JsonValue[] {
-  const { details } = fromBinary(typeOf('google.rpc.Status'), status) as unknown as {
-    readonly details: readonly Any[];
-  };
-  return details.map(({ typeUrl, value }) => {
-    const type = typeOf(typeUrl.slice(typeUrl.lastIndexOf('/') + 1));
+function detailsOf(status: Uint8Array): object[] {
+  return decode(Status, status).details.map(({ typeUrl, value }) => {
+    const type: MessageType = typeUrl.endsWith(RetryInfo.name) ? RetryInfo : ErrorInfo;
     return {
-      type: type.typeName,
+      type: type.name,
       value: Buffer.from(value).toString('base64').replace(/=+$/, ''),
-      debug: toJson(type, fromBinary(type, value)),
+      debug: toJson(type, decode(type, value)),
     };
   });
-}
-
-function typeOf(name: string): DescMessage {
-  const type = schema().getMessage(name);
-  assert(type !== undefined, () => `the schema has no message ${name}`);
-  return type;
 }

@@ -1,12 +1,10 @@
 /** Decodes a request of the Connect protocol (https://connectrpc.com/docs/protocol), and passes it to its method. */
-import type { DescMethod } from '@bufbuild/protobuf';
-import { assert } from '../../base/assert.js';
 import { failure } from '../../base/errors.js';
 import { MAX_REQUEST_BYTES } from '../admission/account.js';
 import type { Admission } from '../admission/admission.js';
 import type { StreamMethod, UnaryMethod } from '../admission/call.js';
 import { type ApiCall, ApiStreamCall, ApiUnaryCall, ENVELOPE_BYTES, JSON_LINES, openEnvelope } from './call.js';
-import { gunzip, jsonNames, requestFromJson, responseToJson, schema } from './codec.js';
+import { gunzip, jsonNames, requestFromJson, responseToJson } from './codec.js';
 import { invalid, unimplemented } from './errors.js';
 import type { Exchange } from './exchange.js';
 
@@ -34,19 +32,11 @@ interface Format {
 /** A method of the API port. */
 export class Rpc {
   readonly #method: ApiMethod;
-  readonly #types: DescMethod;
   readonly #admission: Admission;
   readonly #contentTypes: readonly string[];
 
   constructor(method: ApiMethod, admission: Admission) {
-    const { path } = method.codec;
-    const [, service = '', name] = path.split('/');
-    const types = schema()
-      .getService(service)
-      ?.methods.find((each) => each.name === name);
-    assert(types !== undefined, () => `the schema has no method ${path}`);
     this.#method = method;
-    this.#types = types;
     this.#admission = admission;
     const others = method.kind === 'serverStream' ? ['connect+json', 'connect+proto'] : ['proto'];
     this.#contentTypes = ['json', ...others].map((type) => `application/${type}`);
@@ -115,26 +105,27 @@ export class Rpc {
 
   #encode(response: unknown, { json }: Format): Buffer {
     const bytes = this.#method.codec.responseSerialize(response);
-    return json ? responseToJson(this.#types.output, bytes) : bytes;
+    return json ? responseToJson(this.#method.codec.response, bytes) : bytes;
   }
 
   #decode(
     exchange: Exchange,
     { json, enveloped, gzip }: Format,
   ): { readonly request: unknown } | { readonly problem: string } {
+    const { codec } = this.#method;
     const body = exchange.takeBody();
     const sent = enveloped ? openEnvelope(body, gzip) : { message: body, compressed: gzip };
     if (sent === undefined) return { problem: ONE_ENVELOPE };
     const message = sent.compressed ? gunzip(sent.message) : sent.message;
     if ('problem' in message) return message;
-    if (json) exchange.fieldNames = jsonNames(this.#types.input, message);
-    const bytes = json ? requestFromJson(this.#types.input, message) : message;
+    if (json) exchange.fieldNames = jsonNames(codec.request, message);
+    const bytes = json ? requestFromJson(codec.request, message) : message;
     if ('problem' in bytes) return bytes;
     try {
-      return { request: this.#method.codec.requestDeserialize(bytes) };
+      return { request: codec.requestDeserialize(bytes) };
     } catch {
       // Only the health service throws here. The other methods leave malformed bytes to their handlers.
-      return { problem: `the bytes are not a valid ${this.#types.input.name}` };
+      return { problem: `the bytes are not a valid ${codec.request.name}` };
     }
   }
 }

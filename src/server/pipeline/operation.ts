@@ -2,7 +2,7 @@ import type { Header } from '../../base/api.js';
 import { nameOf } from '../../base/domain.js';
 import { contentFootprint } from '../../replica/memory/quota.js';
 import type { CallId, CallResult } from '../../replica/types.js';
-import type { PipelineCall } from '../../wire/public/pipeline-messages.js';
+import type { PipelineCall } from '../../wire/public/pipeline.js';
 import type { ResultReceiver } from '../admission/call.js';
 import type { Ordered } from './ordering.js';
 

@@ -1,5 +1,5 @@
 import type { Header } from '../../base/api.js';
-import { type OperationOutcome, ResponseBatch } from '../../wire/public/response-batch.js';
+import { type OperationOutcome, ResponseBatch } from '../../wire/public/pipeline.js';
 
 /** Result bytes are reported to the sink when this many have gathered, and at each flush. */
 const REPORT_BYTES = 1_024;

@@ -1,10 +1,12 @@
 /** Implements `LeaseService.Pipeline`: connects each stream of messages to a {@link PipelineStream}. */
 import type { Header } from '../../base/api.js';
 import { failure, type Failure } from '../../base/errors.js';
-import type { PipelineCall } from '../../wire/public/pipeline-messages.js';
-import { PIPELINE_METHOD } from '../../wire/public/pipeline.js';
-import { UnreadablePipeline } from '../../wire/public/read-operations.js';
-import type { OperationOutcome } from '../../wire/public/response-batch.js';
+import {
+  type OperationOutcome,
+  PIPELINE_METHOD,
+  type PipelineCall,
+  UnreadablePipeline,
+} from '../../wire/public/pipeline.js';
 import type { CallAccount } from '../admission/account.js';
 import type { Admission } from '../admission/admission.js';
 import { type DuplexMethod, type Messages, type StreamCall, UNEXPECTED } from '../admission/call.js';

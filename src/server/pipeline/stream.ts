@@ -5,10 +5,13 @@ import { failure, type Failure } from '../../base/errors.js';
 import type { RequestId } from '../../base/ids.js';
 import { MAX_CALL_MS, RESPOND_BEFORE_DEADLINE_MS } from '../../base/limits.js';
 import type { CallId, CallResult } from '../../replica/types.js';
-import type { PipelineCall } from '../../wire/public/pipeline-messages.js';
-import type { PipelineOperation } from '../../wire/public/pipeline-scan.js';
-import { operationCountProblem, readOperations } from '../../wire/public/read-operations.js';
-import type { OperationOutcome } from '../../wire/public/response-batch.js';
+import {
+  operationCountProblem,
+  type OperationOutcome,
+  type PipelineCall,
+  type PipelineOperation,
+  readOperations,
+} from '../../wire/public/pipeline.js';
 import type { ResultReceiver } from '../admission/call.js';
 import { type CallMeter, CANCELLED } from '../admission/meter.js';
 import type { ScheduledStream, StreamScheduler } from '../admission/scheduler.js';

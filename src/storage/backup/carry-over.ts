@@ -8,7 +8,7 @@ import type { Domain } from '../../base/ids.js';
 import { DEFAULT_TTL_MS } from '../../base/limits.js';
 import type { Revision } from '../../base/revision.js';
 import type { FinishedRequest, Lease, StateRecord, StateSummary, Waiter } from '../../lease/types.js';
-import { decodeSummary } from '../../wire/record/summary.js';
+import { decodeSummary } from '../../wire/record/cluster.js';
 import type { BackupHeader } from '../format/backup.js';
 
 /**

@@ -3,8 +3,7 @@ import { createHash, randomBytes } from 'node:crypto';
 import { type FileHandle, open, readlink, realpath, rename, rm, stat } from 'node:fs/promises';
 import { basename, dirname, isAbsolute, join, sep } from 'node:path';
 import type { EncodedRecord } from '../../replica/types.js';
-import { CorruptBytes } from '../../wire/codec/corrupt.js';
-import { NewerFormat } from '../../wire/codec/newer-format.js';
+import { CorruptBytes, NewerFormat } from '../../wire/codec/corrupt.js';
 import { nodeFiles, undefinedIfMissing } from '../files.js';
 import {
   BACKUP_MAGIC,

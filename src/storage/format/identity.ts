@@ -5,8 +5,7 @@
 import { crc32c } from '../../base/digest.js';
 import { isHexId, isNodeId, type DirectoryId, type Incarnation, type NodeId } from '../../base/ids.js';
 import { encodeUtf8 } from '../../base/utf8.js';
-import { CorruptBytes } from '../../wire/codec/corrupt.js';
-import { NewerFormat } from '../../wire/codec/newer-format.js';
+import { CorruptBytes, NewerFormat } from '../../wire/codec/corrupt.js';
 
 const FORMAT = 1;
 /** The format of a `restored` directory. A version that reads only format 1 would start it with an empty state. */

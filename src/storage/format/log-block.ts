@@ -11,9 +11,8 @@
  */
 import { crc32c } from '../../base/digest.js';
 import type { Entry, EntryKind } from '../../raft/types.js';
-import { CorruptBytes } from '../../wire/codec/corrupt.js';
-import { checkFormatVersion } from '../../wire/codec/newer-format.js';
-import { decodeConfiguration } from '../../wire/record/configuration.js';
+import { checkFormatVersion, CorruptBytes } from '../../wire/codec/corrupt.js';
+import { decodeConfiguration } from '../../wire/record/cluster.js';
 import { getUint64, pooledBytes, setUint64, viewOf } from './sealed.js';
 
 const FORMAT = 1;

@@ -4,8 +4,7 @@
  * write damages only one.
  */
 import type { Member } from '../../raft/types.js';
-import { CorruptBytes } from '../../wire/codec/corrupt.js';
-import { NewerFormat } from '../../wire/codec/newer-format.js';
+import { CorruptBytes, NewerFormat } from '../../wire/codec/corrupt.js';
 import { readVote, writeVote } from './records.js';
 import { pooledBytes, RecordReader, RecordWriter, viewOf } from './sealed.js';
 

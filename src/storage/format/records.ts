@@ -6,9 +6,14 @@ import type { StateSummary } from '../../lease/types.js';
 import type { HardState, Member, SnapshotMeta } from '../../raft/types.js';
 import type { Genesis } from '../../replica/types.js';
 import { CorruptBytes } from '../../wire/codec/corrupt.js';
-import { decodeConfiguration, encodeConfiguration } from '../../wire/record/configuration.js';
-import { decodeGenesis, encodeGenesis } from '../../wire/record/genesis.js';
-import { decodeSummary, encodeSummary } from '../../wire/record/summary.js';
+import {
+  decodeConfiguration,
+  decodeGenesis,
+  decodeSummary,
+  encodeConfiguration,
+  encodeGenesis,
+  encodeSummary,
+} from '../../wire/record/cluster.js';
 import { RecordReader, RecordWriter } from './sealed.js';
 
 const HARD = { kind: 0x48, format: 1, what: 'the hard-state record' } as const;

@@ -5,7 +5,7 @@ import type { Revision } from '../../base/revision.js';
 import type { StateSummary } from '../../lease/types.js';
 import type { MemberAddress } from '../../raft/types.js';
 import type { EncodedRecord } from '../../replica/types.js';
-import { decodeSummary, encodeSummary } from '../../wire/record/summary.js';
+import { decodeSummary, encodeSummary } from '../../wire/record/cluster.js';
 import { readAddresses, readRecords, writeAddresses, writeRecords } from './backup.js';
 import { RecordReader, RecordWriter } from './sealed.js';
 

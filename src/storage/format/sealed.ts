@@ -4,8 +4,7 @@
  */
 import { crc32c } from '../../base/digest.js';
 import { encodeUtf8 } from '../../base/utf8.js';
-import { CorruptBytes } from '../../wire/codec/corrupt.js';
-import { checkFormatVersion } from '../../wire/codec/newer-format.js';
+import { checkFormatVersion, CorruptBytes } from '../../wire/codec/corrupt.js';
 
 const TWO_32 = 2 ** 32;
 const CHECKSUM_BYTES = 4;

@@ -1,13 +1,18 @@
 /**
- * A hand-written protobuf writer for hot paths, such as the messages that are encoded for every entry. Encoding an
- * object with `protobufjs` costs several times as much. A test checks that both produce the same bytes, so callers
- * write every field in number order, even if it is 0 or empty.
+ * The writer of the generated encoders. That of protobufjs allocates an object for each field, and costs several times
+ * as much. It also wraps a number that is out of range, which this one treats as a bug.
  */
-import { encodeUtf8 } from '../../base/utf8.js';
-import { LENGTH_DELIMITED, tagOf, VARINT } from './tags.js';
+import { violation } from '../../base/assert.js';
+import { encodeUtf8, isCleanString } from '../../base/utf8.js';
+
+/** The protobuf wire types that Fencepost's messages use. */
+const VARINT = 0;
+export const LENGTH_DELIMITED = 2;
 
 /** The maximum size of a varint for a number up to 2^53 − 1. */
-const MAX_VARINT = 8;
+export const MAX_SAFE_VARINT_BYTES = 8;
+/** The maximum size of a tag and the varint after it. */
+const MAX_HEAD_BYTES = 15;
 /** Messages share buffers of this size, because allocating one per message costs more than encoding it. */
 const BUFFER_BYTES = 16 * 1024;
 
@@ -32,31 +37,67 @@ export class FieldWriter {
     this.#at = this.#start;
   }
 
-  /** Writes an integer from 0 to 2^53 − 1. The caller checks the range with `numbers.ts`. */
-  integer(field: number, value: number): void {
-    this.#reserve(1 + MAX_VARINT);
+  /** Writes an integer from 0 to 2^32 − 1. `name` is the field's name in the assertion. */
+  uint32(field: number, value: number, name: string): void {
+    if (value >>> 0 !== value) throw violation`${name} is ${value}; it must be an integer from 0 to 2^32 - 1`;
+    this.#integer(field, value);
+  }
+
+  /** Writes an integer from 0 to 2^53 − 1. */
+  uint64(field: number, value: number, name: string): void {
+    if (!Number.isSafeInteger(value) || value < 0)
+      throw violation`${name} is ${value}; it must be an integer from 0 to 2^53 - 1`;
+    this.#integer(field, value);
+  }
+
+  /** Writes a signed integer of 32 bits. */
+  int32(field: number, value: number, name: string): void {
+    if ((value | 0) !== value) throw violation`${name} is ${value}; it must be an integer of 32 bits`;
+    this.int64(field, value, name);
+  }
+
+  /** Writes a signed integer of 64 bits. */
+  int64(field: number, value: number | bigint, name: string): void {
+    if (value >= 0 && value <= Number.MAX_SAFE_INTEGER) {
+      this.uint64(field, Number(value), name);
+      return;
+    }
+    this.#reserve(MAX_HEAD_BYTES);
     this.#tag(field, VARINT);
-    this.#varint(value);
+    let rest = BigInt.asUintN(64, BigInt(value));
+    for (; rest >= 0x80n; rest >>= 7n) this.#bytes[this.#at++] = Number(rest & 0x7fn) | 0x80;
+    this.#bytes[this.#at++] = Number(rest);
   }
 
   /** Writes a boolean. */
-  flag(field: number, value: boolean): void {
-    this.integer(field, value ? 1 : 0);
+  bool(field: number, value: boolean): void {
+    this.#integer(field, value ? 1 : 0);
+  }
+
+  /** Writes an enum value, given as one of `labels` or as a number. */
+  label(field: number, value: string | number, labels: readonly (string | undefined)[]): void {
+    if (typeof value === 'number') this.int32(field, value, 'an enum value');
+    else this.uint32(field, labels.indexOf(value), value);
   }
 
   /** Writes bytes or an encoded message. */
   bytes(field: number, value: Uint8Array): void {
-    this.#reserve(1 + MAX_VARINT + value.length);
+    this.#reserve(MAX_HEAD_BYTES + value.length);
     this.#tag(field, LENGTH_DELIMITED);
     this.#varint(value.length);
     this.#bytes.set(value, this.#at);
     this.#at += value.length;
   }
 
-  /** Writes a string, which must be well formed. Returns whether it is ASCII. */
-  text(field: number, text: string): boolean {
+  /** Writes a string, and asserts that it has no lone surrogate or U+FFFD. An internal decoder would reject those. */
+  cleanString(field: number, text: string, name: string): void {
+    if (!this.string(field, text) && !isCleanString(text)) throw violation`${name} is not a well-formed string`;
+  }
+
+  /** Writes a string, and returns whether it is ASCII. A lone surrogate becomes U+FFFD. */
+  string(field: number, text: string): boolean {
     const { length } = text;
-    this.#reserve(1 + MAX_VARINT + length);
+    this.#reserve(MAX_HEAD_BYTES + length);
     const start = this.#at;
     this.#tag(field, LENGTH_DELIMITED);
     this.#varint(length);
@@ -67,7 +108,7 @@ export class FieldWriter {
       if (unit >= 0x80) {
         // A non-ASCII string has more bytes than code units, so the length prefix is wrong. This case is rare.
         this.#at = start;
-        this.bytes(field, encodeUtf8(text));
+        this.bytes(field, encodeUtf8(text.toWellFormed()));
         return false;
       }
       bytes[at++] = unit;
@@ -78,7 +119,7 @@ export class FieldWriter {
 
   /** Starts a nested message. Returns the offset to pass to {@link end} after its fields are written. */
   begin(field: number): number {
-    this.#reserve(2);
+    this.#reserve(MAX_HEAD_BYTES);
     this.#tag(field, LENGTH_DELIMITED);
     // One byte is enough for most lengths. `end` moves the contents if the length needs more.
     return this.#at++ - this.#start;
@@ -86,7 +127,7 @@ export class FieldWriter {
 
   /** Ends the nested message for which {@link begin} returned `begun`. */
   end(begun: number): void {
-    this.#reserve(MAX_VARINT);
+    this.#reserve(MAX_SAFE_VARINT_BYTES);
     const start = this.#start + begun + 1;
     const end = this.#at;
     const length = end - start;
@@ -107,8 +148,19 @@ export class FieldWriter {
     return taken;
   }
 
+  /** Returns a copy of the current message, which does not keep the writer's larger buffer alive. */
+  copy(): Buffer {
+    return Buffer.from(this.#bytes.subarray(this.#start, this.#at));
+  }
+
+  #integer(field: number, value: number): void {
+    this.#reserve(MAX_HEAD_BYTES);
+    this.#tag(field, VARINT);
+    this.#varint(value);
+  }
+
   #tag(field: number, type: number): void {
-    this.#bytes[this.#at++] = tagOf(field, type);
+    this.#varint(field * 8 + type);
   }
 
   /** Most varints have one byte. This method and `#reserve` are small enough for V8 to inline them. */

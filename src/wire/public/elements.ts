@@ -2,10 +2,11 @@
  * Counts the elements of a request before it is decoded. An empty element takes two bytes on the wire, so a request of
  * 1 MiB could otherwise make the decoder build half a million objects.
  */
-import protobuf from 'protobufjs';
 import { MAX_METADATA_BYTES, MAX_PREFIX_QUOTAS, MAX_RENEW_LEASES } from '../../base/limits.js';
 import { PREFIX_COUNT_RULE } from '../../base/shared-limits.js';
-import { LENGTH_DELIMITED } from '../codec/tags.js';
+import { decode, type Field, type MessageType } from '../codec/message.js';
+import { FieldReader } from '../codec/reader.js';
+import type { Unvalidated } from './messages.js';
 
 interface ListLimit {
   readonly max: number;
@@ -14,17 +15,17 @@ interface ListLimit {
 
 /** The limit on each request's repeated or map field. A test checks that every such field is here, one per message. */
 export const LIST_LIMITS: Readonly<Record<string, ListLimit>> = {
-  RenewRequest: {
+  'fencepost.v1.RenewRequest': {
     max: MAX_RENEW_LEASES,
     problem: (count) => `leases has ${count} elements; it must have 1 to ${MAX_RENEW_LEASES}`,
   },
   // Keys are distinct, so valid metadata has fewer entries than bytes.
-  AcquireRequest: {
+  'fencepost.v1.AcquireRequest': {
     max: MAX_METADATA_BYTES,
     problem: (count) =>
       `metadata has ${count} entries; at most ${MAX_METADATA_BYTES} bytes of keys and values are allowed`,
   },
-  PrefixQuotas: {
+  'fencepost.v1.PrefixQuotas': {
     max: MAX_PREFIX_QUOTAS,
     problem: (count) => `prefix_quotas.quotas ${PREFIX_COUNT_RULE}, not ${count}`,
   },
@@ -39,14 +40,27 @@ const FREE_ELEMENTS = 8_192;
 export interface ElementCount {
   /** Nested messages and map entries at every depth. */
   elements: number;
-  /** Describes the first list that is too long. */
+  /** The reason why the message must not be decoded. */
   problem: string | undefined;
 }
 
-/** Counts the message of `type` that ends at `end`, and moves the reader there. Throws for malformed bytes. */
-export function countElements(type: protobuf.Type, reader: protobuf.Reader, end: number): ElementCount {
+/** Decodes a request, unless it is malformed or has too many elements. Never throws. */
+export function decodeRequest<T extends object>(type: MessageType<T>, bytes: Uint8Array): Unvalidated<T> {
+  try {
+    const { problem } = countElements(type, new FieldReader(bytes));
+    return problem === undefined ? { message: decode(type, bytes) } : { message: undefined, problem };
+  } catch {
+    return { message: undefined };
+  }
+}
+
+/** Counts the message that the reader has entered, and leaves the reader at its start. Throws for malformed bytes. */
+export function countElements(type: MessageType, from: FieldReader): ElementCount {
   const count: ElementCount = { elements: 0, problem: undefined };
-  walk(shapeOf(type), reader, end, count);
+  const start = from.pos;
+  walk(shapeOf(type), from, count);
+  from.pos = start;
+  count.problem ??= densityProblem(count.elements, from.len - start);
   return count;
 }
 
@@ -56,56 +70,51 @@ export function densityProblem(elements: number, bytes: number): string | undefi
   return `the message has ${elements} elements in ${bytes} bytes; most of them are empty`;
 }
 
-/** Returns the reason why a message must not be decoded, or undefined if there is none. Throws for malformed bytes. */
-export function elementsProblem(type: protobuf.Type, bytes: Uint8Array): string | undefined {
-  const { elements, problem } = countElements(type, protobuf.Reader.create(bytes), bytes.length);
-  return problem ?? densityProblem(elements, bytes.length);
-}
-
-/** A table for skipping a message's fields, by field number. Asking protobufjs for each element would be slow. */
+/** A table for skipping a message's fields, by field number. Searching the type for each element would be slow. */
 interface Shape {
   readonly fields: readonly (FieldShape | undefined)[];
   readonly limit: ListLimit | undefined;
 }
 interface FieldShape {
-  readonly kind: 'element' | 'string' | 'int64' | 'int32';
+  readonly kind: Field['kind'];
   readonly listed: boolean;
   readonly nested: Shape | undefined;
 }
 
-const shapes = new Map<protobuf.Type, Shape>();
+const shapes = new Map<MessageType, Shape>();
 
-function shapeOf(type: protobuf.Type): Shape {
+function shapeOf(type: MessageType): Shape {
   const known = shapes.get(type);
   if (known !== undefined) return known;
   const fields: FieldShape[] = [];
-  for (const { id, map, repeated, long, resolvedType, type: name } of type.fieldsArray) {
-    const nested = resolvedType instanceof protobuf.Type ? shapeOf(resolvedType) : undefined;
-    const scalar = name === 'string' ? 'string' : long ? 'int64' : 'int32';
-    fields[id] = { kind: map || nested !== undefined ? 'element' : scalar, listed: map || repeated, nested };
+  for (const field of type.fields) {
+    const nested = field.kind === 'message' ? shapeOf(field.type()) : undefined;
+    fields[field.id] = { kind: field.kind, listed: field.many !== undefined, nested };
   }
   const shape = { fields, limit: LIST_LIMITS[type.name] };
   shapes.set(type, shape);
   return shape;
 }
 
-function walk({ fields, limit }: Shape, reader: protobuf.Reader, end: number, count: ElementCount): void {
+function walk({ fields, limit }: Shape, from: FieldReader, count: ElementCount): void {
   let listed = 0;
-  while (reader.pos < end) {
-    const tag = reader.uint32();
+  while (from.pos < from.len) {
+    const tag = from.uint32();
     const field = fields[tag >>> 3];
+    if (field === undefined) {
+      from.skipType(tag & 7);
+      continue;
+    }
+    if (field.listed) listed++;
+    if (field.listed || field.nested !== undefined) count.elements++;
     // The decoder reads a known field by its declared type and ignores the wire type in the tag. So must this walk.
-    if (field === undefined) reader.skipType(tag & 7);
-    else if (field.kind === 'element') {
-      count.elements++;
-      if (field.listed) listed++;
-      const length = reader.uint32();
-      if (field.nested === undefined || length === 0) reader.pos += length;
-      else walk(field.nested, reader, reader.pos + length, count);
-    } else if (field.kind === 'string') reader.skipType(LENGTH_DELIMITED);
-    else if (field.kind === 'int64') reader.int64();
-    else reader.uint32();
+    if (field.nested !== undefined) {
+      const outer = from.enter();
+      walk(field.nested, from, count);
+      from.leave(outer);
+    } else if (field.kind === 'string' || field.kind === 'bytes') from.skip(from.uint32());
+    else if (field.kind === 'int64') from.skip();
+    else from.uint32();
   }
-  if (reader.pos !== end) throw new RangeError('a field ends after its message');
   if (limit !== undefined && listed > limit.max) count.problem ??= limit.problem(listed);
 }

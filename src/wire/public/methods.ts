@@ -1,123 +1,72 @@
 /**
  * The gRPC method definitions of the public API, for server and client. Their serializers map bytes to the types of
- * `base/api.ts`. Only the methods that this version serves are listed (Pipeline is in `pipeline.ts`). Any other method
- * in the `.proto` files is not registered and fails with UNIMPLEMENTED.
+ * `base/api.ts`. Watch and Pipeline have files of their own.
  */
-import type { Call, GetAnswer } from '../../base/api.js';
-import { elementsProblem } from './elements.js';
-import { decodeRequest, decodeResponse, encodeRequest, encodeResponse, pathOf, requestTypeOf } from './messages.js';
-import { requestOf } from './request-encode.js';
-import { readResponse } from './response-decode.js';
+import type { Call } from '../../base/api.js';
+import { decode, encode, type Init, type MessageType } from '../codec/message.js';
+import { BackupService, SaveSnapshotRequest, SaveSnapshotResponse } from '../generated/v1.js';
+import { decodeRequest } from './elements.js';
+import { type CallType, METHODS, type RequestMessages, type WireRequest, type WireResponse } from './messages.js';
+import { decodeResponse, readResponse } from './response-decode.js';
 import { type PublicResponse, responseOf } from './response-encode.js';
-import type { CallType, WireRequest, WireResponse } from './types.js';
-import { UnexpectedResponse } from './unexpected-response.js';
-import { addWaiters, takeWaiters } from './waiters.js';
-import { WATCH_METHOD } from './watch.js';
 
 /** A unary method definition for grpc-js servers and clients. */
 export interface PublicMethod {
   readonly path: string;
+  readonly request: MessageType;
+  readonly response: MessageType;
   readonly requestStream: false;
   readonly responseStream: false;
-  /** A client builds the request with `requestOf(call)`. */
-  readonly requestSerialize: (request: WireRequest) => Buffer;
+  readonly requestSerialize: (call: Call) => Buffer;
   /** Never throws. A malformed request has no `message`, which `parseRequest` reports. */
-  readonly requestDeserialize: (bytes: Buffer) => WireRequest;
+  readonly requestDeserialize: (bytes: Uint8Array) => WireRequest;
   readonly responseSerialize: (response: PublicResponse) => Buffer;
   /** Throws `UnexpectedResponse`. */
-  readonly responseDeserialize: (bytes: Buffer) => PublicResponse;
+  readonly responseDeserialize: (bytes: Uint8Array) => PublicResponse;
 }
 
-/** `fencepost.v1.LeaseService`. */
-export const LEASE_SERVICE = {
-  Acquire: method('acquire'),
-  Renew: method('renew'),
-  Release: method('release'),
-  Withdraw: method('withdraw'),
-  Verify: method('verify'),
-  Get: method('get'),
-  List: method('list'),
-  Watch: WATCH_METHOD,
-} as const;
+/** The definition of each unary method. */
+export const METHOD_OF = Object.fromEntries(
+  Object.entries(METHODS)
+    .filter(([, { responseStream }]) => !responseStream)
+    .map(([type]) => [type, unaryMethod(type as CallType)]),
+) as Readonly<Record<CallType, PublicMethod>>;
 
-/** `fencepost.v1.ClusterService`. */
-export const CLUSTER_SERVICE = {
-  GetStatus: method('getStatus'),
-  TransferLeadership: method('transferLeadership'),
-  ForceRelease: method('forceRelease'),
-  ChangeLimits: method('changeLimits'),
-  ChangeSemaphore: method('changeSemaphore'),
-  ListSemaphores: method('listSemaphores'),
-  ChangeMembers: method('changeMembers'),
-  GetStateHash: method('getStateHash'),
-} as const;
-
-/** The method definition for each call type. */
-export const METHOD_OF: Readonly<Record<CallType, PublicMethod>> = {
-  acquire: LEASE_SERVICE.Acquire,
-  renew: LEASE_SERVICE.Renew,
-  release: LEASE_SERVICE.Release,
-  withdraw: LEASE_SERVICE.Withdraw,
-  verify: LEASE_SERVICE.Verify,
-  get: LEASE_SERVICE.Get,
-  list: LEASE_SERVICE.List,
-  getStatus: CLUSTER_SERVICE.GetStatus,
-  transferLeadership: CLUSTER_SERVICE.TransferLeadership,
-  forceRelease: CLUSTER_SERVICE.ForceRelease,
-  changeLimits: CLUSTER_SERVICE.ChangeLimits,
-  changeSemaphore: CLUSTER_SERVICE.ChangeSemaphore,
-  listSemaphores: CLUSTER_SERVICE.ListSemaphores,
-  changeMembers: CLUSTER_SERVICE.ChangeMembers,
-  getStateHash: CLUSTER_SERVICE.GetStateHash,
+/** `fencepost.v1.BackupService/SaveSnapshot`. */
+export const SAVE_SNAPSHOT_METHOD = {
+  ...BackupService.saveSnapshot,
+  requestSerialize: (request: SaveSnapshotRequest) => encode(SaveSnapshotRequest, request),
+  requestDeserialize: (bytes: Uint8Array) => decodeRequest(SaveSnapshotRequest, bytes),
+  responseSerialize: (piece: SaveSnapshotResponse) => encode(SaveSnapshotResponse, piece),
+  responseDeserialize: (bytes: Uint8Array) => decode(SaveSnapshotResponse, bytes),
 };
 
 /** Encodes a call as its request message. */
 export function encodeCall(call: Call): Buffer {
-  return serializeRequest(requestOf(call));
+  return encode(METHOD_OF[call.type].request, requestOf(call));
 }
 
-function serializeRequest(request: WireRequest): Buffer {
-  if (request.message === undefined) throw new TypeError(`the ${request.type} request has no message`);
-  return encodeRequest(request.type, request.message);
-}
-
-function method(type: CallType): PublicMethod {
+function unaryMethod(type: CallType): PublicMethod {
+  const { request, response }: Pick<PublicMethod, 'request' | 'response'> = METHODS[type];
   return {
-    path: pathOf(type),
-    requestStream: false,
-    responseStream: false,
-    requestSerialize: serializeRequest,
-    requestDeserialize: (bytes) => tryDecodeRequest(type, bytes),
-    responseSerialize: (response) => {
-      const { type: of, message } = responseOf(response);
-      const bytes = encodeResponse(of, message);
-      return response.answer.type === 'get' ? addWaiters(bytes, response.answer.waiters) : bytes;
-    },
-    responseDeserialize: (bytes) => {
-      try {
-        if (type === 'get') return readGetResponse(bytes);
-        // `type` and `message` always match, but the type checker cannot follow that through the union.
-        return readResponse({ type, message: decodeResponse(type, bytes) } as WireResponse);
-      } catch (error) {
-        if (error instanceof UnexpectedResponse) throw error;
-        throw new UnexpectedResponse('the response', 'is not a valid message', { cause: error });
-      }
-    },
+    ...METHODS[type],
+    requestSerialize: encodeCall,
+    // `type` and `message` always match, but the type checker cannot follow that through the union.
+    requestDeserialize: (bytes) => ({ type, ...decodeRequest(request, bytes) }) as WireRequest,
+    responseSerialize: (given) => encode(response, responseOf(given)),
+    responseDeserialize: (bytes) => readResponse({ type, message: decodeResponse(response, bytes) } as WireResponse),
   };
 }
 
-function readGetResponse(bytes: Buffer): PublicResponse {
-  const { rest, waiters } = takeWaiters(bytes);
-  const response = readResponse({ type: 'get', message: decodeResponse('get', rest) });
-  return { ...response, answer: { ...(response.answer as GetAnswer), waiters } };
-}
-
-function tryDecodeRequest(type: CallType, bytes: Buffer): WireRequest {
-  try {
-    const problem = elementsProblem(requestTypeOf(type), bytes);
-    if (problem !== undefined) return { type, message: undefined, problem };
-    return { type, message: decodeRequest(type, bytes) } as WireRequest;
-  } catch {
-    return { type, message: undefined };
+/** Builds the request message of a call. Most calls already have the fields of their message. */
+function requestOf(call: Call): Init<RequestMessages[CallType]> {
+  if (call.type === 'list' || call.type === 'listSemaphores') return { ...call, pageToken: call.after };
+  if (call.type === 'transferLeadership') return { toNodeId: call.to };
+  if (call.type === 'changeMembers') {
+    const { change, force } = call;
+    return { [change.type]: { ...change, nodeId: change.node }, force };
   }
+  if (call.type !== 'changeLimits') return call;
+  const { prefixQuotas: quotas } = call.change;
+  return { ...call.change, prefixQuotas: quotas && { quotas } };
 }

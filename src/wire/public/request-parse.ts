@@ -3,15 +3,7 @@
  * field as in the `.proto` file, and gives its value and its allowed range.
  */
 import { parseAddress } from '../../base/address.js';
-import {
-  type AcquireCall,
-  type Call,
-  type Freshness,
-  type LeaseRef,
-  type MemberChange,
-  type Metadata,
-  NO_METADATA,
-} from '../../base/api.js';
+import type { AcquireCall, Call, Freshness, LeaseRef, MemberChange, Metadata } from '../../base/api.js';
 import { unreachable } from '../../base/assert.js';
 import { domainProblem, leasedDomainProblem, MAX_SEMAPHORE_NAME_BYTES, MAX_SLOTS } from '../../base/domain.js';
 import { type Domain, isNodeId, type NodeId, parseRequestId, type RequestId } from '../../base/ids.js';
@@ -27,24 +19,14 @@ import {
   MAX_RENEW_LEASES,
   MAX_WAIT_MS,
 } from '../../base/limits.js';
-import { withMinHold } from '../../base/min-hold.js';
+import { withOptions } from '../../base/lease-options.js';
 import { type Revision, ZERO_REVISION } from '../../base/revision.js';
+import { MIN_SLOTS } from '../../base/semaphores.js';
 import { LIMIT_NAMES, LIMIT_RANGES, type LimitsChange, quotaProblems } from '../../base/shared-limits.js';
-import { utf8Length } from '../../base/utf8.js';
-import { parseSemaphoreChange } from './semaphores.js';
-import type {
-  RequestMessages,
-  WireAcquireRequest,
-  WireChangeLimitsRequest,
-  WireChangeMembersRequest,
-  WireEnum,
-  WireForceReleaseRequest,
-  WireInt64,
-  WireLeaseRef,
-  WireListRequest,
-  WireRenewRequest,
-  WireRequest,
-} from './types.js';
+import { isCleanString, utf8Length } from '../../base/utf8.js';
+import type { Int64 } from '../codec/message.js';
+import * as v1 from '../generated/v1.js';
+import type { RequestMessages, WireRequest } from './messages.js';
 
 /** The TTL limits that each node configures, in milliseconds. */
 export interface TtlLimits {
@@ -63,7 +45,6 @@ export type Parsed = { readonly ok: ParsedCall } | { readonly problems: readonly
 
 /** The maximum number of problems reported for one repeated field. Further problems are only counted. */
 const MAX_LISTED = 20;
-const REPLACEMENT = '\ufffd';
 
 /** Checks every field of a request against its limits. */
 export function parseRequest(request: WireRequest, limits: TtlLimits): Parsed {
@@ -115,10 +96,8 @@ function callOf(request: ReadableRequest, limits: TtlLimits, problems: string[])
       return forceRelease(request.message, problems);
     case 'changeLimits':
       return { type: request.type, change: limitsChange(request.message, problems) };
-    case 'changeSemaphore': {
-      const name = domain('name', request.message.name, problems);
-      return { type: request.type, name, ...parseSemaphoreChange(request.message, problems) };
-    }
+    case 'changeSemaphore':
+      return changeSemaphore(request.message, problems);
     case 'listSemaphores':
       return { type: request.type, ...page(request.message, problems) };
     case 'changeMembers': {
@@ -135,8 +114,8 @@ function callOf(request: ReadableRequest, limits: TtlLimits, problems: string[])
   return unreachable(request);
 }
 
-function acquire(message: WireAcquireRequest, limits: TtlLimits, problems: string[]): ParsedAcquire {
-  const { waitMs, coolDownMs, minHoldMs } = message;
+function acquire(message: v1.AcquireRequest, limits: TtlLimits, problems: string[]): ParsedAcquire {
+  const { waitMs, coolDownMs } = message;
   const call: ParsedAcquire = {
     type: 'acquire',
     domain: domain('domain', message.domain, problems),
@@ -149,22 +128,19 @@ function acquire(message: WireAcquireRequest, limits: TtlLimits, problems: strin
     slots: Math.max(1, message.slots),
     seenRevision: seenRevision(message.seenRevision, problems),
   };
-  if (waitMs > MAX_WAIT_MS) problems.push(`wait_ms is ${waitMs}; it must be from 0 to ${MAX_WAIT_MS}`);
-  if (coolDownMs > MAX_COOL_DOWN_MS) {
-    problems.push(`cool_down_ms is ${coolDownMs}; it must be from 0 to ${MAX_COOL_DOWN_MS}`);
-  }
-  if (minHoldMs > MAX_MIN_HOLD_MS)
-    problems.push(`min_hold_ms is ${minHoldMs}; it must be from 0 to ${MAX_MIN_HOLD_MS}`);
-  if (message.slots > MAX_SLOTS) problems.push(`slots is ${message.slots}; it must be from 0 to ${MAX_SLOTS}`);
+  checkRange('wait_ms', waitMs, 0, MAX_WAIT_MS, problems);
+  checkRange('cool_down_ms', coolDownMs, 0, MAX_COOL_DOWN_MS, problems);
+  checkRange('min_hold_ms', message.minHoldMs, 0, MAX_MIN_HOLD_MS, problems);
+  checkRange('slots', message.slots, 0, MAX_SLOTS, problems);
   if (message.slots > 1 && message.domain.length > MAX_SEMAPHORE_NAME_BYTES) {
     problems.push(
       `domain has ${message.domain.length} bytes; a name with slots has at most ${MAX_SEMAPHORE_NAME_BYTES}`,
     );
   }
-  return withMinHold(call, minHoldMs);
+  return withOptions(call, message);
 }
 
-function leases(message: WireRenewRequest, problems: string[]): readonly LeaseRef[] {
+function leases(message: v1.RenewRequest, problems: string[]): readonly LeaseRef[] {
   const { length } = message.leases;
   if (length < 1 || length > MAX_RENEW_LEASES) {
     problems.push(`leases has ${length} elements; it must have 1 to ${MAX_RENEW_LEASES}`);
@@ -176,10 +152,10 @@ function leases(message: WireRenewRequest, problems: string[]): readonly LeaseRe
   return refs;
 }
 
-function list(message: WireListRequest, problems: string[]): ParsedCall {
+function list(message: v1.ListRequest, problems: string[]): ParsedCall {
   const { prefix, after } = page(message, problems);
   const { pageSize } = message;
-  if (pageSize > MAX_PAGE_SIZE) problems.push(`page_size is ${pageSize}; it must be from 0 to ${MAX_PAGE_SIZE}`);
+  checkRange('page_size', pageSize, 0, MAX_PAGE_SIZE, problems);
   return {
     type: 'list',
     prefix,
@@ -190,7 +166,7 @@ function list(message: WireListRequest, problems: string[]): ParsedCall {
 }
 
 function page(
-  { prefix, pageToken }: Pick<WireListRequest, 'prefix' | 'pageToken'>,
+  { prefix, pageToken }: Pick<v1.ListRequest, 'prefix' | 'pageToken'>,
   problems: string[],
 ): { readonly prefix: string; readonly after: string } {
   if (!isCleanString(prefix)) problems.push('prefix is not well-formed UTF-8, or contains U+FFFD');
@@ -200,29 +176,45 @@ function page(
   return { prefix, after: pageToken };
 }
 
-function forceRelease(message: WireForceReleaseRequest, problems: string[]): ParsedCall {
+function forceRelease(message: v1.ForceReleaseRequest, problems: string[]): ParsedCall {
   return {
     type: 'forceRelease',
     domain: leasedDomain('domain', message.domain, problems),
     token: token('token', message.token, problems),
     note: sized('note', message.note, MAX_NOTE_BYTES, problems),
-    ...(message.coolDown === true && { coolDown: true }),
+    ...(message.coolDown && { coolDown: true }),
   };
 }
 
+function changeSemaphore(message: v1.ChangeSemaphoreRequest, problems: string[]): ParsedCall {
+  const { action, slots } = message;
+  const name = domain('name', message.name, problems);
+  const known = typeof action === 'string' && action !== 'unspecified';
+  if (!known) {
+    const [unspecified, ...actions] = v1.SemaphoreAction.names;
+    problems.push(
+      `action is ${action === 'unspecified' ? unspecified : action}; it must be one of ${actions.join(', ')}`,
+    );
+  } else if (action !== 'delete') checkRange('slots', slots, MIN_SLOTS, MAX_SLOTS, problems);
+  else if (slots !== 0) problems.push(`slots is ${slots}; it must be 0 to delete a semaphore`);
+  return { type: 'changeSemaphore', name, action: known ? action : 'grow', slots };
+}
+
+function checkRange(field: string, value: number, least: number, most: number, problems: string[]): void {
+  if (value < least || value > most) problems.push(`${field} is ${value}; it must be from ${least} to ${most}`);
+}
+
 /** Requires at least one limit, and checks the range of each. */
-function limitsChange(message: WireChangeLimitsRequest, problems: string[]): LimitsChange {
+function limitsChange(message: v1.ChangeLimitsRequest, problems: string[]): LimitsChange {
   const change: { -readonly [K in keyof LimitsChange]: LimitsChange[K] } = {};
   for (const name of LIMIT_NAMES) {
     const value = message[name];
     if (value === undefined) continue;
     const { least, most } = LIMIT_RANGES[name];
-    if (value < least || value > most) {
-      problems.push(`${wireName(name)} is ${value}; it must be from ${least} to ${most}`);
-    }
+    checkRange(wireName(name), value, least, most, problems);
     change[name] = value;
   }
-  if (message.prefixQuotas !== null) {
+  if (message.prefixQuotas !== undefined) {
     change.prefixQuotas = message.prefixQuotas.quotas;
     pushCapped('prefix_quotas.quotas', quotaProblems('prefix_quotas.quotas', change.prefixQuotas), problems);
   }
@@ -246,17 +238,17 @@ function wireName(name: string): string {
 }
 
 /** Returns a valid reference without building the field names that only an error needs. */
-function validLease(ref: WireLeaseRef | null): LeaseRef | undefined {
-  if (ref === null || !isToken(ref.token) || leasedDomainProblem(ref.domain) !== undefined) return undefined;
+function validLease(ref: v1.LeaseRef | undefined): LeaseRef | undefined {
+  if (ref === undefined || !isToken(ref.token) || leasedDomainProblem(ref.domain) !== undefined) return undefined;
   return { domain: ref.domain as Domain, token: Number(ref.token) as Revision };
 }
 
-function isToken(value: WireInt64): boolean {
+function isToken(value: Int64): boolean {
   return value >= 1 && value <= Number.MAX_SAFE_INTEGER;
 }
 
-function lease(field: string, ref: WireLeaseRef | null, problems: string[]): LeaseRef {
-  if (ref === null) {
+function lease(field: string, ref: v1.LeaseRef | undefined, problems: string[]): LeaseRef {
+  if (ref === undefined) {
     problems.push(`${field} is missing`);
     return { domain: '' as Domain, token: ZERO_REVISION };
   }
@@ -285,14 +277,14 @@ function requestId(value: string, problems: string[]): RequestId {
   return id ?? ('' as RequestId);
 }
 
-function token(field: string, value: WireInt64, problems: string[]): Revision {
+function token(field: string, value: Int64, problems: string[]): Revision {
   if (!isToken(value)) {
     problems.push(`${field} is ${value.toString()}; it must be from 1 to 2^53 - 1`);
   }
   return Number(value) as Revision;
 }
 
-function seenRevision(value: WireInt64, problems: string[]): Revision {
+function seenRevision(value: Int64, problems: string[]): Revision {
   if (value < 0 || value > Number.MAX_SAFE_INTEGER) {
     problems.push(`seen_revision is ${value.toString()}; it must be from 0 to 2^53 - 1`);
   }
@@ -309,9 +301,8 @@ function ttl(value: number, limits: TtlLimits, problems: string[]): number {
   return value;
 }
 
-function metadata(map: Readonly<Record<string, string>>, problems: string[]): Metadata {
-  if (Object.keys(map).length === 0) return NO_METADATA;
-  const pairs = Object.entries(map).sort(([left], [right]) => (left < right ? -1 : 1));
+function metadata(pairs: Metadata, problems: string[]): Metadata {
+  if (pairs.length === 0) return pairs;
   let bytes = 0;
   for (const [key, value] of pairs) bytes += utf8Length(key) + utf8Length(value);
   if (!pairs.flat().every(isCleanString)) {
@@ -330,17 +321,10 @@ function sized(field: string, value: string, maxBytes: number, problems: string[
   return value;
 }
 
-function freshness(value: WireEnum, problems: string[]): Freshness {
-  switch (value) {
-    case 'FRESHNESS_UNSPECIFIED':
-    case 'FRESHNESS_LINEARIZABLE':
-      return 'linearizable';
-    case 'FRESHNESS_LOCAL':
-      return 'local';
-    default:
-      problems.push(`freshness ${value} is not known to this version; use LINEARIZABLE or LOCAL`);
-      return 'linearizable';
-  }
+function freshness(value: v1.Freshness | number, problems: string[]): Freshness {
+  if (typeof value === 'number')
+    problems.push(`freshness ${value} is not known to this version; use LINEARIZABLE or LOCAL`);
+  return value === 'local' ? value : 'linearizable';
 }
 
 function member(value: string, problems: string[]): NodeId | undefined {
@@ -350,14 +334,9 @@ function member(value: string, problems: string[]): NodeId | undefined {
   return undefined;
 }
 
-/** Invalid UTF-8 decodes to U+FFFD or lone surrogates. Accepting those could make two different names equal. */
-export function isCleanString(value: string): boolean {
-  return value.isWellFormed() && !value.includes(REPLACEMENT);
-}
-
 /** Appends validation errors to `problems`. The result is valid only if none were added. */
 function parseMemberChange(
-  { add, promote, remove, replace, setAddress }: Omit<WireChangeMembersRequest, 'force'>,
+  { add, promote, remove, replace, setAddress }: Omit<v1.ChangeMembersRequest, 'force'>,
   problems: string[],
 ): MemberChange {
   if (add !== undefined)

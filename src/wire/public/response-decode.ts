@@ -8,7 +8,6 @@ import type {
   Answer,
   DomainView,
   EndedView,
-  EndReason,
   GetAnswer,
   GetStatusAnswer,
   Header,
@@ -16,13 +15,10 @@ import type {
   LeaseState,
   LeaseView,
   MemberView,
-  Metadata,
-  NotGrantedReason,
   PeerStatus,
-  RoleView,
 } from '../../base/api.js';
 import { unreachable } from '../../base/assert.js';
-import { leasedDomainProblem } from '../../base/domain.js';
+import { domainProblem, leasedDomainProblem } from '../../base/domain.js';
 import {
   type DirectoryId,
   type Domain,
@@ -32,28 +28,23 @@ import {
   type NodeId,
   parseRequestId,
 } from '../../base/ids.js';
-import { withMinHold } from '../../base/min-hold.js';
+import { withOptions } from '../../base/lease-options.js';
 import { type Revision, ZERO_REVISION } from '../../base/revision.js';
-import type { SharedLimits } from '../../base/shared-limits.js';
-import { known } from './enums.js';
-import { END_REASONS, NOT_GRANTED_REASONS, type PublicResponse, ROLES } from './response-encode.js';
-import { readSemaphore, readSemaphoreChanged } from './semaphores.js';
-import type {
-  WireAcquireResponse,
-  WireDomain,
-  WireEnded,
-  WireGetStatusResponse,
-  WireHeader,
-  WireInt64,
-  WireLease,
-  WireLeaseRef,
-  WireLimits,
-  WireLive,
-  WireMember,
-  WirePeerStatus,
-  WireResponse,
-} from './types.js';
-import { UnexpectedResponse } from './unexpected-response.js';
+import type { SemaphoreView } from '../../base/semaphores.js';
+import { decode, type Int64, type MessageType } from '../codec/message.js';
+import type * as v1 from '../generated/v1.js';
+import type { WireResponse } from './messages.js';
+import type { PublicResponse } from './response-encode.js';
+
+/** Thrown for a response that no Fencepost node would send. The server is another service, or is broken. */
+export class UnexpectedResponse extends Error {
+  override readonly name = 'UnexpectedResponse';
+
+  /** `field` is the field's TypeScript name, and `problem` completes the sentence. */
+  constructor(field: string, problem: string, options?: ErrorOptions) {
+    super(`${field} ${problem}`, options);
+  }
+}
 
 /** The fallback for a lease state that this version does not know. */
 const UNSPECIFIED_END: EndedView = {
@@ -65,17 +56,27 @@ const UNSPECIFIED_END: EndedView = {
 };
 
 /** The fallback for an Acquire outcome that this version does not know. */
-const UNKNOWN_OUTCOME = { reason: 0, current: null, queueLength: 0, coolDownLeftMs: 0 };
+const UNKNOWN_OUTCOME = { reason: 0, current: undefined, queueLength: 0, coolDownLeftMs: 0 };
+
+/** Decodes a response without validating it. Throws {@link UnexpectedResponse} for malformed bytes. */
+export function decodeResponse<T extends object>(type: MessageType<T>, bytes: Uint8Array): T {
+  try {
+    return decode(type, bytes);
+  } catch (error) {
+    throw new UnexpectedResponse('the response', `is not a valid ${type.name}`, { cause: error });
+  }
+}
 
 /** Validates a response message and converts it. Throws {@link UnexpectedResponse}. */
 export function readResponse(response: WireResponse): PublicResponse {
   const { message } = response;
-  const header = 'header' in message && message.header !== null ? readHeader(message.header) : undefined;
+  const header = 'header' in message && message.header !== undefined ? readHeader(message.header) : undefined;
   if (response.type === 'getStatus') return readStatus(response.message);
   return { header, answer: readAnswer(response), version: '' };
 }
 
-function readAnswer(response: Exclude<WireResponse, { readonly type: 'getStatus' }>): Answer {
+/** Like {@link readResponse}, without the header. */
+export function readAnswer(response: Exclude<WireResponse, { readonly type: 'getStatus' }>): Answer {
   switch (response.type) {
     case 'acquire':
       return readAcquire(response.message);
@@ -86,14 +87,14 @@ function readAnswer(response: Exclude<WireResponse, { readonly type: 'getStatus'
       };
     case 'release': {
       const { released, ended } = response.message;
-      return { type: response.type, released, ended: ended === null ? undefined : readEnded(ended) };
+      return { type: response.type, released, ended: ended && readEnded(ended) };
     }
     case 'withdraw':
       return { type: response.type };
     case 'verify':
       return { type: response.type, outcome: readState(response.message.current, response.message.ended) };
     case 'get':
-      return { type: response.type, ...readGet(response.message.domain) };
+      return readGet(required('domain', response.message.domain));
     case 'list':
       return {
         type: response.type,
@@ -106,10 +107,14 @@ function readAnswer(response: Exclude<WireResponse, { readonly type: 'getStatus'
     }
     case 'changeLimits': {
       const { before, after } = response.message;
-      return { type: response.type, before: readLimits('before', before), after: readLimits('after', after) };
+      return { type: response.type, before: required('before', before), after: required('after', after) };
     }
-    case 'changeSemaphore':
-      return readSemaphoreChanged(response.message);
+    case 'changeSemaphore': {
+      const { outcome: sent, before } = response.message;
+      const outcome = known(sent);
+      if (outcome === undefined) throw new UnexpectedResponse('outcome', `is ${sent}, which is not known`);
+      return { type: response.type, outcome, before: before && readSemaphore(before) };
+    }
     case 'listSemaphores': {
       const { semaphores, nextPageToken } = response.message;
       return { type: response.type, semaphores: semaphores.map(readSemaphore), next: nextPageToken };
@@ -129,7 +134,7 @@ function readAnswer(response: Exclude<WireResponse, { readonly type: 'getStatus'
   return unreachable(response);
 }
 
-function readAcquire(message: WireAcquireResponse): AcquireAnswer {
+function readAcquire(message: v1.AcquireResponse): AcquireAnswer {
   const requestId = parseRequestId(message.requestId);
   if (requestId === undefined) throw new UnexpectedResponse('requestId', 'is not a UUID');
   const outcome = (): AcquireAnswer['outcome'] => {
@@ -137,13 +142,13 @@ function readAcquire(message: WireAcquireResponse): AcquireAnswer {
     if (message.ended !== undefined) return { type: 'ended', ended: readEnded(message.ended) };
     if (message.queued !== undefined) {
       const { position, current } = message.queued;
-      return { type: 'queued', position, current: current === null ? undefined : readLease(current) };
+      return { type: 'queued', position, current: current && readLease(current) };
     }
     const { reason, current, queueLength, coolDownLeftMs } = message.notGranted ?? UNKNOWN_OUTCOME;
     return {
       type: 'notGranted',
-      reason: known<NotGrantedReason>(NOT_GRANTED_REASONS, reason) ?? 'held',
-      current: current === null ? undefined : readLease(current),
+      reason: known(reason) ?? 'held',
+      current: current && readLease(current),
       queueLength,
       coolDownLeftMs,
     };
@@ -151,16 +156,16 @@ function readAcquire(message: WireAcquireResponse): AcquireAnswer {
   return { type: 'acquire', requestId, outcome: outcome() };
 }
 
-function readState(live: WireLive | undefined, ended: WireEnded | undefined): LeaseState {
+function readState(live: v1.Live | undefined, ended: v1.Ended | undefined): LeaseState {
   if (live !== undefined) return { type: 'live', ttlMs: live.ttlMs };
   return { type: 'ended', ended: ended === undefined ? UNSPECIFIED_END : readEnded(ended) };
 }
 
 /** Converts an Ended message. Throws {@link UnexpectedResponse}. */
-export function readEnded(ended: WireEnded): EndedView {
+export function readEnded(ended: v1.Ended): EndedView {
   return {
-    lease: ended.lease === null ? undefined : readRef(ended.lease),
-    reason: known<EndReason>(END_REASONS, ended.reason) ?? 'unspecified',
+    lease: ended.lease && readRef(ended.lease),
+    reason: known(ended.reason) ?? 'unspecified',
     by: ended.by,
     note: ended.note,
     currentToken: revision('currentToken', ended.currentToken),
@@ -168,50 +173,38 @@ export function readEnded(ended: WireEnded): EndedView {
 }
 
 /** Converts a Lease message. Throws {@link UnexpectedResponse}. */
-export function readLease(lease: WireLease): LeaseView {
+export function readLease(lease: v1.Lease): LeaseView {
   const { domain: of, token } = readRef(lease);
-  return withMinHold(
-    {
-      domain: of,
-      token,
-      holder: lease.holder,
-      metadata: readMetadata(lease.metadata),
-      ttlMs: lease.ttlMs,
-      grantedAtUnixMs: integer('grantedAtUnixMs', lease.grantedAtUnixMs),
-    },
-    lease.minHoldMs,
-  );
+  const { holder, metadata, ttlMs } = lease;
+  const grantedAtUnixMs = integer('grantedAtUnixMs', lease.grantedAtUnixMs);
+  return withOptions({ domain: of, token, holder, metadata, ttlMs, grantedAtUnixMs }, lease);
 }
 
-function readRef(ref: WireLeaseRef): LeaseRef {
-  const token = revision('token', ref.token);
-  if (token === ZERO_REVISION) throw new UnexpectedResponse('token', 'is 0');
-  return { domain: domain('domain', ref.domain), token };
+function readRef(ref: v1.LeaseRef): LeaseRef {
+  return { domain: domain('domain', ref.domain), token: positive('token', ref.token) };
 }
 
-function readGet(of: WireDomain | null): Omit<GetAnswer, 'type'> {
-  if (of === null) throw new UnexpectedResponse('domain', 'is missing');
-  // `takeWaiters` has already removed the waiters from the message and decoded them.
-  return { ...readDomain(of), waiters: [] };
+function readGet(of: v1.Domain): GetAnswer {
+  const waiters = of.waiters.map((waiter) => ({
+    ...waiter,
+    queuedAtUnixMs: integer('queuedAtUnixMs', waiter.queuedAtUnixMs),
+  }));
+  return { type: 'get', ...readDomain(of), waiters };
 }
 
-function readDomain(of: WireDomain): DomainView {
+function readDomain(of: v1.Domain): DomainView {
   const { leftMs, queueLength, coolDownLeftMs } = of;
   return {
     domain: domain('name', of.name),
-    lease: of.lease === null ? undefined : readLease(of.lease),
+    lease: of.lease && readLease(of.lease),
     leftMs,
     queueLength,
     coolDownLeftMs,
   };
 }
 
-function readMetadata(metadata: WireLease['metadata']): Metadata {
-  return Object.entries(metadata).sort(([left], [right]) => (left < right ? -1 : 1));
-}
-
 /** Converts a ResponseHeader. Throws {@link UnexpectedResponse}. */
-export function readHeader(header: WireHeader): Header {
+export function readHeader(header: v1.ResponseHeader): Header {
   return {
     cluster: header.cluster,
     incarnation: incarnation(header.incarnation),
@@ -222,7 +215,7 @@ export function readHeader(header: WireHeader): Header {
 }
 
 /** Validates a GetStatus response and converts it. Throws {@link UnexpectedResponse}. */
-export function readStatus(message: WireGetStatusResponse): PublicResponse & { readonly answer: GetStatusAnswer } {
+export function readStatus(message: v1.GetStatusResponse): PublicResponse & { readonly answer: GetStatusAnswer } {
   const leader = message.leaderId === '' ? undefined : node('leaderId', message.leaderId);
   const appliedRevision = revision('appliedRevision', message.appliedRevision);
   const of = node('nodeId', message.nodeId);
@@ -238,7 +231,7 @@ export function readStatus(message: WireGetStatusResponse): PublicResponse & { r
       type: 'getStatus',
       node: of,
       leader,
-      role: known<RoleView>(ROLES, message.role) ?? 'stopped',
+      role: known(message.role) ?? 'stopped',
       term: integer('term', message.term),
       base: revision('base', message.base),
       lastRevision: revision('lastRevision', message.lastRevision),
@@ -247,31 +240,30 @@ export function readStatus(message: WireGetStatusResponse): PublicResponse & { r
       appliedRevision,
       members: message.members.map(readMember),
       alarms: message.alarms,
-      limits: message.limits === null ? undefined : readLimits('limits', message.limits),
+      limits: message.limits,
       ...(message.clusterVersion > 0 && {
         clusterVersion: { current: message.clusterVersion, max: message.maxClusterVersion },
       }),
       ...(message.accessDigest !== '' && { accessDigest: message.accessDigest }),
-      ...(message.caller !== null && { caller: message.caller }),
+      ...(message.caller !== undefined && { caller: message.caller }),
       ...(message.peers.length > 0 && { peers: message.peers.map(readPeer) }),
     },
     version: message.version,
   };
 }
 
-function readPeer({ nodeId, status, error, unsupported }: WirePeerStatus): PeerStatus {
+function readPeer({ nodeId, status, error, unsupported }: v1.PeerStatus): PeerStatus {
   const of = node('nodeId', nodeId);
-  if (status === null) return unsupported ? { type: 'unsupported', node: of } : { type: 'failed', node: of, error };
+  if (status === undefined)
+    return unsupported ? { type: 'unsupported', node: of } : { type: 'failed', node: of, error };
   return { type: 'answered', node: of, status: readStatus(status).answer, version: status.version };
 }
 
-function readLimits(field: string, limits: WireLimits | null): SharedLimits {
-  if (limits === null) throw new UnexpectedResponse(field, 'is missing');
-  const { queueLimit, leasesPerPrincipal, waitersPerPrincipal, prefixQuotas } = limits;
-  return { queueLimit, leasesPerPrincipal, waitersPerPrincipal, prefixQuotas };
+function readSemaphore(semaphore: v1.Semaphore): SemaphoreView {
+  return { ...semaphore, name: domain('name', semaphore.name, domainProblem) };
 }
 
-function readMember(member: WireMember): MemberView {
+function readMember(member: v1.Member): MemberView {
   const { directoryId } = member;
   if (directoryId !== '' && !isHexId(directoryId)) throw new UnexpectedResponse('directoryId', 'is not 32 hex digits');
   return {
@@ -284,16 +276,32 @@ function readMember(member: WireMember): MemberView {
   };
 }
 
+/** Returns a nested message. Throws {@link UnexpectedResponse} if it is unset. */
+export function required<T>(field: string, message: T | undefined): T {
+  if (message === undefined) throw new UnexpectedResponse(field, 'is missing');
+  return message;
+}
+
+/** Returns an enum value, or undefined if it is unspecified or comes from a newer version. */
+function known<Label extends string>(value: Label | 'unspecified' | number): Label | undefined {
+  return typeof value === 'number' || value === 'unspecified' ? undefined : value;
+}
+
 /** Converts a 64-bit field to a number. Throws `UnexpectedResponse` if it is out of range. */
-export function integer(field: string, value: WireInt64): number {
+export function integer(field: string, value: Int64): number {
   if (value < 0 || value > Number.MAX_SAFE_INTEGER) {
     throw new UnexpectedResponse(field, `is ${value.toString()}, not from 0 to 2^53 - 1`);
   }
   return Number(value);
 }
 
-/** A revision, or 0. Throws {@link UnexpectedResponse}. */
-export function revision(field: string, value: WireInt64): Revision {
+/** A revision other than 0. Throws {@link UnexpectedResponse}. */
+export function positive(field: string, value: Int64): Revision {
+  if (value === 0) throw new UnexpectedResponse(field, 'is 0');
+  return revision(field, value);
+}
+
+function revision(field: string, value: Int64): Revision {
   return integer(field, value) as Revision;
 }
 
@@ -308,8 +316,8 @@ function incarnation(value: string): Incarnation | '' {
 }
 
 /** A domain or a slot. Throws {@link UnexpectedResponse}. */
-export function domain(field: string, value: string): Domain {
-  const problem = leasedDomainProblem(value);
+export function domain(field: string, value: string, problemOf = leasedDomainProblem): Domain {
+  const problem = problemOf(value);
   if (problem !== undefined) throw new UnexpectedResponse(field, problem);
   return value as Domain;
 }

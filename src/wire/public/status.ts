@@ -1,11 +1,10 @@
 /**
  * Converts between failures and gRPC statuses: a code, a message and trailers. Plain-text trailers let any client read
- * the failure. `grpc-status-details-bin` repeats it as a `google.rpc.Status` with ErrorInfo and RetryInfo. Those
- * messages are encoded by hand, because this project does not include their `.proto` files.
+ * the failure. `grpc-status-details-bin` repeats it as a `google.rpc.Status` with ErrorInfo and RetryInfo.
  */
-import protobuf from 'protobufjs';
 import { ERRORS, type Failure, type Outcome, type Reason } from '../../base/errors.js';
-import { LENGTH_DELIMITED, VARINT } from '../codec/tags.js';
+import { encode, type Init, type MessageType } from '../codec/message.js';
+import { type Any, ErrorInfo, RetryInfo, Status } from '../generated/google.js';
 
 /** The trailer with the error's stable name. */
 export const TRAILER_REASON = 'fencepost-reason';
@@ -106,7 +105,8 @@ export function receivedFailure(fields: {
   return { failure, retryDelayMs };
 }
 
-function isReason(name: string): name is Reason {
+/** Whether this version knows the reason. */
+export function isReason(name: string): name is Reason {
   return Object.hasOwn(ERRORS, name);
 }
 
@@ -122,53 +122,15 @@ function digitsOf(trailers: Trailers, key: string): number | undefined {
   return Number.isSafeInteger(value) ? value : undefined;
 }
 
-function encodeStatus(failure: Failure, code: number, retryDelayMs: number): Uint8Array {
-  // google.rpc.Status: code = 1, message = 2, details = 3 (repeated google.protobuf.Any).
-  const status = protobuf.Writer.create();
-  status.uint32(key(1, VARINT)).int32(code);
-  status.uint32(key(2, LENGTH_DELIMITED)).string(failure.message);
-  status.uint32(key(3, LENGTH_DELIMITED)).bytes(packed('google.rpc.ErrorInfo', errorInfo(failure)));
-  if (retryDelayMs > 0) {
-    status.uint32(key(3, LENGTH_DELIMITED)).bytes(packed('google.rpc.RetryInfo', retryInfo(retryDelayMs)));
-  }
-  return status.finish();
+function encodeStatus({ reason, message, outcome, revision }: Failure, code: number, retryDelayMs: number): Uint8Array {
+  const metadata = Object.entries<string>({ outcome, remedy: ERRORS[reason].remedy });
+  if (revision !== undefined) metadata.push(['revision', String(revision)]);
+  const details = [packed(ErrorInfo, { reason, domain: ERROR_DOMAIN, metadata })];
+  const retryDelay = { seconds: Math.floor(retryDelayMs / 1_000), nanos: (retryDelayMs % 1_000) * 1_000_000 };
+  if (retryDelayMs > 0) details.push(packed(RetryInfo, { retryDelay }));
+  return encode(Status, { code, message, details });
 }
 
-/** google.rpc.ErrorInfo: reason = 1, domain = 2, metadata = 3 (map of string to string). */
-function errorInfo(failure: Failure): Uint8Array {
-  const info = protobuf.Writer.create();
-  info.uint32(key(1, LENGTH_DELIMITED)).string(failure.reason);
-  info.uint32(key(2, LENGTH_DELIMITED)).string(ERROR_DOMAIN);
-  const metadata: [string, string][] = [
-    ['outcome', failure.outcome],
-    ['remedy', ERRORS[failure.reason].remedy],
-  ];
-  if (failure.revision !== undefined) metadata.push(['revision', String(failure.revision)]);
-  for (const [name, value] of metadata) {
-    info.uint32(key(3, LENGTH_DELIMITED)).fork();
-    info.uint32(key(1, LENGTH_DELIMITED)).string(name).uint32(key(2, LENGTH_DELIMITED)).string(value);
-    info.ldelim();
-  }
-  return info.finish();
-}
-
-/** google.rpc.RetryInfo: retry_delay = 1, a google.protobuf.Duration: seconds = 1, nanos = 2. */
-function retryInfo(delayMs: number): Uint8Array {
-  const info = protobuf.Writer.create();
-  info.uint32(key(1, LENGTH_DELIMITED)).fork();
-  info.uint32(key(1, VARINT)).int64(Math.floor(delayMs / 1_000));
-  info.uint32(key(2, VARINT)).int32((delayMs % 1_000) * 1_000_000);
-  return info.ldelim().finish();
-}
-
-/** google.protobuf.Any: type_url = 1, value = 2. */
-function packed(type: string, value: Uint8Array): Uint8Array {
-  const any = protobuf.Writer.create();
-  any.uint32(key(1, LENGTH_DELIMITED)).string(`type.googleapis.com/${type}`);
-  any.uint32(key(2, LENGTH_DELIMITED)).bytes(value);
-  return any.finish();
-}
-
-function key(field: number, wireType: number): number {
-  return (field << 3) | wireType;
+function packed<T extends object>(type: MessageType<T>, message: NoInfer<Init<T>>): Any {
+  return { typeUrl: `type.googleapis.com/${type.name}`, value: encode(type, message) };
 }

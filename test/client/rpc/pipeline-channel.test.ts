@@ -218,7 +218,7 @@ describe('a stream', () => {
     for (const reply of await Promise.all(replies)) {
       expect(reply).toEqual({
         type: 'unexpected',
-        why: 'the response cannot be decoded: the response is not a valid PipelineResponse',
+        why: 'the response cannot be decoded: the response is not a valid fencepost.v1.PipelineResponse',
       });
     }
   });

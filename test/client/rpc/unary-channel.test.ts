@@ -6,7 +6,7 @@ import { connect } from '../../../src/client/index.js';
 import type { Channel } from '../../../src/client/rpc/channel.js';
 import { openPipelineChannel } from '../../../src/client/rpc/pipeline-channel.js';
 import { openGrpcChannel } from '../../../src/client/rpc/unary-channel.js';
-import type { RequestMessages } from '../../../src/wire/public/types.js';
+import type { RequestMessages } from '../../../src/wire/public/messages.js';
 import {
   ACQUIRE,
   cleanUp,

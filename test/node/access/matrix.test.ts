@@ -15,8 +15,8 @@ import { PLAIN, type Security, securityOf } from '../../../src/client/rpc/tls.js
 import { openGrpcChannel } from '../../../src/client/rpc/unary-channel.js';
 import { grpcWatches } from '../../../src/client/watch/grpc.js';
 import { newBearerToken } from '../../../src/node/access/new-token.js';
-import { FORWARDED_METHODS } from '../../../src/wire/peer/forward.js';
-import { PIPELINE_CALLS } from '../../../src/wire/public/pipeline-messages.js';
+import { ForwardedMethod } from '../../../src/wire/generated/internal.js';
+import { PIPELINE_CALLS } from '../../../src/wire/public/pipeline.js';
 import { connectCall, type ConnectOptions, connectWatch, JSON_TYPE, post, STATUS } from '../../server/api/kit.js';
 import { TEST_CA } from '../../support/certificates.js';
 import { CALLS } from '../../server/kit.js';
@@ -142,7 +142,7 @@ describe.each(['tokens', 'certificates'])('with %s', (kind) => {
       expected[path] = who.includes(name) ? ok : denial;
     };
     for (const [call, who, ok] of ROWS) {
-      if (node === 'other' && !FORWARDED_METHODS.some((type) => type === call.type)) continue;
+      if (node === 'other' && !ForwardedMethod.some((type) => type === call.type)) continue;
       await note(`unary ${call.type}`, send(unary, call), who, ok);
       if (PIPELINE_CALLS.some((type) => type === call.type))
         await note(`pipelined ${call.type}`, send(pipeline, call), who, ok);

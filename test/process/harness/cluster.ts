@@ -6,7 +6,6 @@ import { join, resolve } from 'node:path';
 import { Client, credentials, Metadata, type ServiceError } from '@grpc/grpc-js';
 import type { Answer, Call, GetStatusAnswer, Header } from '../../../src/base/api.js';
 import { METHOD_OF } from '../../../src/wire/public/methods.js';
-import { requestOf } from '../../../src/wire/public/request-encode.js';
 import type { PublicResponse } from '../../../src/wire/public/response-encode.js';
 import { freePorts } from '../../support/ports.js';
 import { until as poll } from '../../support/until.js';
@@ -192,7 +191,7 @@ export class ProcessCluster implements AsyncDisposable {
         path,
         requestSerialize,
         responseDeserialize,
-        requestOf(call),
+        call,
         new Metadata({ waitForReady: true }),
         { deadline: Date.now() + timeoutMs },
         (error: ServiceError | null, response?: PublicResponse) => {

@@ -1,7 +1,7 @@
 /** The cluster that a Raft scenario runs on. */
 import type { Configuration, Member, Message } from '../../../src/raft/types.js';
 import * as view from '../../../src/raft/view.js';
-import { encodeConfiguration } from '../../../src/wire/record/configuration.js';
+import { encodeConfiguration } from '../../../src/wire/record/cluster.js';
 import { Clients } from './clients.js';
 import type { Snapshot, Image } from './disk.js';
 import { deepFreeze } from './freeze.js';

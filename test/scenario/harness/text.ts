@@ -7,7 +7,7 @@
  */
 import type { DirectoryId, NodeId } from '../../../src/base/ids.js';
 import type { Configuration, Entry, Member, Message, Position, Roster } from '../../../src/raft/types.js';
-import { encodeConfiguration } from '../../../src/wire/record/configuration.js';
+import { encodeConfiguration } from '../../../src/wire/record/cluster.js';
 
 /** Returns the member `name` with its data directory number `generation`. The initial directory is 1. */
 export function member(name: string, generation = 1): Member {

@@ -8,7 +8,7 @@ import { PLAIN } from '../../../src/client/rpc/tls.js';
 import { newBearerToken } from '../../../src/node/access/new-token.js';
 import { Gate } from '../../../src/server/access/gate.js';
 import type { Policy } from '../../../src/server/access/policy.js';
-import { pathOf } from '../../../src/wire/public/messages.js';
+import { METHODS } from '../../../src/wire/public/messages.js';
 import { until } from '../../support/until.js';
 import {
   ANSWERING,
@@ -65,7 +65,7 @@ it('a denial has its gRPC code, and the call does not reach the replica', async 
 
 it('a stranger learns nothing from a malformed request or from a node that is starting', async () => {
   const { address } = await serveWithGate(undefined, ['a/']);
-  const malformed = (client: Client) => sendBytes(client, pathOf('acquire'), Uint8Array.of(0xff));
+  const malformed = (client: Client) => sendBytes(client, METHODS.acquire.path, Uint8Array.of(0xff));
   expect(await malformed(clientOf(address))).toMatchObject({ error: { code: status.UNAUTHENTICATED } });
   expect(await malformed(clientWithToken(address))).toMatchObject({ error: { code: status.INVALID_ARGUMENT } });
   expect(await sendCall(clientOf(address), CALLS.getStatus)).toMatchObject({ error: { code: status.UNAUTHENTICATED } });

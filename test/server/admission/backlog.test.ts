@@ -7,11 +7,9 @@ import type { Answer } from '../../../src/base/api.js';
 import { issue } from '../../../src/cli/cert/authority.js';
 import { BACKLOG_LIMITS, type BacklogLimits } from '../../../src/server/admission/backlog.js';
 import { MessageFrames } from '../../../src/server/grpc/http2.js';
-import { pathOf } from '../../../src/wire/public/messages.js';
+import { METHODS } from '../../../src/wire/public/messages.js';
 import { encodeCall } from '../../../src/wire/public/methods.js';
-import { readResults } from '../../../src/wire/public/read-results.js';
-import { PIPELINE_METHOD } from '../../../src/wire/public/pipeline.js';
-import { RequestBatch } from '../../../src/wire/public/request-batch.js';
+import { PIPELINE_METHOD, readResults, RequestBatch } from '../../../src/wire/public/pipeline.js';
 import { WATCH_METHOD } from '../../../src/wire/public/watch.js';
 import { TEST_CA, SERVER, tlsOf, writeCertificateFiles } from '../../support/certificates.js';
 import { poolOf } from '../../support/pools.js';
@@ -104,7 +102,7 @@ async function outcomeOf(stream: ClientHttp2Stream): Promise<string> {
 }
 
 function call(session: ClientHttp2Session, type: keyof typeof CALLS): Promise<string> {
-  return outcomeOf(open(session, pathOf(type)).end(framed(encodeCall(CALLS[type]))));
+  return outcomeOf(open(session, METHODS[type].path).end(framed(encodeCall(CALLS[type]))));
 }
 
 async function expectServed({ address }: Served): Promise<void> {
@@ -143,7 +141,8 @@ describe('unread responses', () => {
     const tls = scheme === 'https' ? tlsOf('client', { ...writeCertificateFiles(NODE), caFile: '' }).client : undefined;
     const served = await serve(LARGE, undefined, undefined, tls, { limits: { ...LIMITS, connectionHard: MIB } });
     const session = sessionAt(served, 0, scheme);
-    for (let count = 0; count < 400; count++) open(session, pathOf('acquire')).end(framed(encodeCall(CALLS.acquire)));
+    for (let count = 0; count < 400; count++)
+      open(session, METHODS.acquire.path).end(framed(encodeCall(CALLS.acquire)));
     await until('the connection to close', () => session.destroyed);
     await untilEmpty(served);
     expect(await call(sessionAt(served, MIB, scheme), 'get')).toBe('sent');
@@ -204,10 +203,10 @@ describe('unfinished requests', () => {
   it('make further large requests of their connection fail, but not small ones', async () => {
     const served = await limited();
     const session = sessionAt(served, MIB);
-    for (let count = 0; count < 3; count++) open(session, pathOf('renew')).write(HALF);
+    for (let count = 0; count < 3; count++) open(session, METHODS.renew.path).write(HALF);
     await until('three pending requests', () => served.server.backlog.requests > MIB);
     const leases = Array(1_000).fill({ domain: 'd'.repeat(255), token: TOKEN }) as [];
-    const rejected = open(session, pathOf('renew')).end(framed(encodeCall({ type: 'renew', leases })));
+    const rejected = open(session, METHODS.renew.path).end(framed(encodeCall({ type: 'renew', leases })));
     expect(await outcomeOf(rejected)).toBe('OVERLOADED not-done');
     expect(served.events).toEqual([]);
     expect(await call(session, 'renew')).toBe('sent');
@@ -226,10 +225,10 @@ describe('unfinished requests', () => {
   it('without any bytes close the connection that has the most open calls', async () => {
     const served = await limited(SILENT);
     const modest = sessionAt(served);
-    open(modest, pathOf('get')).end(framed(encodeCall(CALLS.get)));
+    open(modest, METHODS.get.path).end(framed(encodeCall(CALLS.get)));
     await until('the modest call', () => served.calls.size === 1);
     const greedy = sessionAt(served);
-    for (let count = 0; count < LIMITS.nodeCalls; count++) open(greedy, pathOf('get'));
+    for (let count = 0; count < LIMITS.nodeCalls; count++) open(greedy, METHODS.get.path);
     await until('the connection to close', () => greedy.destroyed);
     expect([modest.destroyed, served.calls.size]).toEqual([false, 1]);
   });
@@ -239,7 +238,7 @@ it('finished calls leave no backlog, whatever their method', async () => {
   const served = await limited(LARGE, { ...LIMITS, nodeCalls: 10 });
   const session = sessionAt(served, MIB);
   for (let round = 0; round < 15; round++) {
-    for (const path of [pathOf('list'), PIPELINE_METHOD.path, REFLECTION, '/no.Such/Method']) {
+    for (const path of [METHODS.list.path, PIPELINE_METHOD.path, REFLECTION, '/no.Such/Method']) {
       const stream = open(session, path).end(framed(encodeCall(CALLS.list)));
       await once(stream.resume(), 'close');
     }

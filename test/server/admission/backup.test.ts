@@ -4,7 +4,7 @@ import { failure } from '../../../src/base/errors.js';
 import { type Download, downloadBackup } from '../../../src/client/backup.js';
 import { PLAIN } from '../../../src/client/rpc/tls.js';
 import type { BackupOrder } from '../../../src/server/admission/backup.js';
-import { SAVE_SNAPSHOT_METHOD } from '../../../src/wire/public/backup.js';
+import { SAVE_SNAPSHOT_METHOD } from '../../../src/wire/public/methods.js';
 import { until } from '../../support/until.js';
 import { ANSWERING, clientOf, endAll, HEADER, type Script, serve, SILENT } from '../kit.js';
 
@@ -56,7 +56,7 @@ it('orders a backup at the revision of a linearizable read, unless the request i
 it('reads no further than its clients do, serves two at a time, and frees what a cancelled call held', async () => {
   const { address, source, reported } = await node(ANSWERING, 10_000);
   const [first, second] = [download(address), download(address)];
-  expect((await first.next()).value).toEqual(PIECE);
+  expect((await first.next()).value).toEqual({ ...PIECE, data: new Uint8Array(PIECE.data) });
   await second.next();
   await expect(download(address).next()).rejects.toMatchObject({ code: 'OVERLOADED' });
   for (let taken = 0; taken < 100; taken++) await first.next();

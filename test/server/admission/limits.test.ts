@@ -2,8 +2,8 @@
 import { connect } from 'node:http2';
 import { afterEach, describe, expect, it } from 'vitest';
 import type { ServiceError } from '@grpc/grpc-js';
-import { encodeRequest, pathOf } from '../../../src/wire/public/messages.js';
-import type { CallType, RequestMessages } from '../../../src/wire/public/types.js';
+import { type CallType, METHODS } from '../../../src/wire/public/messages.js';
+import { encodeRequest } from '../../wire/reference.js';
 import {
   ANSWERING,
   atEnd,
@@ -24,22 +24,11 @@ afterEach(endAll);
 const HEADER_BYTES = 8_192;
 
 /** An Acquire with only a domain and a holder. */
-const MINIMAL = {
-  domain: DOMAIN as string,
-  requestId: '',
-  holder: 'h',
-  ttlMs: 0,
-  waitMs: 0,
-  metadata: {},
-  coolDownMs: 0,
-  minHoldMs: 0,
-  slots: 0,
-  seenRevision: 0n,
-};
+const MINIMAL = { domain: DOMAIN, holder: 'h' };
 
-async function refused<T extends CallType>(type: T, message: RequestMessages[T]): Promise<ServiceError> {
+async function refused(type: CallType, message: object): Promise<ServiceError> {
   const served = await serve(ANSWERING);
-  const ended = await sendBytes(clientOf(served.address), pathOf(type), encodeRequest(type, message));
+  const ended = await sendBytes(clientOf(served.address), METHODS[type].path, encodeRequest(type, message));
   return faultOf(served, ended);
 }
 
@@ -174,7 +163,7 @@ describe('the server rejects', () => {
     const served = await serve(ANSWERING);
     const client = clientOf(served.address);
     for (const type of ['acquire', 'release', 'get'] as const)
-      faultOf(served, await sendBytes(client, pathOf(type), bytes));
+      faultOf(served, await sendBytes(client, METHODS[type].path, bytes));
     // The connection and the server still work.
     expect(await sendCall(client, CALLS.get)).toHaveProperty('response');
   });
@@ -182,7 +171,7 @@ describe('the server rejects', () => {
   it('a request of more than 1 MiB', async () => {
     const served = await serve(ANSWERING);
     const client = clientOf(served.address);
-    const ended = await sendBytes(client, pathOf('get'), new Uint8Array(1024 * 1024 + 1));
+    const ended = await sendBytes(client, METHODS.get.path, new Uint8Array(1024 * 1024 + 1));
     expect(ended).toMatchObject({ error: { code: 8 } });
     expect(served.events).toEqual([]);
     expect(await sendCall(client, CALLS.get)).toHaveProperty('response');
@@ -200,7 +189,7 @@ describe('a request at the limits', () => {
       domain: 'd'.repeat(255),
       token: BigInt(Number.MAX_SAFE_INTEGER),
     }));
-    const ended = await sendBytes(clientOf(address), pathOf('renew'), encodeRequest('renew', { leases }));
+    const ended = await sendBytes(clientOf(address), METHODS.renew.path, encodeRequest('renew', { leases }));
     expect(ended).toHaveProperty('response');
     const [event] = events;
     expect(event?.type === 'call' && event.call.type === 'renew' && event.call.leases.length).toBe(1_000);
@@ -208,7 +197,7 @@ describe('a request at the limits', () => {
 
   it('gets the defaults: an Acquire without TTL and slots', async () => {
     const { address, events } = await serve(ANSWERING);
-    await sendBytes(clientOf(address), pathOf('acquire'), encodeRequest('acquire', MINIMAL));
+    await sendBytes(clientOf(address), METHODS.acquire.path, encodeRequest('acquire', MINIMAL));
     expect(events[0]).toMatchObject({ call: { ttlMs: 15_000, waitMs: 0, coolDownMs: 0, slots: 1 } });
   });
 });
@@ -233,7 +222,11 @@ describe('a request that is not gRPC', () => {
       session.destroy();
     });
     const status = await new Promise((resolve, reject) => {
-      const stream = session.request({ ':method': 'POST', ':path': pathOf('get'), 'content-type': 'application/json' });
+      const stream = session.request({
+        ':method': 'POST',
+        ':path': METHODS.get.path,
+        'content-type': 'application/json',
+      });
       stream.on('error', reject);
       stream.on('response', (headers) => {
         resolve(headers[':status']);

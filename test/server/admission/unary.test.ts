@@ -3,8 +3,7 @@ import type { ClientUnaryCall } from '@grpc/grpc-js';
 import { afterEach, describe, expect, it } from 'vitest';
 import { failure, type Reason } from '../../../src/base/errors.js';
 import type { Domain } from '../../../src/base/ids.js';
-import { pathOf } from '../../../src/wire/public/messages.js';
-import type { CallType } from '../../../src/wire/public/types.js';
+import { type CallType, METHODS } from '../../../src/wire/public/messages.js';
 import { domainAnswer } from '../../support/answers.js';
 import { until } from '../../support/until.js';
 import {
@@ -64,7 +63,7 @@ describe('a call', () => {
     const client = clientOf(address);
     // domain = 1 "d", holder = 3 "h"
     const bytes = Uint8Array.of(0x0a, 1, 0x64, 0x1a, 1, 0x68);
-    for (let sent = 0; sent < 2; sent++) await sendBytes(client, pathOf('acquire'), bytes);
+    for (let sent = 0; sent < 2; sent++) await sendBytes(client, METHODS.acquire.path, bytes);
     const ids = events.map((event) =>
       event.type === 'call' && event.call.type === 'acquire' ? event.call.requestId : '',
     );

@@ -1,13 +1,9 @@
 /** Runs `buf curl`, a standard tool that is strict about descriptors, against the server. */
-import { readFile, mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import protobuf from 'protobufjs';
 import { afterEach, describe, expect, it } from 'vitest';
 import { ERRORS, failure } from '../../../src/base/errors.js';
-import { DESCRIPTOR_SET_BASE64 } from '../../../src/server/descriptor-set.js';
 import { ANSWERING, endAll, HEADER, LEASE, serve, TOKEN } from '../kit.js';
-import { buf, curl, curlCall } from '../stock-client.js';
+import { curl, curlCall } from '../stock-client.js';
 
 afterEach(endAll);
 
@@ -78,7 +74,7 @@ describe('buf curl', () => {
     });
     expect(read).toEqual([
       { reason: 'NO_LEADER', domain: 'fencepost', metadata: { outcome: 'not-done', remedy: ERRORS.NO_LEADER.remedy } },
-      { retryDelay: { seconds: 0, nanos: 200_000_000 } },
+      { retryDelay: { nanos: 200_000_000 } },
     ]);
   });
 
@@ -92,19 +88,5 @@ describe('buf curl', () => {
     const { code, stderr } = await curl(address, 'fencepost.v1.ClusterService/AddMember', '-d', '{}');
     expect(code).not.toBe(0);
     expect(stderr).toContain('contains no such method');
-  });
-});
-
-describe('the descriptor set', () => {
-  it('matches the current proto files; `npm run fix:descriptor` rewrites it', async () => {
-    const home = await mkdtemp(join(tmpdir(), 'fencepost-descriptor-'));
-    try {
-      const made = join(home, 'made.binpb');
-      const { code, stderr } = await buf('build', '--path', 'proto/fencepost/v1', '--exclude-source-info', '-o', made);
-      expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
-      expect((await readFile(made)).equals(Buffer.from(DESCRIPTOR_SET_BASE64, 'base64'))).toBe(true);
-    } finally {
-      await rm(home, { recursive: true, force: true });
-    }
   });
 });

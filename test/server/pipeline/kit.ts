@@ -2,10 +2,13 @@ import { type ClientDuplexStream, Metadata, type StatusObject } from '@grpc/grpc
 import type { Header } from '../../../src/base/api.js';
 import type { Domain, RequestId } from '../../../src/base/ids.js';
 import type { Revision } from '../../../src/base/revision.js';
-import { type PipelineResult, readResults } from '../../../src/wire/public/read-results.js';
-import type { PipelineCall } from '../../../src/wire/public/pipeline-messages.js';
-import { PIPELINE_METHOD } from '../../../src/wire/public/pipeline.js';
-import { RequestBatch } from '../../../src/wire/public/request-batch.js';
+import {
+  PIPELINE_METHOD,
+  type PipelineCall,
+  type PipelineResult,
+  readResults,
+  RequestBatch,
+} from '../../../src/wire/public/pipeline.js';
 import { until } from '../../support/until.js';
 import { atEnd, clientOf } from '../kit.js';
 

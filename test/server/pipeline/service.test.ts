@@ -4,7 +4,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import type { Call } from '../../../src/base/api.js';
 import type { Event } from '../../../src/replica/types.js';
 import { MAX_STREAM_RUNNING, MAX_STREAM_WAITING } from '../../../src/server/pipeline/stream.js';
-import { RequestBatch } from '../../../src/wire/public/request-batch.js';
+import { RequestBatch } from '../../../src/wire/public/pipeline.js';
 import { until } from '../../support/until.js';
 import { ANSWERING, answerTo, type CallEvent, endAll, HEADER, serve, type Served, SILENT } from '../kit.js';
 import { acquireOf, releaseOf, renewOf, StockStream, withdrawOf } from './kit.js';

@@ -4,10 +4,12 @@ import type { Call } from '../../../src/base/api.js';
 import type { ResultReceiver } from '../../../src/server/admission/call.js';
 import { MAX_NODE_FOOTPRINT, MAX_NODE_RUNNING, StreamScheduler } from '../../../src/server/admission/scheduler.js';
 import { MAX_STREAM_RUNNING, PipelineStream, STREAM_WINDOW } from '../../../src/server/pipeline/stream.js';
-import { readResults } from '../../../src/wire/public/read-results.js';
-import type { PipelineCall } from '../../../src/wire/public/pipeline-messages.js';
-import type { OperationOutcome } from '../../../src/wire/public/response-batch.js';
-import { RequestBatch } from '../../../src/wire/public/request-batch.js';
+import {
+  type OperationOutcome,
+  type PipelineCall,
+  readResults,
+  RequestBatch,
+} from '../../../src/wire/public/pipeline.js';
 import { parseRequest } from '../../../src/wire/public/request-parse.js';
 import { answerTo, HEADER } from '../kit.js';
 import { acquireOf, renewOf } from './kit.js';

@@ -14,7 +14,7 @@ import {
   SHOWN_WAITERS,
 } from '../../../src/base/api.js';
 import type { SharedLimits } from '../../../src/base/shared-limits.js';
-import type { LeaseKey } from '../../../src/lease/commands.js';
+import type { LeaseKey } from '../../../src/base/generated/internal.js';
 import type { Lease, Result, StateLimits } from '../../../src/lease/types.js';
 import type { LeaseModel } from '../../lease/model.js';
 

@@ -1,6 +1,6 @@
 import type { Call, LeaseRef } from '../../../src/base/api.js';
 import type { Domain, NodeId } from '../../../src/base/ids.js';
-import { withMinHold } from '../../../src/base/min-hold.js';
+import { withOptions } from '../../../src/base/lease-options.js';
 import { nextInt, type Random } from '../../../src/base/random.js';
 import { type Revision, ZERO_REVISION } from '../../../src/base/revision.js';
 import type { Channel, Reply } from '../../../src/client/rpc/channel.js';
@@ -178,7 +178,7 @@ export class RawClient implements SimClient {
       waitMs: waits ? skewedInt(this.#random, ...parameters.waitMs) : 0,
       metadata: [],
       coolDownMs: cools ? skewedInt(this.#random, ...parameters.coolDownMs) : 0,
-      ...withMinHold({}, drawMinHoldMs(this.#random, parameters)),
+      ...withOptions({}, { minHoldMs: drawMinHoldMs(this.#random, parameters) }),
       slots: this.#slotsOf(domain),
       seenRevision,
     };

@@ -9,7 +9,7 @@ import { CarryOver } from '../../../src/storage/backup/carry-over.js';
 import type { BackupHeader } from '../../../src/storage/format/backup.js';
 import type { RestoredState } from '../../../src/storage/format/restore.js';
 import { decodeStateRecord, encodeStateRecord } from '../../../src/wire/record/state.js';
-import { encodeSummary } from '../../../src/wire/record/summary.js';
+import { encodeSummary } from '../../../src/wire/record/cluster.js';
 import { FREEZE_TTLS } from '../checkers/holds.js';
 import type { Coverage } from '../coverage.js';
 import type { SimMember } from '../member.js';

@@ -6,7 +6,7 @@ import type { Lease, StateRecord } from '../../../src/lease/types.js';
 import { writeBackup } from '../../../src/storage/backup/file.js';
 import { BackupEncoder, type BackupHeader } from '../../../src/storage/format/backup.js';
 import { encodeStateRecord } from '../../../src/wire/record/state.js';
-import { encodeSummary } from '../../../src/wire/record/summary.js';
+import { encodeSummary } from '../../../src/wire/record/cluster.js';
 import { domainRecord, finishedRecord, freshPath, queueRecords, SUMMARY } from '../fixtures.js';
 
 /** The header of a backup at revision 100 000 that was saved on the day of the first release. */

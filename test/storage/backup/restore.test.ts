@@ -14,7 +14,7 @@ import { storeGenesis } from '../../../src/storage/initialize.js';
 import { readMember } from '../../../src/storage/open.js';
 import { nodeStorage } from '../../../src/storage/ports.js';
 import { writeRestore } from '../../../src/storage/restore.js';
-import { encodeSummary } from '../../../src/wire/record/summary.js';
+import { encodeSummary } from '../../../src/wire/record/cluster.js';
 import {
   A,
   domainRecord,

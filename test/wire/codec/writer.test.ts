@@ -2,18 +2,16 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Command } from '../../../src/lease/commands.js';
-import { messageType } from '../../../src/wire/codec/schema.js';
 import { FieldWriter } from '../../../src/wire/codec/writer.js';
 import { encodeMessage } from '../../../src/wire/peer/message.js';
 import { encodeCommand } from '../../../src/wire/record/command.js';
 import { encodeStateRecord } from '../../../src/wire/record/state.js';
 import * as any from '../arbitraries.js';
+import { fieldsIn, made, messageType } from '../reference.js';
 
 /** Decodes `bytes` and encodes them again with protobufjs, with default values for absent fields. */
 function again(name: string, bytes: Uint8Array): number[] {
-  const type = messageType(name);
-  const parts = type.toObject(type.decode(bytes), { defaults: true });
-  return [...type.encode(type.fromObject(parts)).finish()];
+  return [...made(name, fieldsIn(name, bytes))];
 }
 
 describe('the field writer', () => {
@@ -85,7 +83,7 @@ describe('the field writer', () => {
     fc.assert(
       fc.property(any.count, (value) => {
         const writer = new FieldWriter();
-        writer.integer(2, value);
+        writer.uint64(2, value, 'token');
         const bytes = writer.take();
         expect([...bytes]).toEqual([...messageType('ReleaseCommand').encode({ token: value }).finish()]);
       }),

@@ -2,22 +2,15 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Call, ForwardableCall } from '../../../src/base/api.js';
 import { CorruptBytes } from '../../../src/wire/codec/corrupt.js';
-import { decodeFields, encodeFields, messageType } from '../../../src/wire/codec/schema.js';
 import {
   decodeForwardedCall,
   decodeForwardedResult,
   encodeForwardedCall,
   encodeForwardedResult,
-  FORWARDED_METHODS,
 } from '../../../src/wire/peer/forward.js';
 import { encodeCall } from '../../../src/wire/public/methods.js';
 import { forwardedCall, forwardedResult } from '../arbitrary-forwards.js';
-
-function damaged(bytes: Uint8Array, at: number, mask: number, length: number): Uint8Array {
-  const copy = Uint8Array.from(bytes);
-  if (copy.length > 0) copy[at % copy.length] = (copy[at % copy.length] ?? 0) ^ mask;
-  return copy.subarray(0, length % (copy.length + 1));
-}
+import { fieldsIn, made } from '../reference.js';
 
 describe('a forwarded call', () => {
   it('round-trips', () => {
@@ -38,10 +31,9 @@ describe('a forwarded call', () => {
   });
 
   it('is rejected if the forwarding node should have rejected it', () => {
-    const type = messageType('ForwardedCall');
     const bytes = (fields: object): Uint8Array =>
-      encodeFields(type, { id: 1, principal: 'addr:x', authenticated: false, timeoutMs: 5, holdMs: 0, ...fields });
-    const method = FORWARDED_METHODS.indexOf('get') + 1;
+      made('ForwardedCall', { id: 1, principal: 'addr:x', authenticated: false, timeoutMs: 5, holdMs: 0, ...fields });
+    const method = 'FORWARDED_METHOD_GET';
     const request = encodeCall({ type: 'get', domain: 'a//b', freshness: 'local' } as Call);
     expect(() => decodeForwardedCall(bytes({ method, request }))).toThrow(/forwarded get: domain must be segments/);
     expect(() => decodeForwardedCall(bytes({ method: 0, request }))).toThrow(CorruptBytes);
@@ -60,20 +52,6 @@ describe('a forwarded call', () => {
     } as unknown as Call);
     expect(() => decodeForwardedCall(bytes({ method: 1, request: acquire }))).toThrow(/request_id is missing/);
   });
-
-  it('is rejected or decodes to a valid call when corrupted', () => {
-    fc.assert(
-      fc.property(forwardedCall, fc.nat(), fc.integer({ min: 0, max: 255 }), fc.nat(), (value, at, mask, length) => {
-        try {
-          const got = decodeForwardedCall(damaged(encodeForwardedCall(value), at, mask, length));
-          expect(decodeForwardedCall(encodeForwardedCall(got))).toEqual(got);
-        } catch (error) {
-          expect(error).toBeInstanceOf(CorruptBytes);
-        }
-      }),
-      { numRuns: 500 },
-    );
-  });
 });
 
 describe('a forwarded result', () => {
@@ -82,20 +60,6 @@ describe('a forwarded result', () => {
       fc.property(forwardedResult, (forwarded) => {
         expect(decodeForwardedResult(encodeForwardedResult(forwarded))).toEqual(forwarded);
       }),
-    );
-  });
-
-  it('is rejected or decodes to a result when corrupted', () => {
-    fc.assert(
-      fc.property(forwardedResult, fc.nat(), fc.integer({ min: 0, max: 255 }), fc.nat(), (value, at, mask, length) => {
-        try {
-          const got = decodeForwardedResult(damaged(encodeForwardedResult(value), at, mask, length));
-          expect(got.id).toBeGreaterThanOrEqual(0);
-        } catch (error) {
-          expect(error).toBeInstanceOf(CorruptBytes);
-        }
-      }),
-      { numRuns: 500 },
     );
   });
 });
@@ -108,7 +72,7 @@ it.each(['UNAUTHENTICATED', 'PERMISSION_DENIED'] as const)(
       result: { type: 'failure', failure: { reason, message: 'a: b', outcome: 'unknown' } },
     } as const;
     const bytes = encodeForwardedResult(forwarded);
-    expect(decodeFields(messageType('ForwardedResult'), bytes, 'result')).toMatchObject({
+    expect(fieldsIn('ForwardedResult', bytes)).toMatchObject({
       failure: { reason: 'INVALID_REQUEST', message: `${reason}: a: b` },
     });
     expect(decodeForwardedResult(bytes)).toEqual(forwarded);

@@ -1,8 +1,7 @@
-/** The frame codec does not use the schema, but must match the messages in `peer.proto`. */
+/** A Frame must match the messages of each stream in `peer.proto`. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { CorruptBytes } from '../../../src/wire/codec/corrupt.js';
-import { decodeFields, encodeFields, type Fields, messageType } from '../../../src/wire/codec/schema.js';
 import {
   decodeDone,
   decodeFrame,
@@ -11,12 +10,11 @@ import {
   numberFrame,
   partFrame,
 } from '../../../src/wire/peer/frames.js';
-import { encodeHello, readHello } from '../../../src/wire/peer/hello.js';
-import { encodeMessage, readMessage } from '../../../src/wire/peer/message.js';
+import { encodeHello } from '../../../src/wire/peer/hello.js';
+import { encodeMessage } from '../../../src/wire/peer/message.js';
 import { chunkBytes } from '../../support/chunks.js';
 import * as any from '../arbitraries.js';
-
-const asType = (name: string, bytes: Uint8Array): Fields => decodeFields(messageType(name), bytes, name);
+import { fieldsIn, made } from '../reference.js';
 
 describe('a frame', () => {
   it.each(['ControlRequest', 'AppendRequest'])('of parts decodes as a %s', (name) => {
@@ -26,16 +24,17 @@ describe('a frame', () => {
           helloFrame(encodeHello(hello)),
           ...messages.map((message) => partFrame(encodeMessage(message))),
         ];
-        const fields = asType(name, Buffer.concat(frames));
-        expect(readHello(fields['hello'] as Fields)).toEqual(hello);
-        expect((fields['messages'] as readonly Fields[]).map(readMessage)).toEqual(messages);
+        expect(fieldsIn(name, Buffer.concat(frames))).toEqual({
+          hello: fieldsIn('Hello', encodeHello(hello)),
+          messages: messages.map((message) => fieldsIn('CoreMessage', encodeMessage(message))),
+        });
       }),
       { numRuns: 30 },
     );
   });
 
   it('that protobufjs writes is decoded', () => {
-    const frame = encodeFields(messageType('ForwardRequest'), {
+    const frame = made('ForwardRequest', {
       calls: [{ id: 1 }, { id: 2 }],
       cancelled: [3, 2 ** 40],
     });
@@ -43,19 +42,17 @@ describe('a frame', () => {
     expect(hello).toBeUndefined();
     expect(parts).toHaveLength(2);
     expect(numbers).toEqual([3, 2 ** 40]);
-    expect(asType('ForwardRequest', numberFrame(7))['cancelled']).toHaveLength(1);
+    expect(fieldsIn('ForwardRequest', numberFrame(7))['cancelled']).toHaveLength(1);
   });
 
   it('of a snapshot carries the chunk, and its response carries the request number', () => {
     fc.assert(
       fc.property(any.chunk, any.count, (chunk, request) => {
         const bytes = chunkBytes(chunk);
-        const fields = asType('InstallSnapshotRequest', partFrame(bytes));
+        const fields = fieldsIn('InstallSnapshotRequest', partFrame(bytes));
         expect(Buffer.from(fields['chunk'] as Uint8Array).equals(bytes)).toBe(true);
         expect(decodeDone(doneFrame(request))).toBe(request);
-        expect(decodeDone(encodeFields(messageType('InstallSnapshotResponse'), { doneRequest: request }))).toBe(
-          request,
-        );
+        expect(decodeDone(made('InstallSnapshotResponse', { doneRequest: request }))).toBe(request);
       }),
       { numRuns: 20 },
     );

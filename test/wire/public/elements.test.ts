@@ -1,11 +1,10 @@
 /** Requests with too many elements are rejected before the decoder sees them. */
 import protobuf from 'protobufjs';
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it, vi } from 'vitest';
 import { LIST_LIMITS } from '../../../src/wire/public/elements.js';
-import { PUBLIC_ROOT, StrictReader } from '../../../src/wire/public/messages.js';
+import type { MessageType } from '../../../src/wire/codec/message.js';
 import { METHOD_OF } from '../../../src/wire/public/methods.js';
-import { readOperations } from '../../../src/wire/public/read-operations.js';
-import { PIPELINE_METHOD } from '../../../src/wire/public/pipeline.js';
+import { PIPELINE_METHOD, readOperations } from '../../../src/wire/public/pipeline.js';
 import { parseRequest } from '../../../src/wire/public/request-parse.js';
 
 const TTLS = { minTtlMs: 1, maxTtlMs: 1_000, defaultTtlMs: 1 };
@@ -21,22 +20,7 @@ const times = (count: number, bytes: Buffer): Buffer => Buffer.alloc(count * byt
 const empty = (number: number, count = 500_000): Buffer => times(count, field(number));
 const operation = (id: number, body: Buffer): Buffer => field(1, Buffer.of(8, id), body);
 
-/** Counts the decoder's reads. The decoder reads a tag and a length for each element that it builds. */
-function decoderReads(): () => number {
-  let reads = 0;
-  Object.defineProperty(StrictReader.prototype, 'uint32', {
-    configurable: true,
-    value(this: StrictReader): number {
-      reads++;
-      return protobuf.Reader.prototype.uint32.call(this);
-    },
-  });
-  return () => reads;
-}
-
-afterEach(() => {
-  Reflect.deleteProperty(StrictReader.prototype, 'uint32');
-});
+afterEach(() => vi.restoreAllMocks());
 
 describe('a unary request', () => {
   it.each([
@@ -50,9 +34,9 @@ describe('a unary request', () => {
     ['verify', empty(1), 'most of them are empty'],
     ['changeMembers', empty(1), 'most of them are empty'],
   ] as const)('%s with half a million elements is not decoded (%#)', (type, bytes, fault) => {
-    const reads = decoderReads();
+    const read = vi.spyOn(METHOD_OF[type].request, 'read');
     const parsed = parseRequest(METHOD_OF[type].requestDeserialize(bytes), TTLS);
-    expect(reads()).toBe(0);
+    expect(read).not.toHaveBeenCalled();
     expect(parsed).toEqual({ problems: [expect.stringContaining(fault)] });
   });
 });
@@ -86,18 +70,16 @@ describe('a pipeline message', () => {
 });
 
 it('every repeated or map field of a request has a limit', () => {
-  const lists = new Set<string>();
-  const visit = (type: protobuf.Type): void => {
-    for (const { name, map, repeated, resolvedType, type: scalar } of type.fieldsArray) {
-      if (map || repeated) lists.add(`${type.name}.${name}`);
-      if (resolvedType instanceof protobuf.Type) visit(resolvedType);
-      // The counter knows how to skip these types only.
-      else if (resolvedType === null) expect(['string', 'uint32', 'int64', 'bool']).toContain(scalar);
+  const lists = new Map<object, string>();
+  const visit = ({ name, fields }: MessageType): void => {
+    for (const field of fields) {
+      if (field.many !== undefined) lists.set(field, name);
+      // The counter can skip neither packed numbers nor a map of other values.
+      if (field.many !== undefined && field.kind !== 'string')
+        expect([field.many, field.kind]).toEqual(['list', 'message']);
+      if (field.kind === 'message') visit(field.type());
     }
   };
-  for (const { path } of [...Object.values(METHOD_OF), PIPELINE_METHOD]) {
-    visit(PUBLIC_ROOT.lookupType(`fencepost.v1.${path.slice(path.lastIndexOf('/') + 1)}Request`));
-  }
-  const expected = [...Object.keys(LIST_LIMITS), 'PipelineRequest'];
-  expect([...lists].map((name) => name.split('.')[0]).sort()).toEqual(expected.sort());
+  for (const { request } of [...Object.values(METHOD_OF), PIPELINE_METHOD]) visit(request);
+  expect([...lists.values()].sort()).toEqual([...Object.keys(LIST_LIMITS), 'fencepost.v1.PipelineRequest'].sort());
 });

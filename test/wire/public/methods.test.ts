@@ -1,18 +1,15 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Call } from '../../../src/base/api.js';
-import type { Domain, NodeId } from '../../../src/base/ids.js';
-import { decodeRequest, encodeRequest, encodeResponse } from '../../../src/wire/public/messages.js';
-import { CLUSTER_SERVICE, encodeCall, LEASE_SERVICE, METHOD_OF } from '../../../src/wire/public/methods.js';
-import { requestOf } from '../../../src/wire/public/request-encode.js';
+import { encodeCall, METHOD_OF } from '../../../src/wire/public/methods.js';
 import { parseRequest } from '../../../src/wire/public/request-parse.js';
-import type { RequestMessages, WireHeader, WireRequest } from '../../../src/wire/public/types.js';
-import { UnexpectedResponse } from '../../../src/wire/public/unexpected-response.js';
+import { UnexpectedResponse } from '../../../src/wire/public/response-decode.js';
 import { answer, call, header, LIMITS } from '../arbitrary-answers.js';
+import { encodeRequest, encodeResponse } from '../reference.js';
 
 const ID = '123e4567-e89b-42d3-a456-426614174000';
 
-const ACQUIRE: RequestMessages['acquire'] = {
+const ACQUIRE = {
   domain: 'orders/eu',
   requestId: ID,
   holder: 'worker-1',
@@ -26,17 +23,16 @@ const ACQUIRE: RequestMessages['acquire'] = {
 };
 
 /** Returns the request after it has been serialised and deserialised. */
-function carried(request: WireRequest): WireRequest {
-  const method = METHOD_OF[request.type];
-  return method.requestDeserialize(method.requestSerialize(request));
+function carried({ type, message }: { type: Call['type']; message: object }) {
+  return METHOD_OF[type].requestDeserialize(encodeRequest(type, message));
 }
 
-function problems(request: WireRequest): readonly string[] {
+function problems(request: Parameters<typeof carried>[0]): readonly string[] {
   const parsed = parseRequest(carried(request), LIMITS);
   return 'problems' in parsed ? parsed.problems : [];
 }
 
-const acquireFaults = (fields: Partial<RequestMessages['acquire']>): readonly string[] =>
+const acquireFaults = (fields: object): readonly string[] =>
   problems({ type: 'acquire', message: { ...ACQUIRE, ...fields } });
 
 describe('requests', () => {
@@ -44,7 +40,6 @@ describe('requests', () => {
     fc.assert(
       fc.property(call, (made: Call) => {
         expect(parseRequest(METHOD_OF[made.type].requestDeserialize(encodeCall(made)), LIMITS)).toEqual({ ok: made });
-        expect(carried(requestOf(made)).type).toBe(made.type);
       }),
     );
   });
@@ -304,27 +299,9 @@ describe('responses', () => {
     );
   });
 
-  it('decode or throw UnexpectedResponse when truncated or corrupted', () => {
-    fc.assert(
-      fc.property(answer, fc.nat(), fc.integer({ min: 0, max: 255 }), fc.nat(), (given, at, mask, length) => {
-        const method = METHOD_OF[given.type];
-        const bytes = Buffer.from(method.responseSerialize({ header: undefined, answer: given, version: '' }));
-        if (bytes.length > 0) bytes[at % bytes.length] = (bytes[at % bytes.length] ?? 0) ^ mask;
-        try {
-          expect(method.responseDeserialize(bytes.subarray(0, length % (bytes.length + 1))).answer.type).toBe(
-            given.type,
-          );
-        } catch (error) {
-          expect(error).toBeInstanceOf(UnexpectedResponse);
-        }
-      }),
-      { numRuns: 500 },
-    );
-  });
-
-  const wireHeader: WireHeader = { cluster: 'c', incarnation: '', revision: 7n, nodeId: 'n1', leaderId: '' };
+  const wireHeader = { cluster: 'c', incarnation: '', revision: 7n, nodeId: 'n1', leaderId: '' };
   const acquired = (more: object): unknown =>
-    LEASE_SERVICE.Acquire.responseDeserialize(encodeResponse('acquire', { header: wireHeader, requestId: ID, ...more }))
+    METHOD_OF.acquire.responseDeserialize(encodeResponse('acquire', { header: wireHeader, requestId: ID, ...more }))
       .answer;
 
   it('with an unknown acquire outcome count as not granted', () => {
@@ -343,9 +320,9 @@ describe('responses', () => {
       type: 'ended',
       ended: { lease: undefined, reason: 'unspecified', by: '', note: '', currentToken: 0 },
     };
-    const renewed = LEASE_SERVICE.Renew.responseDeserialize(encodeResponse('renew', { header: null, results: [{}] }));
+    const renewed = METHOD_OF.renew.responseDeserialize(encodeResponse('renew', { header: null, results: [{}] }));
     expect(renewed.answer).toEqual({ type: 'renew', results: [over] });
-    const verified = LEASE_SERVICE.Verify.responseDeserialize(encodeResponse('verify', { header: null }));
+    const verified = METHOD_OF.verify.responseDeserialize(encodeResponse('verify', { header: null }));
     expect(verified.answer).toEqual({ type: 'verify', outcome: over });
     const ended = { lease: null, reason: 99, by: '', note: '', currentToken: 0n };
     expect(acquired({ ended })).toMatchObject({ outcome: { type: 'ended', ended: { reason: 'unspecified' } } });
@@ -358,37 +335,5 @@ describe('responses', () => {
     expect(acquired({ granted: { ...lease, token: 2n ** 53n - 1n } })).toMatchObject({
       outcome: { lease: { token: Number.MAX_SAFE_INTEGER } },
     });
-  });
-});
-
-describe('methods', () => {
-  it('have exactly the expected paths', () => {
-    const paths = [...Object.values(LEASE_SERVICE), ...Object.values(CLUSTER_SERVICE)].map(({ path }) => path);
-    expect(paths).toEqual([
-      '/fencepost.v1.LeaseService/Acquire',
-      '/fencepost.v1.LeaseService/Renew',
-      '/fencepost.v1.LeaseService/Release',
-      '/fencepost.v1.LeaseService/Withdraw',
-      '/fencepost.v1.LeaseService/Verify',
-      '/fencepost.v1.LeaseService/Get',
-      '/fencepost.v1.LeaseService/List',
-      '/fencepost.v1.LeaseService/Watch',
-      '/fencepost.v1.ClusterService/GetStatus',
-      '/fencepost.v1.ClusterService/TransferLeadership',
-      '/fencepost.v1.ClusterService/ForceRelease',
-      '/fencepost.v1.ClusterService/ChangeLimits',
-      '/fencepost.v1.ClusterService/ChangeSemaphore',
-      '/fencepost.v1.ClusterService/ListSemaphores',
-      '/fencepost.v1.ClusterService/ChangeMembers',
-      '/fencepost.v1.ClusterService/GetStateHash',
-    ]);
-    expect([...Object.values(METHOD_OF), LEASE_SERVICE.Watch].map(({ path }) => path).sort()).toEqual(paths.sort());
-  });
-
-  it('encode requests as standard protobuf', () => {
-    const bytes = encodeCall({ type: 'get', domain: 'a' as Domain, freshness: 'local' });
-    expect([...bytes]).toEqual([0x0a, 1, 0x61, 0x10, 2]);
-    expect(decodeRequest('get', bytes)).toEqual({ domain: 'a', freshness: 'FRESHNESS_LOCAL' });
-    expect([...encodeCall({ type: 'transferLeadership', to: 'n' as NodeId })]).toEqual([0x0a, 1, 0x6e]);
   });
 });

@@ -1,28 +1,23 @@
 import fc from 'fast-check';
-import protobuf from 'protobufjs';
 import { describe, expect, it } from 'vitest';
 import { ERRORS, failure, type Reason } from '../../../src/base/errors.js';
 import type { Revision } from '../../../src/base/revision.js';
-import { FieldWriter } from '../../../src/wire/codec/writer.js';
-import { encodeRequest, encodeResponse, decodeRequest, decodeResponse } from '../../../src/wire/public/messages.js';
-import { readOperations, UnreadablePipeline } from '../../../src/wire/public/read-operations.js';
-import { readResults } from '../../../src/wire/public/read-results.js';
 import {
-  OPERATION_FIELDS,
+  type OperationOutcome,
   PIPELINE_CALLS,
-  PIPELINE_OPERATION,
   type PipelineAnswer,
   type PipelineCall,
-} from '../../../src/wire/public/pipeline-messages.js';
-import { PIPELINE_METHOD } from '../../../src/wire/public/pipeline.js';
-import { type OperationOutcome, ResponseBatch, writeResponse } from '../../../src/wire/public/response-batch.js';
-import { RequestBatch, writeCall } from '../../../src/wire/public/request-batch.js';
-import { requestOf } from '../../../src/wire/public/request-encode.js';
+  readOperations,
+  readResults,
+  RequestBatch,
+  ResponseBatch,
+  UnreadablePipeline,
+} from '../../../src/wire/public/pipeline.js';
 import { parseRequest } from '../../../src/wire/public/request-parse.js';
-import { responseOf } from '../../../src/wire/public/response-encode.js';
-import { UnexpectedResponse } from '../../../src/wire/public/unexpected-response.js';
+import { UnexpectedResponse } from '../../../src/wire/public/response-decode.js';
 import * as any from '../arbitraries.js';
 import { answer, call, header, LIMITS } from '../arbitrary-answers.js';
+import { encodeRequest, encodeResponse } from '../reference.js';
 
 const isPipelined = (type: string): boolean => (PIPELINE_CALLS as readonly string[]).includes(type);
 const pipelineCall = call.filter(({ type }) => isPipelined(type)) as fc.Arbitrary<PipelineCall>;
@@ -42,22 +37,6 @@ const outcome: fc.Arbitrary<OperationOutcome> = fc.oneof(
       failure: failure(reason, message, revision === undefined ? rest : { ...rest, revision }),
     })),
 );
-
-function written(write: (to: protobuf.Writer) => void): Buffer {
-  const writer = protobuf.Writer.create();
-  write(writer);
-  return Buffer.from(writer.finish());
-}
-
-/** Encodes pairs of field number and value. A number becomes a varint, and bytes become a length-delimited field. */
-function raw(fields: readonly (readonly [number, number | Uint8Array])[]): Buffer {
-  return written((to) => {
-    for (const [id, value] of fields) {
-      if (typeof value === 'number') to.uint32(id << 3).uint32(value);
-      else to.uint32((id << 3) | 2).bytes(value);
-    }
-  });
-}
 
 describe('operations', () => {
   it('round-trip in order', () => {
@@ -80,82 +59,15 @@ describe('operations', () => {
     );
   });
 
-  it('are encoded like unary calls', () => {
-    fc.assert(
-      fc.property(pipelineCall, (made) => {
-        const writer = new FieldWriter();
-        writeCall(writer, made);
-        const bytes = writer.take();
-        const { type, message } = requestOf(made);
-        expect(decodeRequest(type, bytes)).toEqual(decodeRequest(type, encodeRequest(type, message as never)));
-      }),
-    );
-  });
-
-  it('are parsed like unary calls, even outside the limits', () => {
-    const int64 = fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n });
-    fc.assert(
-      fc.property(int64, any.text, any.uint32, (number, text, small) => {
-        const messages = {
-          acquire: {
-            domain: text,
-            requestId: text,
-            holder: text,
-            ttlMs: small,
-            waitMs: small,
-            metadata: Object.fromEntries([['__proto__', text]]),
-            coolDownMs: small,
-            slots: small,
-            seenRevision: number,
-          },
-          renew: { leases: [{ domain: text, token: number }] },
-          release: { lease: { domain: text, token: number } },
-          withdraw: { domain: text, requestId: text },
-        } as const;
-        for (const type of PIPELINE_CALLS) {
-          const bytes = encodeRequest(type, messages[type] as never);
-          const [read] = readOperations(raw([[1, raw([[OPERATION_FIELDS[type], bytes]])]]));
-          const { request } = read ?? {};
-          expect(request?.type).toBe(type);
-          if (request === undefined) throw new Error('no request');
-          const plain = { type, message: decodeRequest(type, bytes) } as typeof request;
-          expect(parseRequest(request, LIMITS)).toEqual(parseRequest(plain, LIMITS));
-        }
-      }),
-    );
-  });
-
   it.each([
-    ['without a kind', raw([[1, 7]])],
-    [
-      'of a kind that this version does not know',
-      raw([
-        [1, 7],
-        [9, raw([])],
-      ]),
-    ],
-    [
-      'of two kinds',
-      raw([
-        [1, 7],
-        [OPERATION_FIELDS.release, raw([])],
-        [OPERATION_FIELDS.withdraw, raw([])],
-      ]),
-    ],
-  ])('%s have no request, and do not affect other operations', (_, operation) => {
-    const good = raw([
-      [1, 8],
-      [OPERATION_FIELDS.release, raw([])],
-    ]);
-    const read = readOperations(
-      raw([
-        [1, operation],
-        [1, good],
-      ]),
-    );
-    expect(read).toEqual([
+    ['without a kind', encodeRequest('pipeline', { operations: [{ id: 7 }] })],
+    ['of a kind that this version does not know', Buffer.from('0a0408074a00', 'hex')],
+    ['of two kinds', encodeRequest('pipeline', { operations: [{ id: 7, release: {}, withdraw: {} }] })],
+  ])('%s have no request, and do not affect other operations', (_, bytes) => {
+    const good = encodeRequest('pipeline', { operations: [{ id: 8, release: {} }] });
+    expect(readOperations(Buffer.concat([bytes, good]))).toEqual([
       { id: 7, timeoutMs: 0, request: undefined },
-      { id: 8, timeoutMs: 0, request: { type: 'release', message: { lease: null } } },
+      { id: 8, timeoutMs: 0, request: { type: 'release', message: { lease: undefined } } },
     ]);
   });
 
@@ -206,49 +118,12 @@ describe('results', () => {
     );
   });
 
-  it('are encoded like unary responses', () => {
-    fc.assert(
-      fc.property(pipelineAnswer, (made) => {
-        const writer = new FieldWriter();
-        writeResponse(writer, made);
-        const bytes = writer.take();
-        const { type, message } = responseOf({ header: undefined, answer: made, version: '' });
-        expect(decodeResponse(type, bytes)).toEqual(decodeResponse(type, encodeResponse(type, message as never)));
-      }),
-    );
-  });
+  const responseOf = (...results: object[]) => encodeResponse('pipeline', { header: { nodeId: 'n1' }, results });
 
   it('with an unknown end reason or error reason are read like unary responses', () => {
-    const headerBytes = raw([[4, Buffer.from('n1')]]);
-    const ended = raw([
-      [6, raw([[2, 99]])],
-      [2, Buffer.from('123e4567-e89b-42d3-a456-426614174000')],
-    ]);
-    const error = raw([
-      [1, 14],
-      [2, Buffer.from('NEW_REASON')],
-      [3, Buffer.from('text')],
-      [5, 70],
-    ]);
-    const { results } = readResults(
-      raw([
-        [1, headerBytes],
-        [
-          2,
-          raw([
-            [1, 3],
-            [2, ended],
-          ]),
-        ],
-        [
-          2,
-          raw([
-            [1, 4],
-            [6, error],
-          ]),
-        ],
-      ]),
-    );
+    const acquire = { requestId: '123e4567-e89b-42d3-a456-426614174000', ended: { reason: 99 } };
+    const error = { code: 14, reason: 'NEW_REASON', message: 'text', retryDelayMs: 70 };
+    const { results } = readResults(responseOf({ id: 3, acquire }, { id: 4, error }));
     expect(results).toMatchObject([
       { id: 3, answer: { outcome: { type: 'ended', ended: { reason: 'unspecified' } } } },
       {
@@ -260,40 +135,10 @@ describe('results', () => {
   });
 
   it.each([
-    [
-      'no header',
-      raw([
-        [
-          2,
-          raw([
-            [1, 1],
-            [5, raw([])],
-          ]),
-        ],
-      ]),
-    ],
-    [
-      'no outcome',
-      raw([
-        [1, raw([[4, Buffer.from('n1')]])],
-        [2, raw([[1, 1]])],
-      ]),
-    ],
-    [
-      'two outcomes',
-      raw([
-        [1, raw([[4, Buffer.from('n1')]])],
-        [
-          2,
-          raw([
-            [1, 1],
-            [4, raw([])],
-            [5, raw([])],
-          ]),
-        ],
-      ]),
-    ],
-    ['an empty node id', raw([[1, raw([])]])],
+    ['no header', encodeResponse('pipeline', { results: [{ id: 1, withdraw: {} }] })],
+    ['no outcome', responseOf({ id: 1 })],
+    ['two outcomes', responseOf({ id: 1, release: {}, withdraw: {} })],
+    ['an empty node id', encodeResponse('pipeline', { header: {} })],
     ['malformed bytes', Buffer.from([0xff])],
   ])('with %s throw UnexpectedResponse', (_, bytes) => {
     expect(() => readResults(bytes)).toThrow(UnexpectedResponse);
@@ -311,13 +156,4 @@ describe('results', () => {
       { numRuns: 500 },
     );
   });
-});
-
-it('the method and its field numbers match the proto file', () => {
-  const service = PIPELINE_OPERATION.root.lookupService('fencepost.v1.LeaseService');
-  const method = service.methods['Pipeline'];
-  expect([method?.requestStream, method?.responseStream]).toEqual([true, true]);
-  expect(PIPELINE_METHOD.path).toBe('/fencepost.v1.LeaseService/Pipeline');
-  const operation = PIPELINE_OPERATION.root.lookupType('fencepost.v1.Operation');
-  for (const type of PIPELINE_CALLS) expect(operation.fields[type]?.id).toBe(OPERATION_FIELDS[type]);
 });

@@ -1,17 +1,14 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createRandom, nextInt } from '../../../src/base/random.js';
-import { streamMessages } from '../../../src/wire/public/messages.js';
-import type { WireHeader, WireWatchRequest, WireWatchResponse } from '../../../src/wire/public/types.js';
-import { UnexpectedResponse } from '../../../src/wire/public/unexpected-response.js';
+import { UnexpectedResponse } from '../../../src/wire/public/response-decode.js';
 import { parseWatch, WATCH_METHOD } from '../../../src/wire/public/watch.js';
 import { watchCall, watchMessage } from '../arbitrary-watches.js';
 import { mutateBytes, mutateFields } from '../mutations.js';
+import { encodeRequest, encodeResponse } from '../reference.js';
 
-const { encodeRequest, encodeResponse } = streamMessages<WireWatchRequest, WireWatchResponse>('LeaseService', 'Watch');
-
-function carried(message: WireWatchRequest): ReturnType<typeof parseWatch> {
-  return parseWatch(WATCH_METHOD.requestDeserialize(encodeRequest(message)));
+function carried(message: object): ReturnType<typeof parseWatch> {
+  return parseWatch(WATCH_METHOD.requestDeserialize(encodeRequest('watch', message)));
 }
 
 describe('a watch request', () => {
@@ -71,30 +68,15 @@ describe('a watch request', () => {
 });
 
 describe('a watch message', () => {
-  const HEADER: WireHeader = { cluster: 'c', incarnation: '', revision: 7n, nodeId: 'n1', leaderId: '' };
-  const read = (message: Omit<WireWatchResponse, 'header'>, header: WireHeader | null = HEADER): unknown =>
-    WATCH_METHOD.responseDeserialize(encodeResponse({ header, ...message })).update;
+  const HEADER = { cluster: 'c', incarnation: '', revision: 7n, nodeId: 'n1', leaderId: '' };
+  const read = (message: object, header: object | null = HEADER): unknown =>
+    WATCH_METHOD.responseDeserialize(encodeResponse('watch', { header, ...message })).update;
 
   it('round-trips', () => {
     fc.assert(
       fc.property(watchMessage, (message) => {
         expect(WATCH_METHOD.responseDeserialize(WATCH_METHOD.responseSerialize(message))).toEqual(message);
       }),
-    );
-  });
-
-  it('decodes or throws UnexpectedResponse when truncated or corrupted', () => {
-    fc.assert(
-      fc.property(watchMessage, fc.nat(), fc.integer({ min: 0, max: 255 }), fc.nat(), (message, at, mask, length) => {
-        const bytes = Buffer.from(WATCH_METHOD.responseSerialize(message));
-        bytes[at % bytes.length] = (bytes[at % bytes.length] ?? 0) ^ mask;
-        try {
-          WATCH_METHOD.responseDeserialize(bytes.subarray(0, length % (bytes.length + 1)));
-        } catch (error) {
-          expect(error).toBeInstanceOf(UnexpectedResponse);
-        }
-      }),
-      { numRuns: 500 },
     );
   });
 

@@ -1,0 +1,51 @@
+/**
+ * `npm run generate`: writes the types, codecs and descriptors of the `.proto` files. They are source files, so that a
+ * bundle needs no other files. With `--check`, the command writes nothing and fails if a file is stale.
+ */
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { parseArgs } from 'node:util';
+import { format, resolveConfig } from 'prettier';
+import { publicDescriptors, reflectionIndex } from './generate/descriptors.js';
+import { internalCodecs, internalTypes } from './generate/internal.js';
+import { jsonTypes, publicCodecs } from './generate/public.js';
+import { load } from './generate/schema.js';
+import { root } from './prepare.js';
+
+const { check } = parseArgs({ options: { check: { type: 'boolean', default: false } } }).values;
+const api = load('fencepost/v1', 'fencepost');
+const internal = load('fencepost/internal', 'fencepost');
+const descriptors = publicDescriptors();
+const files = {
+  'proto/fencepost-v1.binpb': descriptors,
+  'src/base/generated/internal.ts': internalTypes(internal),
+  'src/dashboard/generated/v1.ts': jsonTypes(api),
+  'src/wire/generated/descriptors.ts': reflectionIndex(descriptors),
+  'src/wire/generated/google.ts': publicCodecs(load('standard/google', 'google')),
+  'src/wire/generated/grpc.ts': publicCodecs(load('standard/grpc', 'grpc')),
+  'src/wire/generated/internal.ts': internalCodecs(internal),
+  'src/wire/generated/v1.ts': publicCodecs(api),
+};
+
+for (const [name, content] of Object.entries(files)) {
+  const path = join(root, name);
+  const bytes = typeof content === 'string' ? await sourceFile(path, content) : content;
+  if (existsSync(path) && readFileSync(path).equals(bytes)) continue;
+  if (check) {
+    console.error(`${name} does not match the .proto files; run npm run generate`);
+    process.exitCode = 1;
+  } else {
+    mkdirSync(dirname(path), { recursive: true });
+    writeFileSync(path, bytes);
+  }
+}
+
+/**
+ * @param {string} filepath
+ * @param {string} code
+ * @returns {Promise<Buffer>}
+ */
+async function sourceFile(filepath, code) {
+  const text = `// Generated from the .proto files by \`npm run generate\`. Do not edit.\n${code}`;
+  return Buffer.from(await format(text, { ...(await resolveConfig(filepath)), filepath }));
+}

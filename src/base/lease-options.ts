@@ -1,0 +1,24 @@
+/**
+ * The optional terms of a lease. They travel unchanged from an Acquire through its command and its waiter to the lease
+ * and its views, so the code on that path copies them all with {@link withOptions} and names none.
+ */
+import { MIN_HOLD_VERSION } from './cluster-version.js';
+
+/** An unset option has no property, so that most records keep their size. */
+export interface LeaseOptions {
+  /** How long after the grant the domain stays closed, even if the lease ends earlier. */
+  readonly minHoldMs?: number | undefined;
+}
+
+/**
+ * Each option with its field in an AcquireRequest, and the cluster version from which a leader accepts it. A new option
+ * goes last, because the versions must not fall and the order is part of the state hash.
+ */
+export const LEASE_OPTIONS = [{ name: 'minHoldMs', field: 'min_hold_ms', version: MIN_HOLD_VERSION }] as const;
+
+/** Returns `record` with the options that `source` sets. As in protobuf, a default value counts as unset. */
+export function withOptions<const T extends object>(record: T, source: LeaseOptions): T & LeaseOptions {
+  let result = record;
+  for (const { name } of LEASE_OPTIONS) if (source[name]) result = { ...result, [name]: source[name] };
+  return result;
+}

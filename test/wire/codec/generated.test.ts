@@ -1,0 +1,116 @@
+/** Compares the codecs of every public message with Protobuf-ES, which passes protobuf's conformance suite. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import * as es from '@bufbuild/protobuf';
+import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt';
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { fromJson, toJson } from '../../../src/wire/codec/json.js';
+import { decode, encode, type MessageType } from '../../../src/wire/codec/message.js';
+import { FieldReader } from '../../../src/wire/codec/reader.js';
+import { Duration } from '../../../src/wire/generated/google.js';
+import * as v1 from '../../../src/wire/generated/v1.js';
+import { PROTO_DIRECTORY } from '../../support/proto-path.js';
+import * as any from '../arbitraries.js';
+
+const set = es.fromBinary(FileDescriptorSetSchema, readFileSync(join(PROTO_DIRECTORY, 'fencepost-v1.binpb')));
+const messages = [...es.createFileRegistry(set).files].flatMap((file) => file.messages);
+
+const SCALARS: Partial<Record<es.ScalarType, fc.Arbitrary<unknown>>> = {
+  [es.ScalarType.BOOL]: fc.boolean(),
+  [es.ScalarType.BYTES]: fc.base64String(),
+  [es.ScalarType.INT64]: fc.oneof(any.count, fc.bigInt(-(2n ** 63n), 2n ** 63n - 1n).map(String)),
+  // Protobuf-ES drops a byte order mark.
+  [es.ScalarType.STRING]: any.text.filter((text) => !text.startsWith('\ufeff')),
+  [es.ScalarType.UINT32]: any.uint32,
+};
+
+function jsonOf({ members }: es.DescMessage, depth = 0): fc.Arbitrary<es.JsonObject> {
+  const entryOf = (field: es.DescField) => {
+    const value = field.message
+      ? jsonOf(field.message, depth + 1)
+      : field.enum
+        ? fc.constantFrom<unknown>(99, -1, ...field.enum.values.map(({ name }) => name))
+        : (SCALARS[field.scalar] ?? expect.fail(`no values for ${field.toString()}`));
+    const many = { list: fc.array<unknown>(value, { maxLength: 2 }), map: fc.dictionary<unknown>(fc.string(), value) };
+    const all = field.fieldKind === 'list' || field.fieldKind === 'map' ? many[field.fieldKind] : value;
+    return fc.tuple(fc.constantFrom(field.name, field.jsonName), fc.option<unknown>(all));
+  };
+  const entries = (depth > 3 ? [] : members).map((each) =>
+    each.kind === 'oneof' ? fc.oneof(...each.fields.map(entryOf)) : entryOf(each),
+  );
+  return fc.tuple(...entries).map((all) => Object.fromEntries(all) as es.JsonObject);
+}
+
+const ODD_VALUES = [
+  ...[0, -0, -1, 1.5, 2 ** 31, 2 ** 32, 2 ** 53, 2 ** 63, 1e300, Infinity, true, [], [null], ['x'], [{}], {}, { x: 1 }],
+  ...['', ' ', '1', ' 1', '-1', '1.0', '1e3', '0x10', '15s', 'true', '9223372036854775808', '\ud800', 'local'],
+  ...[{ x: null }, { x: 'y' }, { '\ud800': '' }],
+] as es.JsonValue[];
+
+function outcomeOf(convert: () => unknown): unknown {
+  try {
+    return JSON.parse(JSON.stringify(convert()));
+  } catch {
+    return 'rejected';
+  }
+}
+
+describe.each(messages.map((message) => [message.name, message] as const))('%s', (name, theirs) => {
+  const ours = (v1 as Record<string, unknown>)[name] as MessageType;
+  const canonical = (bytes: Uint8Array) =>
+    es.toJson(theirs, es.fromBinary(theirs, bytes), { alwaysEmitImplicit: true });
+  const theirBytes = (json: es.JsonValue) => es.toBinary(theirs, es.fromJson(theirs, json));
+
+  it('is converted between JSON and bytes alike, and a request is rejected alike', () => {
+    const property = fc.property(jsonOf(theirs), (json) => {
+      const expected = canonical(theirBytes(json));
+      expect(canonical(encode(ours, fromJson(ours, json)))).toEqual(expected);
+      expect(toJson(ours, decode(ours, theirBytes(json)))).toEqual(expected);
+    });
+    fc.assert(property, { numRuns: 25 });
+    for (const { jsonName } of name.endsWith('Request') ? theirs.fields : [])
+      for (const json of ODD_VALUES.map((value) => ({ [jsonName]: value }))) {
+        const got = outcomeOf(() => canonical(encode(ours, fromJson(ours, json))));
+        expect(got, JSON.stringify(json)).toEqual(outcomeOf(() => canonical(theirBytes(json))));
+      }
+  });
+});
+
+it('JSON may set a field or a oneof only once', () => {
+  expect(() => fromJson(v1.AcquireRequest, { ttlMs: 1, ttl_ms: 2 })).toThrow('ttlMs and ttl_ms are both set');
+  expect(() => fromJson(v1.ChangeMembersRequest, { add: {}, remove: {} })).toThrow('add and remove are both set');
+});
+
+it.each([
+  [0, 0, '0s'],
+  [1_000, 0, '1000s'],
+  [0, 50_000_000, '0.050s'],
+  [1, 100_000, '1.000100s'],
+])('a duration of %i s and %i ns is %s in JSON', (seconds, nanos, text) => {
+  expect(toJson(Duration, { seconds, nanos })).toBe(text);
+});
+
+it('the last value of a repeated map key wins, and an absent value is empty', () => {
+  const bytes = encode(v1.Waiter, {
+    metadata: [
+      ['b', '1'],
+      ['a', '2'],
+      ['b', '3'],
+    ],
+  });
+  const keyOnly = Buffer.from('12030a0163', 'hex');
+  expect(decode(v1.Waiter, Buffer.concat([bytes, keyOnly])).metadata.join(' ')).toBe('a,2 b,3 c,');
+});
+
+it('a string may not extend past its message, nor a message nest without end', () => {
+  expect(() => decode(v1.ReleaseRequest, Buffer.from('0a030a0361' + '1001', 'hex'))).toThrow('ends after its message');
+  const nested = (depth: number): object => (depth === 0 ? {} : { peers: [{ status: nested(depth - 1) }] });
+  expect(() => decode(v1.GetStatusResponse, encode(v1.GetStatusResponse, nested(51)))).toThrow('nested more than 100');
+});
+
+it('the reader returns the correct strings when there are far more than its cache holds', () => {
+  const all = Array.from({ length: 20_000 }, (_, at) => `orders/${at % 7_000}`);
+  const from = new FieldReader(Buffer.from(all.map((text) => String.fromCharCode(text.length) + text).join('')));
+  expect(all.map(() => from.string())).toEqual(all);
+});
