@@ -88,7 +88,8 @@ export class LeaseModel {
     this.revision = (this.revision + 1) as Revision;
     this.left = [];
     const result = command === undefined ? DONE : this.dispatch(term, command);
-    this.evict();
+    // A restored table can exceed the limit. It shrinks at the first command, not at the no-op.
+    if (command !== undefined) this.evict();
     return result;
   }
 

@@ -5,6 +5,7 @@ import type { Result } from '../../../src/lease/types.js';
 import type { Entry } from '../../../src/raft/types.js';
 import { stateChange } from '../../../src/replica/limits.js';
 import type { Loaded } from '../../../src/replica/types.js';
+import { emptyState } from '../../../src/storage/first-state.js';
 import { LeaseModel } from '../../lease/model.js';
 import type { Attempt } from '../clients/attempts.js';
 import type { Report } from '../observation.js';
@@ -20,12 +21,14 @@ import { checkContents, reportsResult } from './responses.js';
 export class ReplayChecker {
   readonly #incarnation: string;
   readonly #table: LeaseModel;
+  readonly #empty: LeaseModel;
   readonly #log = new Map<number, { readonly term: number; readonly command: Command | undefined }>();
 
   /** `first` is the disk state that the incarnation's first member started with. */
   constructor(first: Loaded) {
     this.#incarnation = first.genesis.incarnation;
     this.#table = LeaseModel.load(first);
+    this.#empty = new LeaseModel(emptyState(first.genesis).summary, first.genesis.history.base);
   }
 
   /** Records a committed entry. */
@@ -60,7 +63,8 @@ export class ReplayChecker {
         }
         result = table.apply(next.term, next.command);
       }
-      checkContents(table, call, answer, fail);
+      // A member that joins a restored cluster is empty, one revision before the table, until it gets a snapshot.
+      checkContents(revision < table.revision ? this.#empty : table, call, answer, fail);
       if (!reportsResult(answer, result))
         fail(`is ${JSON.stringify(answer)}, but its entry gave ${JSON.stringify(result)}`);
     }
