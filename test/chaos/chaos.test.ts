@@ -1,17 +1,11 @@
-import { execFile } from 'node:child_process';
-import { resolve } from 'node:path';
 import { expect, it } from 'vitest';
-
-const ROOT = resolve(import.meta.dirname, '../..');
+import { Child } from '../process/harness/child.js';
+import { ROOT } from '../process/harness/package.js';
 
 /** Runs the command as a user does. */
-function chaos(...args: string[]): Promise<{ readonly code: number; readonly text: string }> {
-  return new Promise((done) => {
-    const script = resolve(ROOT, 'scripts/chaos.js');
-    execFile(process.execPath, [script, ...args], { cwd: ROOT, timeout: 1_100_000 }, (error, text, errors) => {
-      done({ code: error === null ? 0 : Number(error.code ?? -1), text: text + errors });
-    });
-  });
+async function chaos(...args: string[]) {
+  const child = new Child(process.execPath, ['scripts/chaos.js', ...args], { cwd: ROOT, timeout: 1_100_000 });
+  return { code: await child.exited, text: child.stdout + child.stderr };
 }
 
 it(

@@ -1,6 +1,7 @@
 /** The child processes of a chaos run other than nodes: the clients and the fenced resource. */
-import { type ChildProcess, fork } from 'node:child_process';
+import { once } from 'node:events';
 import { openSync } from 'node:fs';
+import { Child } from '../process/harness/child.js';
 
 /** A program that runs in a child process and can be restarted. It sends an IPC message when it is ready. */
 export class Program {
@@ -10,8 +11,7 @@ export class Program {
   readonly #file: string;
   readonly #config: () => object;
   readonly #log: string;
-  #child: ChildProcess | undefined;
-  #exited: Promise<unknown> = Promise.resolve();
+  #child: Child | undefined;
   #exitExpected = false;
 
   /** `file` is the script. `config` builds its JSON argument at each start. Its output goes to the file `log`. */
@@ -23,55 +23,40 @@ export class Program {
   }
 
   get running(): boolean {
-    return this.#child !== undefined;
+    return this.#child?.running === true;
   }
 
   async start(): Promise<void> {
     const log = openSync(this.#log, 'a');
-    const child = fork(this.#file, [JSON.stringify(this.#config())], { stdio: ['ignore', log, log, 'ipc'] });
+    const args = [this.#file, JSON.stringify(this.#config())];
+    const child = new Child(process.execPath, args, { stdio: ['ignore', log, log, 'ipc'] });
     this.#child = child;
     this.#exitExpected = false;
-    this.#exited = new Promise((done) => {
-      child.once('exit', (code, signal) => {
-        if (this.#child === child) this.#child = undefined;
-        if (!this.#exitExpected)
-          this.violations.push(
-            `${this.name} exited unexpectedly with ${code ?? signal ?? 'nothing'}: see ${this.#log}`,
-          );
-        done(undefined);
-      });
+    const exited = child.exited.then((exit) => {
+      if (!this.#exitExpected) this.violations.push(`${this.name} exited unexpectedly with ${exit}: see ${this.#log}`);
     });
-    await Promise.race([new Promise((done) => child.once('message', done)), this.#exited]);
+    await Promise.race([once(child.process, 'message'), exited]);
   }
 
-  signal(signal: 'SIGSTOP' | 'SIGCONT'): void {
-    this.#child?.kill(signal);
+  signal(signal: NodeJS.Signals): void {
+    this.#child?.signal(signal);
   }
 
   async kill(): Promise<void> {
     this.#exitExpected = true;
-    this.#child?.kill('SIGKILL');
-    await this.#exited;
-  }
-
-  /** Sends SIGKILL without waiting, for use in an `exit` handler. */
-  killNow(): void {
-    this.#child?.kill('SIGKILL');
+    await this.#child?.kill();
   }
 
   /** Asks the program to finish. If it has not exited after `limitMs`, kills it and records a violation. */
   async end(limitMs: number): Promise<void> {
-    if (this.#child === undefined) return;
+    if (this.#child?.running !== true) return;
     this.#exitExpected = true;
-    this.#child.send('end');
-    let timer: ReturnType<typeof setTimeout> | undefined;
-    const late = new Promise<'late'>((done) => {
-      timer = setTimeout(done, limitMs, 'late');
-    });
-    const result = await Promise.race([this.#exited, late]);
-    clearTimeout(timer);
-    if (result !== 'late') return;
-    this.violations.push(`${this.name} did not exit within ${limitMs} ms`);
-    await this.kill();
+    this.#child.process.send('end');
+    try {
+      await this.#child.untilExit({ limitMs });
+    } catch {
+      this.violations.push(`${this.name} did not exit within ${limitMs} ms`);
+      await this.kill();
+    }
   }
 }

@@ -1,8 +1,8 @@
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { once } from 'node:events';
 import { expect, it } from 'vitest';
-import { until } from '../process/harness/cluster.js';
 import { TcpProxy } from '../support/tcp-proxy.js';
+import { until } from '../support/until.js';
 
 it('a connection that closes during a partition is closed at the other end when the partition heals', async () => {
   const accepted: Socket[] = [];

@@ -1,6 +1,7 @@
 /** Faults of node processes. They run one at a time, so a fault that hits a minority leaves a majority running. */
 import { nextInt } from '../../src/base/random.js';
-import { type ProcessNode, until } from '../process/harness/cluster.js';
+import type { ProcessNode } from '../process/harness/cluster.js';
+import { until } from '../support/until.js';
 import { flipBytes } from './byte-flip.js';
 import { type Fault, type FaultPorts, LONGEST_TTL_MS, pick, pickSome } from './fault.js';
 
@@ -69,7 +70,7 @@ async function restart(ports: FaultPorts): Promise<boolean> {
   await untilLoadedOrExited(ports, node);
   testbed.nodes.expectExit(node, 0);
   testbed.nodes.cluster.signal(node, 'SIGTERM');
-  await until(`${node.name} to stop`, () => node.child === undefined, LIMIT_MS);
+  await until(`${node.name} to stop`, () => node.child === undefined, { limitMs: LIMIT_MS });
   await pause(0, 1_000);
   testbed.nodes.start(node);
   return true;
@@ -140,8 +141,7 @@ async function fillDisk(ports: FaultPorts): Promise<boolean> {
       disk.fill();
       return node.child === undefined;
     },
-    LIMIT_MS,
-    () => node.log.slice(-2_000),
+    { limitMs: LIMIT_MS, more: () => node.log.slice(-2_000) },
   );
   await pause(0, 1_000);
   disk.empty();
@@ -156,8 +156,7 @@ async function untilLoadedOrExited({ testbed }: FaultPorts, node: ProcessNode): 
     async () =>
       node.child === undefined ||
       (await testbed.nodes.cluster.call(node, { type: 'getStateHash' }, 2_000).catch(() => undefined)) !== undefined,
-    LIMIT_MS,
-    () => node.log.slice(-2_000),
+    { limitMs: LIMIT_MS, more: () => node.log.slice(-2_000) },
   );
 }
 

@@ -1,12 +1,11 @@
 /** Controls the node processes of a chaos run. */
 import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { ProcessCluster, type ProcessNode, until } from '../process/harness/cluster.js';
+import type { Child, ExitStatus } from '../process/harness/child.js';
+import { ProcessCluster, type ProcessNode } from '../process/harness/cluster.js';
+import { until } from '../support/until.js';
 import { now } from './clock.js';
 import type { Mesh } from './mesh.js';
-
-/** How a process ended: its exit code, or the signal. */
-type ExitStatus = number | string;
 
 /** The nodes of a chaos run. Tracks which exits the injected faults explain, and compares the nodes' state hashes. */
 export class Nodes {
@@ -14,8 +13,8 @@ export class Nodes {
   /** Unexpected exits, reports of lost acknowledged entries, and differing state hashes. */
   readonly violations: string[] = [];
   readonly #home: string;
-  /** The expected exit codes or signals of each running node, by process id. */
-  readonly #expectedExits = new Map<number, readonly ExitStatus[]>();
+  /** The expected exit codes or signals of each process. */
+  readonly #expectedExits = new WeakMap<Child, readonly ExitStatus[]>();
   readonly #paused = new Set<ProcessNode>();
   /** The first state hash that any node reported at each revision. */
   readonly #hashes = new Map<number, { readonly hash: string; readonly node: string }>();
@@ -42,21 +41,15 @@ export class Nodes {
   }
 
   start(node: ProcessNode): void {
-    this.cluster.start(node);
-    const { child } = node;
-    const pid = child?.pid;
-    if (pid === undefined) throw new Error(`${node.name} could not be started`);
-    child?.stderr?.on('data', (text: string) => {
+    const child = this.cluster.start(node);
+    child.process.stderr?.on('data', (text: string) => {
       appendFileSync(join(this.#home, `${node.name}.log`), text);
       // A run never rolls a disk back, so an acknowledged entry that is missing was never durable.
       const alarm = /"([^"]*although it acknowledged[^"]*)"/.exec(text)?.[1];
       if (alarm !== undefined) this.violations.push(`${node.name} logged: ${alarm}`);
     });
-    child?.once('exit', (code, signal) => {
-      const end = code ?? signal ?? 'nothing';
-      const allowed = this.#expectedExits.get(pid) ?? [];
-      this.#expectedExits.delete(pid);
-      if (allowed.includes(end)) return;
+    void child.exited.then((end) => {
+      if (this.#expectedExits.get(child)?.includes(end) === true) return;
       this.violations.push(
         `${node.name} exited with ${end}, which no injected fault explains: ${node.log.slice(-1_000)}`,
       );
@@ -65,8 +58,7 @@ export class Nodes {
 
   /** Sets the exit codes or signals that are expected of the node's current process. Any other exit is a violation. */
   expectExit(node: ProcessNode, ...ends: readonly ExitStatus[]): void {
-    const pid = node.child?.pid;
-    if (pid !== undefined) this.#expectedExits.set(pid, ends);
+    if (node.child !== undefined) this.#expectedExits.set(node.child, ends);
   }
 
   /** Kills the nodes and waits until they have exited. */
@@ -147,8 +139,7 @@ export class Nodes {
         last = seen.join(', ');
         return new Set(seen).size === 1 && seen[0] !== 'none';
       },
-      limitMs,
-      () => `after ${Math.round(now() - from)} ms: ${last}`,
+      { limitMs, more: () => `after ${Math.round(now() - from)} ms: ${last}` },
     );
     await this.compareHashes();
   }

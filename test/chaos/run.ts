@@ -4,8 +4,8 @@ import { randomUUID } from 'node:crypto';
 import type { Domain, RequestId } from '../../src/base/ids.js';
 import { createRandom, nextInt, nextUint32, type Random } from '../../src/base/random.js';
 import { ZERO_REVISION } from '../../src/base/revision.js';
-import { until } from '../process/harness/cluster.js';
 import { PLAIN } from '../support/answers.js';
+import { until } from '../support/until.js';
 import { type Counts, ChaosChecker } from './checker.js';
 import { CLIENT_FAULTS, CONNECTION_FAULTS } from './client-faults.js';
 import { now } from './clock.js';
@@ -188,7 +188,7 @@ async function untilServing(testbed: Testbed): Promise<void> {
         const sent = testbed.nodes.cluster.call(node, { ...call, seenRevision: ZERO_REVISION }, 5_000);
         return await sent.then(({ answer }) => answer.outcome.type === 'granted').catch(() => false);
       },
-      RECOVERY_TIMEOUT_MS,
+      { limitMs: RECOVERY_TIMEOUT_MS },
     );
   }
 }

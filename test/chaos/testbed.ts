@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createRandom, nextUint32 } from '../../src/base/random.js';
 import { ProcessCluster } from '../process/harness/cluster.js';
-import { freePorts } from '../support/ports.js';
+import { freePort } from '../support/ports.js';
 import type { ResourceConfig, WorkerConfig } from './child-config.js';
 import { Program } from './children.js';
 import { now } from './clock.js';
@@ -52,8 +52,8 @@ export class Testbed {
     this.disk = parts.disk;
     // No child process may outlive this process, even if it exits without calling `close`.
     this.#killNow = (): void => {
-      for (const { child } of this.nodes.all) child?.kill('SIGKILL');
-      for (const program of [...this.workers, this.resource]) program.killNow();
+      for (const { child } of this.nodes.all) child?.signal('SIGKILL');
+      for (const program of [...this.workers, this.resource]) program.signal('SIGKILL');
       if (typeof this.disk !== 'string') this.disk.unmount();
     };
     process.once('exit', this.#killNow);
@@ -70,7 +70,7 @@ export class Testbed {
     const last = cluster.nodes.at(-1);
     if (last === undefined) throw new Error('a chaos run needs at least one node');
     const tail = new Tail<ClientEvent | Applied>(home);
-    const [port = 0] = await freePorts(1);
+    const port = await freePort();
     const random = createRandom(settings.seed);
     const workers: Program[] = [];
     for (const name of names) {

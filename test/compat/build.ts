@@ -1,14 +1,6 @@
-import { execFile } from 'node:child_process';
 import { createRequire } from 'node:module';
-import { join, resolve } from 'node:path';
-import { promisify } from 'node:util';
-import { commandOf } from '../process/harness/cluster.js';
-
-/** The root of the repository. */
-export const ROOT = resolve(import.meta.dirname, '../..');
-
-/** Runs a program to its end. Rejects with its output when the exit code is not 0. */
-export const run = promisify(execFile);
+import { join } from 'node:path';
+import { fencepost, ROOT } from '../process/harness/package.js';
 
 /** A built Fencepost package. Everything is resolved through its package.json, so its file layout does not matter. */
 export class Build {
@@ -32,7 +24,7 @@ export class Build {
 
   /** Runs the `fencepost` command in the folder `cwd`. */
   async command(args: readonly string[], cwd: string): Promise<void> {
-    await run(process.execPath, [commandOf(this.root), ...args], { cwd });
+    await fencepost(args, { root: this.root, cwd }).success();
   }
 }
 

@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { CURRENT, ROOT } from './build.js';
+import { ROOT } from '../process/harness/package.js';
+import { CURRENT } from './build.js';
 import type { Fixture, StoredFence } from './manifest.js';
 import { type Guard, leaseOf, type StoreKind } from './stores/store.js';
 

@@ -4,8 +4,9 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { type ServiceError, status as grpcStatus } from '@grpc/grpc-js';
-import { ProcessCluster, type ProcessNode, until } from '../process/harness/cluster.js';
+import { ProcessCluster, type ProcessNode } from '../process/harness/cluster.js';
 import { freePort } from '../support/ports.js';
+import { until } from '../support/until.js';
 import { type AcquireRequest, type AcquireResponse, ApiClient, type Status } from './api-client.js';
 import type { Build } from './build.js';
 import type { NodeState } from './manifest.js';
@@ -90,7 +91,7 @@ export class FixtureCluster implements AsyncDisposable {
       if (typeof status !== 'object') throw new Error(`${name} exited with ${status}\n${this.#processes.logs()}`);
       return condition(status);
     };
-    await until(`${what} at ${name}`, reached, undefined, () => this.#processes.logs());
+    await until(`${what} at ${name}`, reached, { more: () => this.#processes.logs() });
   }
 
   /** Sends a call again while the cluster is unavailable, as lease.proto tells clients to. Elections cause that. */

@@ -3,7 +3,9 @@ import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { TestContext } from 'vitest';
-import { Build, ROOT, run } from './build.js';
+import { execute } from '../process/harness/child.js';
+import { ROOT } from '../process/harness/package.js';
+import { Build } from './build.js';
 import type { Release } from './releases.js';
 
 const CACHE = join(ROOT, '.cache/builds');
@@ -11,7 +13,7 @@ const CACHE = join(ROOT, '.cache/builds');
 /** The full id of a commit. Undefined when this checkout lacks it, as a shallow clone or a source archive does. */
 export async function findCommit(name: string): Promise<string | undefined> {
   try {
-    const { stdout } = await run('git', ['rev-parse', '--verify', '--end-of-options', `${name}^{commit}`], {
+    const { stdout } = await execute('git', ['rev-parse', '--verify', '--end-of-options', `${name}^{commit}`], {
       cwd: ROOT,
     });
     return stdout.trim();
@@ -35,7 +37,7 @@ export async function buildRelease(release: Release, context: TestContext): Prom
 export async function releasedFiles({ commit }: Release, ...paths: string[]): Promise<Map<string, string>> {
   const files = new Map<string, string>();
   if ((await findCommit(commit)) === undefined) return files;
-  const git = async (...args: string[]): Promise<string> => (await run('git', args, { cwd: ROOT })).stdout;
+  const git = async (...args: string[]): Promise<string> => (await execute('git', args, { cwd: ROOT })).stdout;
   for (const path of (await git('ls-tree', '-r', '--name-only', commit, '--', ...paths)).match(/.+/g) ?? [])
     files.set(path, await git('show', `${commit}:${path}`));
   return files;
@@ -55,12 +57,12 @@ export async function buildCommit(commit: string): Promise<Build> {
     const archive = join(scratch, 'source.tar');
     const cwd = join(scratch, 'package');
     await mkdir(cwd);
-    await run('git', ['archive', '--output', archive, commit], { cwd: ROOT });
-    await run('tar', ['-xf', archive], { cwd });
-    await run('npm', ['ci', '--include=dev', '--ignore-scripts', '--prefer-offline'], { cwd });
+    await execute('git', ['archive', '--output', archive, commit], { cwd: ROOT });
+    await execute('tar', ['-xf', archive], { cwd });
+    await execute('npm', ['ci', '--include=dev', '--ignore-scripts', '--prefer-offline'], { cwd });
     // `npm run build` would spend most of its time on a type check that does not change the output.
-    await run(process.execPath, ['node_modules/typescript/bin/tsc', '-b', 'src', '--noCheck'], { cwd });
-    await run('npm', ['run', '--if-present', 'postprepare'], { cwd });
+    await execute(process.execPath, ['node_modules/typescript/bin/tsc', '-b', 'src', '--noCheck'], { cwd });
+    await execute('npm', ['run', '--if-present', 'postprepare'], { cwd });
     await rename(cwd, target).catch((error: unknown) => {
       // A concurrent run may have finished first. Its build is equivalent.
       if (!existsSync(target)) throw error;

@@ -9,9 +9,12 @@ import type * as fencepost from 'fencepost';
 import type * as guard from 'fencepost/guard/postgres';
 import { expect, test } from 'vitest';
 import { FencedDatabase } from '../guard/postgres/database.js';
-import { commandOf, ProcessCluster, type ProcessNode, until } from '../process/harness/cluster.js';
+import { execute } from '../process/harness/child.js';
+import { ProcessCluster, type ProcessNode } from '../process/harness/cluster.js';
+import { commandOf } from '../process/harness/package.js';
 import { POSTGRES } from '../servers/postgres.js';
-import { type Build, CURRENT, run } from './build.js';
+import { until } from '../support/until.js';
+import { type Build, CURRENT } from './build.js';
 import { buildRelease } from './history.js';
 import { connectWith } from './load.js';
 import { RELEASES } from './releases.js';
@@ -100,15 +103,10 @@ test(
 
     const fencepost = async (...args: string[]) => {
       const env = { FENCEPOST_ENDPOINTS: endpoints.join() };
-      return (await run(process.execPath, [commandOf(CURRENT.root), ...args], { env })).stdout;
+      return (await execute(process.execPath, [commandOf(CURRENT.root), ...args], { env })).stdout;
     };
     const untilHealthy = () =>
-      until(
-        'health',
-        () => fencepost('health').then(Boolean, () => false),
-        undefined,
-        () => cluster.logs(),
-      );
+      until('health', () => fencepost('health').then(Boolean, () => false), { more: () => cluster.logs() });
     const restart = async (node: ProcessNode, root: string, ...flags: string[]) => {
       cluster.signal(node, 'SIGTERM');
       expect(await node.exited, node.log).toBe(0);

@@ -1,7 +1,8 @@
 /** A cluster of each release is upgraded to the current build, one node at a time, under load. */
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
-import { ProcessCluster, type ProcessNode, until } from '../process/harness/cluster.js';
+import { ProcessCluster, type ProcessNode } from '../process/harness/cluster.js';
+import { until } from '../support/until.js';
 import { type Build, CURRENT } from './build.js';
 import { buildRelease } from './history.js';
 import { connectWith, Load } from './load.js';
@@ -15,7 +16,7 @@ test.for(RELEASES)('a rolling upgrade from $version loses no lease and fails no 
 
   await using cluster = await ProcessCluster.started({ package: old.root });
   await using load = new Load();
-  const endpoints = cluster.nodes.map((node) => node.clientAddress);
+  const endpoints = cluster.endpoints;
   await load.add('old', old, endpoints);
   await load.add('new', CURRENT, endpoints);
 
@@ -52,7 +53,7 @@ test.for(WITH_BACKUPS)('the data directory and a backup of $version open', async
   const old = await buildRelease(release, context);
   // A single node has no peer that could send it what it failed to read.
   await using cluster = await ProcessCluster.started({ nodes: 1, package: old.root });
-  const [node] = cluster.nodes as [ProcessNode];
+  const node = cluster.node();
   const home = dirname(node.dataDir);
   const file = join(home, 'old.backup');
   const endpoints = [node.clientAddress];
@@ -103,7 +104,7 @@ async function workUnder(leader: ProcessNode, cluster: ProcessCluster, load: Loa
 
 /** Waits until every node has applied the latest grant. Without this, a majority could hide one node that cannot. */
 async function untilReplicated(cluster: ProcessCluster, load: Load): Promise<void> {
-  await using operator = connectWith(CURRENT, { endpoints: cluster.nodes.map((node) => node.clientAddress) });
+  await using operator = connectWith(CURRENT, { endpoints: cluster.endpoints });
   const latest = load.tokens.at(-1) ?? 1n;
   await untilUnderLoad('every node to apply the latest grant', cluster, load, async () => {
     const nodes = await operator.status();
@@ -137,5 +138,5 @@ async function untilUnderLoad(
     for (const node of cluster.nodes) expect(node.child, `${node.name} has exited\n${node.log}`).toBeDefined();
     return condition();
   };
-  await until(what, check, undefined, () => cluster.logs());
+  await until(what, check, { more: () => cluster.logs() });
 }

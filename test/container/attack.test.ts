@@ -9,8 +9,8 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it, afterEach, type 
 import type { GetStatusAnswer } from '../../src/base/api.js';
 import type { NodeId } from '../../src/base/ids.js';
 import { now } from '../chaos/clock.js';
-import { until } from '../process/harness/cluster.js';
 import { IN_GATE } from '../support/gate.js';
+import { until } from '../support/until.js';
 import { ContainerCluster, FLOOR_BYTES, NODES, others, SMALL } from './cluster.js';
 import { buildImage, docker } from './engine.js';
 import { Load } from './load.js';

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import type { Answer, Call, GetStatusAnswer } from '../../src/base/api.js';
 import { PlainGrpcChannels } from '../chaos/plain-grpc.js';
-import { until } from '../process/harness/cluster.js';
+import { until } from '../support/until.js';
 import { docker, inspect } from './engine.js';
 import type { Network } from './network.js';
 
@@ -126,19 +126,15 @@ export class ContainerCluster {
     what: string,
     pick: (seen: GetStatusAnswer[]) => GetStatusAnswer | undefined,
   ): Promise<GetStatusAnswer> {
-    let found: GetStatusAnswer | undefined;
     let seen: GetStatusAnswer[] = [];
-    const poll = async (): Promise<boolean> => {
+    const poll = async () => {
       const answers = await Promise.all(nodes.map((node) => this.ask(node, { type: 'getStatus' })));
       seen = answers.filter((status) => status !== undefined);
-      if (seen.length === nodes.length) found = pick(seen);
-      return found !== undefined;
+      return seen.length === nodes.length && pick(seen);
     };
     const diagnostics = (): string =>
       [JSON.stringify(seen), ...NODES.map((node) => this.log(node).slice(-2_000))].join('\n---\n');
-    await until(what, poll, undefined, diagnostics);
-    if (found === undefined) throw new Error(what);
-    return found;
+    return until(what, poll, { more: diagnostics });
   }
 
   async #create(node: string): Promise<void> {

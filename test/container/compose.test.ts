@@ -3,9 +3,9 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { until } from '../process/harness/cluster.js';
 import { post } from '../server/api/kit.js';
 import { freePorts } from '../support/ports.js';
+import { until } from '../support/until.js';
 import { buildImage, docker, ENGINE_MISSING, IMAGE, inspect, output, RUN, works } from './engine.js';
 import { sweep } from './sweep.js';
 

@@ -1,11 +1,8 @@
 /** Access to the Docker engine and to the image under test. */
-import { execFile, spawnSync } from 'node:child_process';
-import { resolve } from 'node:path';
-import { promisify } from 'node:util';
+import { spawnSync } from 'node:child_process';
 import { inject } from 'vitest';
-
-/** The root of the repository. */
-export const ROOT = resolve(import.meta.dirname, '../..');
+import { execute } from '../process/harness/child.js';
+import { ROOT } from '../process/harness/package.js';
 
 /** The name prefix of every container, network and volume of this test run. */
 export const RUN = inject('containerRun');
@@ -33,7 +30,7 @@ export async function output(
   environment: Readonly<Record<string, string>> = {},
 ): Promise<string> {
   const options = { cwd: ROOT, env: { ...process.env, ...environment }, timeout: 280_000 };
-  return (await promisify(execFile)(program, args, options)).stdout.trim();
+  return (await execute(program, args, options)).stdout.trim();
 }
 
 /** Runs `docker` as {@link output} does. */

@@ -9,10 +9,11 @@ import { Program } from '../chaos/children.js';
 import { now } from '../chaos/clock.js';
 import type { Applied, ClientEvent } from '../chaos/events.js';
 import { Tail } from '../chaos/tail.js';
-import { until } from '../process/harness/cluster.js';
 import { bundle } from '../process/harness/ipc-child.js';
+import { ROOT } from '../process/harness/package.js';
+import { until } from '../support/until.js';
 import type { ContainerCluster } from './cluster.js';
-import { docker, inspect, ROOT } from './engine.js';
+import { docker, inspect } from './engine.js';
 import type { Network } from './network.js';
 
 const WORKERS = ['inside', 'outside'];
@@ -123,7 +124,7 @@ export class Load {
       this.#read();
       return WORKERS.every((worker) => (byWorker.get(worker) ?? 0) > least);
     };
-    return until(what, reached, undefined, () => JSON.stringify([...byWorker]));
+    return until(what, reached, { more: () => JSON.stringify([...byWorker]) });
   }
 
   #read(): void {

@@ -1,11 +1,10 @@
 /** Drops and delays the packets of one container. All changes are made in its network namespace and vanish with it. */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { until } from '../process/harness/cluster.js';
+import { Child } from '../process/harness/child.js';
+import { until } from '../support/until.js';
 import { inspect, output, works } from './engine.js';
 
 /** The reason why packet faults cannot be injected on this machine, or undefined if they can. */
@@ -65,12 +64,8 @@ export async function delay(container: string, ms: number, jitterMs: number): Pr
   };
   // Both programs exit when their standard input closes, so neither outlives this process.
   const run = (...command: string[]): void => {
-    const child = spawn('nsenter', [namespace, ...command], { stdio: ['pipe', 'ignore', 'ignore'] });
-    const exited = once(child, 'exit');
-    undo.push(() => {
-      child.kill('SIGKILL');
-      return exited;
-    });
+    const child = new Child('nsenter', [namespace, ...command], { stdio: ['pipe', 'ignore', 'ignore'] });
+    undo.push(() => child.kill());
   };
   try {
     await change('link add wire up type bridge', 'link delete wire');

@@ -1,9 +1,8 @@
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { freePort } from '../support/ports.js';
+import { Child } from '../process/harness/child.js';
+import { freeAddress } from '../support/ports.js';
 
 /** A Prometheus server on a free port. Use with `await using`. */
 export interface Prometheus extends AsyncDisposable {
@@ -14,12 +13,11 @@ export interface Prometheus extends AsyncDisposable {
 /** Starts a server that scrapes `targets` as the job `fencepost`, five times a second. */
 export async function startPrometheus(targets: readonly string[]): Promise<Prometheus> {
   const home = await mkdtemp(join(tmpdir(), 'fencepost-prometheus-'));
-  const address = `127.0.0.1:${await freePort()}`;
+  const address = await freeAddress();
   const job = { job_name: 'fencepost', scrape_interval: '200ms', static_configs: [{ targets }] };
   await writeFile(join(home, 'config.yml'), JSON.stringify({ scrape_configs: [job] }));
   const flags = ['--config.file=config.yml', '--storage.tsdb.path=data', `--web.listen-address=${address}`];
-  const child = spawn('prometheus', flags, { cwd: home, stdio: 'ignore' });
-  const exited = once(child, 'exit');
+  const child = new Child('prometheus', flags, { cwd: home });
   return {
     query: async (expression) => {
       const response = await fetch(`http://${address}/api/v1/query?query=${encodeURIComponent(expression)}`);
@@ -28,8 +26,7 @@ export async function startPrometheus(targets: readonly string[]): Promise<Prome
       return data.result.map(({ metric }) => metric);
     },
     [Symbol.asyncDispose]: async () => {
-      child.kill('SIGKILL');
-      await exited;
+      await child.kill();
       await rm(home, { recursive: true, force: true });
     },
   };

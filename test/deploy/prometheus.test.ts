@@ -3,9 +3,10 @@ import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ERRORS } from '../../src/base/errors.js';
 import { loadConfig } from '../../src/node/config/load.js';
-import { ProcessCluster, until } from '../process/harness/cluster.js';
+import { ProcessCluster } from '../process/harness/cluster.js';
 import { acquireOf } from '../replica/helpers.js';
 import { samplesOf } from '../support/samples.js';
+import { until } from '../support/until.js';
 import { startPrometheus } from './prometheus-server.js';
 import { tool } from './tool.js';
 

@@ -1,12 +1,13 @@
 /** Installs the chart on a real control plane, and runs its updater and its runbook. The test plays the kubelet. */
-import { execFileSync, spawn } from 'node:child_process';
-import { once } from 'node:events';
+import { execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { commandOf, fencepost } from '../process/harness/package.js';
 import { ControlPlane, helm, NO_KUBERNETES } from '../servers/control-plane.js';
 import { parseManifests } from '../servers/kubernetes.js';
+import { endWithTest } from '../support/cleanup.js';
 import { until } from '../support/until.js';
 
 const PODS = '/api/v1/namespaces/default/pods';
@@ -48,11 +49,8 @@ test('an update never takes a second member down', { timeout: 600_000 }, async (
   const { serviceAccountName, containers } = (await plane.call<Deployment>('GET', path)).spec.template.spec;
   const args = [...containers[0].args, '--service-account', await plane.mount(serviceAccountName)];
   const env = { KUBERNETES_SERVICE_HOST: '127.0.0.1', KUBERNETES_SERVICE_PORT: String(plane.port) };
-  const updater = spawn(process.execPath, ['dist/cli/main.js', ...args], { env, stdio: ['ignore', 'pipe', 'inherit'] });
-  onTestFinished(() => void updater.kill('SIGKILL'));
-  let log = '';
-  updater.stdout.on('data', (data: Buffer) => (log += data.toString()));
-  const untilSaid = (line: string) => until(`"${line}" in the updater's log`, () => log.endsWith(`${line}\n`), PATIENT);
+  const updater = endWithTest(fencepost(args, { env }));
+  const untilSaid = (line: string) => updater.until(`"${line}"`, () => updater.stdout.endsWith(`${line}\n`), PATIENT);
   await untilSaid('all pods are up to date');
 
   // The StatefulSet controller's own rolling update would stop locks-2 here. The outdated pod is replaced first instead.
@@ -79,7 +77,7 @@ test('an update never takes a second member down', { timeout: 600_000 }, async (
   await setReady(0, true);
   await untilSaid('all pods are up to date');
 
-  expect(log.match(/^evicted .*/gm)).toEqual([0, 2, 2, 0].map((at) => `evicted locks-${at}`));
+  expect(updater.stdout.match(/^evicted .*/gm)).toEqual([0, 2, 2, 0].map((at) => `evicted locks-${at}`));
 
   // Alerts compare the two revisions.
   const isRolledOut = async () => {
@@ -98,8 +96,8 @@ test('an update never takes a second member down', { timeout: 600_000 }, async (
   }
   await until('the end of the rollout', isRolledOut, PATIENT);
 
-  updater.kill('SIGTERM');
-  expect(await once(updater, 'exit')).toEqual([0, null]);
+  updater.signal('SIGTERM');
+  expect(await updater.exited).toBe(0);
 });
 
 /** Stands in for kubectl and the kubelet. It saves each pod, and runs its commands in the folder of its only claim. */
@@ -128,7 +126,7 @@ test(
     const runbook = readFileSync('docs/operations/kubernetes.md', 'utf8').split('\n## Restore')[1] ?? '';
     const steps = [...runbook.matchAll(/```sh\n(.*?)```/gs)].map(([, code = '']) => code.replace(/^ {3}/gm, ''));
     const given = {
-      main: resolve('dist/cli/main.js'),
+      main: commandOf(),
       image: 'one',
       backup: 'format-1.backup',
       floor: `${Date.now()}000`,

@@ -1,11 +1,12 @@
-import { spawn } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it, type TestContext } from 'vitest';
 import { EXIT } from '../../src/node/process/main.js';
-import { ProcessCluster, until } from '../process/harness/cluster.js';
+import { Child } from '../process/harness/child.js';
+import { ProcessCluster } from '../process/harness/cluster.js';
 import { probe, untilReadyz } from '../process/harness/http.js';
+import { until } from '../support/until.js';
 import { tool } from './tool.js';
 
 const FILE = 'cluster/systemd/fencepost.service';
@@ -50,25 +51,12 @@ describe('a node with NOTIFY_SOCKET', () => {
     tool(context, 'systemd-notify', 'systemd');
     tool(context, 'perl', 'perl-base');
     const socket = join(folder, 'notify');
-    const receiver = spawn('perl', ['-e', RECEIVER, socket], { stdio: ['ignore', 'pipe', 'inherit'] });
-    context.onTestFinished(() => {
-      receiver.kill();
-    });
-    let heard = '';
-    receiver.stdout.setEncoding('utf8').on('data', (text: string) => {
-      heard += text;
-    });
+    await using receiver = new Child('perl', ['-e', RECEIVER, socket]);
     await until('the socket', () => existsSync(socket));
     await using cluster = await ProcessCluster.create({ environment: { n1: { NOTIFY_SOCKET: socket } } });
-    const [node] = cluster.nodes;
-    if (node === undefined) throw new Error('a node expected');
+    const node = cluster.node();
     cluster.start(node);
-    await until(
-      'READY=1',
-      () => heard.includes('READY=1\n'),
-      50_000,
-      () => node.log,
-    );
+    await until('READY=1', () => receiver.stdout.includes('READY=1\n'), { limitMs: 50_000, more: () => node.log });
     expect(await probe(node, '/readyz')).toMatch(/^503 starting: /);
   });
 
@@ -76,7 +64,7 @@ describe('a node with NOTIFY_SOCKET', () => {
     const environment = { n1: { NOTIFY_SOCKET: join(folder, 'unused'), PATH: folder } };
     await using cluster = await ProcessCluster.started({ nodes: 1, environment });
     const node = await cluster.untilLeader();
-    await until('the advice', () => node.log.includes('put systemd-notify on the PATH'), 50_000);
+    await until('the advice', () => node.log.includes('put systemd-notify on the PATH'), { limitMs: 50_000 });
     await untilReadyz(node);
   });
 });

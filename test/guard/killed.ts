@@ -1,7 +1,7 @@
 /** Kills a child process in the middle of a guarded operation. */
-import { spawn } from 'node:child_process';
 import { pathToFileURL } from 'node:url';
 import { join } from 'node:path';
+import { Child } from '../process/harness/child.js';
 
 /** Returns the file URL of a module in `dist`, for the child to import. */
 export function builtModule(path: string): string {
@@ -10,21 +10,6 @@ export function builtModule(path: string): string {
 
 /** Runs the module `script` with these arguments, and kills it when it has written to its standard output. */
 export async function killMidOperation(script: string, ...args: string[]): Promise<void> {
-  const child = spawn(process.execPath, ['--input-type=module', '-e', script, ...args], {
-    stdio: ['ignore', 'pipe', 'inherit'],
-  });
-  const gone = new Promise((resolve) => child.once('close', resolve));
-  try {
-    await new Promise<void>((resolve, reject) => {
-      child.stdout.once('data', () => {
-        resolve();
-      });
-      child.once('exit', () => {
-        reject(new Error('the child exited before it had checked the fence'));
-      });
-    });
-  } finally {
-    child.kill('SIGKILL');
-    await gone;
-  }
+  await using child = new Child(process.execPath, ['--input-type=module', '-e', script, ...args]);
+  await child.until('the check of the fence', () => child.stdout !== '');
 }

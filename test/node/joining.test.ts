@@ -11,7 +11,7 @@ import { Node } from '../../src/node/node.js';
 import { systemPorts } from '../../src/node/ports.js';
 import type { Replica } from '../../src/replica/replica.js';
 import type { Event } from '../../src/replica/types.js';
-import { freePort } from '../support/ports.js';
+import { freeAddress } from '../support/ports.js';
 import { until } from '../support/until.js';
 import { configOf } from './config/kit.js';
 
@@ -88,8 +88,8 @@ class TestNode {
 async function nodeCalled(name: string): Promise<TestNode> {
   const directory = await mkdtemp(join(tmpdir(), 'fencepost-joining-'));
   cleanUp.push(() => rm(directory, { recursive: true }));
-  const peerAddress = `127.0.0.1:${await freePort()}`;
-  return new TestNode(configOf(name as NodeId, join(directory, 'data'), peerAddress, `127.0.0.1:${await freePort()}`));
+  const peerAddress = await freeAddress();
+  return new TestNode(configOf(name as NodeId, join(directory, 'data'), peerAddress, await freeAddress()));
 }
 
 it('a node that lists only itself is added, rejoins after a restart, loses its disk and is replaced', async () => {

@@ -7,7 +7,7 @@ import type { NodeConfig } from '../../src/node/config/types.js';
 import { createLog } from '../../src/node/log/log.js';
 import { type Ending, Node } from '../../src/node/node.js';
 import { nodeFiles } from '../../src/storage/files.js';
-import { freePort } from '../support/ports.js';
+import { freeAddress } from '../support/ports.js';
 import { configOf } from './config/kit.js';
 
 const directories: string[] = [];
@@ -20,12 +20,7 @@ afterEach(async () => {
 async function loneNode(): Promise<NodeConfig> {
   const directory = await mkdtemp(join(tmpdir(), 'fencepost-node-'));
   directories.push(directory);
-  return configOf(
-    'n1' as NodeId,
-    join(directory, 'data'),
-    `127.0.0.1:${await freePort()}`,
-    `127.0.0.1:${await freePort()}`,
-  );
+  return configOf('n1' as NodeId, join(directory, 'data'), await freeAddress(), await freeAddress());
 }
 
 /** Creates a node, with promises that resolve when it serves and when it ends. */

@@ -2,12 +2,11 @@
  * Uses the packed package as other toolchains do: bundlers, Jest and CommonJS TypeScript projects. The programs run
  * under each Node that a variable `FENCEPOST_NODE_<major>_BIN` names, and otherwise under the current one.
  */
-import { execFile } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
-import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { execute } from '../process/harness/child.js';
 import { UserProject } from '../support/snippets.js';
 
 const TOOLS = resolve('test/servers/node_modules');
@@ -88,7 +87,7 @@ describe.skipIf(!existsSync(join(TOOLS, 'jest')))('a CommonJS project (needs npm
 
   /** Runs a program in the project. Resolves with all its output, and rejects with it if the program fails. */
   function run(program: string, ...args: string[]): Promise<string> {
-    return promisify(execFile)(program, args, { cwd: project.home }).then(
+    return execute(program, args, { cwd: project.home }).then(
       ({ stdout, stderr }) => stdout + stderr,
       (error: unknown) => {
         throw new Error(`${String(error)}${(error as { stdout: string }).stdout}`);

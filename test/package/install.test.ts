@@ -2,7 +2,6 @@
  * Installs the working tree as a user would, with npm's default settings, and runs a cluster from each installation.
  * Everything is built in a temporary git repository, because other tests use `dist`. Needs git and the npm registry.
  */
-import { execFile } from 'node:child_process';
 import {
   appendFileSync,
   cpSync,
@@ -16,14 +15,14 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { execute } from '../process/harness/child.js';
 import { DevCluster, warningsIn, writeNodeConfigs } from '../process/harness/dev-cluster.js';
+import { ROOT } from '../process/harness/package.js';
 import { releaseMissing } from './release-tools.js';
 
-const ROOT = resolve(import.meta.dirname, '../..');
 const TIMEOUT_MS = 900_000;
 const MANUAL = readFileSync(join(ROOT, 'docs/client.md'), 'utf8');
 
@@ -64,7 +63,7 @@ afterAll(() => {
 
 /** Runs a program to its end. Rejects with its output if it fails. */
 function run(cwd: string, program: string, ...args: string[]): Promise<{ stdout: string; stderr: string }> {
-  return promisify(execFile)(program, args, { cwd, env, timeout: TIMEOUT_MS, maxBuffer: Infinity });
+  return execute(program, args, { cwd, env, timeout: TIMEOUT_MS });
 }
 
 function newDirectory(): string {
@@ -77,11 +76,11 @@ async function withCluster(command: string, use?: (endpoints: string) => Promise
   await writeNodeConfigs(join(cwd, 'config'), cwd, 3);
   await using cluster = new DevCluster(command, ['dev', '--config-dir', 'config'], { cwd, env });
   const endpoints = await cluster.endpoints();
-  const { stdout } = await run(cwd, command, 'acquire', 'by/command', '--json', '--endpoints', endpoints);
-  expect(JSON.parse(stdout)).toMatchObject({ lease: { token: expect.stringMatching(/^\d{16}$/) as string } });
+  const granted = await run(cwd, command, 'acquire', 'by/command', '--json', '--endpoints', endpoints);
+  expect(JSON.parse(granted.stdout)).toMatchObject({ lease: { token: expect.stringMatching(/^\d{16}$/) as string } });
   await use?.(endpoints);
-  const { code, out, err } = await cluster.end('SIGINT');
-  expect({ code, err, warnings: warningsIn(out) }).toEqual({ code: 0, err: '', warnings: [] });
+  const { code, stdout, stderr } = await cluster.end('SIGINT');
+  expect({ code, stderr, warnings: warningsIn(stdout) }).toEqual({ code: 0, stderr: '', warnings: [] });
 }
 
 /** Installs `source` into a new project and uses it. Returns the directory of the installed package. */
@@ -126,7 +125,7 @@ describe('a git URL', { timeout: TIMEOUT_MS }, () => {
 // These tests share one clone, so that it is installed and fully built only once.
 describe('a fresh clone', { timeout: TIMEOUT_MS }, () => {
   const EDIT = '// Edited after the first build.';
-  let firstStart: { out: string; err: string };
+  let firstStart: { stdout: string; stderr: string };
   let builtByNpxOrIgnoreScripts: boolean;
   let tarball: string;
 
@@ -150,9 +149,9 @@ describe('a fresh clone', { timeout: TIMEOUT_MS }, () => {
   }
 
   it('shows progress in `npm start`, then the endpoints, and no warning', () => {
-    const { out, err } = firstStart;
-    expect(out).toMatch(/^Installing packages[^]*^Building Fencepost[^]*^Starting 3 nodes[^]*^clients /m);
-    expect(warningsIn(`${out}${err}`)).toEqual([]);
+    const { stdout, stderr } = firstStart;
+    expect(stdout).toMatch(/^Installing packages[^]*^Building Fencepost[^]*^Starting 3 nodes[^]*^clients /m);
+    expect(warningsIn(`${stdout}${stderr}`)).toEqual([]);
   });
 
   it('compiles no native code', () => {

@@ -2,12 +2,11 @@
  * Runs `npm run release` once, and installs its tarball into an empty project. Tests the artefacts, the command, the
  * exports and the code blocks of `docs/client.md`, which must type-check as TypeScript and run unchanged as JavaScript.
  */
-import { execFile } from 'node:child_process';
 import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { promisify } from 'node:util';
 import { startTestServer, type TestServer } from 'fencepost/testing';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { execute } from '../process/harness/child.js';
 import { ProcessCluster } from '../process/harness/cluster.js';
 import { snippetsIn, UserProject } from '../support/snippets.js';
 import { HELM, releaseMissing } from './release-tools.js';
@@ -56,7 +55,7 @@ beforeAll(async () => {
   server = await startTestServer();
   project = await UserProject.create();
   if (releaseMissing !== undefined) return;
-  await promisify(execFile)('npm', ['run', 'release', '--', join(project.home, 'release')]);
+  await execute('npm', ['run', 'release', '--', join(project.home, 'release')]);
   // The installation replaces the project's links to the checkout.
   rmSync(join(project.home, 'node_modules'), { recursive: true });
   await output(
@@ -83,7 +82,7 @@ afterAll(async () => {
 
 /** Runs a program in the user's project and returns its standard output. Rejects with the output if it fails. */
 async function output(program: string, ...args: string[]): Promise<string> {
-  return (await promisify(execFile)(program, args, { cwd: project.home })).stdout;
+  return (await execute(program, args, { cwd: project.home })).stdout;
 }
 
 describe('npm run release', () => {
@@ -91,7 +90,7 @@ describe('npm run release', () => {
   async function failedRelease(folder: string, variables: Record<string, string> = {}): Promise<string> {
     const before = readdirSync(project.home);
     const env = { ...process.env, ...variables };
-    const release = promisify(execFile)(process.execPath, ['scripts/release.js', join(project.home, folder)], { env });
+    const release = execute(process.execPath, ['scripts/release.js', join(project.home, folder)], { env });
     await expect(release).rejects.toMatchObject({ code: 1 });
     expect(readdirSync(project.home)).toEqual(before);
     return release.then(() => '', String);
@@ -183,7 +182,7 @@ describe('three nodes of the installed package', () => {
   });
 
   it('keep their tokens growing through a SIGKILL of the leader', async () => {
-    const endpoints = cluster.nodes.map(({ clientAddress }) => clientAddress);
+    const endpoints = cluster.endpoints;
     const code = `import { connect } from 'fencepost';
       const client = connect({ endpoints: ${JSON.stringify(endpoints)} });
       await client.withLease('orders', { waitMs: 50_000 }, (lease) => console.log(String(lease.token)));

@@ -1,37 +1,17 @@
 /** `buf curl`: a stock client that knows the service by reflection alone. */
-import { spawn } from 'node:child_process';
 import { resolve } from 'node:path';
+import { Child, type Result } from '../process/harness/child.js';
 
 export const ROOT = resolve(import.meta.dirname, '../..');
 const BUF = resolve(ROOT, 'node_modules/.bin/buf');
 
-export interface Run {
-  readonly code: number | null;
-  readonly stdout: string;
-  readonly stderr: string;
-}
-
 /** Runs buf in the repository. */
-export function buf(...args: string[]): Promise<Run> {
-  return new Promise((done, fail) => {
-    const child = spawn(BUF, args, { cwd: ROOT, stdio: ['ignore', 'pipe', 'pipe'] });
-    let stdout = '';
-    let stderr = '';
-    child.stdout.setEncoding('utf8').on('data', (text: string) => {
-      stdout += text;
-    });
-    child.stderr.setEncoding('utf8').on('data', (text: string) => {
-      stderr += text;
-    });
-    child.once('error', fail);
-    child.once('close', (code) => {
-      done({ code, stdout, stderr });
-    });
-  });
+export function buf(...args: string[]): Promise<Result> {
+  return new Child(BUF, args, { cwd: ROOT }).result();
 }
 
 /** `buf curl` with reflection from `address`; `path` is `package.Service/Method`, or '' to list. */
-export function curl(address: string, path: string, ...args: string[]): Promise<Run> {
+export function curl(address: string, path: string, ...args: string[]): Promise<Result> {
   // The schema must come from the server, never from the files beside it.
   const reflection = ['--reflect', '--reflect-protocol', 'grpc-v1'];
   return buf(
@@ -48,6 +28,6 @@ export function curl(address: string, path: string, ...args: string[]): Promise<
 /** Returns the response of one call. Throws with buf's error output if the call fails. */
 export async function curlCall(address: string, path: string, request: object): Promise<unknown> {
   const { code, stdout, stderr } = await curl(address, path, '-d', JSON.stringify(request));
-  if (code !== 0) throw new Error(`buf curl ended with ${code ?? 'a signal'}: ${stderr}`);
+  if (code !== 0) throw new Error(`buf curl ended with ${code}: ${stderr}`);
   return JSON.parse(stdout);
 }

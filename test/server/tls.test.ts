@@ -17,10 +17,10 @@ import {
   UNTRUSTED_CA,
   issuedIn,
   SERVER,
-  temporaryFolder,
   tlsOf,
   writeCertificateFiles,
 } from '../support/certificates.js';
+import { temporaryFolder } from '../support/cleanup.js';
 import { until } from '../support/until.js';
 import { ANSWERING, atEnd, CALLS, clientOf, endAll, sendCall, serve } from './kit.js';
 

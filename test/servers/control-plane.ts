@@ -2,9 +2,8 @@
  * Runs a Kubernetes API server and controller manager, from the folder in `FENCEPOST_KUBERNETES_BIN` (conda-forge's
  * `kubernetes-server` and `kubernetes-helm`). There is no scheduler and no kubelet, so tests set the status of pods.
  */
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import { generateKeyPairSync, randomUUID } from 'node:crypto';
-import { once } from 'node:events';
 import { existsSync, readFileSync } from 'node:fs';
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import type { IncomingMessage } from 'node:http';
@@ -12,8 +11,10 @@ import { request } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
+import { Child } from '../process/harness/child.js';
 import { freePort } from '../support/ports.js';
 import { until } from '../support/until.js';
+import { confined } from './daemon.js';
 import { ETCD, EtcdServer } from './etcd.js';
 
 const BIN = process.env['FENCEPOST_KUBERNETES_BIN'] ?? '';
@@ -40,7 +41,7 @@ export class ControlPlane implements AsyncDisposable {
   readonly #home: string;
   readonly #etcd: EtcdServer;
   readonly #token = randomUUID();
-  readonly #children: ChildProcess[] = [];
+  readonly #children: Child[] = [];
 
   private constructor(home: string, etcd: EtcdServer, port: number) {
     this.#home = home;
@@ -109,9 +110,7 @@ export class ControlPlane implements AsyncDisposable {
 
   #run(program: string, flags: Record<string, string | number | boolean>): void {
     const args = Object.entries(flags).map(([flag, value]) => `--${flag}=${String(value)}`);
-    this.#children.push(
-      spawn('setpriv', ['--pdeathsig', 'KILL', '--', join(BIN, program), ...args], { stdio: 'ignore' }),
-    );
+    this.#children.push(new Child(...confined(join(BIN, program), args)));
   }
 
   /** Calls the API as the administrator. A PATCH is a merge patch. Rejects unless the call succeeds. */
@@ -141,7 +140,7 @@ export class ControlPlane implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    for (const child of this.#children) if (child.exitCode === null && child.kill('SIGKILL')) await once(child, 'exit');
+    for (const child of this.#children) await child.kill();
     await this.#etcd[Symbol.asyncDispose]();
     await rm(this.#home, { recursive: true, force: true });
   }

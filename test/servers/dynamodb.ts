@@ -2,13 +2,14 @@
  * DynamoDB Local and the real AWS client, for tests. `npm ci --prefix test/servers` installs both. The server runs on
  * a free port and needs Java (`apt-get install default-jre-headless`).
  */
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join, resolve } from 'node:path';
 import type * as sdk from '@aws-sdk/client-dynamodb';
-import { until } from '../process/harness/cluster.js';
-import { freePorts } from '../support/ports.js';
+import type { Child } from '../process/harness/child.js';
+import { freePort } from '../support/ports.js';
+import { confined, startDaemon } from './daemon.js';
 
 export type { DynamoDB, TransactWriteItem } from '@aws-sdk/client-dynamodb';
 
@@ -56,9 +57,9 @@ export async function createTable(db: sdk.DynamoDB, name: string, key: string, r
 /** A running server. Use with `await using`. */
 export class DynamoServer implements AsyncDisposable {
   readonly url: string;
-  readonly #child: ChildProcess;
+  readonly #child: Child;
 
-  private constructor(child: ChildProcess, url: string) {
+  private constructor(child: Child, url: string) {
     this.#child = child;
     this.url = url;
   }
@@ -66,35 +67,16 @@ export class DynamoServer implements AsyncDisposable {
   /** Starts a server that keeps its data in memory, or in `folder`, which the caller must delete. */
   static async start(folder?: string): Promise<DynamoServer> {
     if (!DYNAMODB.isHere) throw new Error(DYNAMODB.name);
-    const [port = 0] = await freePorts(1);
+    const port = await freePort();
     const place = folder === undefined ? ['-inMemory'] : ['-dbPath', folder];
     const options = ['-port', String(port), ...place, '-sharedDb', '-disableTelemetry'];
-    const java = ['java', '-Xmx256m', '-Djava.library.path=DynamoDBLocal_lib', '-jar', 'DynamoDBLocal.jar', ...options];
-    // On Linux the server is killed when this process exits for any reason.
-    const [program = '', ...args] =
-      process.platform === 'linux' ? ['setpriv', '--pdeathsig', 'KILL', '--', ...java] : java;
-    const child = spawn(program, args, { cwd: FOLDER, stdio: ['ignore', 'ignore', 'pipe'] });
-    let log = '';
-    child.stderr.setEncoding('utf8').on('data', (text: string) => (log += text));
-    const server = new DynamoServer(child, `http://127.0.0.1:${port}`);
-    try {
-      const serves = async (): Promise<boolean> => {
-        if (child.exitCode !== null) throw new Error(`DynamoDB Local exited: ${log}`);
-        return fetch(server.url).then(
-          () => true,
-          () => false,
-        );
-      };
-      await until('DynamoDB Local to serve', serves, undefined, () => log);
-      return server;
-    } catch (error) {
-      await server[Symbol.asyncDispose]();
-      throw error;
-    }
+    const java = ['-Xmx256m', '-Djava.library.path=DynamoDBLocal_lib', '-jar', 'DynamoDBLocal.jar', ...options];
+    const url = `http://127.0.0.1:${port}`;
+    const child = await startDaemon(confined('java', java), () => fetch(url).then(Boolean), { cwd: FOLDER });
+    return new DynamoServer(child, url);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    const gone = new Promise((done) => this.#child.once('exit', done));
-    if (this.#child.exitCode === null && this.#child.signalCode === null && this.#child.kill('SIGTERM')) await gone;
+    await this.#child.kill('SIGTERM');
   }
 }

@@ -1,11 +1,11 @@
 /** Runs one member of Debian's etcd (`apt-get install etcd-server`). */
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
-import { once } from 'node:events';
+import { spawnSync } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import type { Child } from '../process/harness/child.js';
 import { freePort } from '../support/ports.js';
-import { until } from '../support/until.js';
+import { confined, startDaemon } from './daemon.js';
 
 /** The name for test titles, and whether the program is installed. */
 export const ETCD =
@@ -17,10 +17,10 @@ export const ETCD =
 export class EtcdServer implements AsyncDisposable {
   /** The base URL of the HTTP gateway. */
   readonly url: string;
-  readonly #child: ChildProcess;
+  readonly #child: Child;
   readonly #home: string;
 
-  private constructor(child: ChildProcess, home: string, url: string) {
+  private constructor(child: Child, home: string, url: string) {
     this.#child = child;
     this.#home = home;
     this.url = url;
@@ -37,18 +37,12 @@ export class EtcdServer implements AsyncDisposable {
       `--initial-advertise-peer-urls=${peer}`,
       `--initial-cluster=default=${peer}`,
     ];
-    const child = spawn('setpriv', ['--pdeathsig', 'KILL', '--', 'etcd', ...flags], { stdio: 'ignore' });
-    const healthy = () =>
-      fetch(`${url}/health`).then(
-        ({ ok }) => ok,
-        () => false,
-      );
-    await until('etcd to start', healthy, { limitMs: 60_000, everyMs: 100 });
+    const child = await startDaemon(confined('etcd', flags), async () => (await fetch(`${url}/health`)).ok);
     return new EtcdServer(child, home, url);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    if (this.#child.exitCode === null && this.#child.kill('SIGKILL')) await once(this.#child, 'exit');
+    await this.#child.kill();
     await rm(this.#home, { recursive: true, force: true });
   }
 }

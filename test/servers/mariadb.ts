@@ -2,15 +2,17 @@
  * Runs Debian's MariaDB (`apt-get install mariadb-server`) or MySQL 8 for tests. Each server has its own folder and
  * port. Neither runs as root, so under root they run as the user `nobody`.
  */
-import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { chown, cp, mkdtemp, rename, rm, stat } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import type * as mysql2 from 'mysql2/promise';
+import type { Child } from '../process/harness/child.js';
 import { inFullRun } from '../support/gate.js';
-import { freePorts } from '../support/ports.js';
+import { freePort } from '../support/ports.js';
+import { confined, IS_ROOT, NOBODY, startDaemon } from './daemon.js';
 
 export type { Pool, PoolConnection, PoolOptions } from 'mysql2/promise';
 
@@ -25,11 +27,6 @@ export interface MariadbKind {
 
 const DRIVER = resolve(import.meta.dirname, 'node_modules/mysql2');
 const PROGRAM = '/usr/sbin/mariadbd';
-/** The user and group id of `nobody` on Debian and on other systems with `setpriv`. */
-const NOBODY = 65_534;
-const ROOT = process.getuid?.() === 0;
-/** The limit for a server's start. Only a broken run reaches it. */
-const LIMIT_MS = 60_000;
 
 /** MariaDB alone. It is listed even if it is missing. */
 export const MARIADB: readonly MariadbKind[] = [
@@ -64,16 +61,11 @@ const MYSQL_FLAGS = [
   '--auto-generate-certs=OFF',
 ];
 
-/** Wraps a command so that it runs as a non-root user and is killed when this process exits for any reason. */
-function command(program: string, args: readonly string[]): [string, string[]] {
-  const who = ROOT ? [`--reuid=${NOBODY}`, `--regid=${NOBODY}`, '--clear-groups'] : [];
-  return ['setpriv', [...who, '--pdeathsig', 'KILL', '--', program, ...args]];
-}
-
 /** Runs a program that creates the data directory in `home`. */
 function install(home: string, program: string, more: readonly string[]): void {
   const flags = ['--no-defaults', `--datadir=${join(home, 'data')}`, `--tmpdir=${home}`, ...more];
-  const { status, stdout, stderr } = spawnSync(...command(program, flags), { cwd: home, encoding: 'utf8' });
+  const command = confined(program, flags, { unprivileged: true });
+  const { status, stdout, stderr } = spawnSync(...command, { cwd: home, encoding: 'utf8' });
   if (status !== 0) throw new Error(`${program} failed: ${stderr}${stdout}`);
 }
 
@@ -83,7 +75,7 @@ async function createMysqlData(home: string): Promise<void> {
   const cached = resolve(import.meta.dirname, `../../.cache/mysql-data-${(await stat(MYSQLD)).size}`);
   if (existsSync(cached)) {
     await cp(cached, data, { recursive: true });
-    if (ROOT) execFileSync('chown', ['-R', `${NOBODY}:${NOBODY}`, data]);
+    if (IS_ROOT) execFileSync('chown', ['-R', `${NOBODY}:${NOBODY}`, data]);
     return;
   }
   install(home, MYSQLD, [...MYSQL_FLAGS, '--initialize-insecure', '--innodb-flush-method=nosync']);
@@ -110,7 +102,7 @@ export class MariadbServer implements AsyncDisposable {
   readonly #home: string;
   readonly #flags: readonly string[];
   readonly #pools: mysql2.Pool[] = [];
-  #child: ChildProcess | undefined;
+  #child: Child | undefined;
 
   private constructor(program: string, home: string, port: number, settings: readonly string[]) {
     const isMysql = program === MYSQLD;
@@ -141,8 +133,8 @@ export class MariadbServer implements AsyncDisposable {
   ): Promise<MariadbServer> {
     if (program === undefined) throw new Error(name);
     const home = await mkdtemp(join(tmpdir(), 'fencepost-mariadb-'));
-    if (ROOT) await chown(home, NOBODY, NOBODY);
-    const [port = 0] = await freePorts(1);
+    if (IS_ROOT) await chown(home, NOBODY, NOBODY);
+    const port = await freePort();
     try {
       if (product === 'MySQL') await createMysqlData(home);
       else install(home, '/usr/bin/mariadb-install-db', ['--skip-test-db', '--auth-root-authentication-method=normal']);
@@ -158,17 +150,13 @@ export class MariadbServer implements AsyncDisposable {
 
   /** Starts the server on its existing data, for example after {@link kill}. */
   async run(): Promise<void> {
-    const child = spawn(...command(this.#program, this.#flags), {
-      cwd: this.#home,
-      stdio: ['ignore', 'ignore', 'pipe'],
-    });
-    this.#child = child;
-    await ready(child);
+    const command = confined(this.#program, this.#flags, { unprivileged: true });
+    this.#child = await startDaemon(command, /d: ready for connections/, { cwd: this.#home });
   }
 
   /** Kills the server, as in a crash. */
   async kill(): Promise<void> {
-    await this.#end('SIGKILL');
+    await this.#child?.kill();
   }
 
   /**
@@ -199,15 +187,8 @@ export class MariadbServer implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all(this.#pools.map((pool) => pool.end().catch(() => undefined)));
-    await this.#end('SIGTERM');
+    await this.#child?.kill('SIGTERM');
     await rm(this.#home, { recursive: true, force: true });
-  }
-
-  async #end(signal: 'SIGKILL' | 'SIGTERM'): Promise<void> {
-    const child = this.#child;
-    if (child?.exitCode !== null || child.signalCode !== null) return;
-    const gone = new Promise((done) => child.once('exit', done));
-    if (child.kill(signal)) await gone;
   }
 }
 
@@ -215,27 +196,4 @@ export class MariadbServer implements AsyncDisposable {
 export function newPool(options: mysql2.PoolOptions): mysql2.Pool {
   const { createPool } = createRequire(import.meta.url)('mysql2/promise') as typeof mysql2;
   return createPool(options);
-}
-
-async function ready(child: ChildProcess): Promise<void> {
-  let log = '';
-  await new Promise<void>((done, fail) => {
-    const timer = setTimeout(() => {
-      child.kill('SIGKILL');
-      fail(new Error(`the server did not start: ${log}`));
-    }, LIMIT_MS);
-    child.once('error', fail);
-    child.once('exit', () => {
-      clearTimeout(timer);
-      fail(new Error(`the server exited: ${log}`));
-    });
-    child.stderr?.setEncoding('utf8').on('data', (text: string) => {
-      if (log.includes('d: ready for connections')) return;
-      log += text;
-      if (!log.includes('d: ready for connections')) return;
-      clearTimeout(timer);
-      child.removeAllListeners('exit');
-      done();
-    });
-  });
 }

@@ -1,13 +1,12 @@
 /** Runs Debian's PgBouncer (`apt-get install pgbouncer`) in transaction mode. */
-import { type ChildProcess, spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { chmod, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import type { Child } from '../process/harness/child.js';
 import { freePort } from '../support/ports.js';
-import { until } from '../support/until.js';
-import { command, newPool, type Pool, type PostgresServer } from './postgres.js';
+import { confined, startDaemon } from './daemon.js';
+import { newPool, type Pool, type PostgresServer } from './postgres.js';
 
 const PROGRAM = '/usr/sbin/pgbouncer';
 
@@ -19,11 +18,11 @@ export const PGBOUNCER = existsSync(PROGRAM)
 /** A running pooler for all databases of one server. It admits the roles `postgres` and `app`. */
 export class PgBouncer implements AsyncDisposable {
   readonly port: number;
-  readonly #child: ChildProcess;
+  readonly #child: Child;
   readonly #home: string;
   readonly #pools: Pool[] = [];
 
-  private constructor(child: ChildProcess, home: string, port: number) {
+  private constructor(child: Child, home: string, port: number) {
     this.#child = child;
     this.#home = home;
     this.port = port;
@@ -49,10 +48,9 @@ default_pool_size = ${poolSize}
 max_client_conn = 1000
 `;
     await writeFile(join(home, 'pgbouncer.ini'), settings);
-    const child = spawn(...command(PROGRAM, ['pgbouncer.ini']), { cwd: home, stdio: ['ignore', 'ignore', 'pipe'] });
-    let log = '';
-    child.stderr.setEncoding('utf8').on('data', (text: string) => (log += text));
-    await until('PgBouncer to start', () => log.includes('process up'), { limitMs: 60_000, more: () => log });
+    const child = await startDaemon(confined(PROGRAM, ['pgbouncer.ini'], { unprivileged: true }), /process up/, {
+      cwd: home,
+    });
     return new PgBouncer(child, home, port);
   }
 
@@ -69,7 +67,7 @@ max_client_conn = 1000
 
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all(this.#pools.map((pool) => pool.end()));
-    if (this.#child.exitCode === null && this.#child.kill('SIGKILL')) await once(this.#child, 'exit');
+    await this.#child.kill();
     await rm(this.#home, { recursive: true, force: true });
   }
 }

@@ -3,15 +3,17 @@
  * `FENCEPOST_POSTGRES_BIN`. Each server has its own folder and port. PostgreSQL does not run as root, so under root it
  * runs as the user `nobody`.
  */
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import { chown, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { existsSync, readdirSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import type * as pg from 'pg';
+import type { Child } from '../process/harness/child.js';
 import { inFullRun } from '../support/gate.js';
-import { freePorts } from '../support/ports.js';
+import { freePort } from '../support/ports.js';
+import { confined, IS_ROOT, NOBODY, startDaemon } from './daemon.js';
 
 export type { Pool, PoolClient } from 'pg';
 
@@ -25,11 +27,6 @@ export interface PostgresKind {
 
 const NPM = resolve(import.meta.dirname, 'node_modules');
 const DEBIAN = '/usr/lib/postgresql';
-/** The user and group id of `nobody` on Debian and on other systems with `setpriv`. */
-const NOBODY = 65_534;
-const ROOT = process.getuid?.() === 0;
-/** The limit for a server's start. Only a broken run reaches it. */
-const LIMIT_MS = 60_000;
 /** The log line of a started server. A standby prints the "read-only" form. */
 const READY = /ready to accept (?:read-only )?connections/;
 
@@ -59,11 +56,9 @@ function debianBin(): string | undefined {
   return newest === undefined ? undefined : join(DEBIAN, String(newest), 'bin');
 }
 
-/** On Linux, wraps a command so that it runs as a non-root user and stops when this process exits for any reason. */
-export function command(program: string, args: readonly string[]): [string, string[]] {
-  if (process.platform !== 'linux') return [program, [...args]];
-  const who = ROOT ? [`--reuid=${NOBODY}`, `--regid=${NOBODY}`, '--clear-groups'] : [];
-  return ['setpriv', [...who, '--pdeathsig', 'INT', '--', program, ...args]];
+/** SIGINT lets the server end its own child processes. */
+function command(program: string, args: readonly string[]): [string, string[]] {
+  return confined(program, args, { unprivileged: true, deathSignal: 'INT' });
 }
 
 function isRunnable(bin: string): boolean {
@@ -83,11 +78,11 @@ export class PostgresServer implements AsyncDisposable {
     readonly database: string;
   };
   readonly #bin: string;
-  readonly #child: ChildProcess;
+  readonly #child: Child;
   readonly #home: string;
   readonly #pools: pg.Pool[] = [];
 
-  private constructor(bin: string, child: ChildProcess, home: string, port: number) {
+  private constructor(bin: string, child: Child, home: string, port: number) {
     this.#bin = bin;
     this.#child = child;
     this.#home = home;
@@ -125,7 +120,7 @@ export class PostgresServer implements AsyncDisposable {
       const files = { backup_label: rows[0]?.labelfile ?? '', 'standby.signal': '' };
       for (const [name, text] of Object.entries(files)) {
         await writeFile(join(data, name), text);
-        if (ROOT) await chown(join(data, name), NOBODY, NOBODY);
+        if (IS_ROOT) await chown(join(data, name), NOBODY, NOBODY);
       }
     });
   }
@@ -137,17 +132,14 @@ export class PostgresServer implements AsyncDisposable {
     fill: (data: string) => Promise<void>,
   ): Promise<PostgresServer> {
     const home = await mkdtemp(join(tmpdir(), 'fencepost-postgres-'));
-    if (ROOT) await chown(home, NOBODY, NOBODY);
+    if (IS_ROOT) await chown(home, NOBODY, NOBODY);
     const data = join(home, 'data');
-    const [port = 0] = await freePorts(1);
+    const port = await freePort();
     try {
       await fill(data);
       const options = ['listen_addresses=127.0.0.1', 'unix_socket_directories=', ...settings];
-      const child = spawn(
-        ...command(join(bin, 'postgres'), ['-D', data, '-p', String(port), ...options.flatMap((each) => ['-c', each])]),
-        { cwd: home, stdio: ['ignore', 'ignore', 'pipe'] },
-      );
-      await ready(child);
+      const args = ['-D', data, '-p', String(port), ...options.flatMap((each) => ['-c', each])];
+      const child = await startDaemon(command(join(bin, 'postgres'), args), READY, { cwd: home });
       return new PostgresServer(bin, child, home, port);
     } catch (error) {
       await rm(home, { recursive: true, force: true });
@@ -164,9 +156,8 @@ export class PostgresServer implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all(this.#pools.map((pool) => pool.end()));
-    const gone = new Promise((done) => this.#child.once('exit', done));
     // SIGINT requests a fast shutdown, which closes the connections and writes the committed data.
-    if (this.#child.exitCode === null && this.#child.kill('SIGINT')) await gone;
+    await this.#child.kill('SIGINT');
     await rm(this.#home, { recursive: true, force: true });
   }
 }
@@ -175,26 +166,4 @@ export class PostgresServer implements AsyncDisposable {
 export function newPool(config: pg.PoolConfig): pg.Pool {
   const { Pool } = createRequire(import.meta.url)('pg') as typeof pg;
   return new Pool(config).on('error', () => undefined);
-}
-
-async function ready(child: ChildProcess): Promise<void> {
-  let log = '';
-  await new Promise<void>((done, fail) => {
-    const timer = setTimeout(() => {
-      child.kill('SIGKILL');
-      fail(new Error(`PostgreSQL did not start: ${log}`));
-    }, LIMIT_MS);
-    child.once('error', fail);
-    child.once('exit', () => {
-      fail(new Error(`PostgreSQL exited: ${log}`));
-    });
-    child.stderr?.setEncoding('utf8').on('data', (text: string) => {
-      if (READY.test(log)) return;
-      log += text;
-      if (!READY.test(log)) return;
-      clearTimeout(timer);
-      child.removeAllListeners('exit');
-      done();
-    });
-  });
 }

@@ -1,11 +1,10 @@
 /** Runs a Redis or Valkey cluster of three masters, and moves hash slots between them. */
-import { execFile } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { promisify } from 'node:util';
 import type { Redis } from 'ioredis';
 import { Mutex } from '../../src/guard/core/mutex.js';
-import { until } from '../process/harness/cluster.js';
+import { execute } from '../process/harness/child.js';
 import { freePort } from '../support/ports.js';
+import { until } from '../support/until.js';
 import { newIoredis, type RedisKind, RedisServer } from './redis.js';
 
 const SLOT_RANGES = [
@@ -119,7 +118,7 @@ export class RedisCluster implements AsyncDisposable {
   async reshardWithCli(source: ClusterNode): Promise<void> {
     const route = ['--cluster-from', source.id, '--cluster-to', this.#after(source).id];
     const command = ['--cluster', 'reshard', `127.0.0.1:${this.port}`, '--cluster-slots', '1', '--cluster-yes'];
-    await promisify(execFile)(this.#kind.cli, [...command, ...route]);
+    await execute(this.#kind.cli, [...command, ...route]);
     await this.untilSettled();
   }
 

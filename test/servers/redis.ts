@@ -1,5 +1,5 @@
 /** Runs Debian's Redis or Valkey for tests, and wraps the Redis drivers. Each server has its own folder and port. */
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { createRequire } from 'node:module';
@@ -8,12 +8,14 @@ import { join, resolve } from 'node:path';
 import type * as ioredis from 'ioredis';
 import type * as nodeRedis from 'redis';
 import type { RedisClient } from '../../src/guard/redis/index.js';
-import { freePorts } from '../support/ports.js';
+import type { Child } from '../process/harness/child.js';
+import { freePort } from '../support/ports.js';
+import { confined, startDaemon } from './daemon.js';
 
 const NPM = resolve('test/servers/node_modules');
 /** Resolved from the working directory (the repository's root), so that it also works in bundled programs. */
 const require = createRequire(resolve('test/servers/package.json'));
-/** The limit for a server's start and for a cluster client's first request. Only a broken run reaches it. */
+/** The limit for a cluster client's first request. Only a broken run reaches it. */
 const LIMIT_MS = 60_000;
 
 /** A server implementation. */
@@ -173,7 +175,7 @@ export class RedisServer implements AsyncDisposable {
   readonly #kind: RedisKind;
   readonly #home: string;
   readonly #settings: readonly string[];
-  #child: ChildProcess | undefined;
+  #child: Child | undefined;
 
   private constructor(kind: RedisKind, home: string, port: number, settings: readonly string[]) {
     this.#kind = kind;
@@ -185,7 +187,7 @@ export class RedisServer implements AsyncDisposable {
   /** Starts a server. `settings` are extra command-line arguments. */
   static async start(settings: readonly string[] = [], kind = REDIS): Promise<RedisServer> {
     if (kind.missing !== undefined) throw new Error(kind.missing);
-    const [port = 0] = await freePorts(1);
+    const port = await freePort();
     const server = new RedisServer(kind, await mkdtemp(join(tmpdir(), 'fencepost-redis-')), port, settings);
     try {
       await server.run();
@@ -199,52 +201,14 @@ export class RedisServer implements AsyncDisposable {
   /** Starts the server on its existing data. The previous process must have exited. */
   async run(): Promise<void> {
     const durable = ['--save', '', '--appendonly', 'yes', '--appendfsync', 'always'];
-    const args = [
-      '--port',
-      String(this.port),
-      '--bind',
-      '127.0.0.1',
-      '--dir',
-      this.#home,
-      ...durable,
-      ...this.#settings,
-    ];
-    // On Linux the server is killed when this process exits for any reason.
-    const [program = '', ...rest] = [
-      ...(process.platform === 'linux' ? ['setpriv', '--pdeathsig', 'KILL', '--'] : []),
-      this.#kind.server,
-      ...args,
-    ];
-    const child = spawn(program, rest, { stdio: ['ignore', 'pipe', 'inherit'] });
-    this.#child = child;
-    let log = '';
-    await new Promise<void>((done, fail) => {
-      const timer = setTimeout(() => {
-        fail(new Error(`Redis did not start: ${log}`));
-      }, LIMIT_MS);
-      child.once('error', fail);
-      child.once('exit', () => {
-        fail(new Error(`Redis exited: ${log}`));
-      });
-      child.stdout.setEncoding('utf8').on('data', (text: string) => {
-        if (log.includes('Ready to accept connections')) return;
-        log += text;
-        if (!log.includes('Ready to accept connections')) return;
-        clearTimeout(timer);
-        child.removeAllListeners('exit');
-        done();
-      });
-    });
+    const place = ['--port', String(this.port), '--bind', '127.0.0.1', '--dir', this.#home];
+    const command = confined(this.#kind.server, [...place, ...durable, ...this.#settings]);
+    this.#child = await startDaemon(command, /Ready to accept connections/);
   }
 
   /** Kills the server as in a crash, even in the middle of a script. */
   async kill(): Promise<void> {
-    const child = this.#child;
-    this.#child = undefined;
-    if (child?.exitCode !== null || child.signalCode !== null) return;
-    const gone = new Promise((done) => child.once('exit', done));
-    child.kill('SIGKILL');
-    await gone;
+    await this.#child?.kill();
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

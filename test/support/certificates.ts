@@ -1,14 +1,14 @@
 /** Test certificates in temporary folders, and a node's TLS setup that loads them. */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { onTestFinished, vi } from 'vitest';
+import { vi } from 'vitest';
 import { type NodeId, nodeUri } from '../../src/base/ids.js';
 import { createAuthority, issue, type CertificateSpec, type CertifiedKey } from '../../src/cli/cert/authority.js';
 import { createLog, type LogFields } from '../../src/node/log/log.js';
 import type { Port } from '../../src/node/tls/certificates.js';
 import { loadTls } from '../../src/node/tls/node-tls.js';
 import { configOf } from '../node/config/kit.js';
+import { temporaryFolder } from './cleanup.js';
 
 /** One CA signs for both members and clients. That is the harder case, because the CA cannot tell them apart. */
 export const TEST_CA = await createAuthority('ours');
@@ -31,14 +31,6 @@ export async function issuedIn(days: number, order: CertificateSpec): Promise<Ce
   } finally {
     now.mockRestore();
   }
-}
-
-export function temporaryFolder(): string {
-  const folder = mkdtempSync(join(tmpdir(), 'fencepost-tls-'));
-  onTestFinished(() => {
-    rmSync(folder, { recursive: true, force: true });
-  });
-  return folder;
 }
 
 export type Files = Readonly<Record<'certFile' | 'keyFile' | 'caFile', string>>;

@@ -19,6 +19,11 @@ export async function freePort(): Promise<number> {
   return (await ports.next()).value;
 }
 
+/** `127.0.0.1:PORT`, with a port from {@link freePort}. */
+export async function freeAddress(): Promise<string> {
+  return `127.0.0.1:${await freePort()}`;
+}
+
 /** `count` different ports, as from {@link freePort}. */
 export function freePorts(count: number): Promise<number[]> {
   return Promise.all(Array.from({ length: count }, freePort));

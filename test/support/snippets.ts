@@ -1,14 +1,12 @@
 /** Finds the code blocks in a page of the docs, and type-checks and runs them in a project that uses the package. */
-import { execFile } from 'node:child_process';
 import { mkdir, mkdtemp, rename, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
-import { promisify } from 'node:util';
+import { join } from 'node:path';
 import ts from 'typescript';
+import { execute } from '../process/harness/child.js';
+import { ROOT } from '../process/harness/package.js';
 
-const ROOT = resolve(import.meta.dirname, '../..');
 const BLOCK = /^```(\S*)\n(.*?)^```$/gms;
-const run = promisify(execFile);
 
 /** The file name of the packed package in the folder of {@link UserProject.installed}. */
 const TARBALL = 'fencepost.tgz';
@@ -50,12 +48,12 @@ export class UserProject implements AsyncDisposable {
     const home = await mkdtemp(join(tmpdir(), 'fencepost-user-'));
     await writeFile(join(home, 'package.json'), JSON.stringify({ type: 'module' }));
     // Skip the `prepack` build: `dist` is up to date, and other tests are using it.
-    const packed = await run('npm', ['pack', '--ignore-scripts', '--silent', '--pack-destination', home], {
+    const packed = await execute('npm', ['pack', '--ignore-scripts', '--silent', '--pack-destination', home], {
       cwd: ROOT,
     });
     await rename(join(home, packed.stdout.trim()), join(home, TARBALL));
     const quietly = ['--ignore-scripts', '--prefer-offline', '--no-audit', '--no-fund'];
-    await run('npm', ['install', ...quietly, `./${TARBALL}`, '@types/node@20'], { cwd: home });
+    await execute('npm', ['install', ...quietly, `./${TARBALL}`, '@types/node@20'], { cwd: home });
     return new UserProject(home);
   }
 
@@ -105,7 +103,7 @@ export class UserProject implements AsyncDisposable {
     const options = { target: ts.ScriptTarget.ES2023, module: ts.ModuleKind.ESNext };
     const plain = language === 'js' ? code : ts.transpileModule(code, { compilerOptions: options }).outputText;
     await writeFile(join(this.home, 'snippet.js'), plain);
-    const { stdout } = await run(process.execPath, ['snippet.js'], { cwd: this.home, timeout: 60_000 });
+    const { stdout } = await execute(process.execPath, ['snippet.js'], { cwd: this.home, timeout: 60_000 });
     return stdout;
   }
 

@@ -1,14 +1,13 @@
 /** The promises of the test tiers, checked against the projects of vitest.config.ts. */
-import { execFile } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
-import { promisify } from 'node:util';
 import { expect, it } from 'vitest';
+import { execute } from '../process/harness/child.js';
 
 async function filesOf(run: 'gate' | 'full') {
   const list = ['node_modules/vitest/vitest.mjs', 'list', '--filesOnly', '--json'];
   const env = { ...process.env, FENCEPOST_GATE: run === 'gate' ? '1' : '0' };
-  const { stdout } = await promisify(execFile)(process.execPath, list, { env });
+  const { stdout } = await execute(process.execPath, list, { env });
   return (JSON.parse(stdout) as { file: string; projectName: string }[])
     .map(({ file, projectName }) => ({ path: relative('.', file), projectName }))
     .sort((left, right) => left.path.localeCompare(right.path));

@@ -7,7 +7,7 @@ import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
 import type { NodeId } from '../../src/base/ids.js';
 import { Connection } from '../../src/transport/connection.js';
 import { probe } from '../../src/transport/probe.js';
-import { until } from '../process/harness/cluster.js';
+import { until } from '../support/until.js';
 
 const HERE = [{ address: '127.0.0.1', family: 4 }];
 

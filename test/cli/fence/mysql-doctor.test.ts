@@ -1,8 +1,8 @@
 /** Tests that `fencepost fence doctor` on MariaDB and MySQL reports each problem only while it exists. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { FencedDatabase, MIGRATIONS } from '../../guard/mysql/database.js';
-import { until } from '../../process/harness/cluster.js';
 import { MARIADB_AND_MYSQL, type MariadbKind, MariadbServer } from '../../servers/mariadb.js';
+import { until } from '../../support/until.js';
 import { doctor, fence } from './support.js';
 
 /** Stands for the statements that protect `stock`. */

@@ -5,7 +5,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { newBearerToken } from '../../../src/node/access/new-token.js';
 import { parsePolicy } from '../../../src/node/access/parse.js';
 import { hashOfToken } from '../../../src/server/access/policy.js';
-import { temporaryFolder } from '../../support/certificates.js';
+import { temporaryFolder } from '../../support/cleanup.js';
 import { run } from '../kit.js';
 
 describe('token create', () => {

@@ -1,6 +1,4 @@
 /** Large results, and readers of the output that are slow or have gone. */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { startTestServer, type TestServer } from 'fencepost/testing';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
@@ -8,6 +6,8 @@ import { doctor } from '../../../src/cli/fence/doctor.js';
 import { show } from '../../../src/cli/fence/stored.js';
 import type { Io } from '../../../src/cli/io.js';
 import type { FenceStore } from '../../../src/guard/admin/store.js';
+import { fencepost } from '../../process/harness/package.js';
+import { endWithTest } from '../../support/cleanup.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
 import { LEASE, NOTHING, type Replies, run, TOKEN } from '../kit.js';
 
@@ -90,10 +90,7 @@ describe('the real program', () => {
   afterAll(() => server.stop());
 
   function start(line: string, endpoints = server.endpoints.join(',')) {
-    const env = { PATH: process.env['PATH'], FENCEPOST_ENDPOINTS: endpoints };
-    const child = spawn(process.execPath, ['dist/cli/main.js', ...line.split(' ')], { env });
-    onTestFinished(() => void child.kill('SIGKILL'));
-    return { child, code: once(child, 'exit').then(([code]: unknown[]) => code) };
+    return endWithTest(fencepost(line.split(' '), { env: { FENCEPOST_ENDPOINTS: endpoints } }));
   }
 
   it.each([
@@ -101,10 +98,10 @@ describe('the real program', () => {
     ['verify', 2],
     ['watch --json', 0],
   ])('ends %s with exit code %i when its pipes are closed', async (line, expected) => {
-    const { child, code } = start(line);
-    child.stdout.destroy();
-    child.stderr.destroy();
-    expect(await code).toBe(expected);
+    const child = start(line);
+    child.process.stdout?.destroy();
+    child.process.stderr?.destroy();
+    expect(await child.exited).toBe(expected);
   });
 
   it.each([
@@ -114,10 +111,10 @@ describe('the real program', () => {
     const door = await TcpProxy.start(Number(server.endpoints[0]?.split(':')[1]));
     onTestFinished(() => door.close());
     door.silence();
-    const { code } = start(line, door.address);
+    const child = start(line, door.address);
     // A second connection shows that the first call has used up its timeout.
-    await Promise.race([code, vi.waitUntil(() => door.accepted > 1, { timeout: 100_000 })]);
+    await Promise.race([child.exited, vi.waitUntil(() => door.accepted > 1, { timeout: 100_000 })]);
     door.heal();
-    expect(await code).toBe(0);
+    expect(await child.exited).toBe(0);
   });
 });

@@ -6,7 +6,7 @@ import { clientSettings } from '../../../src/client/options.js';
 import { bearerSource } from '../../../src/client/rpc/bearer-source.js';
 import { loopbackConnector } from '../../../src/client/rpc/bearer.js';
 import { newBearerToken } from '../../../src/node/access/new-token.js';
-import { temporaryFolder } from '../../support/certificates.js';
+import { temporaryFolder } from '../../support/cleanup.js';
 
 const { token, hash } = newBearerToken();
 

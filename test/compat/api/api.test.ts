@@ -1,6 +1,7 @@
 /** The current build still offers what each release offered. These checks need only Node. */
 import { describe, expect, it } from 'vitest';
-import { breaksOf, DECLARATIONS_FILE, readBaseline, releases, ROOT, TEST_LIMIT_MS } from './baselines.js';
+import { ROOT } from '../../process/harness/package.js';
+import { breaksOf, DECLARATIONS_FILE, readBaseline, releases, TEST_LIMIT_MS } from './baselines.js';
 import { declarationBreaks } from './types/program.js';
 
 describe('the current build keeps', { timeout: TEST_LIMIT_MS }, () => {

@@ -1,12 +1,11 @@
 /** Reads the frozen baselines: one folder for each release. */
 import { readFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
+import { ROOT } from '../../process/harness/package.js';
 import { isBefore, RELEASES } from '../releases.js';
 import { lostFacts } from './facts.js';
 import { SURFACES } from './surfaces/index.js';
 
-/** The package under test. */
-export const ROOT = resolve(import.meta.dirname, '../../..');
 export const BASELINES = join(import.meta.dirname, 'baselines');
 export const DECLARATIONS_FILE = 'declarations.txt';
 /** Only a broken run takes so long, even on a very busy machine. */

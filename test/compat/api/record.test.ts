@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { releases, ROOT } from './baselines.js';
+import { ROOT } from '../../process/harness/package.js';
+import { releases } from './baselines.js';
 import { main } from './record.js';
 
 describe('recording a baseline', () => {

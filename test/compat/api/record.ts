@@ -2,7 +2,8 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { BASELINES, DECLARATIONS_FILE, ROOT } from './baselines.js';
+import { ROOT } from '../../process/harness/package.js';
+import { BASELINES, DECLARATIONS_FILE } from './baselines.js';
 import { SURFACES } from './surfaces/index.js';
 import { freezeDeclarations } from './types/program.js';
 

@@ -1,8 +1,8 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type * as guard from 'fencepost/guard/mysql';
+import { execute } from '../../process/harness/child.js';
 import { MARIADB, MariadbServer } from '../../servers/mariadb.js';
-import { run } from '../build.js';
 import type { StoreKind } from './store.js';
 
 const FILE = 'dump.sql';
@@ -42,7 +42,7 @@ export const mariadb: StoreKind = {
       },
       async save(folder) {
         const connection = ['--no-defaults', `--host=${host}`, `--port=${port}`, `--user=${user}`, '--protocol=tcp'];
-        const { stdout } = await run('mariadb-dump', [...connection, '--routines', '--skip-comments', database]);
+        const { stdout } = await execute('mariadb-dump', [...connection, '--routines', '--skip-comments', database]);
         // Older clients reject the line that enables the sandbox mode.
         await writeFile(join(folder, FILE), stdout.replace(/^.*enable the sandbox mode.*\n/, ''));
       },

@@ -3,8 +3,9 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type * as outbox from 'fencepost/guard/outbox';
 import type * as guard from 'fencepost/guard/postgres';
+import { execute } from '../../process/harness/child.js';
 import { type Pool, type PostgresKind, PostgresServer } from '../../servers/postgres.js';
-import { type Build, run } from '../build.js';
+import type { Build } from '../build.js';
 import type { Guard, Store, StoreKind } from './store.js';
 
 const FILE = 'dump.sql';
@@ -55,7 +56,7 @@ class PostgresStore implements Store {
   }
 
   async save(folder: string): Promise<void> {
-    const { stdout } = await run(join(this.#bin, 'pg_dump'), ['--no-owner', '--column-inserts', this.address]);
+    const { stdout } = await execute(join(this.#bin, 'pg_dump'), ['--no-owner', '--column-inserts', this.address]);
     // The driver loads the dump, and only psql understands these two commands.
     await writeFile(join(folder, FILE), stdout.replace(/^\\(un)?restrict .*\n/gm, ''));
   }

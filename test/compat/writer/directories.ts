@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
-import { until } from '../../process/harness/cluster.js';
+import { until } from '../../support/until.js';
 import type { AcquireRequest, Lease, Status } from '../api-client.js';
 import type { Build } from '../build.js';
 import { FixtureCluster, MEMBERS, storedAddress } from '../fixture-cluster.js';

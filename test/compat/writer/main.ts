@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, rename, rm, writeFile } from 'node:fs/promises';
 import { join, relative } from 'node:path';
 import { parseArgs } from 'node:util';
-import { ROOT } from '../build.js';
+import { ROOT } from '../../process/harness/package.js';
 import { buildCommit, findCommit } from '../history.js';
 import { FIXTURES, type Manifest, type StoreManifest } from '../manifest.js';
 import { STORES } from '../stores/index.js';

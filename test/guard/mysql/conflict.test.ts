@@ -1,8 +1,8 @@
 /** Tests the MySQL and MariaDB guard under concurrency: which conflicts it retries, and when it gives up. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { type FencedTransaction, mysqlFence, type MysqlFence } from '../../../src/guard/mysql/index.js';
-import { until } from '../../process/harness/cluster.js';
 import { MARIADB_AND_MYSQL, type Pool } from '../../servers/mariadb.js';
+import { until } from '../../support/until.js';
 import { D, FencedDatabase, lease, series } from './database.js';
 
 describe.each(MARIADB_AND_MYSQL)('$name', (kind) => {

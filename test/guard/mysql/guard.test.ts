@@ -9,9 +9,9 @@ import {
   mysqlRows,
   SetupError,
 } from '../../../src/guard/mysql/index.js';
-import { until } from '../../process/harness/cluster.js';
 import { MARIADB_AND_MYSQL, newPool, type Pool, type PoolOptions } from '../../servers/mariadb.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
+import { until } from '../../support/until.js';
 import { viaJson } from '../json.js';
 import { D, FencedDatabase, lease, settingsSql } from './database.js';
 

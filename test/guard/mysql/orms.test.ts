@@ -1,12 +1,11 @@
 /** Runs the text of each recipe in `docs/guards/mysql-orms.md` in a holder process that the test pauses. */
-import { execFile } from 'node:child_process';
 import { copyFile, readFile, symlink, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { promisify } from 'node:util';
 import ts from 'typescript';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { mysql } from '../../../src/guard/mysql/admin/store.js';
 import { mysqlFence } from '../../../src/guard/mysql/index.js';
+import { execute } from '../../process/harness/child.js';
 import { IpcChild } from '../../process/harness/ipc-child.js';
 import { MARIADB_AND_MYSQL } from '../../servers/mariadb.js';
 import { UserProject } from '../../support/snippets.js';
@@ -104,7 +103,7 @@ describe.skipIf(MARIADB_AND_MYSQL.every(({ program }) => program === undefined))
     await writeFile(join(project.home, 'schema.prisma'), PRISMA_SCHEMA);
     // Generating a client needs no schema engine. Naming an existing program keeps Prisma from downloading one.
     const env = { ...process.env, CHECKPOINT_DISABLE: '1', PRISMA_SCHEMA_ENGINE_BINARY: '/bin/true' };
-    await promisify(execFile)(join(NPM, '.bin/prisma'), ['generate'], { cwd: project.home, env });
+    await execute(join(NPM, '.bin/prisma'), ['generate'], { cwd: project.home, env });
     const compilerOptions = { target: ts.ScriptTarget.ES2023, module: ts.ModuleKind.ESNext };
     for (const { name, code } of LIBRARIES)
       await writeFile(join(project.home, `${name}.mjs`), ts.transpileModule(code, { compilerOptions }).outputText);

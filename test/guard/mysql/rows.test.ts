@@ -1,8 +1,8 @@
 /** Tests the MySQL and MariaDB guard that keeps the fence in the row. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { type FencedLease, type GuardEvent, mysqlRows, type MysqlRows } from '../../../src/guard/mysql/index.js';
-import { until } from '../../process/harness/cluster.js';
 import { MARIADB_AND_MYSQL, type Pool, type PoolOptions } from '../../servers/mariadb.js';
+import { until } from '../../support/until.js';
 import { viaJson } from '../json.js';
 import { FencedDatabase, lease as leaseOf } from './database.js';
 

@@ -7,8 +7,8 @@ import {
   type PostgresPool,
   type PostgresFence,
 } from '../../../src/guard/postgres/index.js';
-import { until } from '../../process/harness/cluster.js';
 import { type Pool, POSTGRES } from '../../servers/postgres.js';
+import { until } from '../../support/until.js';
 import { viaJson } from '../json.js';
 import { D, FencedDatabase } from './database.js';
 

@@ -6,9 +6,9 @@ import {
   postgresFence,
   type PostgresFence,
 } from '../../../src/guard/postgres/index.js';
-import { until } from '../../process/harness/cluster.js';
 import { type Pool, POSTGRES } from '../../servers/postgres.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
+import { until } from '../../support/until.js';
 import { D, FencedDatabase } from './database.js';
 
 const lease = (token: number): FencedLease => ({

@@ -1,13 +1,12 @@
 /** Runs the text of each recipe in `docs/guards/orms.md` through PgBouncer, in a holder process that the test pauses. */
-import { execFile } from 'node:child_process';
 import { copyFile, readFile, symlink, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { promisify } from 'node:util';
 import { startTestServer } from 'fencepost/testing';
 import ts from 'typescript';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { postgresFence } from '../../../src/guard/postgres/index.js';
 import { fence as command } from '../../cli/fence/support.js';
+import { execute } from '../../process/harness/child.js';
 import { IpcChild } from '../../process/harness/ipc-child.js';
 import { PGBOUNCER, PgBouncer } from '../../servers/pgbouncer.js';
 import { type Pool, POSTGRES, PostgresServer } from '../../servers/postgres.js';
@@ -127,7 +126,7 @@ describe.skipIf(newer?.bin === undefined || !PGBOUNCER.isHere)(
       await writeFile(join(project.home, 'schema.prisma'), PRISMA_SCHEMA);
       // Generating a client needs no schema engine. Naming an existing program keeps Prisma from downloading one.
       const env = { ...process.env, CHECKPOINT_DISABLE: '1', PRISMA_SCHEMA_ENGINE_BINARY: '/bin/true' };
-      await promisify(execFile)(join(NPM, '.bin/prisma'), ['generate'], { cwd: project.home, env });
+      await execute(join(NPM, '.bin/prisma'), ['generate'], { cwd: project.home, env });
     }, 180_000);
     afterAll(async () => {
       await pooler[Symbol.asyncDispose]();

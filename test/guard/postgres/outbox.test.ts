@@ -15,8 +15,8 @@ import {
   type OutboxEntry,
   type OutboxMessage,
 } from '../../../src/guard/postgres/outbox.js';
-import { until } from '../../process/harness/cluster.js';
 import { POSTGRES } from '../../servers/postgres.js';
+import { until } from '../../support/until.js';
 import { viaJson } from '../json.js';
 import { D, FencedDatabase, refused } from './database.js';
 

@@ -1,8 +1,8 @@
 /** Tests the PostgreSQL guard that keeps the fence in the row. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { type FencedLease, postgresRows, type PostgresRows } from '../../../src/guard/postgres/index.js';
-import { until } from '../../process/harness/cluster.js';
 import { type Pool, POSTGRES, PostgresServer } from '../../servers/postgres.js';
+import { until } from '../../support/until.js';
 import { viaJson } from '../json.js';
 
 const lease = (token: number | bigint, cluster = 'prod'): FencedLease => ({

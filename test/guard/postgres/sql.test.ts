@@ -3,8 +3,8 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { postgres } from '../../../src/guard/postgres/admin/store.js';
-import { until } from '../../process/harness/cluster.js';
 import { type PoolClient, POSTGRES } from '../../servers/postgres.js';
+import { until } from '../../support/until.js';
 import { D, FencedDatabase, MIGRATION, MIGRATIONS, refused } from './database.js';
 
 describe.each(POSTGRES)('$name', (kind) => {

@@ -1,9 +1,9 @@
 /** Tests which clients the guard rejects when it is created. */
 import { describe, expect, it } from 'vitest';
 import { type RedisClient, redisClusterFence, redisFence } from '../../../src/guard/redis/index.js';
-import { until } from '../../process/harness/cluster.js';
 import { loadNodeRedis, newIoredis, REDIS_MISSING, RedisServer } from '../../servers/redis.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
+import { until } from '../../support/until.js';
 
 function expectRejected(client: unknown, message: RegExp): void {
   for (const create of [redisFence, redisClusterFence]) {

@@ -12,7 +12,6 @@ import {
 } from '../../../src/guard/redis/index.js';
 import { fenceKey } from '../../../src/guard/redis/script.js';
 import { fence as fenceCommand } from '../../cli/fence/support.js';
-import { until } from '../../process/harness/cluster.js';
 import { RedisCluster, type SlotMove } from '../../servers/redis-cluster.js';
 import {
   IOREDIS,
@@ -27,6 +26,7 @@ import {
 } from '../../servers/redis.js';
 import { inFullRun } from '../../support/gate.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
+import { until } from '../../support/until.js';
 
 /** This name hashes to slot 0. `--cluster reshard` moves a node's lowest slot first. */
 const D = '06S';

@@ -11,7 +11,6 @@ import {
   type RedisCommand,
   redisFence,
 } from '../../../src/guard/redis/index.js';
-import { until } from '../../process/harness/cluster.js';
 import { RedisCluster } from '../../servers/redis-cluster.js';
 import {
   IOREDIS,
@@ -26,6 +25,7 @@ import {
 } from '../../servers/redis.js';
 import { inFullRun } from '../../support/gate.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
+import { until } from '../../support/until.js';
 import { describeConformance } from '../suite.js';
 
 const NO_WORK = 'an operation is one server-side script, so the kit cannot interrupt it';

@@ -10,9 +10,9 @@ import {
   redisFence,
   type RedisFence,
 } from '../../../src/guard/redis/index.js';
-import { until } from '../../process/harness/cluster.js';
 import { REDIS_DRIVERS, REDIS_MISSING, type RedisConnection, RedisServer } from '../../servers/redis.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
+import { until } from '../../support/until.js';
 import { viaJson } from '../json.js';
 
 const D = 'orders/eu';

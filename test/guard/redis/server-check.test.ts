@@ -6,8 +6,8 @@ import {
   redisFence,
   type RedisServer as Asked,
 } from '../../../src/guard/redis/index.js';
-import { until } from '../../process/harness/cluster.js';
 import { REDIS_DRIVERS, REDIS_MISSING, type RedisConnection, RedisServer } from '../../servers/redis.js';
+import { until } from '../../support/until.js';
 
 const KEY = '{orders/eu}:stock';
 const lease = (token: number): FencedLease => ({

@@ -1,9 +1,7 @@
 /** What the client and the command line see when the access file of a running cluster changes. */
-import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { text } from 'node:stream/consumers';
 import { beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { Call, GetStatusAnswer } from '../../../src/base/api.js';
 import { type Client, connect, type ConnectOptions } from '../../../src/client/index.js';
@@ -12,7 +10,9 @@ import type { Reply } from '../../../src/client/rpc/channel.js';
 import { PLAIN } from '../../../src/client/rpc/tls.js';
 import { openGrpcChannel } from '../../../src/client/rpc/unary-channel.js';
 import { newBearerToken } from '../../../src/node/access/new-token.js';
+import { fencepost } from '../../process/harness/package.js';
 import { acquireOf } from '../../server/pipeline/kit.js';
+import { endWithTest } from '../../support/cleanup.js';
 import { until } from '../../support/until.js';
 import { type AccessCluster, type AccessNode, ADMIN, startCluster } from './kit.js';
 
@@ -68,14 +68,9 @@ const onBothTransports = (node: AccessNode, options: Partial<ConnectOptions> = {
 
 /** Runs the built program, because `run` starts its watchdog from a built file. */
 async function cli(line: string, environment: Record<string, string>) {
-  const env = { PATH: process.env['PATH'], FENCEPOST_ENDPOINTS: cluster.leader.address, ...environment };
-  const child = spawn(process.execPath, ['dist/cli/main.js', ...line.split(' ')], {
-    env,
-    stdio: ['ignore', 'ignore', 'pipe'],
-  });
-  onTestFinished(() => void child.kill());
-  const [err] = await Promise.all([text(child.stderr), once(child, 'exit')]);
-  return { code: child.exitCode, err };
+  const env = { FENCEPOST_ENDPOINTS: cluster.leader.address, ...environment };
+  const child = endWithTest(fencepost(line.split(' '), { env }));
+  return { code: await child.exited, err: child.stderr };
 }
 
 describe('a change of the access file', () => {

@@ -13,7 +13,7 @@ import { checkNamedFiles } from '../../../src/node/config/named-files.js';
 import type { NodeConfig } from '../../../src/node/config/types.js';
 import { createLog, type LogFields } from '../../../src/node/log/log.js';
 import type { Denial } from '../../../src/server/access/gate.js';
-import { temporaryFolder } from '../../support/certificates.js';
+import { temporaryFolder } from '../../support/cleanup.js';
 import { configOf } from '../config/kit.js';
 
 const { token, hash } = newBearerToken();

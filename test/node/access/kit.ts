@@ -19,7 +19,7 @@ import {
   TEST_CA,
   writeCertificateFiles,
 } from '../../support/certificates.js';
-import { freePort } from '../../support/ports.js';
+import { freeAddress } from '../../support/ports.js';
 import { until } from '../../support/until.js';
 import { configOf } from '../config/kit.js';
 
@@ -99,7 +99,7 @@ export async function startCluster(
     const { certFile, keyFile, caFile } = await filesOf(`${port}-${name}`, spec);
     return { [`${port}CertFile`]: certFile, [`${port}KeyFile`]: keyFile, [`${port}CaFile`]: caFile };
   };
-  const address = async (): Promise<string> => `127.0.0.1:${await freePort()}`;
+  const address = async (): Promise<string> => await freeAddress();
   const members = await Promise.all(
     ['n1', 'n2', 'n3'].map(async (name) => ({ nodeId: name as NodeId, peerAddress: await address() })),
   );

@@ -17,7 +17,7 @@ import type { Context } from '../../../src/replica/state.js';
 import { readMember } from '../../../src/storage/open.js';
 import { run } from '../../cli/kit.js';
 import { hashState } from '../../support/hash-state.js';
-import { freePort } from '../../support/ports.js';
+import { freeAddress, freePort } from '../../support/ports.js';
 import { until } from '../../support/until.js';
 import { configOf } from '../config/kit.js';
 
@@ -85,7 +85,7 @@ class TestNode {
 async function nodes<const Names extends readonly string[]>(generation: string, ...names: Names) {
   const configs: NodeConfig[] = [];
   for (const name of names) {
-    const [peer, client] = [`127.0.0.1:${await freePort()}`, `127.0.0.1:${await freePort()}`];
+    const [peer, client] = [await freeAddress(), await freeAddress()];
     configs.push(configOf(name as NodeId, join(home, `${generation}-${name}`), peer, client));
   }
   const more = {

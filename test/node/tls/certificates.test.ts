@@ -14,10 +14,10 @@ import {
   UNTRUSTED_CA,
   issuedIn,
   SERVER,
-  temporaryFolder,
   tlsOf,
   writeCertificateFiles,
 } from '../../support/certificates.js';
+import { temporaryFolder } from '../../support/cleanup.js';
 
 const GOOD = await issue(TEST_CA, asMember('n1'));
 const NEXT = await issue(TEST_CA, asMember('n1'));

@@ -1,10 +1,10 @@
 /** The API port of real nodes, used as docs/http-api.md shows. */
-import { execFile, spawnSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
-import { promisify } from 'node:util';
 import { beforeAll, expect, it } from 'vitest';
 import { ZERO_REVISION } from '../../../src/base/revision.js';
 import { ACQUIRE, connectWatch, JSON_TYPE, post, STATUS } from '../../server/api/kit.js';
+import { execute } from '../harness/child.js';
 import { ProcessCluster, type ProcessNode } from '../harness/cluster.js';
 import { probe } from '../harness/http.js';
 
@@ -22,7 +22,7 @@ beforeAll(async () => {
 it('the curl example takes, renews and releases a lease through a follower', async (context) => {
   if (spawnSync('sh', ['-c', 'command -v curl && command -v jq']).status !== 0) context.skip('needs curl and jq');
   const [, script = ''] = /^```sh\n(.*?)^```$/ms.exec(readFileSync('docs/http-api.md', 'utf8')) ?? [];
-  const { stdout } = await promisify(execFile)('sh', ['-ec', script.replace('127.0.0.1:7401', follower.apiAddress)]);
+  const { stdout } = await execute('sh', ['-ec', script.replace('127.0.0.1:7401', follower.apiAddress)]);
   expect(stdout).toMatch(/"ttlMs": 60000\s+}\s+true\n$/);
   expect(await probe(follower, '/metrics')).toContain(
     'fencepost_rpc_calls_total{method="Renew",kind="unary",result="OK"} 1\n',
@@ -35,7 +35,7 @@ it('the curl example waits for longer than one poll', { tags: ['full'] }, async 
   const script = [...readFileSync('docs/http-api.md', 'utf8').matchAll(/^```sh\n(.*?)^```$/gms)]
     .map(([, code]) => code)
     .join('');
-  const { stdout } = await promisify(execFile)('sh', ['-ec', script.replace('127.0.0.1:7401', follower.apiAddress)]);
+  const { stdout } = await execute('sh', ['-ec', script.replace('127.0.0.1:7401', follower.apiAddress)]);
   expect(stdout).toMatch(/"ttlMs": 15000\s+}\n$/);
 });
 

@@ -1,11 +1,12 @@
 /** HTTP clients whose packets stop without a close. A network namespace confines the packet filter to this test. */
-import { execFileSync, spawn, spawnSync } from 'node:child_process';
-import { once } from 'node:events';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, it, onTestFinished } from 'vitest';
-import { temporaryFolder } from '../../support/certificates.js';
-import { until } from '../harness/cluster.js';
+import { expect, it } from 'vitest';
+import { endWithTest, temporaryFolder } from '../../support/cleanup.js';
+import { until } from '../../support/until.js';
+import { Child } from '../harness/child.js';
+import { fencepost } from '../harness/package.js';
 
 const API = '127.0.0.1:7401';
 const VANISHING = '127.0.0.2';
@@ -18,18 +19,11 @@ it('ends the watch and the wait of a vanished client, and no others', { tags: ['
   const member = { nodeId: 'n1', peerAddress: '127.0.0.1:7201' };
   const settings = { cluster: 'test', form: true, apiAddress: API, diskFloorBytes: 0, dataDir: join(folder, 'data') };
   writeFileSync(file, JSON.stringify({ ...settings, ...member, members: [member] }));
-  const start = (program: string, ...words: string[]) => {
-    const child = spawn(program, words, { stdio: 'ignore' });
-    onTestFinished(async () => {
-      if (child.kill('SIGKILL')) await once(child, 'exit');
-    });
-    return child;
-  };
-  const command = [process.execPath, 'dist/cli/main.js', 'start', '--config', file];
-  const node = start('unshare', '-n', 'sh', '-c', 'ip link set lo up && exec "$@"', 'sh', ...command);
+  const wrapper = ['unshare', '-n', 'sh', '-c', 'ip link set lo up && exec "$@"', 'sh'];
+  const node = endWithTest(fencepost(['start', '--config', file], { wrapper }));
   // The folder appears only after the node has entered its namespace.
   await until('the node to start', () => existsSync(settings.dataDir));
-  const enter = ['-n', '-t', String(node.pid)];
+  const enter = ['-n', '-t', String(node.process.pid)];
   const curl = [...enter, 'curl', '-sN', '--noproxy', '*', '-H', 'content-type: application/json'];
   const output = (...words: string[]): string => spawnSync('nsenter', [...curl, ...words], { encoding: 'utf8' }).stdout;
   const call = (method: string, body: object): string[] => [
@@ -41,7 +35,7 @@ it('ends the watch and the wait of a vanished client, and no others', { tags: ['
   await until('the grant', () => output(...call('Acquire', request)).includes('"granted"'));
   const clientsAt = (address: string) =>
     [call('Watch', {}), call('Acquire?wait=true', request)].map((words) =>
-      start('nsenter', ...curl, '--interface', address, ...words),
+      endWithTest(new Child('nsenter', [...curl, '--interface', address, ...words])),
     );
   const counts = () =>
     [/^fencepost_rpc_streams\{method="Watch"\} (\d+)$/m, /^fencepost_waiters (\d+)$/m].map(
@@ -54,5 +48,5 @@ it('ends the watch and the wait of a vanished client, and no others', { tags: ['
   const drop = `table ip test { chain input { type filter hook input priority 0; ip saddr ${VANISHING} drop; }; }`;
   execFileSync('nsenter', [...enter, 'nft', drop]);
   await expect.poll(counts, patience).toEqual(['1', '1']);
-  expect(staying.map(({ exitCode }) => exitCode)).toEqual([null, null]);
+  expect(staying.map(({ running }) => running)).toEqual([true, true]);
 });

@@ -2,7 +2,8 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { clientOf, endAll, watchHealth } from '../../server/kit.js';
 import { curl, curlCall } from '../../server/stock-client.js';
-import { ProcessCluster, type ProcessNode, until } from '../harness/cluster.js';
+import { until } from '../../support/until.js';
+import { ProcessCluster, type ProcessNode } from '../harness/cluster.js';
 
 const REQUEST_ID = '123e4567-e89b-42d3-a456-426614174000';
 

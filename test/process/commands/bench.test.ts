@@ -4,9 +4,10 @@ import { mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { ROOT, run } from '../../compat/build.js';
 import { ETCD } from '../../servers/etcd.js';
 import { REDIS_MISSING } from '../../servers/redis.js';
+import { execute } from '../harness/child.js';
+import { ROOT } from '../harness/package.js';
 
 test('the benchmark measures each installed system, names the others, and leaves no files', async () => {
   const home = await mkdtemp(join(tmpdir(), 'fencepost-bench-test-'));
@@ -20,7 +21,7 @@ test('the benchmark measures each installed system, names the others, and leaves
   const workloads = ['cycles', 'open-loop', 'contended'];
   const flags = ['--size', 'smoke', '--in-flight', '4', '--systems', Object.keys(isInstalled).join()];
 
-  const { stdout } = await run(process.execPath, [join(ROOT, 'scripts/bench/main.js'), ...workloads, ...flags], {
+  const { stdout } = await execute(process.execPath, [join(ROOT, 'scripts/bench/main.js'), ...workloads, ...flags], {
     env: { ...process.env, TMPDIR: home },
     timeout: 240_000,
   });

@@ -1,9 +1,11 @@
 /** Tests `fencepost elect` and `fencepost lock` with the built command, a real node and the library's client. */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type Client, connect, encodeDomain } from '../../../src/client/index.js';
-import { ProcessCluster, type ProcessNode, until } from '../harness/cluster.js';
+import { endWithTest } from '../../support/cleanup.js';
+import { until } from '../../support/until.js';
+import type { Child } from '../harness/child.js';
+import { ProcessCluster, type ProcessNode } from '../harness/cluster.js';
+import { fencepost } from '../harness/package.js';
 
 /** The client detects a loss within a third of this TTL. */
 const TTL = '--ttl 3s';
@@ -24,27 +26,9 @@ afterAll(async () => {
   await cluster[Symbol.asyncDispose]();
 });
 
-function start(line: string, ...more: string[]) {
-  const child = spawn(process.execPath, ['dist/cli/main.js', ...line.split(' '), ...more], {
-    stdio: ['ignore', 'pipe', 'pipe'],
-    detached: true,
-    env: { ...process.env, FENCEPOST_ENDPOINTS: node.clientAddress },
-  });
-  onTestFinished(() => void child.kill('SIGKILL'));
-  const run = {
-    child,
-    out: '',
-    err: '',
-    code: once(child, 'close').then(([code, signal]) => (code ?? signal) as number | string),
-    /** Waits until standard output has `count` lines, and returns all of them. */
-    async lines(count: number): Promise<string[]> {
-      await until(`${count} lines of ${line}`, () => run.out.split('\n').length > count);
-      return run.out.trimEnd().split('\n');
-    },
-  };
-  child.stdout.setEncoding('utf8').on('data', (text: string) => (run.out += text));
-  child.stderr.setEncoding('utf8').on('data', (text: string) => (run.err += text));
-  return run;
+function start(line: string, ...more: string[]): Child {
+  const env = { FENCEPOST_ENDPOINTS: node.clientAddress };
+  return endWithTest(fencepost([...line.split(' '), ...more], { detached: true, env }));
 }
 
 const queued = (domain: string) => until('a waiter', async () => (await client.get(domain)).queueLength === 1);
@@ -54,28 +38,28 @@ const depose = async (domain: string) => client.forceRelease(domain, await token
 describe('elect', () => {
   it('competes with a library candidate, resigns at a signal, and --listen prints each leader', async () => {
     const listener = start('elect -l a');
-    await until('the listener is ready', () => listener.err.includes('a has no leader'));
+    await until('the listener is ready', () => listener.stderr.includes('a has no leader'));
     const first = start('elect a 10.0.0.1:80 --holder one');
-    await first.lines(1);
+    await first.untilLines(1);
     const token = await tokenOf('a');
-    expect(first.out).toMatch(new RegExp(`^elected +yes\ndomain +a\ntoken +${token}\n`));
+    expect(first.stdout).toMatch(new RegExp(`^elected +yes\ndomain +a\ntoken +${token}\n`));
 
     const second = client.elect('a', { metadata: { proposal: 'two' } }, (lease) => lease.token);
     await queued('a');
-    first.child.kill('SIGINT');
-    expect(await first.code).toBe(0);
+    first.signal('SIGINT');
+    expect(await first.exited).toBe(0);
     const next = String(await second);
-    expect(await listener.lines(2)).toEqual([`${token}  one  10.0.0.1:80`, `${next}  library  two`]);
+    expect(await listener.untilLines(2)).toEqual([`${token}  one  10.0.0.1:80`, `${next}  library  two`]);
   });
 
   it('exits with 124 after a loss, and reports both events as JSON', async () => {
     const leader = start(`elect /b me --encode --json ${TTL}`);
-    await leader.lines(1);
+    await leader.untilLines(1);
     const domain = encodeDomain('/b');
     const token = String(await tokenOf(domain));
     await depose(domain);
-    expect(await leader.code).toBe(124);
-    expect((await leader.lines(2)).map((line) => JSON.parse(line) as unknown)).toMatchObject([
+    expect(await leader.exited).toBe(124);
+    expect((await leader.untilLines(2)).map((line) => JSON.parse(line) as unknown)).toMatchObject([
       { domain, lease: { token }, proposal: 'me' },
       { error: { code: 'LEASE_LOST' } },
     ]);
@@ -85,64 +69,64 @@ describe('elect', () => {
     await client.acquire('c');
     const candidate = start('elect c');
     await queued('c');
-    candidate.child.kill('SIGINT');
-    expect([await candidate.code, candidate.out, (await client.get('c')).queueLength]).toEqual(['SIGINT', '', 0]);
+    candidate.signal('SIGINT');
+    expect([await candidate.exited, candidate.stdout, (await client.get('c')).queueLength]).toEqual(['SIGINT', '', 0]);
   });
 
   it('exits with 123 if the domain is a semaphore', async () => {
     await client.slots('d', 2).acquire();
-    expect(await start('elect d').code).toBe(123);
+    expect(await start('elect d').exited).toBe(123);
   });
 });
 
 describe('elect with a command', () => {
   it('resigns when the command exits, even with the code of a loss', async () => {
     const leader = start('elect e -- sh -c', 'echo ran; exit 124');
-    expect([await leader.code, leader.out, await tokenOf('e')]).toEqual([124, 'ran\n', 0n]);
+    expect([await leader.exited, leader.stdout, await tokenOf('e')]).toEqual([124, 'ran\n', 0n]);
   });
 
   it('stops the command at a loss, and runs it again with a new token and a new watchdog', async () => {
     const leader = start(`elect f ${TTL}`, ...WORKER);
-    await leader.lines(1);
+    await leader.untilLines(1);
     const first = await tokenOf('f');
     await depose('f');
-    expect(await leader.lines(3)).toEqual([String(first), 'stopped', String(await tokenOf('f'))]);
-    leader.child.kill('SIGKILL');
-    await leader.code;
-    expect(leader.out).toMatch(/^(\d+\nstopped\n){2}$/);
-    expect(leader.err).toContain('because elect has died');
+    expect(await leader.untilLines(3)).toEqual([String(first), 'stopped', String(await tokenOf('f'))]);
+    leader.signal('SIGKILL');
+    await leader.exited;
+    expect(leader.stdout).toMatch(/^(\d+\nstopped\n){2}$/);
+    expect(leader.stderr).toContain('because elect has died');
   });
 
   it('does not campaign again after it was asked to stop', async () => {
     const stubborn = 'trap "echo ignored" TERM; echo ready; while :; do sleep 0.02; done';
     const leader = start(`elect g ${TTL} -- sh -c`, stubborn);
-    await leader.lines(1);
-    leader.child.kill('SIGTERM');
-    await leader.lines(2);
+    await leader.untilLines(1);
+    leader.signal('SIGTERM');
+    await leader.untilLines(2);
     await depose('g');
-    expect([await leader.code, await tokenOf('g')]).toEqual([124, 0n]);
+    expect([await leader.exited, await tokenOf('g')]).toEqual([124, 0n]);
   });
 });
 
 describe('lock', () => {
   it('waits for the domain, holds it until a signal, and then lets the next command run', async () => {
     const holder = start('lock h --json');
-    const [line = ''] = await holder.lines(1);
+    const [line = ''] = await holder.untilLines(1);
     expect(JSON.parse(line)).toMatchObject({ outcome: 'granted', lease: { token: String(await tokenOf('h')) } });
     const waiter = start('lock h sh -c', 'echo $FENCING_DOMAIN; exit 7');
     await queued('h');
-    holder.child.kill('SIGTERM');
-    expect([await holder.code, await waiter.code, waiter.out, await tokenOf('h')]).toEqual([0, 7, 'h\n', 0n]);
+    holder.signal('SIGTERM');
+    expect([await holder.exited, await waiter.exited, waiter.stdout, await tokenOf('h')]).toEqual([0, 7, 'h\n', 0n]);
   });
 
   it('does not wait with a minimum hold, so a scheduled job runs once', async () => {
-    expect(await start('lock cron --min-hold 1h true').code).toBe(0);
-    expect(await start('lock cron --min-hold 1h true').code).toBe(123);
+    expect(await start('lock cron --min-hold 1h true').exited).toBe(0);
+    expect(await start('lock cron --min-hold 1h true').exited).toBe(123);
   });
 
   it('gives up after --wait', async () => {
     await client.acquire('i');
     const late = start('lock i --wait 0s --json');
-    expect([await late.code, JSON.parse(late.out)]).toMatchObject([123, { error: { code: 'NOT_GRANTED' } }]);
+    expect([await late.exited, JSON.parse(late.stdout)]).toMatchObject([123, { error: { code: 'NOT_GRANTED' } }]);
   });
 });

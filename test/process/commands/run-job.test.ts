@@ -1,14 +1,15 @@
 /** Tests `fencepost run` as a job: its terminal, its descriptors, a hang-up, and its own death. Needs Linux. */
-import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import type { Domain } from '../../../src/base/ids.js';
 import { readProcess, readProcesses } from '../../../src/cli/supervise/process-table.js';
-import { ProcessCluster, type ProcessNode, until } from '../harness/cluster.js';
+import { until } from '../../support/until.js';
+import { Child } from '../harness/child.js';
+import { ProcessCluster, type ProcessNode } from '../harness/cluster.js';
+import { commandOf } from '../harness/package.js';
 
-const MAIN = resolve(import.meta.dirname, '../../../dist/cli/main.js');
 const IDLES = 'echo $PPID > wrapper; echo $$ > pid; while :; do sleep 0.05; done';
 /** Starts an orphan that ignores SIGTERM. `prefix` can change its environment. */
 const orphan = (name: string, prefix = ''): string =>
@@ -20,8 +21,7 @@ let folder = '';
 let domain = '' as Domain;
 let domains = 0;
 let run = '';
-let output = '';
-const shells: ChildProcessWithoutNullStreams[] = [];
+const shells: Child[] = [];
 
 beforeAll(async () => {
   cluster = await ProcessCluster.started({
@@ -35,36 +35,34 @@ beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), 'fencepost-job-'));
   domain = `jobs/${++domains}` as Domain;
   run = `"$NODE" "$MAIN" run ${domain} --kill-after-ms 100`;
-  output = '';
 });
 afterEach(async () => {
   // The watchdog then ends the command.
   const wrapper = existsSync(join(folder, 'wrapper')) ? await pidIn('wrapper') : undefined;
   if (wrapper !== undefined && runs(wrapper)) process.kill(wrapper, 'SIGKILL');
-  for (const child of shells.splice(0)) child.kill('SIGKILL');
+  for (const child of shells.splice(0)) child.signal('SIGKILL');
   rmSync(folder, { recursive: true, force: true });
 });
 
 /** Starts a program in its own session, in a folder whose file `job` contains `script`. */
-function start(script: string, program: string, ...args: string[]): ChildProcessWithoutNullStreams {
+function start(script: string, program: string, ...args: string[]): Child {
   writeFileSync(join(folder, 'job'), script);
-  const variables = { FENCEPOST_ENDPOINTS: node.clientAddress, NODE: process.execPath, MAIN };
+  const variables = { FENCEPOST_ENDPOINTS: node.clientAddress, NODE: process.execPath, MAIN: commandOf() };
   const env = { ...process.env, ...variables, SHELL: '/bin/sh', HISTFILE: '', TERM: 'dumb' };
-  const child = spawn(program, args, { cwd: folder, detached: true, env });
-  for (const stream of [child.stdout, child.stderr])
-    stream.setEncoding('utf8').on('data', (text: string) => (output += text));
+  const child = new Child(program, args, { cwd: folder, detached: true, env, stdio: 'pipe' });
   shells.push(child);
   return child;
 }
 
 /** Types `line` into an interactive shell on a new terminal. Returns a function that types more. */
 function terminal(script: string, line: string): (keys: string) => void {
-  const { stdin } = start(script, 'script', '-qec', 'exec bash --norc --noediting -i', '/dev/null');
-  stdin.write(`${line}\n`);
-  return (keys) => stdin.write(keys);
+  const { stdin } = start(script, 'script', '-qec', 'exec bash --norc --noediting -i', '/dev/null').process;
+  stdin?.write(`${line}\n`);
+  return (keys) => stdin?.write(keys);
 }
 
-const shows = (text: string): Promise<unknown> => until(JSON.stringify(text), () => output.includes(text));
+const output = (): string => shells.map((shell) => shell.output).join('');
+const shows = (text: string): Promise<unknown> => until(JSON.stringify(text), () => output().includes(text));
 const runs = (pid: number): boolean => readProcess(pid)?.zombie === false;
 const ends = (pid: number): Promise<unknown> => until(`the end of ${pid}`, () => !runs(pid));
 const isSuspended = (pid: number): boolean => readFileSync(`/proc/${pid}/stat`, 'latin1').includes(') T ');
@@ -117,7 +115,9 @@ describe.runIf(process.platform === 'linux')('without a terminal, fencepost run'
     start('', 'bash', '-c', `${run} -- sh -c '${script}' 3<<<three 7< <(echo seven) 9>&1; echo code=$?`);
     await shows('code=');
     // Node's own descriptors are below 30. Higher ones come from bash, or from whatever started the tests.
-    const words = output.split('\n').filter((word) => !(Number(word) >= 30));
+    const words = output()
+      .split('\n')
+      .filter((word) => !(Number(word) >= 30));
     expect(words.join(' ')).toBe('three seven nine 0 1 2 3 7 9 code=0 ');
   });
 });
@@ -173,7 +173,7 @@ describe.runIf(process.platform === 'linux')('on a terminal, fencepost run', () 
     const kept = `nohup ${run} --slots 2 -- sh -c 'echo $$ > kept; exec sleep 60' &`;
     terminal(IDLES, `${kept} ${run} --slots 2 -- sh job`);
     const [pid, wrapper, keptPid] = [await pidIn('pid'), await pidIn('wrapper'), await pidIn('kept')];
-    shells.at(-1)?.kill('SIGKILL');
+    shells.at(-1)?.signal('SIGKILL');
     await Promise.all([ends(pid), ends(wrapper)]);
     expect(runs(keptPid)).toBe(true);
     process.kill(keptPid, 'SIGTERM');
@@ -187,7 +187,7 @@ describe.runIf(process.platform === 'linux')('on a terminal, fencepost run', () 
     await ends(await pidIn('pid'));
     type('exit 7\n');
     await shows('code=7');
-    expect(output).not.toContain('no job control');
+    expect(output()).not.toContain('no job control');
   });
 
   it('does not wait for the rest of its pipeline when the shell is gone', async () => {
@@ -220,9 +220,9 @@ describe.runIf(process.platform === 'linux')('on a terminal, fencepost run', () 
     await until('a waiter', async () => (await state()).queueLength === 1);
     const type = terminal(IDLES, `${run} --wait-ms 60000 -- true`);
     await shows('position 2 in the queue');
-    ahead.kill('SIGTERM');
+    ahead.signal('SIGTERM');
     await shows('position 1 in the queue');
-    expect(output.match(new RegExp(`Waiting for ${domain}, held by first since`, 'g'))).toHaveLength(2);
+    expect(output().match(new RegExp(`Waiting for ${domain}, held by first since`, 'g'))).toHaveLength(2);
     type('\x03');
     await until('an empty queue', async () => (await state()).queueLength === 0);
     type('echo code=$?\n');

@@ -1,28 +1,28 @@
 /** Tests `fencepost run` with the built command, a real node and real child commands. */
 import { randomUUID } from 'node:crypto';
-import { type ChildProcess, spawn } from 'node:child_process';
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import type { LeaseView } from '../../../src/base/api.js';
 import type { Domain, RequestId } from '../../../src/base/ids.js';
 import { ZERO_REVISION } from '../../../src/base/revision.js';
-import { freePorts } from '../../support/ports.js';
-import { ProcessCluster, type ProcessNode, until } from '../harness/cluster.js';
+import { endWithTest, temporaryFolder } from '../../support/cleanup.js';
+import { freePort } from '../../support/ports.js';
+import { until } from '../../support/until.js';
+import type { Child } from '../harness/child.js';
+import { ProcessCluster, type ProcessNode } from '../harness/cluster.js';
+import { fencepost } from '../harness/package.js';
 
-const MAIN = resolve(import.meta.dirname, '../../../dist/cli/main.js');
 /** The client detects a loss within a third of this TTL. The node allows three election timeouts as the lowest TTL. */
 const TTL = '--ttl-ms 1500';
 
 let cluster: ProcessCluster;
 let node: ProcessNode;
-let folder = '';
+const folder = temporaryFolder(afterAll);
 let domain = '' as Domain;
 let domains = 0;
 
 beforeAll(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'fencepost-run-'));
   cluster = await ProcessCluster.started({
     nodes: 1,
     config: { heartbeatMs: 50, electionMinMs: 200, electionMaxMs: 400 },
@@ -31,43 +31,19 @@ beforeAll(async () => {
 });
 afterAll(async () => {
   await cluster[Symbol.asyncDispose]();
-  rmSync(folder, { recursive: true, force: true });
 });
 beforeEach(() => {
   domain = `jobs/${++domains}` as Domain;
 });
 
-interface Run {
-  readonly child: ChildProcess;
-  readonly code: Promise<number | string>;
-  out: string;
-  err: string;
-}
-
 /** Starts `fencepost run <flags> <domain> -- <command>`. Scripts write their files to $DIR. */
-function start(flags: string, ...command: string[]): Run {
+function start(flags: string, ...command: string[]): Child {
   const words = ['run', ...flags.split(' ').filter((word) => word !== ''), domain, '--', ...command];
-  const child = spawn(process.execPath, [MAIN, ...words], {
-    stdio: ['ignore', 'pipe', 'pipe'],
-    detached: true,
-    env: { ...process.env, FENCEPOST_ENDPOINTS: node.clientAddress, DIR: join(folder, String(domains)) },
-  });
-  const run: Run = {
-    child,
-    out: '',
-    err: '',
-    code: new Promise((done) => {
-      child.once('exit', (code, signal) => {
-        done(code ?? signal ?? 'unknown');
-      });
-    }),
-  };
-  child.stdout.setEncoding('utf8').on('data', (text: string) => (run.out += text));
-  child.stderr.setEncoding('utf8').on('data', (text: string) => (run.err += text));
-  return run;
+  const env = { FENCEPOST_ENDPOINTS: node.clientAddress, DIR: join(folder, String(domains)) };
+  return endWithTest(fencepost(words, { detached: true, env }));
 }
 
-const sh = (flags: string, script: string): Run => start(flags, 'sh', '-c', `mkdir -p "$DIR"; ${script}`);
+const sh = (flags: string, script: string): Child => start(flags, 'sh', '-c', `mkdir -p "$DIR"; ${script}`);
 
 /** Waits until a script has written the file, and returns its content. */
 async function file(name: string): Promise<string> {
@@ -111,9 +87,9 @@ describe('a command that ends by itself', () => {
       '--holder worker-a',
       'echo "$FENCING_DOMAIN $FENCING_TOKEN $FENCING_CLUSTER $FENCING_ISSUER"; exit 7',
     );
-    expect(await run.code).toBe(7);
-    expect(run.out).toMatch(new RegExp(`^${domain} \\d{16} test fencepost:test\\n$`));
-    expect(run.err).toBe('');
+    expect(await run.exited).toBe(7);
+    expect(run.stdout).toMatch(new RegExp(`^${domain} \\d{16} test fencepost:test\\n$`));
+    expect(run.stderr).toBe('');
     await take();
   });
 
@@ -125,20 +101,20 @@ describe('a command that ends by itself', () => {
     const granted = Date.now();
     await until('two TTLs', () => Date.now() - granted > 3_000);
     expect(await held()).toEqual(lease);
-    expect(run.child.kill('SIGTERM')).toBe(true);
-    expect(await run.code).toBe('SIGTERM');
+    expect(run.process.kill('SIGTERM')).toBe(true);
+    expect(await run.exited).toBe('SIGTERM');
   });
 
   it('may have its own flags, even those that fencepost also has', async () => {
     const run = start('', 'sh', '-c', 'echo "$@"', 'name', '--json', '--help', '--', '-x');
-    expect(await run.code).toBe(0);
-    expect(run.out).toBe('--json --help -- -x\n');
+    expect(await run.exited).toBe(0);
+    expect(run.stdout).toBe('--json --help -- -x\n');
   });
 
   it('receives the name of the granted slot', async () => {
     const run = sh('--slots 2', 'echo "$FENCING_DOMAIN"');
-    expect(await run.code).toBe(0);
-    expect(run.out).toBe(`${domain}#0\n`);
+    expect(await run.exited).toBe(0);
+    expect(run.stdout).toBe(`${domain}#0\n`);
   });
 });
 
@@ -146,38 +122,38 @@ describe('fencepost run exits with', () => {
   it('123 when another holder has the domain', async () => {
     await take();
     const run = sh('', 'exit 0');
-    expect(await run.code).toBe(123);
-    expect(run.err).toContain('was not granted: the domain is held by the lease below');
-    expect(run.err).toContain('held by somebody else, token 1');
+    expect(await run.exited).toBe(123);
+    expect(run.stderr).toContain('was not granted: the domain is held by the lease below');
+    expect(run.stderr).toContain('held by somebody else, token 1');
   });
 
   it('123 when the wait times out', async () => {
     await take();
     const run = sh('--wait-ms 1500', 'exit 0');
-    expect(await run.code).toBe(123);
-    expect(run.err).toContain('the domain did not become free within --wait-ms');
+    expect(await run.exited).toBe(123);
+    expect(run.stderr).toContain('the domain did not become free within --wait-ms');
   });
 
   it('125 when no node responds', async () => {
-    const [port = 0] = await freePorts(1);
+    const port = await freePort();
     const run = sh(`--endpoints 127.0.0.1:${port} --timeout-ms 500`, 'exit 0');
-    expect(await run.code).toBe(125);
-    expect(run.err).toContain('UNREACHABLE: run:');
+    expect(await run.exited).toBe(125);
+    expect(run.stderr).toContain('UNREACHABLE: run:');
   });
 
   it('126 or 127 when the command cannot be run, and releases the lease', async () => {
     const missing = start('', './no-such-command');
-    expect(await missing.code).toBe(127);
-    expect(missing.err).toContain('./no-such-command was not found');
+    expect(await missing.exited).toBe(127);
+    expect(missing.stderr).toContain('./no-such-command was not found');
     const directory = start('', '/');
-    expect(await directory.code).toBe(126);
+    expect(await directory.exited).toBe(126);
     await take();
   });
 
   it('2 when the cluster rejects the request as invalid', async () => {
     const run = sh('--ttl-ms 500', 'exit 0');
-    expect(await run.code).toBe(2);
-    expect(run.err).toContain('INVALID_REQUEST');
+    expect(await run.exited).toBe(2);
+    expect(run.stderr).toContain('INVALID_REQUEST');
   });
 });
 
@@ -186,8 +162,8 @@ describe('on a lost lease, fencepost run', () => {
     const run = sh(TTL, `trap 'exit 0' TERM; ${WAITS}`);
     await file('pid');
     await forceRelease();
-    expect(await run.code).toBe(124);
-    expect(run.err).toContain('ended by an operator (addr:127.0.0.1: stuck for an hour). The command gets SIGTERM');
+    expect(await run.exited).toBe(124);
+    expect(run.stderr).toContain('ended by an operator (addr:127.0.0.1: stuck for an hour). The command gets SIGTERM');
   });
 
   it('kills a command that ignores SIGTERM, and its child processes', async () => {
@@ -195,7 +171,7 @@ describe('on a lost lease, fencepost run', () => {
     const run = sh(`${TTL} --kill-after-ms 100`, `sh -c '${inner}' & trap '' TERM; ${WAITS}`);
     const pids = [Number(await file('pid')), Number(await file('inner'))];
     await forceRelease();
-    expect(await run.code).toBe(124);
+    expect(await run.exited).toBe(124);
     for (const pid of pids) await until(`the end of ${pid}`, () => !exists(pid));
   });
 
@@ -208,8 +184,8 @@ describe('on a lost lease, fencepost run', () => {
     } finally {
       cluster.signal(node, 'SIGCONT');
     }
-    expect(await run.code).toBe(124);
-    expect(run.err).toContain('The lease is nearly lost: no renewal was confirmed');
+    expect(await run.exited).toBe(124);
+    expect(run.stderr).toContain('The lease is nearly lost: no renewal was confirmed');
   });
 });
 
@@ -219,8 +195,8 @@ describe('fencepost run', () => {
     async (name) => {
       const run = sh('', `trap 'exit 9' ${name.slice(3)}; ${WAITS}`);
       await file('pid');
-      run.child.kill(name);
-      expect(await run.code).toBe(9);
+      run.signal(name);
+      expect(await run.exited).toBe(9);
       await take();
     },
   );
@@ -231,24 +207,24 @@ describe('fencepost run', () => {
     await until('a place in the queue', async () => {
       return (await cluster.call(node, { type: 'get', domain, freshness: 'linearizable' })).answer.queueLength === 1;
     });
-    run.child.kill('SIGINT');
-    expect(await run.code).toBe('SIGINT');
+    run.signal('SIGINT');
+    expect(await run.exited).toBe('SIGINT');
     expect((await cluster.call(node, { type: 'get', domain, freshness: 'linearizable' })).answer.queueLength).toBe(0);
   });
 
   it('ignores SIGTSTP without a terminal', async () => {
     const run = sh('', 'trap "exit 3" TERM; kill -TSTP $PPID; ' + WAITS);
     await file('pid');
-    run.child.kill('SIGTERM');
-    expect(await run.code).toBe(3);
+    run.signal('SIGTERM');
+    expect(await run.exited).toBe(3);
   });
 
   it('survives a closed standard error', async () => {
     const run = sh(TTL, `trap 'exit 0' TERM; ${WAITS}`);
     await file('pid');
-    run.child.stderr?.destroy();
+    run.process.stderr?.destroy();
     await forceRelease();
-    expect(await run.code).toBe(124);
+    expect(await run.exited).toBe(124);
   });
 });
 

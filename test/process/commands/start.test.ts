@@ -1,54 +1,26 @@
-import { execFile } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
-import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
-import { afterEach, describe, expect, it } from 'vitest';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { endWithTest, temporaryFolder } from '../../support/cleanup.js';
 import { DevCluster, warningsIn, writeNodeConfigs } from '../harness/dev-cluster.js';
-
-const MAIN = resolve('dist/cli/main.js');
-
-const directories: string[] = [];
-const clusters: DevCluster[] = [];
-afterEach(async () => {
-  for (const cluster of clusters.splice(0)) await cluster.end('SIGTERM');
-  for (const directory of directories.splice(0)) rmSync(directory, { recursive: true });
-});
-
-function temporary(): string {
-  const directory = mkdtempSync(join(tmpdir(), 'fencepost-start-'));
-  directories.push(directory);
-  return directory;
-}
+import { commandOf, fencepost } from '../harness/package.js';
 
 /** Starts `fencepost dev`, which is stopped after the test. */
 function startDev(...args: readonly string[]): DevCluster {
-  const cluster = new DevCluster(process.execPath, [MAIN, 'dev', ...args]);
-  clusters.push(cluster);
-  return cluster;
+  return endWithTest(new DevCluster(process.execPath, [commandOf(), 'dev', ...args]));
 }
 
 /** A new directory for `--data-dir` whose nodes use reserved ports; other tests may want the default ones. */
 async function dataDirFor(nodes: number): Promise<string> {
-  const directory = temporary();
+  const directory = temporaryFolder();
   await writeNodeConfigs(join(directory, 'config'), directory, nodes);
   return directory;
 }
 
 /** Runs a command to its end. */
-function fencepost(args: readonly string[], environment: Readonly<Record<string, string>> = {}) {
-  return new Promise<{ readonly code: number; readonly out: string; readonly err: string }>((done) => {
-    const child = execFile(
-      process.execPath,
-      [MAIN, ...args],
-      { env: { ...process.env, ...environment } },
-      (_error, out, err) => {
-        done({ code: child.exitCode ?? -1, out, err });
-      },
-    );
-  });
-}
+const run = (words: readonly string[], env = {}) => endWithTest(fencepost(words, { env })).result();
 
 interface Granted {
   readonly outcome: string;
@@ -61,26 +33,26 @@ describe('fencepost dev', () => {
     const first = startDev('--data-dir', data);
     const endpoints = await first.endpoints();
     const acquire = ['acquire', 'orders/eu', '--ttl-ms', '600000', '--json', '--endpoints', endpoints];
-    const granted = await fencepost(acquire);
-    expect(granted).toMatchObject({ code: 0, err: '' });
-    const { token } = (JSON.parse(granted.out) as Granted).lease;
+    const granted = await run(acquire);
+    expect(granted).toMatchObject({ code: 0, stderr: '' });
+    const { token } = (JSON.parse(granted.stdout) as Granted).lease;
 
     const ended = await first.end('SIGINT');
     expect(ended.code).toBe(0);
-    expect(ended.out.match(/^n[123] {2,}process \d+$/gm)).toHaveLength(3);
-    expect(ended.out).toContain(`the data is kept for the next run. To start over, delete ${data} after`);
-    expect(ended.out.match(/ended \(exit code 0\)/g)).toHaveLength(3);
+    expect(ended.stdout.match(/^n[123] {2,}process \d+$/gm)).toHaveLength(3);
+    expect(ended.stdout).toContain(`the data is kept for the next run. To start over, delete ${data} after`);
+    expect(ended.stdout.match(/ended \(exit code 0\)/g)).toHaveLength(3);
 
     const second = startDev('--data-dir', data);
     expect(await second.endpoints()).toBe(endpoints);
-    expect(await fencepost(acquire)).toMatchObject({ code: 1 });
-    const release = await fencepost(['release', 'orders/eu', token, '--endpoints', endpoints]);
+    expect(await run(acquire)).toMatchObject({ code: 1 });
+    const release = await run(['release', 'orders/eu', token, '--endpoints', endpoints]);
     expect(release.code).toBe(0);
-    const again = await fencepost(acquire);
-    expect(BigInt((JSON.parse(again.out) as Granted).lease.token)).toBeGreaterThan(BigInt(token));
-    const status = await fencepost(['status', '--json'], { FENCEPOST_ENDPOINTS: endpoints });
+    const again = await run(acquire);
+    expect(BigInt((JSON.parse(again.stdout) as Granted).lease.token)).toBeGreaterThan(BigInt(token));
+    const status = await run(['status', '--json'], { FENCEPOST_ENDPOINTS: endpoints });
     expect(status.code).toBe(0);
-    expect(JSON.parse(status.out)).toMatchObject({
+    expect(JSON.parse(status.stdout)).toMatchObject({
       cluster: 'dev',
       nodes: [{ node: 'n1' }, { node: 'n2' }, { node: 'n3' }],
     });
@@ -90,22 +62,22 @@ describe('fencepost dev', () => {
     const dev = startDev('--nodes', '1');
     const endpoints = await dev.endpoints();
     expect(endpoints.split(',')).toHaveLength(1);
-    expect((await fencepost(['acquire', 'a', '--endpoints', endpoints])).code).toBe(0);
-    const [, data = ''] = await dev.waitForOutput(/^data of n1 {2,}(\S+)$/m);
+    expect((await run(['acquire', 'a', '--endpoints', endpoints])).code).toBe(0);
+    const [, data = ''] = await dev.untilOutput(/^data of n1 {2,}(\S+)$/m);
     expect(readFileSync(join(data, '..', 'config', 'n1.json'), 'utf8')).toContain('"nodeId": "n1"');
-    await dev.waitForOutput(/the data is then deleted/);
+    await dev.untilOutput(/the data is then deleted/);
     await dev.end('SIGTERM');
     expect(() => readFileSync(join(data, '..', 'config', 'n1.json'))).toThrow('ENOENT');
   });
 
   it.each([1, 3])('prints no warning when %i nodes start, stop, restart and stop', async (nodes) => {
     const data = await dataDirFor(nodes);
-    for (const run of ['first start', 'restart']) {
+    for (const round of ['first start', 'restart']) {
       const dev = startDev('--nodes', String(nodes), '--data-dir', data);
       await dev.endpoints();
-      const { code, out, err } = await dev.end('SIGINT');
-      expect({ code, err, warnings: warningsIn(out) }, run).toEqual({ code: 0, err: '', warnings: [] });
-      expect(out, run).toMatch(/^Starting (1 node|3 nodes) …\n/);
+      const { code, stdout, stderr } = await dev.end('SIGINT');
+      expect({ code, stderr, warnings: warningsIn(stdout) }, round).toEqual({ code: 0, stderr: '', warnings: [] });
+      expect(stdout, round).toMatch(/^Starting (1 node|3 nodes) …\n/);
     }
   });
 
@@ -113,49 +85,49 @@ describe('fencepost dev', () => {
     const data = await dataDirFor(3);
     const dev = startDev('--data-dir', data);
     await dev.endpoints();
-    const [, node = '', pid = ''] = await dev.waitForOutput(/^(n2) {2,}process (\d+)$/m);
+    const [, node = '', pid = ''] = await dev.untilOutput(/^(n2) {2,}process (\d+)$/m);
     process.kill(Number(pid), 'SIGKILL');
-    await dev.waitForOutput(
+    await dev.untilOutput(
       new RegExp(`^${node} {2}ended \\(SIGKILL\\); to start it again: npx fencepost start --config ${data}`, 'm'),
     );
     for (const other of ['n1', 'n3'])
-      await dev.waitForOutput(new RegExp(`^${other} {2}warn {2}no connection to a peer peer=n2 `, 'm'));
+      await dev.untilOutput(new RegExp(`^${other} {2}warn {2}no connection to a peer peer=n2 `, 'm'));
   });
 
   it('shows the start-up log and the reason when a node cannot start', async () => {
     const data = await dataDirFor(3);
     writeFileSync(join(data, 'n2'), 'a file in place of the data directory');
     const dev = startDev('--data-dir', data);
-    await dev.waitForOutput(/^n2 {2}info {2}starting [^]*^n2 .*(not a directory|ENOTDIR)/m);
-    await dev.waitForOutput(/^n2 {2}ended \(exit code [1-9]/m);
-    await dev.waitForOutput(/^n1 {2}info {2}bootstrap is waiting for n2/m);
+    await dev.untilOutput(/^n2 {2}info {2}starting [^]*^n2 .*(not a directory|ENOTDIR)/m);
+    await dev.untilOutput(/^n2 {2}ended \(exit code [1-9]/m);
+    await dev.untilOutput(/^n1 {2}info {2}bootstrap is waiting for n2/m);
   });
 
   it('names every port that is in use in one message, and exits with 2', async () => {
     const data = await dataDirFor(1);
     const first = startDev('--nodes', '1', '--data-dir', data);
     const endpoints = await first.endpoints();
-    const second = await fencepost(['dev', '--nodes', '1', '--data-dir', data]);
+    const second = await run(['dev', '--nodes', '1', '--data-dir', data]);
     expect(second.code).toBe(2);
-    expect(second.err).toContain('4 problems:');
-    expect(second.err).toContain(`  - ${endpoints} is in use`);
+    expect(second.stderr).toContain('4 problems:');
+    expect(second.stderr).toContain(`  - ${endpoints} is in use`);
   });
 
   it('prints the address of the dashboard', async () => {
     const dev = startDev('--nodes', '1', '--data-dir', await dataDirFor(1));
-    const [, url = ''] = await dev.waitForOutput(/^dashboard, JSON API +(http:\S+)\n/m);
+    const [, url = ''] = await dev.untilOutput(/^dashboard, JSON API +(http:\S+)\n/m);
     expect(await (await fetch(url)).text()).toContain('<title>Fencepost');
   });
 
   it('starts no node when two configuration files share a port', async () => {
-    const configs = temporary();
+    const configs = temporaryFolder();
     for (const name of ['node1.json', 'node2.json'])
       writeFileSync(
         join(configs, name),
         readFileSync(join('cluster/local', name), 'utf8').replace(/"httpAddress".*/, ''),
       );
-    const { code, err } = await fencepost(['dev', '--config-dir', configs]);
-    expect(err).toMatch(
+    const { code, stderr } = await run(['dev', '--config-dir', configs]);
+    expect(stderr).toMatch(
       /its own clientAddress, peerAddress, httpAddress and apiAddress.*7301 appears in both \S+node1.json and \S+node2.json/s,
     );
     expect(code).toBe(2);
@@ -165,20 +137,20 @@ describe('fencepost dev', () => {
     const data = await dataDirFor(1);
     const dev = startDev('--nodes', '1', '--data-dir', data);
     await dev.endpoints();
-    const other = await fencepost(['dev', '--nodes', '3', '--data-dir', data]);
+    const other = await run(['dev', '--nodes', '3', '--data-dir', data]);
     expect(other.code).toBe(2);
-    expect(other.err).toContain('give --nodes 1');
+    expect(other.stderr).toContain('give --nodes 1');
   });
 });
 
 describe('fencepost start', () => {
   it('reports all errors in the file, environment and flags at once, and exits with 2', async () => {
-    const file = join(temporary(), 'node.json');
+    const file = join(temporaryFolder(), 'node.json');
     writeFileSync(file, JSON.stringify({ cluster: 'c', nodeId: 'n1', port: 7101 }));
-    const { code, out, err } = await fencepost(['start', '--config', file, '--bogus', '--tick-ms', 'fast'], {
+    const { code, stdout, stderr } = await run(['start', '--config', file, '--bogus', '--tick-ms', 'fast'], {
       FENCEPOST_FORM: 'perhaps',
     });
-    expect({ code, out }).toEqual({ code: 2, out: '' });
+    expect({ code, stdout }).toEqual({ code: 2, stdout: '' });
     for (const text of [
       'there is no flag --bogus',
       'unknown setting port',
@@ -187,23 +159,23 @@ describe('fencepost start', () => {
       'FENCEPOST_FORM: form must be true or false',
       '--tick-ms: tickMs must be an integer',
     ])
-      expect(err).toContain(text);
-    expect(err).toContain('6 problems:');
+      expect(stderr).toContain(text);
+    expect(stderr).toContain('6 problems:');
   });
 
   it('reports both listeners when both ports are in use, and exits with 2', async () => {
     const servers = await Promise.all([taken(), taken()]);
     const [client, peer] = servers.map(({ address }) => address);
-    const { code, err } = await fencepost([
-      ...['start', '--cluster', 'c', '--node-id', 'n1', '--data-dir', join(temporary(), 'n1'), '--form'],
+    const { code, stderr } = await run([
+      ...['start', '--cluster', 'c', '--node-id', 'n1', '--data-dir', join(temporaryFolder(), 'n1'), '--form'],
       ...['--http-address', 'none'],
       ...['--client-address', client ?? '', '--peer-address', peer ?? '', '--members', `n1=${peer ?? ''}`],
     ]);
     for (const { close } of servers) await close();
     expect(code).toBe(2);
-    expect(err).toContain(client);
-    expect(err).toContain(peer);
-    expect(err).toContain('2 problems:');
+    expect(stderr).toContain(client);
+    expect(stderr).toContain(peer);
+    expect(stderr).toContain('2 problems:');
   });
 });
 

@@ -1,7 +1,5 @@
 /** Drives an adapter program. `docs/testing/client-conformance.md` specifies the protocol. */
-import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
-import { createInterface } from 'node:readline';
-import { until } from '../harness/cluster.js';
+import { Child } from '../harness/child.js';
 
 /** A line from an adapter. */
 export interface Message {
@@ -30,32 +28,21 @@ export interface HeldLease {
 }
 
 /** A running adapter. */
-export class Adapter implements AsyncDisposable {
-  readonly #child: ChildProcessWithoutNullStreams;
-  readonly #closed: Promise<unknown>;
-  readonly #messages: Message[] = [];
-  #stderr = '';
-  #exited = false;
+export class Adapter extends Child {
   #last = 0;
 
   private constructor([program = '', ...args]: readonly string[], endpoints: readonly string[]) {
     const list = endpoints.join(',');
-    this.#child = spawn(program, args, {
+    super(program, args, {
+      stdio: 'pipe',
       env: { ...process.env, FENCEPOST_ENDPOINTS: list, FENCEPOST_API_ENDPOINTS: list },
     });
-    createInterface({ input: this.#child.stdout }).on('line', (line) =>
-      this.#messages.push(JSON.parse(line) as Message),
-    );
-    this.#child.stderr.setEncoding('utf8').on('data', (text: string) => (this.#stderr += text));
-    this.#child.on('error', (error) => (this.#stderr += error.message));
-    this.#child.stdin.on('error', () => undefined);
-    this.#closed = new Promise((resolve) => this.#child.once('close', resolve)).then(() => (this.#exited = true));
   }
 
   static async start(command: readonly string[], endpoints: readonly string[]): Promise<Adapter> {
     const adapter = new Adapter(command, endpoints);
     try {
-      await adapter.#until('the adapter to start', ({ event }) => event === 'ready');
+      await adapter.until('the adapter to start', () => adapter.#find(({ event }) => event === 'ready'));
     } catch (error) {
       await adapter[Symbol.asyncDispose]();
       throw error;
@@ -65,12 +52,12 @@ export class Adapter implements AsyncDisposable {
 
   send(op: 'acquire' | 'cancel' | 'check' | 'release', fields: object): Pending {
     const id = ++this.#last;
-    this.#child.stdin.write(`${JSON.stringify({ id, op, ...fields })}\n`);
+    this.process.stdin?.write(`${JSON.stringify({ id, op, ...fields })}\n`);
     const matches = (message: Message): boolean => message.id === id;
     return {
       id,
-      response: () => this.#messages.findLast(matches),
-      result: () => this.#until(`the response to ${op}`, matches),
+      response: () => this.#find(matches),
+      result: () => this.until(`the response to ${op}`, () => this.#find(matches)),
     };
   }
 
@@ -88,28 +75,13 @@ export class Adapter implements AsyncDisposable {
   }
 
   reportedLoss({ id }: HeldLease): boolean {
-    return this.#messages.some(({ event, target }) => event === 'lost' && target === id);
+    return this.#find(({ event, target }) => event === 'lost' && target === id) !== undefined;
   }
 
-  signal(signal: NodeJS.Signals): void {
-    this.#child.kill(signal);
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    this.signal('SIGKILL');
-    await this.#closed;
-  }
-
-  async #until(what: string, matches: (message: Message) => boolean): Promise<Message> {
-    await until(
-      what,
-      () => this.#exited || this.#messages.findLast(matches) !== undefined,
-      undefined,
-      () => this.#stderr,
-    );
-    const found = this.#messages.findLast(matches);
-    if (found === undefined) throw new Error(`The adapter exited before ${what}: ${this.#stderr}`);
-    return found;
+  /** Returns the latest message that matches. */
+  #find(matches: (message: Message) => boolean): Message | undefined {
+    const line = this.lines.findLast((each) => matches(JSON.parse(each) as Message));
+    return line === undefined ? undefined : (JSON.parse(line) as Message);
   }
 }
 

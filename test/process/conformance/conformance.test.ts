@@ -1,13 +1,12 @@
 /** Runs every client through the same faults, on one cluster. */
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { patchedPackage, ProcessCluster } from '../harness/cluster.js';
+import { ProcessCluster } from '../harness/cluster.js';
 import { buildAdapter, goMissing } from '../go/toolchain.js';
+import { patchedPackage, ROOT } from '../harness/package.js';
 import { installedWheel, pythonMissing } from '../python/environment.js';
 import * as scenarios from './scenarios.js';
 import { Stage, type Subject } from './stage.js';
-
-const ROOT = resolve(import.meta.dirname, '../../..');
 
 // Most of the time goes into waiting for a renewal or an expiry.
 vi.setConfig({ maxConcurrency: 8 });

@@ -1,7 +1,8 @@
 /** The scenarios that every client must pass. `docs/testing/client-conformance.md` describes them. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';
-import { type ProcessCluster, until } from '../harness/cluster.js';
+import { until } from '../../support/until.js';
+import type { ProcessCluster } from '../harness/cluster.js';
 import { granted, type Pending } from './adapter.js';
 import type { Stage } from './stage.js';
 

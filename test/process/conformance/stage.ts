@@ -3,7 +3,8 @@ import { randomUUID } from 'node:crypto';
 import { expect } from 'vitest';
 import { type Client, connect } from '../../../src/client/index.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
-import { type ProcessCluster, until } from '../harness/cluster.js';
+import { until } from '../../support/until.js';
+import type { ProcessCluster } from '../harness/cluster.js';
 import { Adapter, type HeldLease } from './adapter.js';
 
 /** A client under test. */
@@ -28,7 +29,7 @@ export class Stage implements AsyncDisposable {
     this.adapter = adapter;
     this.links = links;
     this.#balancer = balancer;
-    this.observer = connect({ endpoints: cluster.nodes.map(({ clientAddress }) => clientAddress) });
+    this.observer = connect({ endpoints: cluster.endpoints });
   }
 
   /** With `balanced`, the client knows one address, which sends each new connection to the next node. */

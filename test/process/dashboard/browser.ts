@@ -1,6 +1,6 @@
 /** Opens a page in headless Chromium, and records what it requests and what goes wrong in it. */
 import { chromiumMissing, launchChromium, type Page, type PageOptions } from '../../servers/chromium.js';
-import { until } from '../harness/cluster.js';
+import { until } from '../../support/until.js';
 
 export { chromiumMissing };
 
@@ -45,7 +45,10 @@ export async function openTab(url: string, options: PageOptions = {}): Promise<T
     const untilText = async (selector: string, expected: RegExp): Promise<void> => {
       let seen = '';
       const matches = async (): Promise<boolean> => expected.test((seen = (await texts(selector)).join('\n')));
-      await until(`${selector} to match ${String(expected)}`, matches, LIMIT_MS, () => [seen, ...problems].join('\n'));
+      await until(`${selector} to match ${String(expected)}`, matches, {
+        limitMs: LIMIT_MS,
+        more: () => [seen, ...problems].join('\n'),
+      });
     };
     return { page, requests, problems, texts, untilText, [Symbol.asyncDispose]: () => browser.close() };
   } catch (error) {

@@ -2,7 +2,8 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import type { LeaseRef } from '../../../src/base/api.js';
 import { type Client, connect } from '../../../src/client/index.js';
-import { ProcessCluster, type ProcessNode, until } from '../harness/cluster.js';
+import { until } from '../../support/until.js';
+import { ProcessCluster, type ProcessNode } from '../harness/cluster.js';
 import { chromiumMissing, openTab, type Tab } from './browser.js';
 import { acquireCall, callsOf, expectNoOverflow, grant, LONG_TTL_MS, untilDomains } from './kit.js';
 
@@ -22,7 +23,7 @@ describe.skipIf(chromiumMissing !== undefined)(`the dashboard (${chromiumMissing
     grant(cluster, node, acquireCall(...args));
   const release = (lease: LeaseRef): Promise<unknown> => cluster.callUntilSuccess(node, { type: 'release', lease });
   const show = (hash: string): Promise<unknown> => tab.page.goto(`http://${node.apiAddress}/#${hash}`);
-  const untilLeads = (leader: ProcessNode): Promise<void> =>
+  const untilLeads = (leader: ProcessNode): Promise<unknown> =>
     until(`${leader.name} to lead`, async () => {
       if ((await cluster.untilLeader()) === leader) return true;
       // A transfer can time out on a busy machine.
@@ -32,10 +33,9 @@ describe.skipIf(chromiumMissing !== undefined)(`the dashboard (${chromiumMissing
 
   beforeAll(async () => {
     cluster = await ProcessCluster.started();
-    const [follower] = cluster.others(await cluster.untilLeader());
-    if (follower === undefined) throw new Error('the cluster has no follower');
+    const follower = cluster.other(await cluster.untilLeader());
     node = follower;
-    client = connect({ endpoints: cluster.nodes.map(({ clientAddress }) => clientAddress), holder: 'next-in-line' });
+    client = connect({ endpoints: cluster.endpoints, holder: 'next-in-line' });
     orders = await take('orders/eu', 'billing-1', { metadata: [['region', 'eu-west']] });
     await Promise.all(SHARDS.map((shard, at) => take(shard, at % 10 === 7 ? 'Special' : 'ingest')));
     // The wait ends when the client closes.
@@ -237,7 +237,7 @@ describe.skipIf(chromiumMissing !== undefined)(`the dashboard (${chromiumMissing
     const setHidden = (hidden: boolean): Promise<unknown> =>
       tab.page.evaluate(`Object.defineProperty(document, 'hidden', { value: ${String(hidden)}, configurable: true });
         document.dispatchEvent(new Event('visibilitychange'))`);
-    const untilWatches = (count: number): Promise<void> =>
+    const untilWatches = (count: number): Promise<unknown> =>
       until(`${count} watches`, async () => {
         const metrics = await (await fetch(`http://${node.httpAddress}/metrics`)).text();
         return metrics.includes(`fencepost_rpc_streams{method="Watch"} ${count}\n`);

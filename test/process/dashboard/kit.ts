@@ -5,7 +5,8 @@ import type { AcquireCall, LeaseRef } from '../../../src/base/api.js';
 import type { Domain, RequestId } from '../../../src/base/ids.js';
 import { ZERO_REVISION } from '../../../src/base/revision.js';
 import { PLAIN } from '../../support/answers.js';
-import { type ProcessCluster, type ProcessNode, until } from '../harness/cluster.js';
+import { until } from '../../support/until.js';
+import type { ProcessCluster, ProcessNode } from '../harness/cluster.js';
 import type { Tab } from './browser.js';
 
 /** No lease with this TTL expires during a test. */
@@ -38,7 +39,7 @@ export async function grant(cluster: ProcessCluster, node: ProcessNode, call: Ac
 export async function untilDomains(tab: Tab, expected: readonly string[]): Promise<void> {
   let seen = '';
   const shown = async (): Promise<boolean> => (seen = (await tab.texts('#lease-rows th')).join()) === expected.join();
-  await until(`the table to show ${expected.join()}`, shown, undefined, () => seen);
+  await until(`the table to show ${expected.join()}`, shown, { more: () => seen });
 }
 
 /** Returns the number of requests whose URL ends with `/name`. */

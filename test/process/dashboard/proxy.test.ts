@@ -1,12 +1,12 @@
 /** The dashboard behind a real nginx. */
-import { spawn, spawnSync } from 'node:child_process';
-import { once } from 'node:events';
+import { spawnSync } from 'node:child_process';
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, it, onTestFinished } from 'vitest';
-import { temporaryFolder } from '../../support/certificates.js';
+import { expect, it } from 'vitest';
+import { endWithTest, temporaryFolder } from '../../support/cleanup.js';
 import { freePort } from '../../support/ports.js';
-import { ProcessCluster, until } from '../harness/cluster.js';
+import { Child } from '../harness/child.js';
+import { ProcessCluster } from '../harness/cluster.js';
 import { chromiumMissing, openTab } from './browser.js';
 import { acquireCall, grant } from './kit.js';
 
@@ -32,11 +32,8 @@ async function startNginx(upstream: string): Promise<number> {
     `daemon off; master_process off; pid nginx.pid; error_log stderr; events {}
     http { access_log off; ${folders.join(' ')} server { listen 127.0.0.1:${port}; ${locations.join(' ')} } }`,
   );
-  const child = spawn('nginx', ['-p', home, '-c', 'nginx.conf'], { env, stdio: 'inherit' });
-  onTestFinished(async () => {
-    if (child.kill('SIGKILL')) await once(child, 'exit');
-  });
-  await until('nginx to listen', () => existsSync(join(home, 'nginx.pid')));
+  const nginx = endWithTest(new Child('nginx', ['-p', home, '-c', 'nginx.conf'], { env }));
+  await nginx.until('nginx to listen', () => existsSync(join(home, 'nginx.pid')));
   return port;
 }
 

@@ -1,7 +1,8 @@
 /** The dashboard at 100 000 leases. The test bounds elements and requests, and prints the times that it measured. */
 import { expect, it } from 'vitest';
 import { openPipelineChannel } from '../../../src/client/rpc/pipeline-channel.js';
-import { ProcessCluster, until } from '../harness/cluster.js';
+import { until } from '../../support/until.js';
+import { ProcessCluster } from '../harness/cluster.js';
 import { chromiumMissing, openTab } from './browser.js';
 import { acquireCall, callsOf, expectNoOverflow, grant, untilDomains } from './kit.js';
 

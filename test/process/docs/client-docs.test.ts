@@ -1,13 +1,13 @@
 import { readFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { startTestServer } from 'fencepost/testing';
 import { describe, expect, it } from 'vitest';
 import { releasedFiles, requireRelease } from '../../compat/history.js';
 import { RELEASES } from '../../compat/releases.js';
 import { blocksIn, snippetsIn, UserProject } from '../../support/snippets.js';
 import { ProcessCluster } from '../harness/cluster.js';
+import { ROOT } from '../harness/package.js';
 
-const ROOT = resolve(import.meta.dirname, '../../..');
 const SHOW =
   "import { Level } from 'level';\nconst db = new Level('orders');\nconsole.log(await db.get('paid'));\nawait db.close();\n";
 
@@ -19,7 +19,7 @@ describe('docs/client.md', () => {
     if (snippet === undefined) throw new Error('the page has no block with a guard');
     await using cluster = await ProcessCluster.started();
     await using project = await UserProject.create();
-    const endpoints = cluster.nodes.map(({ clientAddress }) => clientAddress);
+    const endpoints = cluster.endpoints;
     // Only the addresses are replaced.
     const here = snippet.code.replace(/127\.0\.0\.1:710(\d)/g, (_, at: string) => endpoints[Number(at) - 1] ?? '');
     for (const paid of ['1', '2']) {

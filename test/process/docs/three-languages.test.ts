@@ -8,7 +8,8 @@ import { CURRENT } from '../../compat/build.js';
 import { POSTGRES, PostgresServer } from '../../servers/postgres.js';
 import { SERVER, TEST_CA, writeCertificateFiles } from '../../support/certificates.js';
 import { UserProject } from '../../support/snippets.js';
-import { ProcessCluster, type ProcessNode, until } from '../harness/cluster.js';
+import { until } from '../../support/until.js';
+import { ProcessCluster, type ProcessNode } from '../harness/cluster.js';
 import { chromiumMissing, openTab } from '../dashboard/browser.js';
 import { buildProgram, goMissing } from '../go/toolchain.js';
 import { Worker } from '../languages/worker.js';
@@ -39,7 +40,7 @@ it('three workers share one lease over TLS, and the database rejects each stale 
   const { caFile, certFile, keyFile } = writeCertificateFiles(await issue(TEST_CA, SERVER));
   await using cluster = await ProcessCluster.create({ config: { clientCertFile: certFile, clientKeyFile: keyFile } });
   for (const node of cluster.nodes) cluster.start(node);
-  const endpoints = cluster.nodes.map(({ clientAddress }) => clientAddress);
+  const endpoints = cluster.endpoints;
   await using client = connect({ endpoints, tls: { caFile } });
   const environment = {
     ...{ PGHOST: host, PGPORT: String(port), PGUSER: user, PGDATABASE: database },
@@ -54,10 +55,10 @@ it('three workers share one lease over TLS, and the database rejects each stale 
     const before = (await rows()).length;
     await until(`a row of ${worker}`, async () => (await rows()).slice(before).some((row) => row.worker === worker));
   };
-  const untilQueued = (length: number): Promise<void> =>
+  const untilQueued = (length: number): Promise<unknown> =>
     until(`${length} waiters`, async () => (await client.get('payments')).queueLength === length);
   /** A pause within a transaction would end in a closed connection, not in a rejection. */
-  const pauseBetweenWrites = (worker: Worker): Promise<void> =>
+  const pauseBetweenWrites = (worker: Worker): Promise<unknown> =>
     until('a pause between two writes', async () => {
       const busy =
         "select from pg_stat_activity where state <> 'idle' and backend_type = 'client backend' and pid <> pg_backend_pid()";

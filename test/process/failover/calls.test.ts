@@ -4,7 +4,8 @@ import type { AcquireCall } from '../../../src/base/api.js';
 import type { Domain, RequestId } from '../../../src/base/ids.js';
 import { ZERO_REVISION } from '../../../src/base/revision.js';
 import { PLAIN } from '../../support/answers.js';
-import { ProcessCluster, type ProcessNode, until } from '../harness/cluster.js';
+import { until } from '../../support/until.js';
+import { ProcessCluster, type ProcessNode } from '../harness/cluster.js';
 
 function acquireOf(domain: string, ttlMs = 60_000): AcquireCall {
   const requestId = randomUUID() as RequestId;
@@ -48,8 +49,7 @@ describe('a call at any node', () => {
 
   it('is only delayed at a follower when the leader is killed', async () => {
     const leader = await cluster.untilLeader();
-    const [entry] = cluster.others(leader);
-    if (entry === undefined) throw new Error('three nodes expected');
+    const entry = cluster.other(leader);
     await granted(entry, 'kill/before');
     cluster.signal(leader, 'SIGKILL');
     // The node receives these calls while it still follows the dead leader, or while there is no leader.
@@ -82,8 +82,7 @@ describe('a call at any node', () => {
 
   it('is only delayed at a leader that is paused and replaced, and returns no stale result', async () => {
     const leader = await cluster.untilLeader();
-    const [entry] = cluster.others(leader);
-    if (entry === undefined) throw new Error('three nodes expected');
+    const entry = cluster.other(leader);
     const token = await granted(entry, 'paused');
     cluster.signal(leader, 'SIGSTOP');
     const atOld = cluster.call(
@@ -117,8 +116,7 @@ describe('a call at any node', () => {
 
   it('succeeds at a follower while the leader stops on SIGTERM and exits with 0', async () => {
     const leader = await cluster.untilLeader();
-    const [entry] = cluster.others(leader);
-    if (entry === undefined) throw new Error('three nodes expected');
+    const entry = cluster.other(leader);
     cluster.signal(leader, 'SIGTERM');
     await Promise.all(Array.from({ length: 10 }, (_, at) => granted(entry, `stop/${at}`)));
     expect(await leader.exited, leader.log).toBe(0);

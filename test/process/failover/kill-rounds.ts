@@ -1,5 +1,6 @@
 /** Kills the leader of a real cluster under load, and checks after each kill that nothing acknowledged is lost. */
-import { type ProcessCluster, until } from '../harness/cluster.js';
+import { until } from '../../support/until.js';
+import type { ProcessCluster } from '../harness/cluster.js';
 import { LeaseLoad } from './lease-load.js';
 
 /** The number of grants before each kill, so that the kill hits a busy cluster. */

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { patchedPackage, ProcessCluster, SLOW_DISK } from '../harness/cluster.js';
+import { ProcessCluster } from '../harness/cluster.js';
+import { patchedPackage, SLOW_DISK } from '../harness/package.js';
 import { killRounds } from './kill-rounds.js';
 
 /** A write must stay in memory for longer than a call takes on a busy machine, or a kill finds nothing to lose. */

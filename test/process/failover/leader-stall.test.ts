@@ -10,7 +10,9 @@ import { ELECTION_MAX_MS, TICK_MS } from '../../../src/base/limits.js';
 import type { Revision } from '../../../src/base/revision.js';
 import { connect, type Lease } from '../../../src/client/index.js';
 import { now } from '../../chaos/clock.js';
-import { patchedPackage, ProcessCluster, type ProcessNode, until } from '../harness/cluster.js';
+import { until } from '../../support/until.js';
+import { ProcessCluster, type ProcessNode } from '../harness/cluster.js';
+import { patchedPackage } from '../harness/package.js';
 
 /**
  * Makes log writes hang while the file named by HANG exists. The patch records when the first such write began, on the
@@ -80,7 +82,7 @@ describe('a leader stuck in fsync', () => {
       await using hanging = await patchedPackage(HANGING_DISK);
       const environment = Object.fromEntries(['n1', 'n2', 'n3'].map((name) => [name, { HANG: hangOf(name) }]));
       await using cluster = await ProcessCluster.started({ package: hanging.path, environment });
-      await using client = connect({ endpoints: cluster.nodes.map(({ clientAddress }) => clientAddress) });
+      await using client = connect({ endpoints: cluster.endpoints });
       const lease = await client.acquire('hung', { ttlMs: 20_000 });
       const leader = await cluster.untilLeader();
       const renewals = new Renewals(cluster, leader, lease);

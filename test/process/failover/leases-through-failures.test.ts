@@ -4,7 +4,8 @@ import type { LeaseRef } from '../../../src/base/api.js';
 import type { Domain } from '../../../src/base/ids.js';
 import type { Revision } from '../../../src/base/revision.js';
 import { type Client, connect, type Lease } from '../../../src/client/index.js';
-import { ProcessCluster, type ProcessNode, until } from '../harness/cluster.js';
+import { until } from '../../support/until.js';
+import { ProcessCluster, type ProcessNode } from '../harness/cluster.js';
 import { WatchedClient } from '../harness/watched-client.js';
 
 /** This TTL outlasts any failover, and is short enough for renewals in each round. */
@@ -16,7 +17,7 @@ describe('a live lease', () => {
   let admin: Client;
   beforeAll(async () => {
     cluster = await ProcessCluster.started();
-    admin = connect({ endpoints: cluster.nodes.map(({ clientAddress }) => clientAddress), holder: 'admin' });
+    admin = connect({ endpoints: cluster.endpoints, holder: 'admin' });
   });
   afterAll(async () => {
     await admin.close();

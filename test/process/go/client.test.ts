@@ -1,14 +1,16 @@
 /** Checks the Go client, and runs its tests and its manual's examples against real nodes and databases. */
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, type TestContext } from 'vitest';
 import { MARIADB, type MariadbKind, MariadbServer, MYSQL } from '../../servers/mariadb.js';
 import { POSTGRES, type PostgresKind, PostgresServer } from '../../servers/postgres.js';
-import { commandOf, ProcessCluster, type ProcessNode, until } from '../harness/cluster.js';
+import { until } from '../../support/until.js';
+import { ProcessCluster, type ProcessNode } from '../harness/cluster.js';
+import { commandOf } from '../harness/package.js';
 import { buildProgram, DRIVER_TESTS, goMissing, goTest, manualBlocks, MODULE, run } from './toolchain.js';
 
-const FENCEPOST = [process.execPath, commandOf(resolve(import.meta.dirname, '../../..'))];
+const FENCEPOST = [process.execPath, commandOf()];
 const LEDGER = 'create table ledger (domain varchar(255), entry varchar(255))';
 
 let home: string;
@@ -21,15 +23,9 @@ const fencepost = (line: string): Promise<string> => run([...FENCEPOST, ...line.
 async function startNode(config: Record<string, unknown> = {}): Promise<ProcessNode> {
   const cluster = await ProcessCluster.create({ nodes: 1, config });
   started.push(cluster);
-  const [node] = cluster.nodes;
-  if (node === undefined) throw new Error('no node');
+  const node = cluster.node();
   cluster.start(node);
-  await until(
-    'the node to serve',
-    () => node.log.includes('"serving"'),
-    undefined,
-    () => cluster.logs(),
-  );
+  await until('the node to serve', () => node.log.includes('"serving"'), { more: () => cluster.logs() });
   return node;
 }
 

@@ -1,9 +1,11 @@
 /** Runs the Go toolchain on the path. */
-import { execFile, spawnSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { copyFile, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import { Child } from '../harness/child.js';
+import { ENVIRONMENT } from '../harness/package.js';
 
 /** The folder of the client's module. */
 export const MODULE = resolve(import.meta.dirname, '../../../clients/go');
@@ -13,43 +15,26 @@ export const DRIVER_TESTS = join(MODULE, 'sqlfence/drivertest');
 type Variables = Readonly<Record<string, string>>;
 type Temporary = { readonly path: string } & AsyncDisposable;
 
-/** The environment of every command. It omits the `FENCEPOST_` variables, which could name another cluster. */
-const ENVIRONMENT = {
-  ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('FENCEPOST_'))),
-  GOWORK: 'off',
-  GOFLAGS: '-buildvcs=false',
-};
+const GO_ENVIRONMENT = { ...ENVIRONMENT, GOWORK: 'off', GOFLAGS: '-buildvcs=false' };
 
 /** Why the tests that need Go must be skipped, or undefined if they can run. */
 export const goMissing: string | undefined = findMissing();
 
 function findMissing(): string | undefined {
   const runs = (program: string, word: string): boolean =>
-    spawnSync(program, [word], { env: ENVIRONMENT }).status === 0;
+    spawnSync(program, [word], { env: GO_ENVIRONMENT }).status === 0;
   if (!runs('go', 'version')) return 'no Go: put Go 1.23 or later on the path';
   if (!runs('gcc', '--version')) return 'no C compiler for Go: apt-get install gcc libc6-dev';
   return undefined;
 }
 
-interface Result {
-  readonly failed: boolean;
-  readonly stdout: string;
-  readonly stderr: string;
-}
-
-function execute([program = '', ...words]: readonly string[], cwd: string, variables: Variables): Promise<Result> {
-  const options = { cwd, env: { ...ENVIRONMENT, ...variables }, maxBuffer: 64 * 1024 * 1024 };
-  return new Promise((done) => {
-    execFile(program, words, options, (error, stdout, stderr) => {
-      done({ failed: error !== null, stdout, stderr });
-    });
-  });
+function start([program = '', ...words]: readonly string[], cwd: string, variables: Variables): Child {
+  return new Child(program, words, { cwd, env: { ...GO_ENVIRONMENT, ...variables } });
 }
 
 /** Runs a command and returns all its output. If it fails, the error contains that output. */
 export async function run(command: readonly string[], folder = MODULE, variables: Variables = {}): Promise<string> {
-  const { failed, stdout, stderr } = await execute(command, folder, variables);
-  if (failed) throw new Error(`${command.join(' ')} failed:\n${stdout}${stderr}`);
+  const { stdout, stderr } = await start(command, folder, variables).success();
   return stdout + stderr;
 }
 
@@ -64,11 +49,11 @@ interface TestEvent {
 export async function goTest(folder: string, variables: Variables): Promise<string[]> {
   // The tests mostly wait, so more of them run at once than there are cores.
   const command = ['go', 'test', '-race', '-json', '-count=1', '-parallel=8', '-timeout=240s', './...'];
-  const { failed, stdout, stderr } = await execute(command, folder, variables);
+  const { code, stdout, stderr } = await start(command, folder, variables).result();
   const events = stdout.split('\n').flatMap((line) => (line.startsWith('{') ? [JSON.parse(line) as TestEvent] : []));
   const passed = events.flatMap(({ Action, Test }) => (Action === 'pass' && Test !== undefined ? [Test] : []));
   const others = events.filter(({ Test }) => Test === undefined || !passed.includes(Test));
-  if (failed || others.some(({ Test }) => Test !== undefined))
+  if (code !== 0 || others.some(({ Test }) => Test !== undefined))
     throw new Error(`a Go test failed or was skipped:\n${others.map(({ Output }) => Output).join('')}${stderr}`);
   return passed;
 }

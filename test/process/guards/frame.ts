@@ -5,18 +5,19 @@
  */
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Program } from '../../chaos/children.js';
-import { freePorts } from '../../support/ports.js';
-import { ProcessCluster, until } from '../harness/cluster.js';
+import { freePort } from '../../support/ports.js';
+import { until } from '../../support/until.js';
+import { ProcessCluster } from '../harness/cluster.js';
 import { bundle, IpcChild } from '../harness/ipc-child.js';
+import { ROOT } from '../harness/package.js';
 import type { RunningResource } from './resource.js';
 import type { ServerConfig } from './store-server-child.js';
 import type { StoreKind } from './stores.js';
 import type { WorkerReport, WorkerConfig, WorkerTask } from './worker-child.js';
 
-const ROOT = resolve(import.meta.dirname, '../../..');
 const TTL_MS = 3_000;
 const WAIT_MS = 60_000;
 
@@ -57,7 +58,7 @@ export function describeStaleHolder(name: string, start: (stage: Folders) => Pro
         const order: WorkerConfig = {
           name,
           package: ROOT,
-          endpoints: cluster.nodes.map(({ clientAddress }) => clientAddress),
+          endpoints: cluster.endpoints,
           domain: guarded ? 'guarded' : 'unguarded',
           ttlMs: TTL_MS,
           waitMs: WAIT_MS,
@@ -109,7 +110,7 @@ export function describeStaleHolder(name: string, start: (stage: Folders) => Pro
 /** Returns a function that starts a single-process store behind a small HTTP server. */
 export function startStore(kind: StoreKind): (stage: Folders) => Promise<RunningResource> {
   return async ({ programs, home }) => {
-    const [port = 0] = await freePorts(1);
+    const port = await freePort();
     const directory = join(home, 'store');
     await mkdir(directory);
     const order: ServerConfig = { kind, package: ROOT, directory, port };

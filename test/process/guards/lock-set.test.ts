@@ -3,15 +3,16 @@
  * holder is repeatedly paused past its TTL while leaders are killed. Every acknowledged element must remain in the set.
  */
 import { rm } from 'node:fs/promises';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { FencedDatabase } from '../../guard/postgres/database.js';
 import { POSTGRES } from '../../servers/postgres.js';
-import { ProcessCluster, until } from '../harness/cluster.js';
+import { until } from '../../support/until.js';
+import { ProcessCluster } from '../harness/cluster.js';
+import { ROOT } from '../harness/package.js';
 import type { SetWorkerConfig } from './set-child.js';
 import { bundle, IpcChild } from '../harness/ipc-child.js';
 
-const ROOT = resolve(import.meta.dirname, '../../..');
 const NAMES = ['a', 'b', 'c'];
 /** The limit on rounds. Without the guard, a run usually loses an element in the first or second round. */
 const MAX_ROUNDS = 12;
@@ -59,7 +60,7 @@ describe(kind?.name ?? POSTGRES.map(({ name }) => name).join('; '), () => {
           const order: SetWorkerConfig = {
             name,
             package: ROOT,
-            endpoints: cluster.nodes.map(({ clientAddress }) => clientAddress),
+            endpoints: cluster.endpoints,
             connection: db.server.connection,
             ttlMs: 3_000,
             guarded,

@@ -5,16 +5,17 @@
  */
 import { readFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { FencedDatabase } from '../../guard/postgres/database.js';
 import { POSTGRES } from '../../servers/postgres.js';
 import { MailServer } from '../../support/mail-server.js';
-import { ProcessCluster, until } from '../harness/cluster.js';
+import { until } from '../../support/until.js';
+import { ProcessCluster } from '../harness/cluster.js';
+import { ROOT } from '../harness/package.js';
 import type { OutboxReport, OutboxConfig, OutboxTask } from './outbox-child.js';
 import { bundle, IpcChild } from '../harness/ipc-child.js';
 
-const ROOT = resolve(import.meta.dirname, '../../..');
 const OUTBOX = readFileSync('src/guard/postgres/outbox.sql', 'utf8');
 
 describe.each(POSTGRES)('$name', (kind) => {
@@ -54,7 +55,7 @@ describe.each(POSTGRES)('$name', (kind) => {
         role,
         name,
         package: ROOT,
-        endpoints: cluster.nodes.map(({ clientAddress }) => clientAddress),
+        endpoints: cluster.endpoints,
         connection: db.server.connection,
         ttlMs: 3_000,
         waitMs: 60_000,

@@ -1,17 +1,16 @@
 /** Runs the stale-holder scenario on services that receive the lease in HTTP headers or gRPC metadata. */
 import { rm } from 'node:fs/promises';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { afterAll, beforeAll, expect } from 'vitest';
 import { fencedCall } from '../../../src/guard/grpc/index.js';
 import { GrpcCaller } from '../../guard/grpc/service.js';
 import { HTTP } from '../../guard/http/frameworks.js';
 import { bundle, IpcChild } from '../harness/ipc-child.js';
+import { ROOT } from '../harness/package.js';
 import { describeStaleHolder } from './frame.js';
 import type { RunningResource } from './resource.js';
 import type { ServiceConfig } from './service-child.js';
 import type { StoreKind } from './stores.js';
-
-const ROOT = resolve(import.meta.dirname, '../../..');
 
 interface Listening {
   readonly type: 'listening';

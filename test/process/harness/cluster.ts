@@ -1,21 +1,14 @@
-import { type ChildProcess, spawn } from 'node:child_process';
-import { readFileSync } from 'node:fs';
-import { cp, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { Client, credentials, Metadata, type ServiceError } from '@grpc/grpc-js';
 import type { Answer, Call, GetStatusAnswer, Header } from '../../../src/base/api.js';
 import { METHOD_OF } from '../../../src/wire/public/methods.js';
 import type { PublicResponse } from '../../../src/wire/public/response-encode.js';
-import { freePorts } from '../../support/ports.js';
-import { until as poll } from '../../support/until.js';
-
-const ROOT = resolve(import.meta.dirname, '../../..');
-/** The default limit for a wait. Even on a very busy machine, only a broken run reaches it. */
-const LIMIT_MS = 90_000;
-
-/** The nodes' environment. It omits the tests' own `FENCEPOST_` variables, which a node would warn about. */
-const ENVIRONMENT = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('FENCEPOST_')));
+import { freeAddress } from '../../support/ports.js';
+import { type Polling, until } from '../../support/until.js';
+import type { Child, ExitStatus } from './child.js';
+import { fencepost, ROOT } from './package.js';
 
 /** One node of a {@link ProcessCluster}. */
 export interface ProcessNode {
@@ -28,9 +21,10 @@ export interface ProcessNode {
   readonly dataDir: string;
   /** The root of the package that the node runs. A change takes effect at the next start. */
   package: string;
-  child: ChildProcess | undefined;
+  /** The process, while it runs. */
+  child: Child | undefined;
   /** Resolves with the exit code, or with the signal that killed the process. */
-  exited: Promise<number | string>;
+  exited: Promise<ExitStatus>;
   /** The node's standard error since its last start. */
   log: string;
 }
@@ -38,7 +32,7 @@ export interface ProcessNode {
 /** Options of a {@link ProcessCluster}. */
 export interface ProcessSettings {
   readonly nodes?: number;
-  /** The package to run, such as a copy made by {@link patchedPackage}. The default is the repository itself. */
+  /** The package to run, such as a copy made by `patchedPackage`. The default is the repository itself. */
   readonly package?: string;
   /** The open-file limit of each node. By default a node inherits the limit of the test process. */
   readonly openFiles?: number;
@@ -73,23 +67,22 @@ export class ProcessCluster implements AsyncDisposable {
   /** Creates the folders and configuration files, but starts no node. */
   static async create(settings: ProcessSettings = {}): Promise<ProcessCluster> {
     const home = await mkdtemp(join(tmpdir(), 'fencepost-'));
-    const count = settings.nodes ?? 3;
-    const ports = await freePorts(4 * count);
-    const nodes = Array.from({ length: count }, (_, at): ProcessNode => {
-      const name = `n${at + 1}`;
-      return {
+    const nodes: ProcessNode[] = [];
+    for (let number = 1; number <= (settings.nodes ?? 3); number++) {
+      const name = `n${number}`;
+      nodes.push({
         name,
-        clientAddress: `127.0.0.1:${ports[2 * at] ?? 0}`,
-        peerAddress: `127.0.0.1:${ports[2 * at + 1] ?? 0}`,
-        httpAddress: `127.0.0.1:${ports[2 * count + at] ?? 0}`,
-        apiAddress: `127.0.0.1:${ports[3 * count + at] ?? 0}`,
+        clientAddress: await freeAddress(),
+        peerAddress: await freeAddress(),
+        httpAddress: await freeAddress(),
+        apiAddress: await freeAddress(),
         dataDir: join(home, name),
         package: settings.package ?? ROOT,
         child: undefined,
         exited: Promise.resolve('never started'),
         log: '',
-      };
-    });
+      });
+    }
     const cluster = new ProcessCluster(home, nodes, settings);
     for (const node of nodes) await cluster.configure(node);
     return cluster;
@@ -106,6 +99,11 @@ export class ProcessCluster implements AsyncDisposable {
       await cluster[Symbol.asyncDispose]();
       throw error;
     }
+  }
+
+  /** The client address of each node. */
+  get endpoints(): string[] {
+    return this.nodes.map(({ clientAddress }) => clientAddress);
   }
 
   /** Writes a node's configuration file. `more` overrides the other settings. */
@@ -126,16 +124,13 @@ export class ProcessCluster implements AsyncDisposable {
     await writeFile(this.#configFile(node), JSON.stringify({ ...config, ...this.#settings.config, ...more }));
   }
 
-  start(node: ProcessNode, ...flags: string[]): void {
+  start(node: ProcessNode, ...flags: string[]): Child {
     if (node.child !== undefined) throw new Error(`${node.name} is already running`);
-    const main = commandOf(node.package);
     const { openFiles } = this.#settings;
-    const words = [main, 'start', '--config', this.#configFile(node), ...flags];
-    if (openFiles !== undefined) words.unshift('-c', `ulimit -n ${openFiles} && exec "$0" "$@"`, process.execPath);
-    const child = spawn(openFiles === undefined ? process.execPath : 'sh', words, {
-      stdio: ['ignore', 'ignore', 'pipe'],
+    const child = fencepost(['start', '--config', this.#configFile(node), ...flags], {
+      root: node.package,
+      wrapper: openFiles === undefined ? [] : ['sh', '-c', `ulimit -n ${openFiles} && exec "$0" "$@"`],
       env: {
-        ...ENVIRONMENT,
         // A release without this setting would reject it in the file.
         ...(node.package === ROOT && { FENCEPOST_API_ADDRESS: node.apiAddress }),
         ...this.#settings.environment?.[node.name],
@@ -143,20 +138,14 @@ export class ProcessCluster implements AsyncDisposable {
     });
     node.child = child;
     node.log = '';
-    child.stderr.setEncoding('utf8').on('data', (text: string) => {
-      node.log += text;
-    });
-    node.exited = new Promise((done) => {
-      child.once('exit', (code, signal) => {
-        if (node.child === child) node.child = undefined;
-        done(code ?? signal ?? 'unknown');
-      });
-    });
+    child.process.stderr?.on('data', () => (node.log = child.stderr));
+    node.exited = child.exited.finally(() => (node.child = undefined));
+    return child;
   }
 
   /** Sends a signal without waiting for its effect. */
   signal(node: ProcessNode, signal: NodeJS.Signals): void {
-    node.child?.kill(signal);
+    node.child?.signal(signal);
   }
 
   /** Kills the nodes and waits until their processes have exited. */
@@ -205,19 +194,10 @@ export class ProcessCluster implements AsyncDisposable {
 
   /** Like {@link call}, but retries until the call succeeds. Use it only for calls that are safe to repeat. */
   async callUntilSuccess<T extends Call>(node: ProcessNode, call: T): Promise<Reply<T>> {
-    let reply: Reply<T> | undefined;
     let last: unknown;
-    const responds = async (): Promise<boolean> => {
-      try {
-        reply = await this.call(node, call, 30_000);
-      } catch (error) {
-        last = error;
-      }
-      return reply !== undefined;
-    };
-    await until(`${node.name} to respond to ${call.type}`, responds, LIMIT_MS, () => `${String(last)}\n${this.logs()}`);
-    if (reply === undefined) throw new Error('no response');
-    return reply;
+    const send = (): Promise<Reply<T> | undefined> =>
+      this.call(node, call, 30_000).catch((error: unknown) => void (last = error));
+    return until(`${node.name} to respond to ${call.type}`, send, { more: () => `${String(last)}\n${this.logs()}` });
   }
 
   async status(node: ProcessNode): Promise<GetStatusAnswer> {
@@ -235,16 +215,8 @@ export class ProcessCluster implements AsyncDisposable {
     return running.find((node) => node.name === newest.node);
   }
 
-  async untilLeader(limitMs = LIMIT_MS): Promise<ProcessNode> {
-    let found: ProcessNode | undefined;
-    await until(
-      'a leader',
-      async () => (found = await this.leader()) !== undefined,
-      limitMs,
-      () => this.logs(),
-    );
-    if (found === undefined) throw new Error('no leader');
-    return found;
+  untilLeader(polling?: Polling): Promise<ProcessNode> {
+    return until('a leader', () => this.leader(), { ...polling, more: () => this.logs() });
   }
 
   /** Waits until every node is running and knows the current leader, so that any node can serve any call. */
@@ -258,9 +230,20 @@ export class ProcessCluster implements AsyncDisposable {
         const seen = await Promise.all(this.nodes.map((node) => this.status(node).catch(() => undefined)));
         return seen.every((status) => status?.leader === leader.name);
       },
-      LIMIT_MS,
-      () => this.logs(),
+      { more: () => this.logs() },
     );
+  }
+
+  /** Returns the node with this index. */
+  node(at = 0): ProcessNode {
+    const node = this.nodes[at];
+    if (node === undefined) throw new Error(`the cluster has no node at index ${at}`);
+    return node;
+  }
+
+  /** Returns the first node other than `node`. */
+  other(node: ProcessNode): ProcessNode {
+    return this.node(node === this.nodes[0] ? 1 : 0);
   }
 
   /** Returns all nodes except `node`. */
@@ -282,50 +265,4 @@ export class ProcessCluster implements AsyncDisposable {
   #configFile(node: ProcessNode): string {
     return join(this.#home, `${node.name}.json`);
   }
-}
-
-/** Returns the script behind the `fencepost` command of the package in `root`. */
-export function commandOf(root: string): string {
-  const { bin } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { bin: { fencepost: string } };
-  return join(root, bin.fencepost);
-}
-
-/** The `until` of `test/support` for other processes, which are slower to respond and cost more to poll. */
-export async function until(
-  what: string,
-  condition: () => boolean | Promise<boolean>,
-  limitMs = LIMIT_MS,
-  more?: () => string,
-): Promise<void> {
-  await poll(what, condition, { limitMs, everyMs: 20, more });
-}
-
-/** A text replacement in a built file. `text` must occur in the file exactly once. */
-export interface Patch {
-  /** The path relative to `dist`. */
-  readonly file: string;
-  readonly text: string;
-  readonly replacement: string;
-}
-
-/** Delays every disk write by 30 ms, as a busy disk would. This widens the window in which data is only in memory. */
-export const SLOW_DISK: Patch = {
-  file: 'storage/queue.js',
-  text: 'await Promise.resolve();',
-  replacement: 'await new Promise((resolve) => setTimeout(resolve, 30));',
-};
-
-/** Copies the built package and applies the patches, usually to remove a rule and show that a check detects it. */
-export async function patchedPackage(...patches: Patch[]): Promise<{ readonly path: string } & AsyncDisposable> {
-  const path = await mkdtemp(join(tmpdir(), 'fencepost-patched-'));
-  await cp(join(ROOT, 'dist'), join(path, 'dist'), { recursive: true });
-  for (const name of ['node_modules', 'proto', 'package.json']) await symlink(join(ROOT, name), join(path, name));
-  for (const { file, text, replacement } of patches) {
-    const target = join(path, 'dist', file);
-    const source = await readFile(target, 'utf8');
-    const parts = source.split(text);
-    if (parts.length !== 2) throw new Error(`expected 1 match in ${file}, found ${parts.length - 1}: ${text}`);
-    await writeFile(target, parts.join(replacement));
-  }
-  return { path, [Symbol.asyncDispose]: () => rm(path, { recursive: true, force: true }) };
 }

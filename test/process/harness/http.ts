@@ -1,5 +1,6 @@
 /** Reads a node's HTTP endpoints, as a health probe or a metrics scraper does. */
-import { type ProcessNode, until } from './cluster.js';
+import { until } from '../../support/until.js';
+import type { ProcessNode } from './cluster.js';
 
 /** Returns the status and body of a page, such as `503 quorum: …`, or the error's text if the request fails. */
 export async function probe({ httpAddress }: Pick<ProcessNode, 'httpAddress'>, path: string): Promise<string> {
@@ -17,7 +18,6 @@ export async function untilReadyz(node: ProcessNode, expected = '200 ok'): Promi
   await until(
     `/readyz of ${node.name} to return ${expected}`,
     async () => (last = await probe(node, '/readyz')).startsWith(expected),
-    undefined,
-    () => `${last}\n${node.log}`,
+    { more: () => `${last}\n${node.log}` },
   );
 }

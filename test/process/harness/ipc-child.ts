@@ -1,10 +1,8 @@
 /** Runs test programs as child processes that exchange messages with their test. */
-import { type ChildProcess, fork } from 'node:child_process';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { build } from 'vite';
-import { until } from './cluster.js';
-
-const ROOT = resolve(import.meta.dirname, '../../..');
+import { Child } from './child.js';
+import { ROOT } from './package.js';
 
 /**
  * Bundles programs so that plain Node can run them. Their paths are relative to `test`. Returns a folder with one
@@ -31,43 +29,26 @@ export async function bundle(name: string, ...programs: string[]): Promise<strin
 }
 
 /** A child process that sends reports and receives tasks over IPC. A test can pause, resume and kill it. */
-export class IpcChild<Report extends { readonly type: string }, Task extends object> {
-  readonly #child: ChildProcess;
+export class IpcChild<Report extends { readonly type: string }, Task extends object> extends Child {
   readonly #reports: Report[] = [];
-  readonly #exited: Promise<unknown>;
 
-  /** Passes `order` to the program as JSON in its first argument. */
-  constructor(program: string, order: object, environment: Readonly<Record<string, string>> = {}) {
-    this.#child = fork(program, [JSON.stringify(order)], {
+  /** Passes `config` to the program as JSON in its first argument. */
+  constructor(program: string, config: object, environment: Readonly<Record<string, string>> = {}) {
+    super(process.execPath, [program, JSON.stringify(config)], {
       stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
-      // The child must not inherit the test runner's Node flags.
-      execArgv: [],
       env: { ...process.env, ...environment },
     });
-    this.#child.on('message', (report) => {
-      this.#reports.push(report as Report);
-    });
-    this.#exited = new Promise((done) => this.#child.once('exit', done));
+    this.process.on('message', (report) => this.#reports.push(report as Report));
   }
 
   /** Waits for the next report of this type and removes it from the queue. */
   async next<T extends Report['type']>(type: T): Promise<Extract<Report, { readonly type: T }>> {
-    await until(`the process to report "${type}"`, () => this.#reports.some((report) => report.type === type));
-    const at = this.#reports.findIndex((report) => report.type === type);
-    const [report] = this.#reports.splice(at, 1);
+    const report = await this.until(`the report "${type}"`, () => this.#reports.find((each) => each.type === type));
+    this.#reports.splice(this.#reports.indexOf(report), 1);
     return report as Extract<Report, { readonly type: T }>;
   }
 
   tell(task: Task): void {
-    this.#child.send(task);
-  }
-
-  signal(signal: 'SIGSTOP' | 'SIGCONT'): void {
-    this.#child.kill(signal);
-  }
-
-  async kill(): Promise<void> {
-    this.#child.kill('SIGKILL');
-    await this.#exited;
+    this.process.send(task);
   }
 }

@@ -1,22 +1,19 @@
 /** Helpers for the membership tests: the `member` command, and a client load that must see no error. */
-import { execFile } from 'node:child_process';
-import { resolve } from 'node:path';
-import { promisify } from 'node:util';
 import { expect } from 'vitest';
 import { type Client, connect, type Lease } from '../../../src/client/index.js';
-import { type ProcessNode, until } from './cluster.js';
+import { until } from '../../support/until.js';
+import type { Child } from './child.js';
+import type { ProcessNode } from './cluster.js';
+import { fencepost } from './package.js';
 
-const MAIN = resolve(import.meta.dirname, '../../../dist/cli/main.js');
-const run = promisify(execFile);
-
-/** Returns Node's arguments for `fencepost member …` with these nodes as endpoints. */
-export function memberCommand(nodes: readonly ProcessNode[], words: readonly string[]): string[] {
-  return [MAIN, 'member', ...words, '--endpoints', nodes.map(({ clientAddress }) => clientAddress).join()];
+/** Starts `fencepost member …` with these nodes as endpoints. */
+export function startMemberCommand(nodes: readonly ProcessNode[], words: readonly string[]): Child {
+  return fencepost(['member', ...words, '--endpoints', nodes.map(({ clientAddress }) => clientAddress).join()]);
 }
 
 /** Runs `fencepost member …` and returns its standard output. Rejects unless it exits with 0. */
 export async function member(nodes: readonly ProcessNode[], ...words: string[]): Promise<string> {
-  return (await run(process.execPath, memberCommand(nodes, words))).stdout;
+  return (await startMemberCommand(nodes, words).success()).stdout;
 }
 
 /** A client that holds 20 leases while it continuously acquires and releases 8 other domains. */

@@ -1,9 +1,9 @@
 /** The workers of `cluster/examples`, built and started by the commands that their READMEs give. */
-import { execFile, spawnSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { promisify } from 'node:util';
+import { execute } from '../harness/child.js';
 import { pythonMissing } from '../python/environment.js';
 
 /** The working directory of all commands. */
@@ -36,7 +36,7 @@ export function installed(...programs: string[]): boolean {
 
 /** Runs shell commands. If one fails, the error contains their output. */
 export async function shell(commands: string, environment: Readonly<Record<string, string>> = {}): Promise<void> {
-  await promisify(execFile)('bash', ['-ec', `exec >&2\n${commands}`], {
+  await execute('bash', ['-ec', `exec >&2\n${commands}`], {
     cwd: FOLDER,
     env: { ...process.env, ...environment },
   });

@@ -5,7 +5,8 @@ import { type Client, connect } from '../../../src/client/index.js';
 import { postgresFence } from '../../../src/guard/postgres/index.js';
 import { type Pool, POSTGRES, PostgresServer } from '../../servers/postgres.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
-import { ProcessCluster, until } from '../harness/cluster.js';
+import { until } from '../../support/until.js';
+import { ProcessCluster } from '../harness/cluster.js';
 import { pythonMissing } from '../python/environment.js';
 import {
   buildExamples,
@@ -295,6 +296,6 @@ describe.concurrent('the five rules', () => {
     await using worker = start(SHELL, 'orphan', 600);
     await worker.atStep(1);
     worker.killAlone();
-    expect(await worker.ended()).toMatchObject({ code: null });
+    expect(await worker.ended()).toMatchObject({ code: 'SIGKILL' });
   });
 });

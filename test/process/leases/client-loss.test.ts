@@ -8,7 +8,8 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Reading } from '../../../src/client/clock.js';
 import { type Client, connect, type Lease, LeaseLostError } from '../../../src/client/index.js';
 import { safeMs } from '../../../src/client/lease/deadline.js';
-import { ProcessCluster, until } from '../harness/cluster.js';
+import { until } from '../../support/until.js';
+import { ProcessCluster } from '../harness/cluster.js';
 import { HolderTestbed, type Written } from './holder-process.js';
 import { WatchedClient } from '../harness/watched-client.js';
 
@@ -28,15 +29,13 @@ describe.concurrent('a client', () => {
   let rival: Client;
   beforeAll(async () => {
     [cluster, stage] = await Promise.all([ProcessCluster.started(), HolderTestbed.create()]);
-    rival = connect({ endpoints: addresses(), holder: 'rival' });
+    rival = connect({ endpoints: cluster.endpoints, holder: 'rival' });
   });
   afterAll(async () => {
     await rival.close();
     await stage[Symbol.asyncDispose]();
     await cluster[Symbol.asyncDispose]();
   });
-
-  const addresses = (): string[] => cluster.nodes.map(({ clientAddress }) => clientAddress);
 
   /** The rival begins its tenure at the resource. */
   async function open({ domain, token, cluster: name, incarnation }: Lease): Promise<Written> {
@@ -78,7 +77,7 @@ describe.concurrent('a client', () => {
   });
 
   it('that was paused past its TTL sees the loss at its first check, and the guard rejects it', async () => {
-    const holder = stage.start({ endpoints: addresses(), domain: 'stopped', ttlMs: TTL_MS });
+    const holder = stage.start({ endpoints: cluster.endpoints, domain: 'stopped', ttlMs: TTL_MS });
     const held = await holder.next('held');
     expect(held.written).toBe('applied');
     holder.signal('SIGSTOP');
@@ -96,7 +95,7 @@ describe.concurrent('a client', () => {
   });
 
   it('whose event loop was blocked for two TTLs sees the loss at once, and the guard rejects it', async () => {
-    const holder = stage.start({ endpoints: addresses(), domain: 'blocked', ttlMs: TTL_MS });
+    const holder = stage.start({ endpoints: cluster.endpoints, domain: 'blocked', ttlMs: TTL_MS });
     const held = await holder.next('held');
     expect(held.written).toBe('applied');
     const flag = join(stage.home, 'opened');

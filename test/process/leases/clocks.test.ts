@@ -5,7 +5,8 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type Client, connect, type Lease } from '../../../src/client/index.js';
-import { ProcessCluster, until } from '../harness/cluster.js';
+import { until } from '../../support/until.js';
+import { ProcessCluster } from '../harness/cluster.js';
 import { type HolderProcess, HolderTestbed } from './holder-process.js';
 import { WatchedClient } from '../harness/watched-client.js';
 
@@ -21,7 +22,7 @@ describe.concurrent('a holder whose wall clock jumps', () => {
   let rival: Client;
   beforeAll(async () => {
     cluster = await ProcessCluster.started();
-    rival = connect({ endpoints: cluster.nodes.map(({ clientAddress }) => clientAddress), holder: 'rival' });
+    rival = connect({ endpoints: cluster.endpoints, holder: 'rival' });
   });
   afterAll(async () => {
     await rival.close();
@@ -168,7 +169,7 @@ describe.skipIf(FAKETIME === undefined)('a wall clock jump in a whole process (n
     for (const { name } of cluster.nodes) await writeFile(join(stage.home, name), '+0');
     for (const node of cluster.nodes) cluster.start(node);
     await cluster.untilLeader();
-    await using client = connect({ endpoints: cluster.nodes.map(({ clientAddress }) => clientAddress) });
+    await using client = connect({ endpoints: cluster.endpoints });
     const kept = await client.acquire('nodes', { ttlMs: LONG_MS });
 
     const clock = join(stage.home, 'holder');

@@ -1,13 +1,12 @@
 /** Runs lease holders (`holder-child.ts`) that a test can pause, block or kill, and the resource that they write to. */
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import type { ResourceConfig } from '../../chaos/child-config.js';
 import { Program } from '../../chaos/children.js';
-import { freePorts } from '../../support/ports.js';
+import { freePort } from '../../support/ports.js';
 import { bundle, IpcChild } from '../harness/ipc-child.js';
-
-const ROOT = resolve(import.meta.dirname, '../../..');
+import { ROOT } from '../harness/package.js';
 
 /** The holder's start options. */
 export interface HolderConfig {
@@ -77,7 +76,7 @@ export class HolderTestbed implements AsyncDisposable {
   static async create(): Promise<HolderTestbed> {
     const home = await mkdtemp(join(tmpdir(), 'fencepost-holder-'));
     const programs = await bundle('holder', 'process/leases/holder-child.ts', 'chaos/resource.ts');
-    const [port = 0] = await freePorts(1);
+    const port = await freePort();
     const stage = new HolderTestbed(home, programs, port);
     await mkdir(join(home, 'resource'));
     await stage.#resource.start();

@@ -8,7 +8,8 @@ import { createRandom, nextInt, type Random } from '../../../src/base/random.js'
 import { ZERO_REVISION } from '../../../src/base/revision.js';
 import { type Client, connect } from '../../../src/client/index.js';
 import { PLAIN } from '../../support/answers.js';
-import { ProcessCluster, type ProcessNode, until } from '../harness/cluster.js';
+import { until } from '../../support/until.js';
+import { ProcessCluster, type ProcessNode } from '../harness/cluster.js';
 import { HolderTestbed } from './holder-process.js';
 import { WatchedClient } from '../harness/watched-client.js';
 
@@ -27,15 +28,13 @@ describe('a queue', () => {
   let client: Client;
   beforeAll(async () => {
     [cluster, stage] = await Promise.all([ProcessCluster.started(), HolderTestbed.create()]);
-    client = connect({ endpoints: addresses(), holder: 'direct' });
+    client = connect({ endpoints: cluster.endpoints, holder: 'direct' });
   });
   afterAll(async () => {
     await client.close();
     await stage[Symbol.asyncDispose]();
     await cluster[Symbol.asyncDispose]();
   });
-
-  const addresses = (): string[] => cluster.nodes.map(({ clientAddress }) => clientAddress);
 
   async function untilQueued(domain: string, count: number): Promise<void> {
     await until(`${count} to wait for ${domain}`, async () => (await client.get(domain)).queueLength === count);
@@ -100,7 +99,7 @@ describe('a queue', () => {
   describe.concurrent('abandoned by its callers', () => {
     it('drops waiters whose connections closed or stopped responding', async () => {
       const holder = await client.acquire('vanish', { ttlMs: LONG_MS });
-      const killed = stage.start({ endpoints: addresses(), domain: 'vanish', ttlMs: LONG_MS, waitMs: WAIT_MS });
+      const killed = stage.start({ endpoints: cluster.endpoints, domain: 'vanish', ttlMs: LONG_MS, waitMs: WAIT_MS });
       await untilQueued('vanish', 1);
       await using silent = await WatchedClient.of(cluster.nodes, { holder: 'silent' });
       const given = silent.client.acquire('vanish', { ttlMs: LONG_MS, waitMs: WAIT_MS }).catch(String);
@@ -124,7 +123,7 @@ describe('a queue', () => {
     });
 
     it('grants the domain to the next waiter when the lease of a killed holder expires', async () => {
-      const vanishing = stage.start({ endpoints: addresses(), domain: 'orphan', ttlMs: SHORT_MS });
+      const vanishing = stage.start({ endpoints: cluster.endpoints, domain: 'orphan', ttlMs: SHORT_MS });
       const { token } = await vanishing.next('held');
       const next = client.acquire('orphan', { ttlMs: LONG_MS, waitMs: WAIT_MS });
       await untilQueued('orphan', 1);

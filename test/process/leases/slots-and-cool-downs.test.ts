@@ -2,7 +2,8 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type AcquireOptions, type Client, connect, type Lease, NotGrantedError } from '../../../src/client/index.js';
 import { now } from '../../chaos/clock.js';
-import { ProcessCluster, until } from '../harness/cluster.js';
+import { until } from '../../support/until.js';
+import { ProcessCluster } from '../harness/cluster.js';
 import { WatchedClient } from '../harness/watched-client.js';
 
 const WAIT_MS = 120_000;
@@ -17,7 +18,7 @@ describe.concurrent('on a real cluster', () => {
   let client: Client;
   beforeAll(async () => {
     cluster = await ProcessCluster.started();
-    client = connect({ endpoints: cluster.nodes.map(({ clientAddress }) => clientAddress), holder: 'direct' });
+    client = connect({ endpoints: cluster.endpoints, holder: 'direct' });
   });
   afterAll(async () => {
     await client.close();

@@ -1,7 +1,5 @@
 /** Tests watches on real processes. Every acknowledged change is seen once and in order, whichever node is killed. */
-import { spawn } from 'node:child_process';
-import { join, resolve } from 'node:path';
-import { createInterface } from 'node:readline';
+import { join } from 'node:path';
 import {
   type ClientReadableStream,
   credentials,
@@ -14,9 +12,10 @@ import { describe, expect, it } from 'vitest';
 import { type Client, connect, type DomainChange, type Observation } from '../../../src/client/index.js';
 import { ObserverChecker } from '../../chaos/observer-checker.js';
 import { toObservedFields } from '../../chaos/observer.js';
-import { ProcessCluster, type ProcessNode, until } from '../harness/cluster.js';
-
-const ROOT = resolve(import.meta.dirname, '../../..');
+import { endWithTest } from '../../support/cleanup.js';
+import { until } from '../../support/until.js';
+import { ProcessCluster, type ProcessNode } from '../harness/cluster.js';
+import { fencepost, ROOT } from '../harness/package.js';
 
 /** Continuously acquires and releases leases, and records the acknowledged operations. */
 class Load {
@@ -105,7 +104,7 @@ function violationsOf({ told, changes }: Followed, load: Load): string[] {
 describe('an observer', () => {
   it('sees every acknowledged grant and release once and in order, while each node is killed in turn', async () => {
     await using cluster = await ProcessCluster.started();
-    const endpoints = cluster.nodes.map(({ clientAddress }) => clientAddress);
+    const endpoints = cluster.endpoints;
     await using client = connect({ endpoints });
     const followed = [follow(client), follow(client), follow(client)];
     await until('all observers to begin', () => followed.every(({ told }) => told.length > 0));
@@ -113,21 +112,17 @@ describe('an observer', () => {
     const load = new Load(client);
     for (const node of cluster.nodes) {
       const before = load.granted.size;
-      await until(
-        'some grants',
-        () => load.granted.size >= before + 20,
-        60_000,
-        () => cluster.logs(),
-      );
+      await until('some grants', () => load.granted.size >= before + 20, {
+        limitMs: 60_000,
+        more: () => cluster.logs(),
+      });
       await cluster.kill(node);
       await cluster.untilLeader();
       const after = load.granted.size;
-      await until(
-        'grants without it',
-        () => load.granted.size >= after + 20,
-        60_000,
-        () => cluster.logs(),
-      );
+      await until('grants without it', () => load.granted.size >= after + 20, {
+        limitMs: 60_000,
+        more: () => cluster.logs(),
+      });
       cluster.start(node);
       await until(
         'it to be back',
@@ -137,7 +132,7 @@ describe('an observer', () => {
     await load.stop();
     // This grant comes after every acknowledged operation, including the releases.
     const { token: last } = await client.acquire('load/last');
-    await until('everything to be seen', () => followed.every((each) => each.knows() >= last), 60_000);
+    await until('everything to be seen', () => followed.every((each) => each.knows() >= last), { limitMs: 60_000 });
     expect(load.granted.size).toBeGreaterThan(100);
     for (const each of followed) {
       expect(each.error).toBeUndefined();
@@ -146,7 +141,7 @@ describe('an observer', () => {
     // An observer that starts at a past revision sees the same changes, unless its node has compacted them.
     const tail = start + (last - start) / 2n;
     const late = follow(client, tail);
-    await until('the late one', () => late.knows() >= last || late.error !== undefined, 60_000);
+    await until('the late one', () => late.knows() >= last || late.error !== undefined, { limitMs: 60_000 });
     const expected = followed[0]?.changes().filter(({ revision }) => revision >= tail && revision <= last) ?? [];
     if (late.error === undefined) {
       expect(
@@ -202,7 +197,7 @@ function read(stream: ClientReadableStream<StockMessage>): Stock {
 describe('a stock client generated from lease.proto', () => {
   it('resumes at another node after its last revision, and gets NO_LEADER when that node has no quorum', async () => {
     await using cluster = await ProcessCluster.started();
-    const endpoints = cluster.nodes.map(({ clientAddress }) => clientAddress);
+    const endpoints = cluster.endpoints;
     await using client = connect({ endpoints });
     const [first, second, third] = cluster.nodes as [ProcessNode, ProcessNode, ProcessNode];
     const tokens: string[] = [];
@@ -230,31 +225,21 @@ describe('a stock client generated from lease.proto', () => {
 describe('fencepost watch', () => {
   it('prints changes, exits with 0 when its reader closes, and exits with 3 when no node responds', async () => {
     await using cluster = await ProcessCluster.started({ nodes: 1 });
-    const endpoints = cluster.nodes.map(({ clientAddress }) => clientAddress);
+    const endpoints = cluster.endpoints;
     await using client = connect({ endpoints });
-    const watch = (...more: string[]) => {
-      const words = ['watch', 'd/', '--json', '--endpoints', endpoints.join(','), ...more];
-      const child = spawn(process.execPath, [join(ROOT, 'dist/cli/main.js'), ...words], {
-        stdio: ['ignore', 'pipe', 'inherit'],
-      });
-      const lines: { readonly type?: string; readonly domain?: string; readonly error?: { readonly code: string } }[] =
-        [];
-      createInterface(child.stdout).on('line', (text) => {
-        lines.push(JSON.parse(text) as (typeof lines)[number]);
-      });
-      const exited = new Promise<number | null>((done) => child.once('exit', done));
-      return { child, lines, exited };
-    };
+    const watch = (...more: string[]) =>
+      endWithTest(fencepost(['watch', 'd/', '--json', '--endpoints', endpoints.join(','), ...more]));
     const kept = watch('--timeout-ms', '1000');
     const closed = watch();
+    const events = () => kept.lines.map((line) => JSON.parse(line) as Record<string, unknown>);
     await until('both to watch', () => kept.lines.length > 0 && closed.lines.length > 0);
     await client.acquire('d/1');
-    await until('the grant', () => kept.lines.some(({ type, domain }) => type === 'granted' && domain === 'd/1'));
-    closed.child.stdout.destroy();
+    await until('the grant', () => events().some(({ type, domain }) => type === 'granted' && domain === 'd/1'));
+    closed.process.stdout?.destroy();
     await client.acquire('d/2');
     expect(await closed.exited).toBe(0);
     await cluster.kill(...cluster.nodes);
     expect(await kept.exited).toBe(3);
-    expect(kept.lines.at(-1)).toMatchObject({ error: { code: 'UNREACHABLE' } });
+    expect(events().at(-1)).toMatchObject({ error: { code: 'UNREACHABLE' } });
   });
 });

@@ -10,7 +10,8 @@ import { openPipelineChannel } from '../../../src/client/rpc/pipeline-channel.js
 import { acquireOf } from '../../replica/helpers.js';
 import { MANY_PAIRS, ONE_PAIR } from '../../support/largest.js';
 import { freePort } from '../../support/ports.js';
-import { ProcessCluster, type ProcessNode, until } from '../harness/cluster.js';
+import { until } from '../../support/until.js';
+import { ProcessCluster, type ProcessNode } from '../harness/cluster.js';
 
 const HEAP = { NODE_OPTIONS: '--max-old-space-size=256' };
 /** Large messages on a busy machine must not cause elections, which would mix up leader and follower. */

@@ -4,7 +4,8 @@ import { connect as connectClient } from '../../../src/client/index.js';
 import { acquireOf } from '../../replica/helpers.js';
 import { ONE_PAIR } from '../../support/largest.js';
 import { samplesOf } from '../../support/samples.js';
-import { ProcessCluster, until } from '../harness/cluster.js';
+import { until } from '../../support/until.js';
+import { ProcessCluster } from '../harness/cluster.js';
 import { probe } from '../harness/http.js';
 
 it('a node with 256 descriptors keeps writing and serving while connections leak on all its ports', async () => {

@@ -5,7 +5,8 @@ import type { ChangeLimitsAnswer } from '../../../src/base/api.js';
 import type { Domain, RequestId } from '../../../src/base/ids.js';
 import { ZERO_REVISION } from '../../../src/base/revision.js';
 import type { LimitsChange, SharedLimits } from '../../../src/base/shared-limits.js';
-import { ProcessCluster, type ProcessNode, until } from '../harness/cluster.js';
+import { until } from '../../support/until.js';
+import { ProcessCluster, type ProcessNode } from '../harness/cluster.js';
 
 const FIRST = { queueLimit: 2, leasesPerPrincipal: 2, waitersPerPrincipal: 9 };
 const NONE: SharedLimits = { ...FIRST, prefixQuotas: [] };
@@ -46,8 +47,7 @@ it('limits can be raised or lowered below use at any node, and survive a failove
   await using cluster = await ProcessCluster.started({ config: FIRST });
   await cluster.untilAllServe();
   const leader = await cluster.untilLeader();
-  const [follower] = cluster.others(leader);
-  if (follower === undefined) throw new Error('two nodes follow');
+  const follower = cluster.other(leader);
   expect(await limitsOf(cluster, follower)).toEqual(NONE);
   for (const domain of ['a', 'b']) expect(await acquire(cluster, leader, domain)).toBe('granted');
   expect(await acquire(cluster, leader, 'c')).toContain('reached its limit of leases and waiters: 2');

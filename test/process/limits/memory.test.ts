@@ -6,7 +6,8 @@ import { MAX_TTL_MS, MIN_MEMORY_QUOTA_BYTES } from '../../../src/base/limits.js'
 import { acquireOf } from '../../replica/helpers.js';
 import { MANY_PAIRS } from '../../support/largest.js';
 import { samplesOf } from '../../support/samples.js';
-import { ProcessCluster, type ProcessNode, until } from '../harness/cluster.js';
+import { until } from '../../support/until.js';
+import { ProcessCluster, type ProcessNode } from '../harness/cluster.js';
 
 const COLLECTOR = resolve(import.meta.dirname, '../../support/collect-garbage.mjs');
 /** Large messages on a busy machine must not cause elections. */
@@ -81,7 +82,7 @@ it.each([
 ] as const)('the estimate covers the heap that leases with %s take after a restart', async (_, metadata) => {
   const config = { memoryQuotaBytes: MIN_MEMORY_QUOTA_BYTES };
   await using cluster = await ProcessCluster.started({ nodes: 1, config, environment: { n1: heap(256) } });
-  const [node] = cluster.nodes as [ProcessNode];
+  const node = cluster.node();
   const empty = await liveHeapBytes(cluster, node);
   const { leases } = await fill(cluster, node, metadata);
   await cluster.kill(node);

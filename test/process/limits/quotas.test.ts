@@ -3,7 +3,8 @@ import { randomUUID } from 'node:crypto';
 import { expect, it } from 'vitest';
 import type { Domain, RequestId } from '../../../src/base/ids.js';
 import { ZERO_REVISION } from '../../../src/base/revision.js';
-import { ProcessCluster, type ProcessNode, until } from '../harness/cluster.js';
+import { until } from '../../support/until.js';
+import { ProcessCluster, type ProcessNode } from '../harness/cluster.js';
 
 const QUOTAS = {
   queueLimit: 1,
@@ -57,8 +58,7 @@ it('quotas from the bootstrap survive a restart, and a node with different setti
   await check();
   expect((await cluster.status(node)).alarms).toEqual([]);
 
-  const [first] = cluster.nodes;
-  if (first === undefined) throw new Error('a cluster has nodes');
+  const first = cluster.node();
   await cluster.kill(...cluster.nodes);
   await cluster.configure(first, { queueLimit: 7, prefixQuotas: [] });
   for (const each of cluster.nodes) cluster.start(each);

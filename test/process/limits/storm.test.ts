@@ -8,7 +8,8 @@ import { connect } from '../../../src/client/index.js';
 import type { Channel, Reply } from '../../../src/client/rpc/channel.js';
 import { openPipelineChannel } from '../../../src/client/rpc/pipeline-channel.js';
 import { PLAIN } from '../../support/answers.js';
-import { ProcessCluster, until } from '../harness/cluster.js';
+import { until } from '../../support/until.js';
+import { ProcessCluster } from '../harness/cluster.js';
 import { HolderTestbed } from '../leases/holder-process.js';
 
 const TTL_MS = 6_000;
@@ -69,7 +70,7 @@ function count(ends: Ends, reply: Reply): void {
 it('holders keep their leases during a flood of acquires, and a release still reaches the next waiter', async () => {
   await using cluster = await ProcessCluster.started();
   await using stage = await HolderTestbed.create();
-  const endpoints = cluster.nodes.map(({ clientAddress }) => clientAddress);
+  const endpoints = cluster.endpoints;
   const admin = connect({ endpoints, holder: 'admin' });
   const domains = ['a', 'b', 'c'].map((name) => `kept/${name}`);
   const holders = domains.map((domain) => stage.start({ endpoints, domain, ttlMs: TTL_MS }));

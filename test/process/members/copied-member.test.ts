@@ -3,7 +3,8 @@ import { dirname, join } from 'node:path';
 import { expect, it } from 'vitest';
 import { CURRENT } from '../../compat/build.js';
 import { acquireOf } from '../../replica/helpers.js';
-import { ProcessCluster, until } from '../harness/cluster.js';
+import { until } from '../../support/until.js';
+import { ProcessCluster } from '../harness/cluster.js';
 
 it('a member that is started from a copy exits for good, and its directory can still be recovered', async () => {
   // Only the leader that the member acknowledged can prove the loss, so it must stay in office on a busy machine.

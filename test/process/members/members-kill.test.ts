@@ -3,11 +3,12 @@
  * the command is run again against the other nodes. The change must continue, and clients must see only a delay. The
  * disks are slowed down, because a joint configuration would otherwise end before the test could observe it.
  */
-import { spawn } from 'node:child_process';
 import { expect, it } from 'vitest';
 import type { MemberView } from '../../../src/base/api.js';
-import { patchedPackage, ProcessCluster, type ProcessNode, SLOW_DISK, until } from '../harness/cluster.js';
-import { member, memberCommand, Work } from '../harness/member-work.js';
+import { until } from '../../support/until.js';
+import { ProcessCluster, type ProcessNode } from '../harness/cluster.js';
+import { member, startMemberCommand, Work } from '../harness/member-work.js';
+import { patchedPackage, SLOW_DISK } from '../harness/package.js';
 
 /** Detects a step of a change from a follower's member list or from the command's progress output. */
 type Shows = (members: readonly MemberView[], progress: string) => boolean;
@@ -16,21 +17,15 @@ type Shows = (members: readonly MemberView[], progress: string) => boolean;
 async function killAt(cluster: ProcessCluster, words: readonly string[], what: string, shows: Shows): Promise<void> {
   const leader = await cluster.untilLeader();
   const others = cluster.others(leader).filter(({ child }) => child !== undefined);
-  const command = spawn(process.execPath, memberCommand(others, words), { stdio: ['ignore', 'ignore', 'pipe'] });
-  const ended = new Promise((done) => command.once('close', done));
-  let progress = '';
-  command.stderr.setEncoding('utf8').on('data', (text: string) => {
-    progress += text;
-  });
+  await using command = startMemberCommand(others, words);
   const isSeen = async (node: ProcessNode): Promise<boolean> => {
     const status = await cluster.status(node).catch(() => undefined);
-    return status !== undefined && status.members.length > 0 && shows(status.members, progress);
+    return status !== undefined && status.members.length > 0 && shows(status.members, command.stderr);
   };
-  const more = (): string => `${progress}\n${cluster.logs()}`;
-  await until(what, async () => (await Promise.all(others.map(isSeen))).includes(true), undefined, more);
+  const more = (): string => `${command.stderr}\n${cluster.logs()}`;
+  await until(what, async () => (await Promise.all(others.map(isSeen))).includes(true), { more });
   await cluster.kill(leader);
-  command.kill('SIGKILL');
-  await ended;
+  await command.kill();
   cluster.start(leader);
 }
 
@@ -39,8 +34,7 @@ it('a disk is replaced although the leader is killed after each step', async () 
   await using cluster = await ProcessCluster.started({ package: slow.path });
   await cluster.untilAllServe();
   await using work = await Work.on(cluster.nodes);
-  const [lost] = cluster.others(await cluster.untilLeader());
-  if (lost === undefined) throw new Error();
+  const lost = cluster.other(await cluster.untilLeader());
   const before = (await cluster.status(lost)).members;
   await cluster.kill(lost);
   await cluster.wipe(lost);

@@ -1,6 +1,7 @@
 /** Tests membership changes on real processes with `fencepost member`, while clients hold and acquire leases. */
 import { expect, it } from 'vitest';
-import { ProcessCluster, type ProcessNode, until } from '../harness/cluster.js';
+import { until } from '../../support/until.js';
+import { ProcessCluster, type ProcessNode } from '../harness/cluster.js';
 import { member, Work } from '../harness/member-work.js';
 
 it('all three disks are lost and replaced in turn, starting with the leader', async () => {
@@ -15,12 +16,7 @@ it('all three disks are lost and replaced in turn, starting with the leader', as
     cluster.start(node);
     // The node logs the command that the operator must run.
     const command = `fencepost member replace ${node.name}`;
-    await until(
-      command,
-      () => node.log.includes(command),
-      undefined,
-      () => cluster.logs(),
-    );
+    await until(command, () => node.log.includes(command), { more: () => cluster.logs() });
     await member(cluster.others(node), 'replace', node.name);
     await cluster.untilAllServe();
     const { members, alarms } = await cluster.status(node);

@@ -4,7 +4,8 @@ import { expect, test } from 'vitest';
 import { CURRENT } from '../../compat/build.js';
 import { buildRelease } from '../../compat/history.js';
 import { RELEASES } from '../../compat/releases.js';
-import { ProcessCluster, type ProcessNode, until } from '../harness/cluster.js';
+import { until } from '../../support/until.js';
+import { ProcessCluster, type ProcessNode } from '../harness/cluster.js';
 
 test('release 0.1.0 neither opens, creates nor joins a restored cluster', async (context) => {
   const old = await buildRelease(RELEASES[0], context);
@@ -25,12 +26,7 @@ test('release 0.1.0 neither opens, creates nor joins a restored cluster', async 
   const oldRejects = async (node: ProcessNode, text: string): Promise<void> => {
     start(node, old.root);
     expect(await node.exited).toBe(1);
-    await until(
-      `the log to say "${text}"`,
-      () => node.log.includes(text),
-      undefined,
-      () => node.log,
-    );
+    await until(`the log to say "${text}"`, () => node.log.includes(text), { more: () => node.log });
   };
   const isMember = async (node: ProcessNode): Promise<boolean> => (await cluster.status(node)).role !== 'stopped';
 

@@ -1,10 +1,8 @@
-import { execFile } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { cp, mkdir, rm } from 'node:fs/promises';
 import { createServer } from 'node:net';
-import { join, resolve } from 'node:path';
-import { promisify } from 'node:util';
+import { join } from 'node:path';
 import type { ServiceError } from '@grpc/grpc-js';
 import { describe, expect, it } from 'vitest';
 import type { AcquireCall, Call } from '../../../src/base/api.js';
@@ -12,10 +10,11 @@ import type { Domain, RequestId } from '../../../src/base/ids.js';
 import { ZERO_REVISION } from '../../../src/base/revision.js';
 import { PLAIN } from '../../support/answers.js';
 import { freePorts } from '../../support/ports.js';
-import { ProcessCluster, type ProcessNode, until } from '../harness/cluster.js';
+import { until } from '../../support/until.js';
+import { execute, type Result } from '../harness/child.js';
+import { ProcessCluster, type ProcessNode } from '../harness/cluster.js';
+import { fencepost } from '../harness/package.js';
 
-const run = promisify(execFile);
-const MAIN = resolve(import.meta.dirname, '../../../dist/cli/main.js');
 const UNAVAILABLE = 14;
 const RESOURCE_EXHAUSTED = 8;
 const INVALID_ARGUMENT = 3;
@@ -84,8 +83,7 @@ describe('with a bad data directory', () => {
   it('a wiped member waits and logs the next step, while the others keep serving', async () => {
     await using cluster = await ProcessCluster.started();
     const leader = await cluster.untilLeader();
-    const [victim] = cluster.others(leader);
-    if (victim === undefined) throw new Error('three nodes expected');
+    const victim = cluster.other(leader);
     await cluster.kill(victim);
     await cluster.wipe(victim);
     cluster.start(victim);
@@ -148,8 +146,7 @@ describe('with a bad data directory', () => {
 
   it('the directory of a running member cannot be opened by a second process', async () => {
     await using cluster = await ProcessCluster.started();
-    const [one] = cluster.nodes;
-    if (one === undefined) throw new Error('nodes expected');
+    const one = cluster.node();
     const { stderr, code } = await start('--config', await configBeside(cluster, one));
     expect(code, stderr).toBe(1);
     expect(stderr).toMatch(/LOCK|in use|open in another process/i);
@@ -197,8 +194,7 @@ describe('on invalid usage, a node', () => {
 
   it('names all ports that are in use, and exits with 2', async () => {
     await using cluster = await ProcessCluster.create({ nodes: 1 });
-    const [node] = cluster.nodes;
-    if (node === undefined) throw new Error('a node expected');
+    const node = cluster.node();
     const blockers = await Promise.all([node.clientAddress, node.peerAddress, node.httpAddress].map(listenOn));
     cluster.start(node);
     expect(await node.exited).toBe(2);
@@ -210,8 +206,7 @@ describe('on invalid usage, a node', () => {
 
   it('rejects a request and names every invalid field with its limit', async () => {
     await using cluster = await ProcessCluster.started({ nodes: 1 });
-    const [node] = cluster.nodes;
-    if (node === undefined) throw new Error('a node expected');
+    const node = cluster.node();
     const error = await errorOf(cluster, node, acquireOf('a//b', { ttlMs: 10, holder: 'x'.repeat(256) }));
     expect(error.code).toBe(INVALID_ARGUMENT);
     for (const part of ['domain', 'ttl_ms', '3000', 'holder', '255'])
@@ -227,8 +222,7 @@ describe('on a full disk', () => {
     const leader = await cluster.untilLeader();
     const token = await grantedAt(cluster, leader, 'before');
     await restartAll(cluster, { diskFloorBytes: Number.MAX_SAFE_INTEGER });
-    const [one] = cluster.nodes;
-    if (one === undefined) throw new Error('nodes expected');
+    const one = cluster.node();
     await until('the refusal', async () => isExhausted(await errorOf(cluster, one, acquireOf(randomUUID()))));
     const error = await errorOf(cluster, one, acquireOf('refused'));
     expect(error.metadata.get('fencepost-reason')).toEqual(['DISK_FULL']);
@@ -246,12 +240,11 @@ describe('on a full disk', () => {
       const [, , victim] = cluster.nodes;
       if (victim === undefined) throw new Error('three nodes expected');
       await mkdir(victim.dataDir);
-      await run('mount', ['-t', 'tmpfs', '-o', 'size=2m', 'tmpfs', victim.dataDir]);
+      await execute('mount', ['-t', 'tmpfs', '-o', 'size=2m', 'tmpfs', victim.dataDir]);
       try {
         for (const node of cluster.nodes) cluster.start(node);
         const leader = await cluster.untilLeader();
-        const [entry] = cluster.others(victim);
-        if (entry === undefined) throw new Error('three nodes expected');
+        const entry = cluster.other(victim);
         const tokens = new Map<Domain, number>();
         const fill = [['k', 'x'.repeat(4_000)]] as const;
         while (victim.child !== undefined && tokens.size < 5_000) {
@@ -266,7 +259,7 @@ describe('on a full disk', () => {
         expect(answer.results.every(({ type }) => type === 'live')).toBe(true);
         expect(leader).toBeDefined();
         // With free space again, the node restarts and catches up.
-        await run('mount', ['-o', 'remount,size=200m', victim.dataDir]);
+        await execute('mount', ['-o', 'remount,size=200m', victim.dataDir]);
         cluster.start(victim);
         await until('the member to be back', async () => {
           const hashes = await Promise.all([hashOf(cluster, entry), hashOf(cluster, victim)]);
@@ -274,7 +267,7 @@ describe('on a full disk', () => {
         });
       } finally {
         await cluster.kill(victim);
-        await run('umount', [victim.dataDir]);
+        await execute('umount', [victim.dataDir]);
       }
     },
   );
@@ -304,14 +297,8 @@ async function hashOf(cluster: ProcessCluster, node: ProcessNode): Promise<strin
 }
 
 /** Runs `fencepost start` to its end. */
-async function start(...flags: string[]): Promise<{ readonly stderr: string; readonly code: number }> {
-  try {
-    const { stderr } = await run(process.execPath, [MAIN, 'start', ...flags], { timeout: 30_000 });
-    return { stderr, code: 0 };
-  } catch (error) {
-    const { stderr, code } = error as { readonly stderr: string; readonly code: number };
-    return { stderr, code };
-  }
+function start(...flags: string[]): Promise<Result> {
+  return fencepost(['start', ...flags], { timeout: 30_000 }).result();
 }
 
 /** A configuration for the same directory on other ports. */

@@ -5,8 +5,10 @@ import { connect } from '../../../src/client/index.js';
 import { run } from '../../cli/kit.js';
 import { acquireOf } from '../../replica/helpers.js';
 import { samplesOf } from '../../support/samples.js';
-import { patchedPackage, ProcessCluster, type ProcessNode, until } from '../harness/cluster.js';
+import { until } from '../../support/until.js';
+import { ProcessCluster, type ProcessNode } from '../harness/cluster.js';
 import { probe } from '../harness/http.js';
+import { patchedPackage } from '../harness/package.js';
 
 const COMPARISON = 'node/monitor/state-comparison.js';
 
@@ -46,7 +48,7 @@ async function untilHealth(code: number, text: string): Promise<void> {
     last = result.out;
     return result.code === code && last.includes(text);
   };
-  await until(`health to say ${text}`, reached, undefined, () => last);
+  await until(`health to say ${text}`, reached, { more: () => last });
 }
 
 async function sumOf(sample: string): Promise<number> {
@@ -93,7 +95,7 @@ it('the debug log explains the election and a lost race for a domain, without re
 
 it('the states are equal under load, whose pipeline operations are counted', async () => {
   const equal = 'state_comparisons_total{result="equal"}';
-  const client = connect({ endpoints: cluster.nodes.map(({ clientAddress }) => clientAddress) });
+  const client = connect({ endpoints: cluster.endpoints });
   const loading = new AbortController();
   let grants = 0;
   const loops = Array.from({ length: 8 }, async (_, at) => {

@@ -2,11 +2,12 @@ import { expect, test } from 'vitest';
 import type { NodeId } from '../../../src/base/ids.js';
 import { openStore } from '../../../src/storage/open.js';
 import { logWrite, Reports } from '../../storage/fixtures.js';
-import { ProcessCluster, type ProcessNode, until } from '../harness/cluster.js';
+import { until } from '../../support/until.js';
+import { ProcessCluster } from '../harness/cluster.js';
 
 test('a log entry in a newer format ends the node with the advice to start a newer version', async () => {
   await using cluster = await ProcessCluster.started({ nodes: 1 });
-  const [node] = cluster.nodes as [ProcessNode];
+  const node = cluster.node();
   await cluster.kill(node);
   const store = await openStore(node.dataDir, { cluster: 'test', node: node.name as NodeId });
   const { entries, compactionPoint, hard } = store.loaded;
@@ -21,10 +22,5 @@ test('a log entry in a newer format ends the node with the advice to start a new
 
   cluster.start(node);
   expect(await node.exited).toBe(1);
-  await until(
-    'the advice',
-    () => /has format 99.*it is not damaged/.test(node.log),
-    undefined,
-    () => node.log,
-  );
+  await until('the advice', () => /has format 99.*it is not damaged/.test(node.log), { more: () => node.log });
 });

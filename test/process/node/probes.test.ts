@@ -4,8 +4,7 @@ import { probe, untilReadyz } from '../harness/http.js';
 
 it('a node is live with or without a quorum, is ready only with one, and reports why it is not ready', async () => {
   await using cluster = await ProcessCluster.create();
-  const [first] = cluster.nodes;
-  if (first === undefined) throw new Error('a node expected');
+  const first = cluster.node();
   cluster.start(first);
   await untilReadyz(first, '503 starting: ');
   expect(await probe(first, '/livez')).toBe('200 ok');

@@ -2,19 +2,20 @@
  * Tests SIGTERM: a node drains, transfers leadership, responds to the calls that it accepted, and exits. Durations are
  * reported but have no upper bound.
  */
-import { spawn, spawnSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { connect } from 'node:net';
-import { resolve } from 'node:path';
 import type { ServiceError } from '@grpc/grpc-js';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { acquireOf } from '../../replica/helpers.js';
-import { ProcessCluster, type ProcessNode, until } from '../harness/cluster.js';
+import { endWithTest } from '../../support/cleanup.js';
+import { until } from '../../support/until.js';
+import { ProcessCluster, type ProcessNode } from '../harness/cluster.js';
 import { probe, untilReadyz } from '../harness/http.js';
 import { Work } from '../harness/member-work.js';
+import { fencepost } from '../harness/package.js';
 
-const MAIN = resolve(import.meta.dirname, '../../../dist/cli/main.js');
 /** Longer than any test. */
 const ENDLESS_DRAIN = ['--drain-ms', '600000'];
 
@@ -42,8 +43,7 @@ async function stop(node: ProcessNode, what: string): Promise<number> {
 
 /** Kills a follower and returns it. */
 async function killedFollower(): Promise<ProcessNode> {
-  const [node] = cluster.others(await cluster.untilLeader());
-  if (node === undefined) throw new Error('three nodes expected');
+  const node = cluster.other(await cluster.untilLeader());
   await cluster.kill(node);
   return node;
 }
@@ -140,19 +140,14 @@ describe('a node that gets SIGTERM', () => {
     if (spawnSync('unshare', [...asProcess1, 'true']).status !== 0)
       context.skip('no PID namespace: needs unshare and root');
     const node = await killedFollower();
-    const command = [process.execPath, MAIN, 'start', '--config', `${node.dataDir}.json`, ...ENDLESS_DRAIN];
-    const parent = spawn('unshare', [...asProcess1, ...command], { stdio: 'ignore' });
-    context.onTestFinished(() => {
-      parent.kill('SIGKILL');
-    });
-    const exited = once(parent, 'exit');
+    const words = ['start', '--config', `${node.dataDir}.json`, ...ENDLESS_DRAIN];
+    const unshare = endWithTest(fencepost(words, { wrapper: ['unshare', ...asProcess1] }));
     await untilReadyz(node);
-    const pid = Number.parseInt(
-      readFileSync(`/proc/${String(parent.pid)}/task/${String(parent.pid)}/children`, 'utf8'),
-    );
+    const parent = String(unshare.process.pid);
+    const pid = Number.parseInt(readFileSync(`/proc/${parent}/task/${parent}/children`, 'utf8'));
     process.kill(pid, 'SIGTERM');
     await untilReadyz(node, '503 draining: ');
     process.kill(pid, 'SIGTERM');
-    expect(await exited).toEqual([143, null]);
+    expect(await unshare.exited).toBe(143);
   });
 });

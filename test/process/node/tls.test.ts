@@ -2,11 +2,10 @@
  * Tests three real nodes with mutual TLS on both ports, using certificates from `fencepost cert`. The tests share the
  * nodes and depend on their order.
  */
-import { execFile } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { cp, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import type { Call } from '../../../src/base/api.js';
 import type { RequestId } from '../../../src/base/ids.js';
@@ -18,9 +17,10 @@ import { securityOf } from '../../../src/client/rpc/tls.js';
 import { openGrpcChannel } from '../../../src/client/rpc/unary-channel.js';
 import { run } from '../../cli/kit.js';
 import { acquireOf } from '../../replica/helpers.js';
-import { ProcessCluster, type ProcessNode, until } from '../harness/cluster.js';
+import { until } from '../../support/until.js';
+import { ProcessCluster, type ProcessNode } from '../harness/cluster.js';
+import { fencepost } from '../harness/package.js';
 
-const MAIN = resolve(import.meta.dirname, '../../../dist/cli/main.js');
 const EVERYBODY = '--node n1=127.0.0.1 --node n2=127.0.0.1 --node n3=127.0.0.1 --client alice --client bob';
 
 let home: string;
@@ -32,20 +32,16 @@ const filesOf = (name: string, set = 'live') => ({
   certFile: join(home, set, name, 'client.pem'),
   keyFile: join(home, set, name, 'client-key.pem'),
 });
-const endpoints = (): string[] => cluster.nodes.map(({ clientAddress }) => clientAddress);
 const flags = (): string =>
-  `--endpoints ${endpoints().join(',')} --ca-file live/bob/ca.pem --cert-file live/bob/client.pem --key-file live/bob/client-key.pem`;
+  `--endpoints ${cluster.endpoints.join(',')} --ca-file live/bob/ca.pem --cert-file live/bob/client.pem --key-file live/bob/client-key.pem`;
 const cli = (line: string) => run(line, undefined, { folder: home, connect: connectCli });
 const logged = (node: ProcessNode, text: string | RegExp, from = 0) =>
-  until(
-    `${node.name} to log ${String(text)}`,
-    () => new RegExp(text).test(node.log.slice(from)),
-    undefined,
-    () => cluster.logs(),
-  );
+  until(`${node.name} to log ${String(text)}`, () => new RegExp(text).test(node.log.slice(from)), {
+    more: () => cluster.logs(),
+  });
 
 function clientOf(options: Partial<ConnectOptions>): Client {
-  const client = connect({ endpoints: endpoints(), ...options });
+  const client = connect({ endpoints: cluster.endpoints, ...options });
   onTestFinished(() => client.close());
   return client;
 }
@@ -64,11 +60,13 @@ async function send(address: string, tls: TlsOptions | undefined, call: Call, op
 async function roles(): Promise<{ leader: ProcessNode; follower: ProcessNode }> {
   let named: (string | undefined)[] = [];
   const agree = async (): Promise<boolean> => {
-    const replies = await Promise.all(endpoints().map((each) => send(each, filesOf('bob'), { type: 'getStatus' })));
+    const replies = await Promise.all(
+      cluster.endpoints.map((each) => send(each, filesOf('bob'), { type: 'getStatus' })),
+    );
     named = replies.map((reply) => (reply.type === 'answer' ? reply.header?.leader : undefined));
     return named.every((name) => name !== undefined && name === named[0]);
   };
-  await until('one leader for all', agree, undefined, () => cluster.logs());
+  await until('one leader for all', agree, { more: () => cluster.logs() });
   const leader = cluster.nodes.find(({ name }) => name === named[0]);
   const follower = cluster.nodes.find((node) => node !== leader);
   if (leader === undefined || follower === undefined) throw new Error('no leader');
@@ -115,13 +113,8 @@ describe('a cluster with mutual TLS', () => {
 
   it('serves the command line, without a warning', async () => {
     expect(await cli(`acquire by-hand ${flags()}`)).toMatchObject({ code: 0 });
-    const words = [MAIN, ...`run job ${flags()} -- echo done`.split(' ')];
-    const ran = await new Promise((done) =>
-      execFile(process.execPath, words, { cwd: home }, (...all) => {
-        done(all);
-      }),
-    );
-    expect(ran).toEqual([null, 'done\n', expect.not.stringContaining('Warning')]);
+    const { stdout, stderr } = await fencepost(`run job ${flags()} -- echo done`.split(' '), { cwd: home }).success();
+    expect([stdout, stderr]).toEqual(['done\n', expect.not.stringContaining('Warning')]);
   });
 
   it.each([

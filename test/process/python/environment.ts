@@ -1,11 +1,11 @@
 /** Virtual environments for the Python client. pip fills them, and `.cache/python` keeps them between runs. */
-import { execFile, spawnSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { promisify } from 'node:util';
+import { execute } from '../harness/child.js';
 
 /** The folder of the Python package. */
 export const PACKAGE = resolve(import.meta.dirname, '../../../clients/python');
@@ -28,12 +28,7 @@ export async function output(
   environment: Readonly<Record<string, string>> = {},
 ): Promise<string> {
   const env = { ...process.env, PYTHONPATH: undefined, ...environment };
-  try {
-    return (await promisify(execFile)(program, args, { cwd, env })).stdout;
-  } catch (error) {
-    const { message, stdout } = error as Error & { stdout?: string };
-    throw new Error(`${message}\n${stdout ?? ''}`, { cause: error });
-  }
+  return (await execute(program, args, { cwd, env })).stdout;
 }
 
 /** Returns the interpreter of the cached environment that has `requirements`. Start its tools with `-m`. */

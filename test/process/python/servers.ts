@@ -2,13 +2,14 @@
 import { createHash } from 'node:crypto';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { MARIADB, type MariadbKind, MariadbServer } from '../../servers/mariadb.js';
 import { POSTGRES, type PostgresKind, PostgresServer } from '../../servers/postgres.js';
-import { commandOf, ProcessCluster, until } from '../harness/cluster.js';
+import { until } from '../../support/until.js';
+import { ProcessCluster } from '../harness/cluster.js';
+import { commandOf, ROOT } from '../harness/package.js';
 import { output } from './environment.js';
 
-const ROOT = resolve(import.meta.dirname, '../../..');
 const CLI = [process.execPath, commandOf(ROOT)];
 const LEDGER = 'create table ledger (domain varchar(255), token bigint, worker text, step integer)';
 
@@ -54,8 +55,8 @@ async function startNodes(nodes: number, config: Record<string, string>, started
   const ready = (): boolean =>
     cluster.nodes.every(({ log }) => log.includes('"serving"')) &&
     cluster.nodes.some(({ log }) => log.includes('raising the cluster version'));
-  await until('the nodes to serve', ready, undefined, () => cluster.logs());
-  return cluster.nodes.map(({ clientAddress }) => clientAddress).join();
+  await until('the nodes to serve', ready, { more: () => cluster.logs() });
+  return cluster.endpoints.join();
 }
 
 async function guardSql(folder: string): Promise<string> {

@@ -1,8 +1,8 @@
 /** Configures and starts real nodes through public settings only. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { freePort } from '../../../support/ports.js';
-import { exitOf, LIMIT_MS, type Run, until, type Workspace } from './workspace.js';
+import { freeAddress } from '../../../support/ports.js';
+import { LIMIT_MS, type Run, type Workspace } from './workspace.js';
 
 /** The settings of a one-node cluster, as they stand in a configuration file. */
 export type NodeSettings = Awaited<ReturnType<typeof nodeSettings>>;
@@ -11,10 +11,6 @@ export interface ClientFiles {
   readonly ca: string;
   readonly cert: string;
   readonly key: string;
-}
-
-export async function freeAddress(): Promise<string> {
-  return `127.0.0.1:${await freePort()}`;
 }
 
 export async function nodeSettings(workspace: Workspace, nodeId = 'n1') {
@@ -52,7 +48,7 @@ export function request({ httpAddress }: NodeSettings, path: string, method = 'G
 }
 
 export async function untilStatus(run: Run, settings: NodeSettings, path: string, status: number): Promise<void> {
-  await until(run, `status ${status} at ${path}`, async () => {
+  await run.until(`status ${status} at ${path}`, async () => {
     const response = await request(settings, path, 'HEAD').catch(() => undefined);
     return response?.status === status;
   });
@@ -62,7 +58,7 @@ export async function untilStatus(run: Run, settings: NodeSettings, path: string
 export async function makeCertificates(workspace: Workspace) {
   const dir = join(workspace.folder, 'certs');
   const run = workspace.start(['cert', '--dir', dir, '--node', 'n1=127.0.0.1,localhost', '--client', 'billing']);
-  if ((await exitOf(run)) !== 0) throw new Error(`fencepost cert failed\n${run.stderr}`);
+  if ((await run.untilExit()) !== 0) throw new Error(`fencepost cert failed\n${run.stderr}`);
   const file = (name: string): string => join(dir, `${name}.pem`);
   return {
     run,

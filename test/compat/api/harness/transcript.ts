@@ -1,6 +1,6 @@
 /** Runs command lines and collects the facts that a script can rely on: flags, exit codes and JSON fields. */
 import { jsonFacts } from '../facts.js';
-import { exitOf, type Run, type RunOptions, type Workspace } from './workspace.js';
+import type { Run, RunOptions, Workspace } from './workspace.js';
 
 const USAGE_ERROR = 2;
 /** Fields whose values a script branches on, or that show the effect of an operand or flag. */
@@ -26,7 +26,7 @@ export class Transcript {
 
   /** Waits for a started command to end, records it, and resolves to its JSON documents. */
   async finish(name: string, run: Run): Promise<unknown[]> {
-    const exit = await exitOf(run);
+    const exit = await run.untilExit();
     // Later steps depend on earlier ones, so a rejected command line is reported where it happens.
     if (exit === USAGE_ERROR && !name.includes('usage error'))
       throw new Error(`${name}: fencepost ${run.words.join(' ')} was rejected\n${run.stdout}${run.stderr}`);

@@ -1,6 +1,6 @@
 /** The public declarations of the Python and Go clients. Each language's own parser reads them from the source. */
 import { join } from 'node:path';
-import { run } from '../../build.js';
+import { execute } from '../../../process/harness/child.js';
 
 /** The folder of the programs that print the facts. */
 export const READERS = join(import.meta.dirname, 'clients');
@@ -14,5 +14,5 @@ export function observeGo(root: string): Promise<string[]> {
 }
 
 async function linesOf(program: string, ...args: string[]): Promise<string[]> {
-  return (await run(program, args, { cwd: READERS })).stdout.trimEnd().split('\n');
+  return (await execute(program, args, { cwd: READERS })).stdout.trimEnd().split('\n');
 }

@@ -6,7 +6,7 @@ import { randomUUID } from 'node:crypto';
 import { makeCertificates, nodeSettings, startNode, tlsFlags } from '../harness/node.js';
 import { Rpc } from '../harness/rpc.js';
 import { Transcript, words } from '../harness/transcript.js';
-import { jsonLines, LIMIT_MS, until, Workspace } from '../harness/workspace.js';
+import { jsonLines, LIMIT_MS, Workspace } from '../harness/workspace.js';
 
 interface Granted {
   readonly requestId: string;
@@ -69,7 +69,7 @@ async function leaseCommands({ workspace, transcript, rpc, cluster }: Stage): Pr
   const { token } = first.lease;
 
   const waiter = workspace.start(words(`${acquire} --holder bob --slots 1 --wait-ms 900000`, ...cluster));
-  await until(waiter, 'a place in the queue', async () => {
+  await waiter.until('a place in the queue', async () => {
     const { domain } = await rpc.call<{ domain: { queueLength?: number } }>('Get', { domain: 'orders/eu' });
     return domain.queueLength === 1;
   });
@@ -83,7 +83,7 @@ async function leaseCommands({ workspace, transcript, rpc, cluster }: Stage): Pr
 
   const watch = workspace.start(words(`watch --json orders/ --from ${token}`, ...cluster));
   const events = (type: string) => jsonLines(watch.stdout).filter((event) => event['type'] === type);
-  await until(watch, 'both ends', () => events('ended').length === 2 && events('progress').length > 0);
+  await watch.until('both ends', () => events('ended').length === 2 && events('progress').length > 0);
   transcript.accepted(watch);
   for (const type of ['granted', 'ended', 'queueChanged', 'progress'])
     transcript.documents(`watch ${type}`, events(type));

@@ -1,9 +1,8 @@
 /** What Node itself finds through `package.json`: export paths, runtime names, class hierarchies and the command. */
-import { execFile } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
-import { binOf } from '../harness/workspace.js';
+import { execute } from '../../../process/harness/child.js';
+import { commandOf } from '../../../process/harness/package.js';
 
 /** Runs inside the package, where its own name resolves through `exports` as it does for a user. */
 const PROBE = `
@@ -42,7 +41,7 @@ export function exportedSpecifiers(root: string): string[] {
 
 export async function observeExports(root: string): Promise<string[]> {
   const args = ['--input-type=module', '--eval', PROBE, ...exportedSpecifiers(root)];
-  const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: root });
-  const isScript = /^#!.*\bnode\b/.test(readFileSync(binOf(root), 'utf8'));
+  const { stdout } = await execute(process.execPath, args, { cwd: root });
+  const isScript = /^#!.*\bnode\b/.test(readFileSync(commandOf(root), 'utf8'));
   return [...(JSON.parse(stdout) as string[]), ...(isScript ? ['bin fencepost is a Node script'] : [])];
 }

@@ -2,10 +2,11 @@
 import { randomUUID } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { freeAddress, nodeSettings, startNode } from '../harness/node.js';
+import { freeAddress } from '../../../support/ports.js';
+import { nodeSettings, startNode } from '../harness/node.js';
 import { Rpc } from '../harness/rpc.js';
 import { Transcript, words } from '../harness/transcript.js';
-import { LIMIT_MS, until, Workspace } from '../harness/workspace.js';
+import { LIMIT_MS, Workspace } from '../harness/workspace.js';
 
 export function observeFailures(root: string): Promise<string[]> {
   return Workspace.use(root, async (workspace) => {
@@ -53,7 +54,7 @@ async function runExitCodes(workspace: Workspace, transcript: Transcript, rpc: R
   await transcript.finish('run on a held domain', start('run held', ...node('0')));
 
   const holder = start('run d', ...node('console.log(process.env.FENCING_TOKEN); setTimeout(() => {}, 600000)'));
-  await until(holder, 'the token', () => holder.stdout.endsWith('\n'));
+  await holder.until('the token', () => holder.stdout.endsWith('\n'));
   await rpc.call('ForceRelease', { domain: 'd', token: holder.stdout.trim(), note: 'stuck' });
   await transcript.finish('run that loses its lease', holder);
 }

@@ -1,5 +1,6 @@
 /** `fencepost fence` against a real PostgreSQL server. */
-import { freeAddress, makeCertificates, nodeSettings, startNode, tlsFlags } from '../harness/node.js';
+import { freeAddress } from '../../../support/ports.js';
+import { makeCertificates, nodeSettings, startNode, tlsFlags } from '../harness/node.js';
 import { Transcript, words } from '../harness/transcript.js';
 import { LIMIT_MS, Workspace } from '../harness/workspace.js';
 import { withPostgres } from './sql.js';

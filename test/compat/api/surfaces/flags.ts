@@ -1,11 +1,11 @@
 /** The flags that each command declares. Commands share most flags, so the scenarios use each flag on only some. */
-import { exitOf, Workspace } from '../harness/workspace.js';
+import { Workspace } from '../harness/workspace.js';
 
 export function observeFlags(root: string): Promise<string[]> {
   return Workspace.use(root, async (workspace) => {
     const help = async (...words: string[]): Promise<string> => {
       const run = workspace.start([...words, '--help']);
-      if ((await exitOf(run)) !== 0) throw new Error(`fencepost ${run.words.join(' ')} failed\n${run.stderr}`);
+      if ((await run.untilExit()) !== 0) throw new Error(`fencepost ${run.words.join(' ')} failed\n${run.stderr}`);
       return run.stdout;
     };
     const facts: string[] = [];

@@ -7,7 +7,7 @@ import { metricFacts } from '../facts.js';
 import { nodeSettings, request, startNode, untilStatus, writeConfig } from '../harness/node.js';
 import { errorFacts, Rpc } from '../harness/rpc.js';
 import { Transcript, words } from '../harness/transcript.js';
-import { LIMIT_MS, until, Workspace } from '../harness/workspace.js';
+import { LIMIT_MS, Workspace } from '../harness/workspace.js';
 
 export async function observeLifecycle(root: string): Promise<string[]> {
   const facts: string[] = [];
@@ -33,7 +33,7 @@ async function changeMembers(workspace: Workspace, transcript: Transcript): Prom
     `GET /readyz before joining: ${notReady.status} ${/^\w+:/.exec(await notReady.text())?.[0] ?? ''}`,
   );
   const rpc = new Rpc(workspace, second.clientAddress);
-  await until(lost, 'the client port', async () => (await rpc.errorOf('GetStatus', {})) === undefined);
+  await lost.until('the client port', async () => (await rpc.errorOf('GetStatus', {})) === undefined);
   transcript.facts.push(...errorFacts('a node that has not joined', await rpc.errorOf('Get', { domain: 'a' })));
 
   await transcript.step('member add', words(`member add n2 ${second.peerAddress}`, ...cluster));
@@ -42,7 +42,7 @@ async function changeMembers(workspace: Workspace, transcript: Transcript): Prom
   await transcript.step('transfer-leadership to a learner', words('transfer-leadership n2', ...cluster));
   await transcript.step('member set-address', words(`member set-address n2 ${second.peerAddress}`, ...cluster));
 
-  lost.kill('SIGKILL');
+  lost.signal('SIGKILL');
   await lost.exited;
   rmSync(second.dataDir, { recursive: true });
   await startNode(workspace, second);
@@ -57,7 +57,7 @@ async function startExitCodes(workspace: Workspace, transcript: Transcript): Pro
   const settings = await nodeSettings(workspace);
   const start = ['start', '--config', writeConfig(settings)];
   const stopped = await startNode(workspace, settings);
-  stopped.kill('SIGTERM');
+  stopped.signal('SIGTERM');
   await transcript.finish('start, stopped by SIGTERM', stopped);
   await transcript.step('start on the directory of another cluster', [...start, '--cluster', 'another']);
   await transcript.step('start with a usage error', [...start, '--tick-ms', 'never']);
@@ -67,7 +67,7 @@ async function startExitCodes(workspace: Workspace, transcript: Transcript): Pro
   writeFileSync(preload, "process.on('SIGUSR2', () => { throw new Error('a simulated bug'); });");
   const buggy = workspace.start(start, { env: { NODE_OPTIONS: `--import=${pathToFileURL(preload).href}` } });
   await untilStatus(buggy, settings, '/readyz', 200);
-  buggy.kill('SIGUSR2');
+  buggy.signal('SIGUSR2');
   await transcript.finish('start, after an internal error', buggy);
 
   const diskless = await startNode(workspace, settings);
@@ -89,7 +89,7 @@ async function dev(workspace: Workspace, transcript: Transcript): Promise<void> 
   ] as const) {
     const run = workspace.start(['dev', ...flags]);
     await untilStatus(run, settings, '/readyz', 200);
-    run.kill('SIGINT');
+    run.signal('SIGINT');
     await transcript.finish(name, run);
   }
 }

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { metricFacts } from '../facts.js';
 import { nodeSettings, request, startNode } from '../harness/node.js';
 import { Transcript, words } from '../harness/transcript.js';
-import { jsonLines, LIMIT_MS, type Run, until, Workspace } from '../harness/workspace.js';
+import { jsonLines, LIMIT_MS, type Run, Workspace } from '../harness/workspace.js';
 
 export function observeOperations(root: string): Promise<string[]> {
   return Workspace.use(root, async (workspace) => {
@@ -38,7 +38,7 @@ export function observeOperations(root: string): Promise<string[]> {
     await step('snapshot inspect', 'snapshot inspect --json a.backup');
     await step('snapshot inspect of another file', 'snapshot inspect --json access.json');
     await step('snapshot restore', 'snapshot restore --json a.backup --data-dir restored --floor 5 --hold 1s');
-    node.kill('SIGTERM');
+    node.signal('SIGTERM');
     await node.exited;
     const recover = 'recover --json --save b.backup --data-dir recovered --floor 5 --hold-ms 1000 --from';
     await transcript.step('recover', words(recover, settings.dataDir));
@@ -52,7 +52,7 @@ async function holdLeases(workspace: Workspace, transcript: Transcript, cluster:
   const start = (line: string, ...more: string[]): Run => workspace.start(words(`${line} ${cluster}`, ...more));
   const printing = async (line: string): Promise<Run> => {
     const run = start(line);
-    await until(run, 'a lease', () => jsonLines(run.stdout).length > 0);
+    await run.until('a lease', () => jsonLines(run.stdout).length > 0);
     return run;
   };
   const lease = '--ttl 15m --cool-down 1s --holder ann --meta team=red';
@@ -73,7 +73,7 @@ async function holdLeases(workspace: Workspace, transcript: Transcript, cluster:
   const leader = await printing(`elect --json scheduler here ${lease}`);
   const listener = await printing('elect --json --listen scheduler');
   for (const [name, run] of Object.entries({ lock, 'elect --listen': listener, elect: leader })) {
-    run.kill('SIGINT');
+    run.signal('SIGINT');
     await transcript.finish(name, run);
   }
 }

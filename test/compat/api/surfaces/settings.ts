@@ -12,7 +12,7 @@ import {
   writeConfig,
 } from '../harness/node.js';
 import { Rpc } from '../harness/rpc.js';
-import { jsonLines, type Run, until, Workspace } from '../harness/workspace.js';
+import { jsonLines, type Run, Workspace } from '../harness/workspace.js';
 
 type Source = 'file' | 'environment' | 'flag';
 type Certificates = Awaited<ReturnType<typeof makeCertificates>>;
@@ -76,15 +76,15 @@ async function servingNode(workspace: Workspace, source: Source, certificates: C
   await rpc.call('Release', { lease: { domain: 'audited', token: granted.token } });
   const audited = () =>
     jsonLines(run.stderr).filter((line) => line['level'] === 'audit' && line['domain'] === 'audited');
-  await until(run, 'audit lines for the grant and the release', () => audited().length >= 2);
+  await run.until('audit lines for the grant and the release', () => audited().length >= 2);
   const shortTtl = await rpc.errorOf('Acquire', { ...acquire('short'), ttlMs: 3 * TIMING.electionMaxMs - 1 });
   const peerUsesTls = await presentsCertificate(settings.peerAddress, certificates.node);
 
-  run.kill('SIGTERM');
+  run.signal('SIGTERM');
   await untilStatus(run, settings, '/readyz', 503);
   const draining = (await (await request(settings, '/readyz')).text()).includes('draining:');
   const servesWhileDraining = (await rpc.errorOf('Get', { domain: 'audited' })) === undefined;
-  run.kill('SIGKILL');
+  run.signal('SIGKILL');
 
   const all = (keys: readonly string[], seen: boolean): Effects => Object.fromEntries(keys.map((key) => [key, seen]));
   return {
@@ -116,7 +116,7 @@ async function frozenNode(workspace: Workspace, source: Source): Promise<Effects
   const run = await start(workspace, source, settings);
   const rpc = new Rpc(workspace, local.clientAddress);
   const { notGranted } = await rpc.call<{ notGranted?: { reason: string } }>('Acquire', acquire('a'));
-  run.kill('SIGKILL');
+  run.signal('SIGKILL');
   return { insecure: true, holdMs: notGranted?.reason === 'NOT_GRANTED_REASON_RECOVERING' };
 }
 
@@ -125,11 +125,11 @@ async function fullNode(workspace: Workspace, source: Source): Promise<Effects> 
   const run = await start(workspace, source, settings);
   const rpc = new Rpc(workspace, settings.clientAddress);
   // The node measures its free space in the background.
-  await until(run, 'DISK_FULL', async () => {
+  await run.until('DISK_FULL', async () => {
     const error = await rpc.errorOf('Acquire', acquire('a'));
     return error?.metadata.get('fencepost-reason')[0] === 'DISK_FULL';
   });
-  run.kill('SIGKILL');
+  run.signal('SIGKILL');
   return { diskFloorBytes: true };
 }
 

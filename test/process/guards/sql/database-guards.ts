@@ -3,55 +3,16 @@
  * processes. The first worker is paused for longer than its TTL, either between its read and its write or inside an
  * open transaction. With the guard, the data stays correct. Without the guard, the same steps corrupt it.
  */
-import { type ChildProcess, spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { join } from 'node:path';
-import { createInterface } from 'node:readline';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { ProcessCluster, until } from '../../harness/cluster.js';
+import { endWithTest } from '../../../support/cleanup.js';
+import { ProcessCluster } from '../../harness/cluster.js';
+import { IpcChild } from '../../harness/ipc-child.js';
 
-interface Report {
-  readonly type: 'held' | 'pause' | 'done';
-  readonly token?: string;
-  readonly status?: string;
-  readonly code?: string;
-}
-
-/** A worker process and the reports that it has printed. */
-class Worker {
-  readonly child: ChildProcess;
-  readonly reports: Report[] = [];
-
-  constructor(program: string, order: Readonly<Record<string, unknown>>) {
-    const args = [join(import.meta.dirname, program), JSON.stringify(order)];
-    this.child = spawn(process.execPath, args, { stdio: ['pipe', 'pipe', 'inherit'] });
-    if (this.child.stdout === null) throw new Error('no output');
-    createInterface({ input: this.child.stdout }).on('line', (line) => this.reports.push(JSON.parse(line) as Report));
-  }
-
-  async waitFor(type: Report['type']): Promise<Report> {
-    await until(`${type}, after ${JSON.stringify(this.reports)}`, () => {
-      if (this.child.exitCode !== null && !this.find(type)) throw new Error(`exited without reporting ${type}`);
-      return this.find(type) !== undefined;
-    });
-    return this.find(type) ?? { type };
-  }
-
-  find(type: Report['type']): Report | undefined {
-    return this.reports.find((each) => each.type === type);
-  }
-
-  go(): void {
-    this.child.stdin?.write('go\n');
-  }
-
-  async end(): Promise<void> {
-    if (this.child.exitCode !== null || this.child.signalCode !== null) return;
-    const gone = once(this.child, 'exit');
-    this.child.kill('SIGKILL');
-    await gone;
-  }
-}
+type Report =
+  | { readonly type: 'held'; readonly token: string }
+  | { readonly type: 'pause' }
+  | { readonly type: 'done'; readonly status: string; readonly code?: string };
 
 /** A database with the table `stock`. Its single row holds a quantity and the token of the last writer. */
 export interface Stock extends AsyncDisposable {
@@ -71,26 +32,21 @@ export function describeStoppedWorker(worker: string, lockTimeout: string, start
   describe('a worker that is stopped for longer than its TTL', () => {
     let cluster: ProcessCluster;
     let stock: Stock;
-    const workers: Worker[] = [];
 
     beforeAll(async () => {
       [cluster, stock] = await Promise.all([ProcessCluster.started({ nodes: 1 }), start()]);
     });
     afterAll(async () => {
-      for (const each of workers) await each.end();
       await stock[Symbol.asyncDispose]();
       await cluster[Symbol.asyncDispose]();
     });
     beforeEach(async () => {
-      for (const each of workers.splice(0)) await each.end();
       await stock.fill();
     });
 
-    const started = (guard: string, pauseAt: string): Worker => {
-      const endpoints = cluster.nodes.map(({ clientAddress }) => clientAddress);
-      const one = new Worker(worker, { endpoints, connection: stock.connection, guard, pauseAt });
-      workers.push(one);
-      return one;
+    const started = (guard: string, pauseAt: string): IpcChild<Report, { readonly type: 'go' }> => {
+      const config = { endpoints: cluster.endpoints, connection: stock.connection, guard, pauseAt };
+      return endWithTest(new IpcChild(join(import.meta.dirname, worker), config));
     };
     /**
      * Pauses the first worker at `pauseAt`. The second worker gets the lease when it expires and does its work. Then
@@ -98,17 +54,17 @@ export function describeStoppedWorker(worker: string, lockTimeout: string, start
      */
     const paused = async (guard: string, pauseAt: string) => {
       const first = started(guard, pauseAt);
-      await first.waitFor('pause');
-      first.child.kill('SIGSTOP');
+      await first.next('pause');
+      first.signal('SIGSTOP');
       const second = started(guard, 'never');
-      const successor = await second.waitFor('done');
+      const successor = await second.next('done');
       const between = await stock.read();
-      first.child.kill('SIGCONT');
-      first.go();
-      const late = await first.waitFor('done');
+      first.signal('SIGCONT');
+      first.tell({ type: 'go' });
+      const late = await first.next('done');
       const after = await stock.read();
-      const tokens = { first: first.find('held')?.token, second: second.find('held')?.token };
-      expect(BigInt(tokens.second ?? 0)).toBeGreaterThan(BigInt(tokens.first ?? 0));
+      const tokens = { first: (await first.next('held')).token, second: (await second.next('held')).token };
+      expect(BigInt(tokens.second)).toBeGreaterThan(BigInt(tokens.first));
       return { successor, late, between, after, tokens };
     };
 

@@ -1,11 +1,10 @@
 /**
  * Shared code of the workers of `database-guards.ts`. A worker acquires the lease on `stock`, decrements the quantity,
- * and reports each step as a line of JSON. It never checks whether it still holds the lease, because that is the
- * guard's job. After reporting `pause`, it waits for a line on standard input, so that the test can stop it there.
+ * and reports each step to the test. It never checks whether it still holds the lease, because that is the
+ * guard's job. After reporting `pause`, it waits for a message, so that the test can stop it there.
  */
 import { once } from 'node:events';
 import process from 'node:process';
-import { createInterface } from 'node:readline';
 import { connect } from '../../../../dist/client/index.js';
 
 export const read = 'select qty from stock where id = 1';
@@ -13,8 +12,7 @@ export const read = 'select qty from stock where id = 1';
 /** The options that the test passed. */
 export const order = JSON.parse(process.argv[2] ?? '');
 
-const lines = createInterface({ input: process.stdin });
-const say = (/** @type {object} */ update) => process.stdout.write(`${JSON.stringify(update)}\n`);
+const say = (/** @type {object} */ update) => process.send?.(update);
 
 /**
  * Waits for the test if `at` is the requested pause point.
@@ -22,7 +20,7 @@ const say = (/** @type {object} */ update) => process.stdout.write(`${JSON.strin
  */
 export async function pause(at) {
   if (at !== order.pauseAt) return;
-  const told = once(lines, 'line');
+  const told = once(process, 'message');
   say({ type: 'pause' });
   await told;
 }
