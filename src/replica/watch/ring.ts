@@ -2,6 +2,7 @@
 import { violation } from '../../base/assert.js';
 import { RowQueue } from '../../base/collections/row-queue.js';
 import type { Domain } from '../../base/ids.js';
+import { type LeaseOptions, withOptions } from '../../base/lease-options.js';
 import type { Revision } from '../../base/revision.js';
 import { bytesOf, type Change, footprintOf } from './changes.js';
 
@@ -9,11 +10,16 @@ import { bytesOf, type Change, footprintOf } from './changes.js';
 const NUMBER = { revision: 0, bytes: 1, footprint: 2 } as const;
 const VALUE = { type: 0, domain: 1 } as const;
 /** The remaining columns, whose meaning depends on the type. */
-const GRANTED = { number: { token: 3, ttlMs: 4, grantedAtUnixMs: 5 }, value: { holder: 2, metadata: 3 } } as const;
+const GRANTED = {
+  number: { token: 3, ttlMs: 4, grantedAtUnixMs: 5 },
+  value: { holder: 2, metadata: 3, options: 4 },
+} as const;
 const ENDED = { number: { token: 3, currentToken: 4, atUnixMs: 5 }, value: { reason: 2, by: 3, note: 4 } } as const;
 const QUEUE_CHANGED = { number: { queueLength: 3 } } as const;
 const NUMBER_COLUMNS = 6;
 const VALUE_COLUMNS = 5;
+/** Most grants share this object. */
+const NO_OPTIONS: LeaseOptions = {};
 
 type ChangeOf<T extends Change['type']> = Extract<Change, { readonly type: T }>;
 
@@ -113,7 +119,7 @@ export class ChangeRing {
           ttlMs: number(GRANTED.number.ttlMs),
           grantedAtUnixMs: number(GRANTED.number.grantedAtUnixMs),
         };
-        return { type, domain, lease };
+        return { type, domain, lease: withOptions(lease, value(GRANTED.value.options) as LeaseOptions) };
       }
       case 'ended':
         return {
@@ -150,6 +156,7 @@ export class ChangeRing {
         rows.setNumber(row, GRANTED.number.grantedAtUnixMs, change.lease.grantedAtUnixMs);
         rows.setValue(row, GRANTED.value.holder, change.lease.holder);
         rows.setValue(row, GRANTED.value.metadata, change.lease.metadata);
+        rows.setValue(row, GRANTED.value.options, withOptions(NO_OPTIONS, change.lease));
         return;
       case 'ended':
         rows.setNumber(row, ENDED.number.token, change.token);

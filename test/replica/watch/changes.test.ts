@@ -6,6 +6,7 @@ import {
   MAX_HOLDER_BYTES,
   MAX_METADATA_BYTES,
   MAX_NOTE_BYTES,
+  MAX_MIN_HOLD_MS,
   MAX_TTL_MS,
   WATCH_LIMITS,
 } from '../../../src/base/limits.js';
@@ -28,7 +29,15 @@ function keys(bytes: 1 | 2 | 3, total: number): string[] {
 }
 
 function grantOf(metadata: Metadata, holder: string): Change {
-  const lease = { domain: DOMAIN, token: LAST, holder, metadata, ttlMs: MAX_TTL_MS, grantedAtUnixMs: LAST };
+  const lease = {
+    domain: DOMAIN,
+    token: LAST,
+    holder,
+    metadata,
+    ttlMs: MAX_TTL_MS,
+    minHoldMs: MAX_MIN_HOLD_MS,
+    grantedAtUnixMs: LAST,
+  };
   return { type: 'granted', domain: DOMAIN, lease };
 }
 

@@ -9,7 +9,13 @@ import * as any from '../../wire/arbitraries.js';
 const FIRST = 1_796_000_000_000_000 as Revision;
 
 const change: fc.Arbitrary<Change> = fc.oneof(
-  any.lease.map((lease) => ({ type: 'granted' as const, domain: lease.domain, lease: leaseView(lease) })),
+  fc
+    .tuple(any.lease, fc.constantFrom(0, 60_000))
+    .map(([lease, minHoldMs]) => ({
+      type: 'granted' as const,
+      domain: lease.domain,
+      lease: leaseView({ ...lease, minHoldMs }),
+    })),
   fc
     .tuple(any.finishedRequest, any.token, any.revision, fc.maxSafeNat())
     .map(([{ domain, reason, by, note }, token, currentToken, atUnixMs]) => {
