@@ -91,7 +91,7 @@ export const ERRORS = {
     outcome: 'not-done',
     retryDelayMs: 500,
     remedy:
-      'The node has not reached the revision that the call names. Retry, on another node if you can. If the error persists, the revision belongs to another cluster or incarnation, or the cluster was rolled back. For a Watch, call List, then watch from its revision. For an Acquire, check the alarms, and send as seen_revision only a revision from a response of this cluster.',
+      'The node has not reached the revision that the call names. Retry, on another node if you can. If the error persists, the revision belongs to another cluster or incarnation, or the cluster was rolled back. For a Watch, call List, then watch from its revision. For an Acquire, check the log of the leader, and send as seen_revision only a revision from a response of this cluster.',
   },
   OVERLOADED: {
     code: RESOURCE_EXHAUSTED,
@@ -105,7 +105,8 @@ export const ERRORS = {
     retryable: true,
     outcome: 'not-done',
     retryDelayMs: 1_000,
-    remedy: 'The quota that the message names is exhausted. Release unneeded leases, or raise the limit.',
+    remedy:
+      'The quota that the message names is exhausted. Release unneeded leases, or raise the limit. The limit on semaphores is fixed: delete unused ones with `fencepost semaphore delete`.',
   },
   DISK_FULL: {
     code: RESOURCE_EXHAUSTED,

@@ -6,7 +6,7 @@
  * one record, ever. The record is not a log entry, so successive leaders cannot race to propose different token bases.
  *
  * This state machine runs beside the replica and also turns events into effects. It runs for the life of the process,
- * because every member keeps offering the record to listed directories that lack it. See `docs/internals/leases.md`.
+ * because every member keeps offering the record to listed directories that lack it. See `docs/internals/tokens.md`.
  */
 import { assert } from '../base/assert.js';
 import { LATEST_CLUSTER_VERSION } from '../base/cluster-version.js';

@@ -11,6 +11,16 @@ const LIMIT_MS = 180_000;
 /** The gate shortens the race of two holders, which takes most of a suite's time. */
 const GATE_ROUNDS = 50;
 
+/** Returns the manual's reason for each case that `guard` skips. A row of its table lists several guards and cases. */
+function documentedSkips(guard: string): Map<string, string> {
+  const reasons = new Map<string, string>();
+  for (const row of readFileSync('docs/guards/custom.md', 'utf8').split('\n')) {
+    const [, guards = '', cases = '', reason = ''] = row.split(/ *\| */);
+    if (guards.split('; ').includes(guard)) for (const name of cases.split('; ')) reasons.set(name, reason);
+  }
+  return reasons;
+}
+
 /**
  * Registers one test per case. For a skipped case, the test checks that `docs/guards/custom.md` lists the case with the
  * same reason. A store with a slow client can lower `rounds`.
@@ -18,12 +28,12 @@ const GATE_ROUNDS = 50;
 export function describeConformance(subject: GuardSubject, options: ConformanceOptions = {}): void {
   const settings = { limitMs: LIMIT_MS, ...options, ...(IN_GATE && { rounds: GATE_ROUNDS }) };
   describe(`conformance of ${subject.name}`, () => {
-    const readme = readFileSync('docs/guards/custom.md', 'utf8').replace(/ +/g, ' ');
+    const documented = documentedSkips(subject.name);
     for (const { name, skipped, run } of conformanceCases(subject, settings)) {
       if (skipped === undefined) it(name, run, LIMIT_MS + 1_000);
       else
         it(`${name}: is skipped, and the documentation gives the reason`, () => {
-          expect(readme).toContain(`| ${subject.name} | ${name} | ${skipped} |`);
+          expect(documented.get(name)).toBe(skipped);
         });
     }
     it('a stale outcome survives JSON.stringify', async () => {

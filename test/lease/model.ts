@@ -1,5 +1,5 @@
 /**
- * The reference model of the lease rules (docs/internals/leases.md). It uses plain arrays and runs no code from
+ * The reference model of the lease rules (docs/internals). It uses plain arrays and runs no code from
  * `src/lease`. The property tests and the simulator compare the real state machine with it.
  */
 import type { EndedView } from '../../src/base/api.js';

@@ -19,14 +19,15 @@ export interface Snippet {
   readonly line: number;
 }
 
-/** Returns the fenced JavaScript and TypeScript blocks. Throws for any other language, which would go unchecked. */
+/** Returns the fenced JavaScript and TypeScript blocks. Throws for code in another language, which would go unchecked. */
 export function snippetsIn(markdown: string): Snippet[] {
-  return [...markdown.matchAll(BLOCK)].map((found): Snippet => {
+  return [...markdown.matchAll(BLOCK)].flatMap((found): Snippet[] => {
     const [, language = '', code = ''] = found;
+    if (language === 'mermaid') return [];
     const line = markdown.slice(0, found.index).split('\n').length;
     if (language !== 'js' && language !== 'ts')
       throw new Error(`line ${line}: a block of ${language || 'no language'}`);
-    return { language, code, line };
+    return [{ language, code, line }];
   });
 }
 

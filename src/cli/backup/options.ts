@@ -19,7 +19,8 @@ export const RESTORE_OPTIONS: readonly OptionSpec[] = [
   {
     flag: 'hold-ms',
     value: 'MS',
-    about: 'grant nothing for this long after the restore (default: the longest TTL in the backup, plus 2 %)',
+    about:
+      'grant nothing for this long after the restore (default: the longest TTL plus cool-down in the backup, plus 2 %)',
   },
 ];
 

@@ -31,7 +31,7 @@ export interface RestoreOptions {
   readonly dataDir: string;
   /** A lower bound for the new tokens. */
   readonly floor: Revision | undefined;
-  /** The grant freeze in milliseconds. The default follows from the longest TTL in the backup. */
+  /** The grant freeze in milliseconds. The default follows from the longest TTL plus cool-down in the backup. */
   readonly holdMs: number | undefined;
 }
 

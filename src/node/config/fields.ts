@@ -189,7 +189,7 @@ export const FIELDS: { readonly [K in keyof NodeConfig]: Field<NodeConfig[K]> } 
   peerCertFile: optionalFile('PEM file with the certificate that names this node; enables mutual TLS between members'),
   peerKeyFile: optionalFile('PEM file with the private key of peerCertFile'),
   peerCaFile: optionalFile('PEM file with the CAs of the members'),
-  accessFile: optionalFile('JSON file with the roles of clients; everything that it does not allow is denied'),
+  accessFile: optionalFile('YAML or JSON file with the roles of clients; everything that it does not allow is denied'),
   insecure: {
     kind: 'boolean',
     schema: boolean,
@@ -248,7 +248,7 @@ export const FIELDS: { readonly [K in keyof NodeConfig]: Field<NodeConfig[K]> } 
     kind: 'integer',
     schema: limit('leasesPerPrincipal'),
     fallback: MAX_LEASES_PER_PRINCIPAL,
-    about: 'at bootstrap: maximum number of leases of one principal (an address or a certificate subject)',
+    about: 'at bootstrap: maximum number of leases plus waiters of one principal',
   },
   waitersPerPrincipal: {
     kind: 'integer',

@@ -59,7 +59,7 @@ export interface NodeConfig {
   readonly peerKeyFile: string;
   /** PEM file with the CAs of the members. Default '', none. */
   readonly peerCaFile: string;
-  /** JSON file with the roles of clients, reloaded when it changes. Default '', none: every client may do anything. */
+  /** The file with the roles of clients, reloaded when it changes. Default '', none: every client may do anything. */
   readonly accessFile: string;
   /** Allows listening without TLS on addresses that other machines can reach. Default false. */
   readonly insecure: boolean;
@@ -87,7 +87,7 @@ export interface NodeConfig {
    * node warns if its settings differ from the cluster's limits.
    */
   readonly queueLimit: number;
-  /** At bootstrap: maximum number of leases of one principal, 1–1 000 000 000. Default 1 000 000. */
+  /** At bootstrap: maximum number of leases plus waiters of one principal, 1–1 000 000 000. Default 1 000 000. */
   readonly leasesPerPrincipal: number;
   /** At bootstrap: maximum number of waiters of one principal, 0–1 000 000 000. Default 100 000. */
   readonly waitersPerPrincipal: number;

@@ -3,7 +3,7 @@
  * deadline kept from an earlier term would miss the renewals that other leaders acknowledged since.
  *
  * The timers use only the monotonic clock. They report which leases are due for a Checkpoint or an Expire; a lease ends
- * only when the Expire is applied. See docs/internals/leases.md.
+ * only when the Expire is applied. See docs/internals/expiry.md.
  */
 import { violation } from '../../base/assert.js';
 import { StringMap } from '../../base/collections/string-map.js';

@@ -7,7 +7,7 @@
  *    term. The next leader would otherwise resume from the checkpoint and expire the lease early.
  *  - No Expire of the lease is in flight. It could otherwise end the lease right after the response.
  *
- * See docs/internals/leases.md.
+ * See docs/internals/expiry.md.
  */
 import type { LeaseRef } from '../../base/api.js';
 import { leaseOf, liveLease } from '../../lease/lookup.js';

@@ -3,7 +3,7 @@
  * a leader. Before a new leader appends anything that can grant, it appends an Advance, which moves the revision to the
  * wall clock of a majority. The forgotten entries had lower revisions, because revisions grow more slowly than the clock.
  *
- * Reads and renewals do not wait for the Advance. See docs/internals/leases.md.
+ * Reads and renewals do not wait for the Advance. See docs/internals/tokens.md.
  */
 import { ADVANCE_VERSION } from '../../base/cluster-version.js';
 import type { Revision } from '../../base/revision.js';

@@ -16,7 +16,7 @@ import type { BackupHeader } from '../format/backup.js';
  * evicted together, so a million of them would neither fit into a snapshot chunk nor leave the memory gradually.
  */
 const REQUESTS_PER_REVISION = 250;
-/** The grant freeze exceeds the longest TTL by 2 %, because the holder's and the leader's clock may each drift by 1 %. */
+/** The grant freeze has a margin of 2 %, because the holder's and the leader's clock may each drift by 1 %. */
 const HOLD_PERCENT = 102;
 
 /** The numbers of items in a backup. */

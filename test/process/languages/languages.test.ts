@@ -174,9 +174,9 @@ describe.concurrent('when paused past its TTL', () => {
     },
   );
 
-  it('Python loses its lease to TypeScript under a new leader, as in the tutorial', async (context) => {
+  it('Python loses its lease to TypeScript under a new leader, as in the README', async (context) => {
     need(context, PYTHON);
-    const readme = readFileSync('docs/tutorial.md', 'utf8').replace(/^ {4}/gm, '');
+    const readme = readFileSync('cluster/examples/README.md', 'utf8').replace(/^ {4}/gm, '');
     for (const command of [SET_UP, PYTHON.build, TYPESCRIPT.build, PYTHON.command, TYPESCRIPT.command]) {
       expect(readme).toContain(command);
     }

@@ -9,7 +9,7 @@ export const BOOTSTRAP_MUTANTS: readonly Mutant[] = [
     text: 'if (!options.form || !smallest ||',
     replacement: 'if (!options.form || (!smallest && !options.form) ||',
     rule: 'Only the member with the lowest node id writes the Genesis record.',
-    source: 'docs/internals/leases.md',
+    source: 'docs/internals/tokens.md',
   },
   {
     name: 'formed-without-all',
@@ -18,7 +18,7 @@ export const BOOTSTRAP_MUTANTS: readonly Mutant[] = [
     text: 'responses.length === peers.length && responses.every(',
     replacement: 'responses.every(',
     rule: 'A cluster bootstraps only when all initial members have responded.',
-    source: 'docs/internals/leases.md',
+    source: 'docs/internals/tokens.md',
     quick: true,
   },
   {
@@ -28,7 +28,7 @@ export const BOOTSTRAP_MUTANTS: readonly Mutant[] = [
     text: "  if (machine.state.type === 'seeking') {\n    if (genesis",
     replacement: "  if (machine.state.type !== 'storing') {\n    if (genesis",
     rule: 'A member accepts only one Genesis record in its lifetime.',
-    source: 'docs/internals/leases.md',
+    source: 'docs/internals/tokens.md',
   },
   {
     name: 'base-from-one-clock',
@@ -37,7 +37,7 @@ export const BOOTSTRAP_MUTANTS: readonly Mutant[] = [
     text: 'const clock = Math.max(...clocks);',
     replacement: 'const clock = clocks[0] ?? 0;',
     rule: 'The token base is the highest wall clock among the initial members.',
-    source: 'docs/guarantees.md; docs/internals/leases.md',
+    source: 'docs/guarantees.md; docs/internals/tokens.md',
     // The first Advance usually hides the harm of a low base.
     code: 'FORM',
   },
@@ -57,7 +57,7 @@ export const BOOTSTRAP_MUTANTS: readonly Mutant[] = [
     text: "apartMs > MAX_BOOTSTRAP_CLOCK_SPREAD_MS ? clocksApart('two members', apartMs)",
     replacement: "apartMs < 0 ? clocksApart('two members', apartMs)",
     rule: 'A bootstrap fails if the wall clocks of two members are too far apart.',
-    source: 'docs/internals/leases.md',
+    source: 'docs/internals/tokens.md',
     code: 'FORM',
   },
   {
@@ -111,6 +111,6 @@ export const BOOTSTRAP_MUTANTS: readonly Mutant[] = [
     text: 'token: state.revision,',
     replacement: 'token: (state.revision - (state.revision % 2)) as Lease["token"],',
     rule: 'A token is the revision of the entry that granted it.',
-    source: 'scenario L11; docs/internals/leases.md',
+    source: 'scenario L11; docs/internals/tokens.md',
   },
 ];

@@ -89,7 +89,7 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
       },
     ],
     rule: 'The client stops early and the leader expires late, by more than their clocks can drift apart.',
-    source: 'docs/guarantees.md; docs/internals/leases.md',
+    source: 'docs/guarantees.md; docs/internals/expiry.md',
   },
   {
     name: 'seen-revision-not-sent',

@@ -52,7 +52,7 @@ export const GRANT_MUTANTS: readonly Mutant[] = [
   if (lease !== undefined) {
     if (hasOtherOwner`,
     rule: 'A Release ends only the lease that it names, so a late copy is harmless.',
-    source: 'docs/internals/leases.md',
+    source: 'docs/internals/tokens.md',
   },
   {
     name: 'held-domain-granted',
@@ -70,7 +70,7 @@ export const GRANT_MUTANTS: readonly Mutant[] = [
     text: 'if (target === undefined || state.holding) return',
     replacement: 'if (target === undefined) return',
     rule: 'Nothing is granted during the grant freeze of a new incarnation.',
-    source: 'docs/internals/leases.md',
+    source: 'docs/internals/tokens.md',
   },
   {
     name: 'hold-ends-at-once',
@@ -79,6 +79,6 @@ export const GRANT_MUTANTS: readonly Mutant[] = [
     text: 'freezeLeftMs(context) <= 0',
     replacement: 'freezeLeftMs(context) < Infinity',
     rule: 'The grant freeze lasts for the time given in Genesis, measured on the clock of a single leader.',
-    source: 'docs/internals/leases.md',
+    source: 'docs/internals/tokens.md',
   },
 ];

@@ -10,7 +10,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     text: 'if (context.leadership?.term !== term) complete(',
     replacement: 'if (context.leadership === undefined) complete(',
     rule: 'A call forwarded in one term is not served in another, where it could take effect after its response.',
-    source: 'docs/internals/leases.md',
+    source: 'docs/internals/expiry.md',
   },
   {
     name: 'expire-of-another-term',
@@ -31,7 +31,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     text: 'afterRound(context, leadership, settled);',
     replacement: 'settled();',
     rule: 'A renewal is acknowledged only after a ReadIndex round.',
-    source: 'scenario RD2; docs/internals/leases.md',
+    source: 'scenario RD2; docs/internals/expiry.md',
   },
   {
     name: 'round-under-way-joined',
@@ -61,7 +61,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     replacement: `  if (arrivedAt < 0) renewTimer(timer, arrivedAt);
 `,
     rule: 'A renewal restarts the TTL from the time of its arrival.',
-    source: 'docs/internals/leases.md',
+    source: 'docs/internals/expiry.md',
     quick: true,
   },
   {
@@ -80,7 +80,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
   }
 }`,
     rule: 'A repeated Acquire follows all the rules of a renewal.',
-    source: 'docs/internals/leases.md',
+    source: 'docs/internals/expiry.md',
   },
   {
     name: 'repeated-grant-without-void',
@@ -96,7 +96,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
   }
 }`,
     rule: 'A repeated Acquire of a checkpointed lease is acknowledged only after its ClearCheckpoint.',
-    source: 'scenario L6; docs/internals/leases.md',
+    source: 'scenario L6; docs/internals/expiry.md',
   },
   {
     name: 'recorded-grant-answered',
@@ -132,7 +132,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     text: 'const lease = liveLease(state, key);\n    if (lease?.version !== key.version) continue;',
     replacement: 'const lease = state.leases.get(key.domain);\n    if (lease === undefined) continue;',
     rule: 'An Expire ends only the lease that it names, never a later lease of the domain.',
-    source: 'scenario L1; docs/internals/leases.md',
+    source: 'scenario L1; docs/internals/expiry.md',
   },
   {
     name: 'expire-of-another-version',
@@ -141,7 +141,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     text: 'if (lease?.version !== key.version) continue;',
     replacement: 'if (lease === undefined) continue;',
     rule: 'An Expire is ignored if a Checkpoint or ClearCheckpoint of the lease was applied after it was decided.',
-    source: 'docs/internals/leases.md',
+    source: 'docs/internals/expiry.md',
   },
   {
     name: 'waiters-of-an-ended-lease-dropped',
@@ -162,7 +162,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
 `,
     replacement: '',
     rule: 'A lease counts as checkpointed as soon as its Checkpoint is proposed.',
-    source: 'scenario L6; docs/internals/leases.md',
+    source: 'scenario L6; docs/internals/expiry.md',
   },
   {
     name: 'checkpoint-not-voided',
@@ -171,7 +171,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     text: 'return lease?.token === timer.token && lease.checkpointLeftMs !== undefined;',
     replacement: 'return lease?.token === timer.token && lease.token === 0;',
     rule: 'A renewal of a checkpointed lease is acknowledged only after a ClearCheckpoint.',
-    source: 'scenario L6; docs/internals/leases.md',
+    source: 'scenario L6; docs/internals/expiry.md',
   },
   {
     name: 'only-the-writer-voids',
@@ -180,7 +180,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     text: 'lease.checkpointLeftMs !== undefined;',
     replacement: 'lease.checkpointLeftMs !== undefined && timer.checkpointIndex > 0;',
     rule: 'A renewal also clears a Checkpoint that an earlier leader wrote.',
-    source: 'scenario L6; docs/internals/leases.md',
+    source: 'scenario L6; docs/internals/expiry.md',
   },
   {
     name: 'answered-when-void-is-appended',
@@ -190,7 +190,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     replacement: `{ type: 'clearCheckpoint', leases });
     if (index !== undefined) resume();`,
     rule: 'A renewal of a checkpointed lease waits until its ClearCheckpoint is applied, not just appended.',
-    source: 'scenario L6; docs/internals/leases.md',
+    source: 'scenario L6; docs/internals/expiry.md',
   },
   {
     name: 'checkpoint-not-read',
@@ -235,7 +235,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
       },
     ],
     rule: 'A new leader starts its lease timers and serves calls only after its no-op is applied.',
-    source: 'scenario RD1; docs/internals/leases.md',
+    source: 'scenario RD1; docs/internals/expiry.md',
   },
   {
     // See also etcd#12291.
@@ -284,7 +284,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
       },
     ],
     rule: 'A leader discards its lease timers when it steps down.',
-    source: 'scenario L1; docs/internals/leases.md',
+    source: 'scenario L1; docs/internals/expiry.md',
   },
   {
     name: 'granted-lease-not-timed',

@@ -1,6 +1,6 @@
 import type { Mutant } from './mutant.js';
 
-const SOURCE = 'docs/internals/leases.md';
+const SOURCE = 'docs/internals/tokens.md';
 
 /** Mutants of the cluster version, and of the Advance that keeps tokens growing through a rollback. */
 export const REVISION_MUTANTS: readonly Mutant[] = [
@@ -124,7 +124,7 @@ export const REVISION_MUTANTS: readonly Mutant[] = [
     text: '!isHugeJump(context, leadership)',
     replacement: '!isHugeJump(context, leadership) || nowMs > 0',
     rule: 'Within its term, a leader does not follow a huge jump of the clocks.',
-    source: 'docs/internals/leases.md',
+    source: 'docs/internals/tokens.md',
     code: 'ADVANCE',
   },
 ];

@@ -1,6 +1,6 @@
 import type { Mutant } from './mutant.js';
 
-const SOURCE = 'docs/internals/leases.md';
+const SOURCE = 'docs/internals/waiters.md';
 
 /** Mutants of the command that resizes or deletes a semaphore. */
 export const SEMAPHORE_MUTANTS: readonly Mutant[] = [

@@ -10,7 +10,7 @@ export const WAITING_MUTANTS: readonly Mutant[] = [
     text: 'if (isDisconnected(context, trackedWaiter)) detached.push(requestId);',
     replacement: 'if (isDisconnected(context, trackedWaiter) && left < 0) detached.push(requestId);',
     rule: 'A handoff skips the disconnected waiters ahead of the first connected one.',
-    source: 'docs/internals/leases.md',
+    source: 'docs/internals/waiters.md',
     code: 'FAIR',
   },
   {
@@ -24,7 +24,7 @@ export const WAITING_MUTANTS: readonly Mutant[] = [
     if (ahead.length > 0) queue.push(...queue.splice(0, ahead.length));
   }`,
     rule: 'A skipped waiter keeps its queue position.',
-    source: 'docs/internals/leases.md',
+    source: 'docs/internals/waiters.md',
   },
   {
     name: 'released-domain-not-handed-over',
@@ -34,7 +34,7 @@ export const WAITING_MUTANTS: readonly Mutant[] = [
     return { type: 'released', released: true, ended: undefined };`,
     replacement: "    return { type: 'released', released: true, ended: undefined };",
     rule: 'The entry that frees a domain also grants it to the next waiter.',
-    source: 'docs/internals/leases.md',
+    source: 'docs/internals/waiters.md',
     code: 'REPLAY',
     quick: true,
   },
@@ -45,7 +45,7 @@ export const WAITING_MUTANTS: readonly Mutant[] = [
     text: 'return queue.find(({ requestId }) => !skipped.has(requestId));',
     replacement: 'return queue.toReversed().find(({ requestId }) => !skipped.has(requestId));',
     rule: 'Waiters are granted in the order in which they were queued.',
-    source: 'docs/internals/leases.md',
+    source: 'docs/internals/waiters.md',
     code: 'FAIR',
   },
   {
@@ -59,7 +59,7 @@ export const WAITING_MUTANTS: readonly Mutant[] = [
     const trackedWaiter = tracked.get(requestId);
     if (trackedWaiter === undefined || trackedWaiter.ending`,
     rule: 'A leader proposes the long polls for a free domain in queue order.',
-    source: 'docs/internals/leases.md',
+    source: 'docs/internals/waiters.md',
     code: 'FAIR',
   },
   {
@@ -72,7 +72,7 @@ export const WAITING_MUTANTS: readonly Mutant[] = [
     replacement: `  reschedule(context, leadership, trackedWaiter);
 `,
     rule: 'If a waiter calls while its domain is free, the leader proposes that call.',
-    source: 'docs/internals/leases.md',
+    source: 'docs/internals/waiters.md',
     code: 'FREE',
   },
   {
@@ -82,7 +82,7 @@ export const WAITING_MUTANTS: readonly Mutant[] = [
     text: '  for (const { lease } of applied.ended) offer(context, leadership, nameOf(lease.domain));\n',
     replacement: '',
     rule: 'When an entry leaves a domain free, the leader proposes the open long polls for it.',
-    source: 'docs/internals/leases.md',
+    source: 'docs/internals/waiters.md',
     code: 'FREE',
   },
   // Waits.
@@ -95,7 +95,7 @@ export const WAITING_MUTANTS: readonly Mutant[] = [
     replacement: `    if (found?.type !== 'live' || found.lease.ttlMs > 0) continue;
     endLease(state, found.lease, 'left_queue', effects);`,
     rule: 'An EndWait releases a lease that was granted between its proposal and its application.',
-    source: 'docs/internals/leases.md',
+    source: 'docs/internals/waiters.md',
     code: 'REPLAY',
   },
   {
@@ -106,7 +106,7 @@ export const WAITING_MUTANTS: readonly Mutant[] = [
 `,
     replacement: '',
     rule: 'While an EndWait is in flight, calls for that request wait for its outcome.',
-    source: 'docs/internals/leases.md',
+    source: 'docs/internals/waiters.md',
   },
   {
     name: 'end-wait-although-called-for',
@@ -115,7 +115,7 @@ export const WAITING_MUTANTS: readonly Mutant[] = [
     text: 'if (calls.size === 0 && time.nowMs - silentSince >= options.waiterGraceMs) return true;',
     replacement: 'if (time.nowMs - silentSince >= options.waiterGraceMs) return true;',
     rule: 'A waiter with an open long poll stays in the queue until its wait times out.',
-    source: 'docs/internals/leases.md',
+    source: 'docs/internals/waiters.md',
     code: 'WAIT',
   },
   {
@@ -125,7 +125,7 @@ export const WAITING_MUTANTS: readonly Mutant[] = [
     text: 'if (calls.size === 0 && time.nowMs - silentSince >= options.waiterGraceMs) return true;',
     replacement: 'if (calls.size < 0 && time.nowMs - silentSince >= options.waiterGraceMs) return true;',
     rule: 'A waiter that has made no call for the grace period leaves the queue.',
-    source: 'docs/internals/leases.md',
+    source: 'docs/internals/waiters.md',
     code: 'WAIT',
   },
   {
@@ -135,7 +135,7 @@ export const WAITING_MUTANTS: readonly Mutant[] = [
     text: 'return time.nowMs >= waitUntil && (calls.size > 0 || seen);',
     replacement: 'return time.nowMs >= 2 * waitUntil && (calls.size > 0 || seen);',
     rule: 'The leader proposes an EndWait when wait_ms has elapsed.',
-    source: 'docs/internals/leases.md',
+    source: 'docs/internals/waiters.md',
     code: 'WAIT',
   },
   {
@@ -145,7 +145,7 @@ export const WAITING_MUTANTS: readonly Mutant[] = [
     text: 'waitUntil: from + waitMs,',
     replacement: 'waitUntil: from + waitMs / 2,',
     rule: 'A wait lasts for wait_ms from the entry that queued it, or from the no-op of a new leader.',
-    source: 'docs/internals/leases.md',
+    source: 'docs/internals/waiters.md',
     code: 'WAIT',
   },
   {
@@ -155,7 +155,7 @@ export const WAITING_MUTANTS: readonly Mutant[] = [
     text: 'return calls.size === 0 && (seen || time.nowMs - silentSince >= options.waiterGraceMs);',
     replacement: 'return calls.size === 0 && (seen || time.nowMs >= silentSince);',
     rule: 'A new leader treats a waiter that has not called yet as connected until the grace period ends.',
-    source: 'docs/internals/leases.md',
+    source: 'docs/internals/waiters.md',
     code: 'FAIR',
   },
   {
@@ -165,7 +165,7 @@ export const WAITING_MUTANTS: readonly Mutant[] = [
     text: 'return createTracked(context, leadership, waiter, false, found.from);',
     replacement: 'return createTracked(context, leadership, waiter, true, found.from);',
     rule: 'A new leader proposes no EndWait for a waiter that has not called yet until the grace period ends.',
-    source: 'docs/internals/leases.md',
+    source: 'docs/internals/waiters.md',
     code: 'FAIR',
   },
   {
@@ -175,7 +175,7 @@ export const WAITING_MUTANTS: readonly Mutant[] = [
     text: 'if (request === offered || context.time.nowMs < request.holdUntil) continue;',
     replacement: 'if (request === offered || context.time.nowMs < 2 * request.holdUntil) continue;',
     rule: 'A long poll returns "queued" after a bounded time.',
-    source: 'docs/internals/leases.md',
+    source: 'docs/internals/waiters.md',
     code: 'WAIT',
   },
   {
@@ -185,7 +185,7 @@ export const WAITING_MUTANTS: readonly Mutant[] = [
     text: 'if (index > request.lastIndexAtArrival) respond();',
     replacement: 'if (index > 0) respond();',
     rule: "A waiter's call that arrived after the freeing entry was appended needs a ReadIndex round.",
-    source: 'docs/internals/leases.md',
+    source: 'docs/internals/waiters.md',
   },
   // Cool-downs.
   {
@@ -195,7 +195,7 @@ export const WAITING_MUTANTS: readonly Mutant[] = [
     text: 'Math.max(lease.coolDownMs, holdLeftMs(lease, key))',
     replacement: 'holdLeftMs(lease, key)',
     rule: 'After an expiry, the domain stays closed for the cool-down that the lease requested.',
-    source: 'docs/internals/leases.md',
+    source: 'docs/internals/waiters.md',
     code: 'COOL',
   },
   {
@@ -208,7 +208,7 @@ export const WAITING_MUTANTS: readonly Mutant[] = [
     if (lease.coolDownMs > 0) close(state, { domain: lease.domain, since: state.revision, ms: lease.coolDownMs });
 `,
     rule: 'A cool-down follows an expiry, but not a release.',
-    source: 'docs/internals/leases.md',
+    source: 'docs/internals/waiters.md',
     code: 'COOL',
   },
   {
@@ -218,7 +218,7 @@ export const WAITING_MUTANTS: readonly Mutant[] = [
     text: 'until: from + ms,',
     replacement: 'until: from + ms / 2,',
     rule: 'The leader waits for the full cool-down.',
-    source: 'docs/internals/leases.md',
+    source: 'docs/internals/waiters.md',
     code: 'COOL',
   },
   {
@@ -230,7 +230,7 @@ export const WAITING_MUTANTS: readonly Mutant[] = [
     replacement: `  if (nowMs < 0) inheritCoolDowns(context, leadership);
 `,
     rule: 'A new leader restarts the timer of every cool-down.',
-    source: 'docs/internals/leases.md',
+    source: 'docs/internals/waiters.md',
     code: 'COOL',
   },
   {
@@ -240,7 +240,7 @@ export const WAITING_MUTANTS: readonly Mutant[] = [
     text: 'return state.leases.has(name) || state.coolDowns.has(name) ? undefined : name;',
     replacement: 'return state.leases.has(name) ? undefined : name;',
     rule: 'A domain is not granted during its cool-down.',
-    source: 'docs/internals/leases.md',
+    source: 'docs/internals/waiters.md',
   },
   // Semaphores and quotas.
   {
@@ -250,7 +250,7 @@ export const WAITING_MUTANTS: readonly Mutant[] = [
     text: 'return slotDomain(name, slots.taken.indexOf(false));',
     replacement: 'return slotDomain(name, slots.taken.lastIndexOf(false));',
     rule: 'A semaphore grants its lowest free slot.',
-    source: 'docs/internals/leases.md',
+    source: 'docs/internals/waiters.md',
     code: 'REPLAY',
   },
   {
@@ -269,7 +269,7 @@ export const WAITING_MUTANTS: readonly Mutant[] = [
     text: 'if (semaphore !== undefined) return !accepts(semaphore.semaphore, slots);',
     replacement: 'if (semaphore !== undefined) return slots === 1;',
     rule: 'An acquire must name a number of slots that the semaphore has or had.',
-    source: 'docs/internals/leases.md',
+    source: 'docs/internals/waiters.md',
     code: 'REPLAY',
   },
   {

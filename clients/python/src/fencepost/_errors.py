@@ -120,7 +120,7 @@ class StaleTokenError(FenceRejectedError):
 
 
 class NoTransactionError(FencepostError):
-    """The connection is in autocommit mode, where a fence would protect nothing."""
+    """The connection is in autocommit mode and outside a transaction, where a fence would protect nothing."""
 
     def __init__(self) -> None:
         super().__init__(

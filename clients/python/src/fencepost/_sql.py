@@ -58,7 +58,7 @@ def fence(connection: Any, lease: BaseLease, *, limit: float | None = None) -> N
     Raises:
         StaleTokenError: The database has accepted a higher token.
         FenceRejectedError: The fence belongs to another cluster or incarnation, or is too far below the token.
-        NoTransactionError: The connection is in autocommit mode.
+        NoTransactionError: The connection is in autocommit mode, outside a transaction.
         InvalidOptionsError: On PostgreSQL, the call is in a nested block of a transaction that is not fenced yet.
         FenceSetupError: `fencepost fence migrate` has not been run for this database and role.
         LeaseLostError: The lease belongs to the parent of this process.
