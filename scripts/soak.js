@@ -4,7 +4,7 @@
  */
 import { spawnSync } from 'node:child_process';
 import { parseArgs } from 'node:util';
-import { build, checkNode, install, root } from './prepare.js';
+import { build, checkNode, install, installServers, root } from './prepare.js';
 import { vitest } from './vitest.js';
 
 const NO_SKIPS = { FENCEPOST_FORBID_SKIPS: '1' };
@@ -53,6 +53,7 @@ function readArguments() {
 checkNode();
 const { from, only } = readArguments();
 install();
+if (!installServers()) process.exit(1);
 build();
 const failed = [];
 for (const [name, run] of PARTS) {
