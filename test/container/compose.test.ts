@@ -1,9 +1,9 @@
 /** Tests the image and the compose files as `docs/operations/deploy.md` describes them, but on free ports. */
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir, userInfo } from 'node:os';
+import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { post } from '../server/api/kit.js';
+import { temporaryFolder } from '../support/cleanup.js';
 import { freePorts } from '../support/ports.js';
 import { until } from '../support/until.js';
 import { buildImage, docker, ENGINE_MISSING, IMAGE, inspect, output, RUN, works } from './engine.js';
@@ -96,8 +96,7 @@ it('compose.yaml runs three non-root nodes that stop on SIGTERM and keep a lease
 
 it('compose.tls.yaml serves only clients with a certificate', async (context) => {
   const tool = COMPOSE ?? context.skip(COMPOSE_MISSING);
-  const certs = await mkdtemp(join(tmpdir(), 'fencepost-certs-'));
-  context.onTestFinished(() => rm(certs, { recursive: true, force: true }));
+  const certs = temporaryFolder();
   await fencepost(
     'cert',
     '--dir',

@@ -1,12 +1,12 @@
 /** Renders the Helm chart with different values, and checks the result as Kubernetes and a node would read it. */
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readdirSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, readFileSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { beforeEach, expect, it, onTestFinished } from 'vitest';
+import { beforeEach, expect, it } from 'vitest';
 import { loadConfig } from '../../src/node/config/load.js';
 import { helm, NO_KUBERNETES } from '../servers/control-plane.js';
 import { checkSchema, type Manifest, NO_SCHEMAS, parseManifests } from '../servers/kubernetes.js';
+import { temporaryFolder } from '../support/cleanup.js';
 
 interface Container {
   command: string[];
@@ -19,16 +19,8 @@ type Rendered = Manifest & { metadata: { name: string }; spec: Template & { jobT
 
 const BACKUP = { schedule: '17 * * * *', claim: 'backups', keep: 2 };
 
-function scratch(): string {
-  const folder = mkdtempSync(join(tmpdir(), 'fencepost-chart-'));
-  onTestFinished(() => {
-    rmSync(folder, { recursive: true });
-  });
-  return folder;
-}
-
 function render(values: object, ...flags: string[]) {
-  const file = join(scratch(), 'values.json');
+  const file = join(temporaryFolder(), 'values.json');
   writeFileSync(file, JSON.stringify(values));
   const all = parseManifests(
     helm('template', 'locks', 'cluster/chart', '-n', 'shop', '-f', file, ...flags),
@@ -48,7 +40,7 @@ beforeEach((context) => {
 
 it('passes helm lint, and renders the plain manifests', () => {
   helm('lint', '--strict', 'cluster/chart');
-  const folder = scratch();
+  const folder = temporaryFolder();
   execFileSync(process.execPath, ['scripts/manifests.js', folder]);
   const contents = (of: string) => readdirSync(of).map((file) => [file, readFileSync(join(of, file), 'utf8')]);
   expect(contents('cluster/kubernetes'), 'run npm run fix:manifests').toEqual(contents(folder));
@@ -133,7 +125,7 @@ it('passes the alert rules and the dashboard on unchanged', () => {
 it('deletes only the oldest backups of its own release', () => {
   const [, ...args] = render({ backup: BACKUP }).one('CronJob').spec.jobTemplate.spec.template.spec.containers[0]
     .command;
-  const folder = scratch();
+  const folder = temporaryFolder();
   const files = [
     'notes.txt',
     'other-backup-1.backup',

@@ -1,15 +1,14 @@
 /** Checks `cluster/kubernetes` against the Kubernetes schemas, for consistency, and as each pod's node reads it. */
 import { readdirSync } from 'node:fs';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
-import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { dirname } from 'node:path';
+import { beforeEach, describe, expect, it } from 'vitest';
 import { writeCertificates } from '../../src/cli/cert/folder.js';
 import { environmentName, FIELD_NAMES } from '../../src/node/config/fields.js';
 import { loadConfig } from '../../src/node/config/load.js';
 import { createLog } from '../../src/node/log/log.js';
 import { loadTls } from '../../src/node/tls/node-tls.js';
 import { checkSchema, type Manifest, NO_SCHEMAS, readManifest } from '../servers/kubernetes.js';
+import { temporaryFolder } from '../support/cleanup.js';
 
 const PODS = ['fencepost-0', 'fencepost-1', 'fencepost-2'];
 
@@ -127,8 +126,7 @@ describe.each(PODS)('the node of %s', (name) => {
   });
 
   it('loads the certificates of a secret made from its `fencepost cert` folder', async () => {
-    const secrets = await mkdtemp(join(tmpdir(), 'fencepost-secrets-'));
-    onTestFinished(() => rm(secrets, { recursive: true }));
+    const secrets = temporaryFolder();
     await writeCertificates(secrets, [{ name, hosts: [`${name}.fencepost`] }], []);
     const config = loadConfig({ file: undefined, environment: environmentOf(name, secrets), flags: {} });
     const { client, peer } = loadTls(config, createLog('error', { node: name }));

@@ -1,13 +1,12 @@
 /** Installs the chart on a real control plane, and runs its updater and its runbook. The test plays the kubelet. */
 import { execFileSync } from 'node:child_process';
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { commandOf, fencepost } from '../process/harness/package.js';
 import { ControlPlane, helm, NO_KUBERNETES } from '../servers/control-plane.js';
 import { parseManifests } from '../servers/kubernetes.js';
-import { endWithTest } from '../support/cleanup.js';
+import { endWithTest, temporaryFolder } from '../support/cleanup.js';
 import { until } from '../support/until.js';
 
 const PODS = '/api/v1/namespaces/default/pods';
@@ -116,10 +115,7 @@ test(
   { timeout: 600_000 },
   async (context) => {
     context.skip(NO_KUBERNETES !== undefined, NO_KUBERNETES);
-    const cwd = mkdtempSync(join(tmpdir(), 'fencepost-runbook-'));
-    onTestFinished(() => {
-      rmSync(cwd, { recursive: true });
-    });
+    const cwd = temporaryFolder();
     const claims = [0, 1, 2].map((at) => join(cwd, `data-fencepost-${at}`));
     for (const claim of claims) mkdirSync(join(claim, 'data/old'), { recursive: true });
     cpSync('test/storage/backup/fixtures', join(cwd, 'backups'), { recursive: true });

@@ -1,11 +1,11 @@
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it, type TestContext } from 'vitest';
 import { EXIT } from '../../src/node/process/main.js';
 import { Child } from '../process/harness/child.js';
 import { ProcessCluster } from '../process/harness/cluster.js';
 import { probe, untilReadyz } from '../process/harness/http.js';
+import { temporaryFolder } from '../support/cleanup.js';
 import { until } from '../support/until.js';
 import { tool } from './tool.js';
 
@@ -16,10 +16,7 @@ const RECEIVER = `use IO::Socket::UNIX; $| = 1;
 my $socket = IO::Socket::UNIX->new(Type => SOCK_DGRAM, Local => $ARGV[0]) or die $!;
 print "$_\\n" while sysread $socket, $_, 4096;`;
 
-const folder = mkdtempSync(join(tmpdir(), 'fencepost-'));
-afterAll(() => {
-  rmSync(folder, { recursive: true });
-});
+const folder = temporaryFolder(afterAll);
 
 /** Runs `systemd-analyze verify`. It requires an installed command, so `true` replaces `fencepost`. */
 function verify(context: TestContext, unit: string) {

@@ -1,3 +1,4 @@
+/** Tests what is specific to the LevelDB guard. The conformance kit tests the rest. */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -5,17 +6,7 @@ import { ClassicLevel } from 'classic-level';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { type FencedLease, levelFence, type LevelFence } from '../../src/guard/leveldb.js';
 import { viaJson } from './json.js';
-import { builtModule, killMidOperation } from './killed.js';
-
-const PROD = { cluster: 'prod', incarnation: 'a'.repeat(32) };
-const RESTORED = { cluster: 'prod', incarnation: 'b'.repeat(32) };
-
-const lease = (token: number | bigint, more: Partial<FencedLease> = {}): FencedLease => ({
-  domain: 'orders/eu',
-  token: BigInt(token),
-  ...PROD,
-  ...more,
-});
+import { lease, PROD } from './lease.js';
 
 let directory: string;
 let db: ClassicLevel;
@@ -58,13 +49,6 @@ describe('token order', () => {
     });
   });
 
-  test('an equal token is accepted repeatedly, and so is a higher one', async () => {
-    for (const value of ['a', 'b', 'c']) expect((await put(lease(5), value)).status).toBe('applied');
-    expect((await put(lease(6), 'd')).status).toBe('applied');
-    expect(await db.get('x')).toBe('d');
-    expect((await fence.fence('orders/eu'))?.token).toBe(6n);
-  });
-
   test('a lower token is stale: its work is not called, and nothing changes', async () => {
     await put(lease(6), 'mine');
     let called = false;
@@ -75,36 +59,6 @@ describe('token order', () => {
     expect(called).toBe(false);
     expect(await db.get('x')).toBe('mine');
     expect((await fence.fence('orders/eu'))?.token).toBe(6n);
-  });
-
-  test('a lower token stays stale after the data is deleted and recreated', async () => {
-    await put(lease(6), 'mine');
-    await fence.run(lease(6), (data) => {
-      data.del('x');
-    });
-    expect(await db.get('x')).toBeUndefined();
-    expect((await put(lease(5), 'late')).status).toBe('stale');
-    await put(lease(6), 'again');
-    expect((await put(lease(5), 'late')).status).toBe('stale');
-    expect(await db.get('x')).toBe('again');
-  });
-
-  test('two domains have two fences', async () => {
-    await put(lease(9), 'a', 'a');
-    expect((await put(lease(5, { domain: 'orders/us' }), 'b', 'b')).status).toBe('applied');
-    expect((await put(lease(8), 'c', 'a')).status).toBe('stale');
-    expect((await put(lease(4, { domain: 'orders/us' }), 'd', 'b')).status).toBe('stale');
-  });
-
-  test.each([
-    ['2^53', 2n ** 53n],
-    ['2^63', 2n ** 63n - 2n],
-  ])('tokens are compared exactly around %s', async (_name, token) => {
-    await put(lease(token + 1n), 'greater');
-    expect(await put(lease(token), 'lower')).toEqual({ status: 'stale', fence: token + 1n });
-    await reopen();
-    expect((await put(lease(token), 'lower')).status).toBe('stale');
-    expect((await put(lease(token + 1n), 'equal')).status).toBe('applied');
   });
 });
 
@@ -120,51 +74,14 @@ describe('a tenure', () => {
     expect(done.status).toBe('applied');
     expect(await db.get('x')).toBe('old and new');
   });
-
-  test('ends when a tenure with a higher token opens', async () => {
-    const opened = await fence.open(lease(5));
-    if (opened.status !== 'applied') throw new Error(opened.status);
-    await fence.open(lease(6));
-    expect(
-      await opened.value.run((data) => {
-        data.put('x', 'late');
-      }),
-    ).toEqual({ status: 'stale', fence: 6n });
-    expect(await fence.open(lease(5))).toEqual({ status: 'stale', fence: 6n });
-    expect(await db.get('x')).toBeUndefined();
-  });
 });
 
-describe('issuer and incarnation', () => {
-  test('a higher token of another incarnation is accepted, and the change is reported once', async () => {
-    await put(lease(5), 'a');
-    expect(await put(lease(6, RESTORED), 'b')).toMatchObject({
-      status: 'applied',
-      earlierIncarnation: PROD.incarnation,
-    });
-    expect(await put(lease(6, RESTORED), 'c')).toMatchObject({ status: 'applied', earlierIncarnation: undefined });
-    expect((await put(lease(5), 'late')).status).toBe('stale');
-  });
-
-  test('an equal token of another incarnation is rejected', async () => {
-    await put(lease(5), 'a');
-    expect(await put(lease(5, RESTORED), 'b')).toMatchObject({ status: 'rejected', reason: 'incarnation' });
-    expect(await db.get('x')).toBe('a');
-    expect((await put(lease(5), 'c')).status).toBe('applied');
-  });
-
-  test('another issuer is rejected, whatever its token, until an operator allows it', async () => {
-    await put(lease(5), 'a');
-    const staging = { cluster: 'staging', incarnation: 'c'.repeat(32) };
-    expect(await put(lease(9, staging), 'b')).toMatchObject({ status: 'rejected', reason: 'issuer' });
-    expect(await put(lease(1, staging), 'b')).toMatchObject({ status: 'rejected', reason: 'issuer' });
-    expect(await fence.allowIssuer('orders/eu', 'staging')).toBe(true);
-    expect((await put(lease(4, staging), 'b')).status).toBe('stale');
-    expect((await put(lease(9, staging), 'b')).status).toBe('applied');
-    expect(await put(lease(10), 'c')).toMatchObject({ status: 'rejected', reason: 'issuer' });
-    expect(await fence.allowIssuer('nobody/wrote', 'staging')).toBe(false);
-    await expect(fence.allowIssuer('orders/eu', '')).rejects.toThrow('name of a cluster');
-  });
+test('allowIssuer tells whether the domain has a fence, and operator calls check their arguments', async () => {
+  await put(lease(5), 'a');
+  expect(await fence.allowIssuer('orders/eu', 'staging')).toBe(true);
+  expect(await fence.allowIssuer('nobody/wrote', 'staging')).toBe(false);
+  await expect(fence.allowIssuer('orders/eu', '')).rejects.toThrow('name of a cluster');
+  await expect(fence.reset(lease(0))).rejects.toThrow('token');
 });
 
 describe('atomicity', () => {
@@ -217,26 +134,6 @@ describe('atomicity', () => {
       }),
     ).rejects.toThrow('disk is gone');
     expect((await put(lease(5), 'c')).status).toBe('applied');
-  });
-
-  test('a process killed between check and commit changes neither fence nor data', async () => {
-    await put(lease(5), 'a');
-    await db.close();
-    const script = `
-      import { ClassicLevel } from 'classic-level';
-      import { levelFence } from '${builtModule('guard/leveldb.js')}';
-      const db = new ClassicLevel(process.argv[1]);
-      await db.open();
-      const lease = { domain: 'orders/eu', token: 6n, cluster: 'prod', incarnation: '${PROD.incarnation}' };
-      await levelFence(db).run(lease, async (data) => {
-        data.put('x', 'b');
-        process.stdout.write('checked');
-        await new Promise(() => setInterval(() => {}, 1000));
-      });`;
-    await killMidOperation(script, directory);
-    await reopen();
-    expect(await db.get('x')).toBe('a');
-    expect((await fence.fence('orders/eu'))?.token).toBe(5n);
   });
 
   test('when two holders race, no write of the lower token lands after one of the higher', async () => {
@@ -301,23 +198,6 @@ describe('several domains in one operation', () => {
     await expect(fence.run([], () => undefined)).rejects.toThrow('at least one lease');
     await expect(fence.run([lease(5), lease(6)], () => undefined)).rejects.toThrow('only one lease per domain');
     await expect(fence.run([lease(5), lease(0, { domain: 'b' })], () => undefined)).rejects.toThrow('(lease 2 of 2)');
-  });
-});
-
-describe('a token that was never granted', () => {
-  test('is rejected if far above the fence, and otherwise blocks the domain until an operator resets it', async () => {
-    await put(lease(5), 'a');
-    const step = 631_152_000_000_000n;
-    const far = await put(lease(6n + step, { incarnation: 'made up' }), 'poison');
-    expect(far).toMatchObject({ status: 'rejected', reason: 'jump' });
-    expect(await db.get('x')).toBe('a');
-    await put(lease(5n + step, { incarnation: 'made up' }), 'poison');
-    expect((await put(lease(6), 'b')).status).toBe('stale');
-    await fence.reset(lease(6));
-    expect((await put(lease(5), 'c')).status).toBe('stale');
-    expect((await put(lease(6), 'd')).status).toBe('applied');
-    expect(await db.get('x')).toBe('d');
-    await expect(fence.reset(lease(0))).rejects.toThrow('token');
   });
 });
 

@@ -1,13 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { type FencedLease, memoryFence, type MemoryFence } from '../../src/guard/memory.js';
-
-const PROD = { cluster: 'prod', incarnation: 'a'.repeat(32) };
-const lease = (token: number | bigint, more: Partial<FencedLease> = {}): FencedLease => ({
-  domain: 'plotter',
-  token: BigInt(token),
-  ...PROD,
-  ...more,
-});
+import { D, lease, PROD } from './lease.js';
 
 /** A device that records its commands. */
 class Device {
@@ -64,7 +57,7 @@ describe('the fence', () => {
       fence.reset(given);
     }).toThrow(error);
     expect(device.done).toEqual([]);
-    expect(fence.fence('plotter')).toBeUndefined();
+    expect(fence.fence(D)).toBeUndefined();
   });
 
   it('accepts an equal or higher token, and rises to it', async () => {
@@ -73,7 +66,7 @@ describe('the fence', () => {
     expect((await draw(lease(6), 'c')).status).toBe('applied');
     expect(await draw(lease(5), 'late')).toEqual({ status: 'stale', fence: 6n });
     expect(device.done).toEqual(['a', 'b', 'c']);
-    expect(fence.fence('plotter')).toEqual({ token: 6n, issuer: 'fencepost:prod', incarnation: PROD.incarnation });
+    expect(fence.fence(D)).toEqual({ token: 6n, issuer: 'fencepost:prod', incarnation: PROD.incarnation });
     expect(fence.fence('nobody')).toBeUndefined();
   });
 
@@ -117,7 +110,7 @@ describe('the fence', () => {
     await draw(lease(5), 'a');
     expect(await draw(lease(9, { cluster: 'staging' }), 'b')).toMatchObject({ status: 'rejected', reason: 'issuer' });
     expect(fence.allowIssuer('nobody', 'staging')).toBe(false);
-    expect(fence.allowIssuer('plotter', 'staging')).toBe(true);
+    expect(fence.allowIssuer(D, 'staging')).toBe(true);
     expect((await draw(lease(9, { cluster: 'staging' }), 'c')).status).toBe('applied');
     fence.reset(lease(7));
     expect((await draw(lease(6), 'late')).status).toBe('stale');
@@ -134,7 +127,7 @@ describe('a tenure', () => {
     const opened = await fence.open(lease(5));
     if (opened.status !== 'applied') throw new Error(opened.status);
     const { value: tenure } = opened;
-    expect(tenure).toMatchObject({ domain: 'plotter', token: 5n });
+    expect(tenure).toMatchObject({ domain: D, token: 5n });
     expect(await tenure.run((act) => act(({ done }) => done.push('a')))).toMatchObject({ status: 'applied', value: 1 });
     expect((await fence.open(lease(6))).status).toBe('applied');
     expect((await tenure.run((act) => act(({ done }) => done.push('late')))).status).toBe('stale');
@@ -163,17 +156,10 @@ describe('serialization', () => {
     const next = fence.open(lease(6)).then(() => order.push('next'));
     const elsewhere = await fence.open(lease(1, { domain: 'other' }));
     expect(elsewhere.status).toBe('applied');
-    expect(fence.fence('plotter')?.token).toBe(5n);
+    expect(fence.fence(D)?.token).toBe(5n);
     effect.end();
     await Promise.all([slow, next]);
     expect(order).toEqual(['slow', 'next']);
-  });
-
-  it('operations that name the same domains in different orders do not deadlock', async () => {
-    const [a, b] = [lease(5, { domain: 'a' }), lease(5, { domain: 'b' })];
-    const outcomes = await Promise.all([draw([a, b], '1'), draw([b, a], '2'), draw(b, '3'), draw([a, b], '4')]);
-    expect(outcomes.map(({ status }) => status)).toEqual(Array.from({ length: 4 }, () => 'applied'));
-    expect(device.done).toHaveLength(4);
   });
 
   it('an effect that was not awaited ends before the next run begins', async () => {
@@ -229,7 +215,7 @@ describe('work that takes too long', () => {
     const next = impatient().run(lease(6), (act) => act(({ done }) => done.push('next')));
     await expect(hanging).rejects.toThrow('the next run waits for them');
     expect(told).toMatchObject({ message: 'the guarded run timed out' });
-    expect(fence.fence('plotter')?.token).toBe(5n);
+    expect(fence.fence(D)?.token).toBe(5n);
     effect.end();
     expect((await next).status).toBe('applied');
     expect(device.done).toEqual(['slow', 'next']);

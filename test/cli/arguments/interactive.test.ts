@@ -25,13 +25,15 @@ it('bash completes commands, subcommands and flags, but nothing after --', async
   ]);
 });
 
-it.each(['get a', 'watch', 'run a true', 'elect a'])('%s reports an unreachable endpoint early', async (line) => {
-  const server = await startTestServer();
-  await server.stop();
-  const child = start('--timeout', '10m', '--endpoints', server.endpoints.join(','), ...line.split(' '));
-  await child.until('a notice', () => child.stderr !== '');
-  expect(child.stderr).toMatch(/cannot reach 127\.0\.0\.1:\d+ .*still trying/);
-});
+// These tests mostly wait for the notice.
+it.concurrent.each(['get a', 'watch', 'run a true', 'elect a'])(
+  '%s reports an unreachable endpoint early',
+  async (line) => {
+    await using child = fencepost(['--timeout', '10m', '--endpoints', await freeAddress(), ...line.split(' ')]);
+    await child.until('a notice', () => child.stderr !== '');
+    expect(child.stderr).toMatch(/cannot reach 127\.0\.0\.1:\d+ .*still trying/);
+  },
+);
 
 it('Ctrl-C withdraws a waiting acquire before the command ends', async () => {
   const server = await startTestServer();

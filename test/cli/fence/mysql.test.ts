@@ -2,7 +2,8 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { mysql } from '../../../src/guard/mysql/admin/store.js';
 import { mysqlFence, type MysqlFence } from '../../../src/guard/mysql/index.js';
-import { D, FencedDatabase, lease, MIGRATIONS, series } from '../../guard/mysql/database.js';
+import { D, lease } from '../../guard/lease.js';
+import { FencedDatabase, MIGRATIONS, series } from '../../guard/mysql/database.js';
 import { MARIADB_AND_MYSQL } from '../../servers/mariadb.js';
 import { doctor, fence } from './support.js';
 

@@ -1,13 +1,10 @@
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
+import { temporaryFolder } from '../../support/cleanup.js';
 import { NOTHING, run } from '../kit.js';
 
-const directory = mkdtempSync(join(tmpdir(), 'fencepost-check-'));
-afterAll(() => {
-  rmSync(directory, { recursive: true });
-});
+const directory = temporaryFolder(afterAll);
 const file = join(directory, 'node.yaml');
 const dataDir = join(directory, 'data');
 

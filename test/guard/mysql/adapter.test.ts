@@ -11,7 +11,8 @@ import {
 } from '../../../src/guard/mysql/index.js';
 import { MARIADB_AND_MYSQL, type Pool, type PoolConnection } from '../../servers/mariadb.js';
 import { until } from '../../support/until.js';
-import { D, FencedDatabase, lease, series, settingsSql } from './database.js';
+import { D, lease } from '../lease.js';
+import { FencedDatabase, series, settingsSql } from './database.js';
 
 type Adapter = TransactionAdapter<PoolConnection>;
 

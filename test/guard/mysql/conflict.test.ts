@@ -3,7 +3,8 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { type FencedTransaction, mysqlFence, type MysqlFence } from '../../../src/guard/mysql/index.js';
 import { MARIADB_AND_MYSQL, type Pool } from '../../servers/mariadb.js';
 import { until } from '../../support/until.js';
-import { D, FencedDatabase, lease, series } from './database.js';
+import { D, lease } from '../lease.js';
+import { FencedDatabase, series } from './database.js';
 
 describe.each(MARIADB_AND_MYSQL)('$name', (kind) => {
   describe.skipIf(kind.program === undefined)('mysqlFence under concurrency', () => {

@@ -1,22 +1,11 @@
 /** A MariaDB or MySQL server with the fencing procedures and a small table, for tests that use plain SQL. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { FencedLease } from '../../../src/guard/core/types.js';
 import { type MariadbKind, MariadbServer, type Pool } from '../../servers/mariadb.js';
 
 /** The package's SQL files, in the order in which they are applied. */
 export const MIGRATIONS = [read('fencing.sql'), read('protect.sql')] as const;
 export const MIGRATION = MIGRATIONS.join('');
-/** The domain that most tests use. */
-export const D = 'orders/eu';
-
-export const lease = (token: number | bigint, more: Partial<FencedLease> = {}): FencedLease => ({
-  domain: D,
-  token: BigInt(token),
-  cluster: 'prod',
-  incarnation: 'a'.repeat(32),
-  ...more,
-});
 
 /** Returns a table expression whose column `seq` holds the integers from `first` to `last`. */
 export function series(first: number, last: number): string {

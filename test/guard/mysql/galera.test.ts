@@ -4,7 +4,8 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { mysqlFence } from '../../../src/guard/mysql/index.js';
 import { MARIADB } from '../../servers/mariadb.js';
 import { freePorts } from '../../support/ports.js';
-import { D, FencedDatabase, lease } from './database.js';
+import { D, lease } from '../lease.js';
+import { FencedDatabase } from './database.js';
 
 const PROVIDER = '/usr/lib/galera/libgalera_smm.so';
 const here = existsSync(PROVIDER);

@@ -13,7 +13,8 @@ import { MARIADB_AND_MYSQL, newPool, type Pool, type PoolOptions } from '../../s
 import { TcpProxy } from '../../support/tcp-proxy.js';
 import { until } from '../../support/until.js';
 import { viaJson } from '../json.js';
-import { D, FencedDatabase, lease, settingsSql } from './database.js';
+import { D, lease } from '../lease.js';
+import { FencedDatabase, settingsSql } from './database.js';
 
 const set = (qty: number, id = 1) => `update stock set qty = ${qty} where id = ${id}`;
 const put = (qty: number) => (tx: FencedTransaction) => tx.query(set(qty)).then(() => undefined);

@@ -9,7 +9,8 @@ import { execute } from '../../process/harness/child.js';
 import { IpcChild } from '../../process/harness/ipc-child.js';
 import { MARIADB_AND_MYSQL } from '../../servers/mariadb.js';
 import { UserProject } from '../../support/snippets.js';
-import { FencedDatabase, lease } from './database.js';
+import { lease } from '../lease.js';
+import { FencedDatabase } from './database.js';
 
 const NPM = resolve('test/servers/node_modules');
 const PACKAGES = ['mysql2', 'drizzle-orm', 'kysely', 'knex', 'typeorm', 'sequelize', '@prisma'];

@@ -4,7 +4,8 @@ import { type FencedLease, type GuardEvent, mysqlRows, type MysqlRows } from '..
 import { MARIADB_AND_MYSQL, type Pool, type PoolOptions } from '../../servers/mariadb.js';
 import { until } from '../../support/until.js';
 import { viaJson } from '../json.js';
-import { FencedDatabase, lease as leaseOf } from './database.js';
+import { lease as leaseOf } from '../lease.js';
+import { FencedDatabase } from './database.js';
 
 const TABLE = { table: 'app.Account `x`', key: 'Id' };
 const applied = { status: 'applied', value: undefined, earlierIncarnation: undefined };

@@ -2,7 +2,8 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { mysqlFence } from '../../../src/guard/mysql/index.js';
 import { MARIADB_AND_MYSQL, type Pool, type PoolConnection } from '../../servers/mariadb.js';
-import { D, FencedDatabase, lease, MIGRATION, MIGRATIONS, series } from './database.js';
+import { D, lease } from '../lease.js';
+import { FencedDatabase, MIGRATION, MIGRATIONS, series } from './database.js';
 
 /** Returns the SQLSTATE of the error, or `passed`. */
 const stateOf = (work: Promise<unknown>): Promise<unknown> =>

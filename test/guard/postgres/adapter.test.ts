@@ -11,7 +11,8 @@ import {
 } from '../../../src/guard/postgres/index.js';
 import { POSTGRES } from '../../servers/postgres.js';
 import { until } from '../../support/until.js';
-import { D, FencedDatabase } from './database.js';
+import { D } from '../lease.js';
+import { FencedDatabase } from './database.js';
 import { pgAdapter } from './pg-adapter.js';
 
 const lease = (token: number, more: Partial<FencedLease> = {}): FencedLease => ({

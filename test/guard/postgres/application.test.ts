@@ -12,7 +12,8 @@ import {
 } from '../../../src/guard/postgres/index.js';
 import { POSTGRES } from '../../servers/postgres.js';
 import { until } from '../../support/until.js';
-import { D, FencedDatabase, refused } from './database.js';
+import { D } from '../lease.js';
+import { FencedDatabase, refused } from './database.js';
 
 const lease = (token: number, more: Partial<FencedLease> = {}): FencedLease => ({
   domain: D,

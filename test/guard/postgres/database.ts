@@ -3,12 +3,11 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
 import { type Pool, type PostgresKind, PostgresServer } from '../../servers/postgres.js';
+import { D } from '../lease.js';
 
 /** The package's SQL files, in the order in which they are applied. */
 export const MIGRATIONS = [read('fencing.sql'), read('protect.sql')] as const;
 export const MIGRATION = MIGRATIONS.join('');
-/** The domain that most tests use. */
-export const D = 'orders/eu';
 
 export class FencedDatabase implements AsyncDisposable {
   readonly server: PostgresServer;

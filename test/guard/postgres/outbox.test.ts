@@ -18,7 +18,8 @@ import {
 import { POSTGRES } from '../../servers/postgres.js';
 import { until } from '../../support/until.js';
 import { viaJson } from '../json.js';
-import { D, FencedDatabase, refused } from './database.js';
+import { D } from '../lease.js';
+import { FencedDatabase, refused } from './database.js';
 
 const OUTBOX = readFileSync('src/guard/postgres/outbox.sql', 'utf8');
 const US = 'orders/us';

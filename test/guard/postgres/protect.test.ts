@@ -1,7 +1,8 @@
 /** Tests protected tables, which reject any client's write unless its transaction has advanced the fence. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { POSTGRES } from '../../servers/postgres.js';
-import { D, FencedDatabase, refused } from './database.js';
+import { D } from '../lease.js';
+import { FencedDatabase, refused } from './database.js';
 
 describe.each(POSTGRES)('$name', (kind) => {
   describe.skipIf(kind.bin === undefined)('fencing.protect', () => {

@@ -5,7 +5,8 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { postgres } from '../../../src/guard/postgres/admin/store.js';
 import { type PoolClient, POSTGRES } from '../../servers/postgres.js';
 import { until } from '../../support/until.js';
-import { D, FencedDatabase, MIGRATION, MIGRATIONS, refused } from './database.js';
+import { D } from '../lease.js';
+import { FencedDatabase, MIGRATION, MIGRATIONS, refused } from './database.js';
 
 describe.each(POSTGRES)('$name', (kind) => {
   describe.skipIf(kind.bin === undefined)('fencing.sql', () => {

@@ -14,20 +14,12 @@ import { REDIS_DRIVERS, REDIS_MISSING, type RedisConnection, RedisServer } from 
 import { TcpProxy } from '../../support/tcp-proxy.js';
 import { until } from '../../support/until.js';
 import { viaJson } from '../json.js';
+import { D, lease } from '../lease.js';
 
-const D = 'orders/eu';
 const KEY = '{orders/eu}:stock';
 const FENCE = 'fencepost:fence:{orders/eu}';
 const A = 'a'.repeat(32);
 const B = 'b'.repeat(32);
-
-const lease = (token: number | bigint, more: Partial<FencedLease> = {}): FencedLease => ({
-  domain: D,
-  token: BigInt(token),
-  cluster: 'prod',
-  incarnation: A,
-  ...more,
-});
 
 if (REDIS_MISSING !== undefined) it.skip(`redisFence (${REDIS_MISSING})`);
 else

@@ -1,21 +1,11 @@
 /** Tests how unsafe server settings lose fences, and that `fenceFaults` reports those settings. */
 import { describe, expect, it } from 'vitest';
-import {
-  type FencedLease,
-  fenceFaults,
-  redisFence,
-  type RedisServer as Asked,
-} from '../../../src/guard/redis/index.js';
+import { fenceFaults, redisFence, type RedisServer as Asked } from '../../../src/guard/redis/index.js';
 import { REDIS_DRIVERS, REDIS_MISSING, type RedisConnection, RedisServer } from '../../servers/redis.js';
 import { until } from '../../support/until.js';
+import { lease } from '../lease.js';
 
 const KEY = '{orders/eu}:stock';
-const lease = (token: number): FencedLease => ({
-  domain: 'orders/eu',
-  token: BigInt(token),
-  cluster: 'prod',
-  incarnation: 'a'.repeat(32),
-});
 
 if (REDIS_MISSING !== undefined) it.skip(`fenceFaults (${REDIS_MISSING})`);
 else

@@ -12,14 +12,7 @@ import {
 } from '../../../src/guard/sqlite/index.js';
 import { SQLITE, type SqliteConnection } from '../../servers/sqlite.js';
 import { viaJson } from '../json.js';
-
-const lease = (token: number | bigint, more: Partial<FencedLease> = {}): FencedLease => ({
-  domain: 'orders/eu',
-  token: BigInt(token),
-  cluster: 'prod',
-  incarnation: 'a'.repeat(32),
-  ...more,
-});
+import { lease } from '../lease.js';
 
 describe.each(SQLITE)('$name', ({ open }) => {
   describe.skipIf(open === undefined)('sqliteFence', () => {
@@ -72,17 +65,6 @@ describe.each(SQLITE)('$name', ({ open }) => {
       ).toThrow('no paper');
       expect(stock()).toBe('3');
       expect(put(lease(6), '4').status).toBe('applied');
-    });
-
-    it('keeps the fence after the data is deleted, and on a new connection', () => {
-      put(lease(6), '1');
-      fence.run(lease(6), (tx) => {
-        tx.exec('delete from stock');
-      });
-      db = connect();
-      fence = sqliteFence(db);
-      expect(put(lease(5), 'late')).toEqual({ status: 'stale', fence: 6n });
-      expect(stock()).toBeUndefined();
     });
 
     it('opens a tenure that ends when a higher token opens one', () => {

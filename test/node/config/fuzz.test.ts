@@ -1,6 +1,5 @@
 /** Any corrupted configuration must load within all limits, or fail with a list of problems. */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { isAbsolute, join } from 'node:path';
 import fc from 'fast-check';
 import { afterAll, describe, expect, it } from 'vitest';
@@ -11,12 +10,10 @@ import { environmentName, FIELD_NAMES } from '../../../src/node/config/fields.js
 import { loadConfig, type ConfigSources } from '../../../src/node/config/load.js';
 import type { NodeConfig } from '../../../src/node/config/types.js';
 import { UsageError } from '../../../src/node/config/usage-error.js';
+import { temporaryFolder } from '../../support/cleanup.js';
 import { mutateBytes } from '../../wire/mutations.js';
 
-const directory = mkdtempSync(join(tmpdir(), 'fencepost-config-fuzz-'));
-afterAll(() => {
-  rmSync(directory, { recursive: true });
-});
+const directory = temporaryFolder(afterAll);
 
 const GOOD: Readonly<Record<string, unknown>> = {
   cluster: 'orders',

@@ -1,14 +1,11 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { loadConfig, type ConfigSources } from '../../../src/node/config/load.js';
 import { UsageError } from '../../../src/node/config/usage-error.js';
+import { temporaryFolder } from '../../support/cleanup.js';
 
-const directory = mkdtempSync(join(tmpdir(), 'fencepost-config-'));
-afterAll(() => {
-  rmSync(directory, { recursive: true });
-});
+const directory = temporaryFolder(afterAll);
 
 const GOOD = {
   cluster: 'orders',

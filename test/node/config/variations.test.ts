@@ -1,15 +1,12 @@
 /** An ordinary variation of a configuration gives the same result as the clean one, or a message that names the cause. */
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
 import { type ConfigSources, explainConfig } from '../../../src/node/config/load.js';
 import { UsageError } from '../../../src/node/config/usage-error.js';
+import { temporaryFolder } from '../../support/cleanup.js';
 
-const directory = mkdtempSync(join(tmpdir(), 'fencepost-variations-'));
-afterAll(() => {
-  rmSync(directory, { recursive: true });
-});
+const directory = temporaryFolder(afterAll);
 
 const CLEAN = {
   cluster: 'orders',

@@ -1,17 +1,16 @@
 /** Runs the benchmark with tiny counts. The figures mean nothing at this size, so only their presence is checked. */
 import { existsSync } from 'node:fs';
-import { mkdtemp, readdir, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { ETCD } from '../../servers/etcd.js';
 import { REDIS_MISSING } from '../../servers/redis.js';
+import { temporaryFolder } from '../../support/cleanup.js';
 import { execute } from '../harness/child.js';
 import { ROOT } from '../harness/package.js';
 
 test('the benchmark measures each installed system, names the others, and leaves no files', async () => {
-  const home = await mkdtemp(join(tmpdir(), 'fencepost-bench-test-'));
-  onTestFinished(() => rm(home, { recursive: true, force: true }));
+  const home = temporaryFolder();
   const isInstalled = {
     fencepost: true,
     etcd: ETCD.isHere,

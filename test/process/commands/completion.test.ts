@@ -1,10 +1,10 @@
 /** Completes command lines in a real zsh and a real fish. `test/cli/arguments/interactive.test.ts` covers bash. */
 import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it } from 'vitest';
 import { run } from '../../cli/kit.js';
+import { temporaryFolder } from '../../support/cleanup.js';
 
 /** What is typed before the Tab key, and the only word that can complete it. An empty word means no completion. */
 const CASES = [
@@ -33,10 +33,7 @@ const isMissing = (shell: string): boolean => spawnSync(shell, ['--version']).st
 
 /** Returns a function that runs `shell` in an empty home folder, which has the completion in the file `script`. */
 async function prepare(shell: string): Promise<(...args: string[]) => string> {
-  const cwd = mkdtempSync(join(tmpdir(), 'fencepost-completion-'));
-  onTestFinished(() => {
-    rmSync(cwd, { recursive: true, force: true });
-  });
+  const cwd = temporaryFolder();
   writeFileSync(join(cwd, 'script'), (await run(`completion ${shell}`)).out);
   const env = { PATH: process.env['PATH'], HOME: cwd, TERM: 'xterm' };
   return (...args) => execFileSync(shell, args, { cwd, env, encoding: 'utf8', timeout: 60_000 }).trimEnd();

@@ -1,14 +1,13 @@
 /** Tests `fencepost run` with the built command, a real node and real child commands. */
-import { randomUUID } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import type { LeaseView } from '../../../src/base/api.js';
-import type { Domain, RequestId } from '../../../src/base/ids.js';
-import { ZERO_REVISION } from '../../../src/base/revision.js';
+import type { Domain } from '../../../src/base/ids.js';
 import { endWithTest, temporaryFolder } from '../../support/cleanup.js';
 import { freePort } from '../../support/ports.js';
 import { until } from '../../support/until.js';
+import { acquireOf } from '../harness/calls.js';
 import type { Child } from '../harness/child.js';
 import { ProcessCluster, type ProcessNode } from '../harness/cluster.js';
 import { fencepost } from '../harness/package.js';
@@ -58,18 +57,7 @@ async function held(): Promise<LeaseView | undefined> {
 
 /** Acquires the domain as another holder, which must succeed at once. */
 async function take(): Promise<void> {
-  const { answer } = await cluster.call(node, {
-    type: 'acquire',
-    domain,
-    requestId: randomUUID() as string as RequestId,
-    holder: 'somebody else',
-    ttlMs: 60_000,
-    waitMs: 0,
-    metadata: [],
-    coolDownMs: 0,
-    slots: 1,
-    seenRevision: ZERO_REVISION,
-  });
+  const { answer } = await cluster.call(node, acquireOf(domain, { holder: 'somebody else' }));
   expect(answer.outcome.type).toBe('granted');
 }
 

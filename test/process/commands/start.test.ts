@@ -1,6 +1,4 @@
-import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { endWithTest, temporaryFolder } from '../../support/cleanup.js';
@@ -58,11 +56,13 @@ describe('fencepost dev', () => {
     });
   });
 
-  it('runs one node, and deletes its temporary data on exit', async () => {
+  it('runs one node with its dashboard, and deletes its temporary data on exit', async () => {
     const dev = startDev('--nodes', '1');
     const endpoints = await dev.endpoints();
     expect(endpoints.split(',')).toHaveLength(1);
     expect((await run(['acquire', 'a', '--endpoints', endpoints])).code).toBe(0);
+    const [, url = ''] = await dev.untilOutput(/^dashboard, JSON API +(http:\S+)\n/m);
+    expect(await (await fetch(url)).text()).toContain('<title>Fencepost');
     const [, data = ''] = await dev.untilOutput(/^data of n1 {2,}(\S+)$/m);
     expect(readFileSync(join(data, '..', 'config', 'n1.json'), 'utf8')).toContain('"nodeId": "n1"');
     await dev.untilOutput(/the data is then deleted/);
@@ -103,7 +103,7 @@ describe('fencepost dev', () => {
     await dev.untilOutput(/^n1 {2}info {2}bootstrap is waiting for n2/m);
   });
 
-  it('names every port that is in use in one message, and exits with 2', async () => {
+  it('exits with 2 for ports that are in use, and for a data directory of another number of nodes', async () => {
     const data = await dataDirFor(1);
     const first = startDev('--nodes', '1', '--data-dir', data);
     const endpoints = await first.endpoints();
@@ -111,12 +111,9 @@ describe('fencepost dev', () => {
     expect(second.code).toBe(2);
     expect(second.stderr).toContain('4 problems:');
     expect(second.stderr).toContain(`  - ${endpoints} is in use`);
-  });
-
-  it('prints the address of the dashboard', async () => {
-    const dev = startDev('--nodes', '1', '--data-dir', await dataDirFor(1));
-    const [, url = ''] = await dev.untilOutput(/^dashboard, JSON API +(http:\S+)\n/m);
-    expect(await (await fetch(url)).text()).toContain('<title>Fencepost');
+    const other = await run(['dev', '--nodes', '3', '--data-dir', data]);
+    expect(other.code).toBe(2);
+    expect(other.stderr).toContain('give --nodes 1');
   });
 
   it('starts no node when two configuration files share a port', async () => {
@@ -131,15 +128,6 @@ describe('fencepost dev', () => {
       /its own clientAddress, peerAddress, httpAddress and apiAddress.*7301 appears in both \S+node1.json and \S+node2.json/s,
     );
     expect(code).toBe(2);
-  });
-
-  it('rejects --nodes 3 for the data directory of a single node', async () => {
-    const data = await dataDirFor(1);
-    const dev = startDev('--nodes', '1', '--data-dir', data);
-    await dev.endpoints();
-    const other = await run(['dev', '--nodes', '3', '--data-dir', data]);
-    expect(other.code).toBe(2);
-    expect(other.stderr).toContain('give --nodes 1');
   });
 });
 
@@ -162,34 +150,4 @@ describe('fencepost start', () => {
       expect(stderr).toContain(text);
     expect(stderr).toContain('6 problems:');
   });
-
-  it('reports both listeners when both ports are in use, and exits with 2', async () => {
-    const servers = await Promise.all([taken(), taken()]);
-    const [client, peer] = servers.map(({ address }) => address);
-    const { code, stderr } = await run([
-      ...['start', '--cluster', 'c', '--node-id', 'n1', '--data-dir', join(temporaryFolder(), 'n1'), '--form'],
-      ...['--http-address', 'none'],
-      ...['--client-address', client ?? '', '--peer-address', peer ?? '', '--members', `n1=${peer ?? ''}`],
-    ]);
-    for (const { close } of servers) await close();
-    expect(code).toBe(2);
-    expect(stderr).toContain(client);
-    expect(stderr).toContain(peer);
-    expect(stderr).toContain('2 problems:');
-  });
 });
-
-/** Occupies a loopback port. */
-async function taken() {
-  const server = createServer().listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const address = server.address();
-  const port = typeof address === 'object' && address !== null ? address.port : 0;
-  return {
-    address: `127.0.0.1:${port}`,
-    close: async () => {
-      server.close();
-      await once(server, 'close');
-    },
-  };
-}

@@ -1,11 +1,8 @@
 /** Helpers for the dashboard's tests. */
-import { randomUUID } from 'node:crypto';
 import { expect } from 'vitest';
 import type { AcquireCall, LeaseRef } from '../../../src/base/api.js';
-import type { Domain, RequestId } from '../../../src/base/ids.js';
-import { ZERO_REVISION } from '../../../src/base/revision.js';
-import { PLAIN } from '../../support/answers.js';
 import { until } from '../../support/until.js';
+import { acquireOf } from '../harness/calls.js';
 import type { ProcessCluster, ProcessNode } from '../harness/cluster.js';
 import type { Tab } from './browser.js';
 
@@ -14,18 +11,7 @@ export const LONG_TTL_MS = 3_600_000;
 
 /** Returns an Acquire with a new request id. */
 export function acquireCall(domain: string, holder: string, more: Partial<AcquireCall> = {}): AcquireCall {
-  const requestId = randomUUID() as RequestId;
-  return {
-    ...PLAIN,
-    type: 'acquire',
-    domain: domain as Domain,
-    requestId,
-    holder,
-    ttlMs: LONG_TTL_MS,
-    metadata: [],
-    seenRevision: ZERO_REVISION,
-    ...more,
-  };
+  return acquireOf(domain, { holder, ttlMs: LONG_TTL_MS, ...more });
 }
 
 /** Acquires a lease that is never renewed. */

@@ -1,25 +1,8 @@
-import { randomUUID } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { AcquireCall } from '../../../src/base/api.js';
-import type { Domain, RequestId } from '../../../src/base/ids.js';
-import { ZERO_REVISION } from '../../../src/base/revision.js';
-import { PLAIN } from '../../support/answers.js';
+import type { Domain } from '../../../src/base/ids.js';
 import { until } from '../../support/until.js';
+import { acquireOf } from '../harness/calls.js';
 import { ProcessCluster, type ProcessNode } from '../harness/cluster.js';
-
-function acquireOf(domain: string, ttlMs = 60_000): AcquireCall {
-  const requestId = randomUUID() as RequestId;
-  return {
-    type: 'acquire',
-    domain: domain as Domain,
-    requestId,
-    holder: 'test',
-    ttlMs,
-    metadata: [],
-    ...PLAIN,
-    seenRevision: ZERO_REVISION,
-  };
-}
 
 /** These tests use a stock client that calls one node and never retries. */
 describe('a call at any node', () => {

@@ -3,12 +3,11 @@
  * must still be held afterwards. An acknowledged release must have freed its domain. Each grant must have a higher
  * token than all earlier grants of its domain.
  */
-import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { AcquireAnswer, AcquireCall, LeaseRef } from '../../../src/base/api.js';
-import type { Domain, RequestId } from '../../../src/base/ids.js';
+import type { AcquireAnswer, LeaseRef } from '../../../src/base/api.js';
+import type { Domain } from '../../../src/base/ids.js';
 import { type Revision, ZERO_REVISION } from '../../../src/base/revision.js';
-import { PLAIN } from '../../support/answers.js';
+import { acquireOf } from '../harness/calls.js';
 import type { ProcessCluster, ProcessNode } from '../harness/cluster.js';
 
 /** The TTL is longer than the test, so a lost lease is a bug and not an expiry. */
@@ -108,16 +107,7 @@ export class LeaseLoad {
   }
 
   async #acquire(domain: Domain): Promise<Revision | undefined> {
-    const call: AcquireCall = {
-      type: 'acquire',
-      domain,
-      requestId: randomUUID() as RequestId,
-      holder: 'load',
-      ttlMs: TTL_MS,
-      metadata: [],
-      ...PLAIN,
-      seenRevision: this.#seen,
-    };
+    const call = acquireOf(domain, { holder: 'load', ttlMs: TTL_MS, seenRevision: this.#seen });
     const { outcome } = await this.#repeat<AcquireAnswer>(
       async (node) => (await this.#cluster.call(node, call, 5_000)).answer,
     );

@@ -7,6 +7,7 @@ import { type Client, connect, type Lease } from '../../../src/client/index.js';
 import { until } from '../../support/until.js';
 import { ProcessCluster, type ProcessNode } from '../harness/cluster.js';
 import { WatchedClient } from '../harness/watched-client.js';
+import { Work } from '../harness/work.js';
 
 /** This TTL outlasts any failover, and is short enough for renewals in each round. */
 const TTL_MS = 8_000;
@@ -39,7 +40,7 @@ describe('a live lease', () => {
     const clients = await Promise.all(
       [1, 2, 3].map((at) => WatchedClient.of(cluster.nodes, { holder: `holder ${at}` })),
     );
-    const load = new Load(admin);
+    await using work = await Work.on(cluster.nodes);
     try {
       const held = await Promise.all(
         clients.flatMap((watched, at) =>
@@ -49,7 +50,6 @@ describe('a live lease', () => {
           })),
         ),
       );
-      load.start();
       for (const change of ['kill', 'transfer', 'kill'] as const) {
         await cluster.untilAllServe();
         const leader = await cluster.untilLeader();
@@ -62,12 +62,9 @@ describe('a live lease', () => {
         await until('every lease to be renewed by the next leader', () => held.every(lives));
         if (change === 'kill') cluster.start(leader);
       }
-      await load.stop();
       await expectKept(held.map(({ lease }) => lease));
-      expect(load.violations).toEqual([]);
-      expect(load.grants).toBeGreaterThan(0);
+      await work.expectHealthy();
     } finally {
-      await load.stop();
       await Promise.all(clients.map((watched) => watched[Symbol.asyncDispose]()));
     }
   });
@@ -200,42 +197,3 @@ describe('a live lease', () => {
     return (await cluster.callUntilSuccess(node, { type: 'release', lease })).answer.released;
   }
 });
-
-const WORKERS = 8;
-
-/** Workers that each acquire and release one domain as fast as they can. */
-class Load {
-  readonly violations: string[] = [];
-  grants = 0;
-  readonly #client: Client;
-  #running: Promise<void>[] = [];
-  #stop = false;
-
-  constructor(client: Client) {
-    this.#client = client;
-  }
-
-  start(): void {
-    this.#running = Array.from({ length: WORKERS }, (_, worker) => this.#work(`load/${worker}`));
-  }
-
-  async stop(): Promise<void> {
-    this.#stop = true;
-    await Promise.all(this.#running);
-  }
-
-  async #work(domain: string): Promise<void> {
-    let greatest = 0n;
-    while (!this.#stop) {
-      // The client withdraws a grant with a lost response in the background, so the domain may still be held.
-      const lease = await this.#client.tryAcquire(domain, { waitMs: WAIT_MS });
-      if (lease === undefined) this.violations.push(`${domain} was not granted`);
-      else if (lease.token <= greatest) this.violations.push(`${domain}: ${lease.token} after ${greatest}`);
-      else {
-        greatest = lease.token;
-        this.grants++;
-        await lease.release();
-      }
-    }
-  }
-}

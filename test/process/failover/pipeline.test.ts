@@ -1,30 +1,15 @@
 /** Tests pipeline streams across a leader kill. Every operation gets exactly one result, and none is reordered. */
-import { randomUUID } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import type { AcquireCall, AcquireAnswer, Answer, Call } from '../../../src/base/api.js';
-import type { Domain, RequestId } from '../../../src/base/ids.js';
-import { type Revision, ZERO_REVISION } from '../../../src/base/revision.js';
+import type { Domain } from '../../../src/base/ids.js';
+import type { Revision } from '../../../src/base/revision.js';
 import type { Channel, Reply } from '../../../src/client/rpc/channel.js';
 import { openPipelineChannel } from '../../../src/client/rpc/pipeline-channel.js';
-import { PLAIN } from '../../support/answers.js';
 import { until } from '../../support/until.js';
+import { acquireOf } from '../harness/calls.js';
 import { ProcessCluster, type ProcessNode } from '../harness/cluster.js';
 
 const WORKERS = 100;
-
-function acquireOf(domain: string, more: Partial<AcquireCall> = {}): AcquireCall {
-  return {
-    type: 'acquire',
-    domain: domain as Domain,
-    requestId: randomUUID() as RequestId,
-    holder: 'test',
-    ttlMs: 60_000,
-    metadata: [],
-    ...PLAIN,
-    seenRevision: ZERO_REVISION,
-    ...more,
-  };
-}
 
 /** Sends operations over one stream to a node. If the node does not respond, it retries at the next, like a client. */
 class Caller {

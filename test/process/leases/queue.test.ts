@@ -1,14 +1,11 @@
 /** Tests wait queues on a real cluster: order, node failures, vanished callers, and cancels that race with a grant. */
-import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { AcquireCall, LeaseRef } from '../../../src/base/api.js';
-import type { Domain, RequestId } from '../../../src/base/ids.js';
 import { createRandom, nextInt, type Random } from '../../../src/base/random.js';
-import { ZERO_REVISION } from '../../../src/base/revision.js';
 import { type Client, connect } from '../../../src/client/index.js';
-import { PLAIN } from '../../support/answers.js';
 import { until } from '../../support/until.js';
+import { acquireOf } from '../harness/calls.js';
 import { ProcessCluster, type ProcessNode } from '../harness/cluster.js';
 import { HolderTestbed } from './holder-process.js';
 import { WatchedClient } from '../harness/watched-client.js';
@@ -74,21 +71,11 @@ describe('a queue', () => {
     expect(steps.filter((step) => step !== 1).length).toBeLessThanOrEqual(term - before.term);
   });
 
-  const nodeOf = (at: number): ProcessNode => cluster.nodes[at % cluster.nodes.length] ?? fail('nodes expected');
+  const nodeOf = (at: number): ProcessNode => cluster.node(at % cluster.nodes.length);
 
   /** Waits with long polls of 20 s. A caller between two calls may be skipped, which would make the order uncertain. */
   async function waitInOneCall(domain: string, at: number): Promise<LeaseRef> {
-    const call: AcquireCall = {
-      type: 'acquire',
-      domain: domain as Domain,
-      requestId: randomUUID() as RequestId,
-      holder: `caller ${at}`,
-      ttlMs: LONG_MS,
-      metadata: [],
-      ...PLAIN,
-      waitMs: WAIT_MS,
-      seenRevision: ZERO_REVISION,
-    };
+    const call = acquireOf(domain, { holder: `caller ${at}`, ttlMs: LONG_MS, waitMs: WAIT_MS });
     for (;;) {
       const { outcome } = (await cluster.callUntilSuccess(nodeOf(at), call)).answer;
       if (outcome.type === 'granted') return { domain: outcome.lease.domain, token: outcome.lease.token };
@@ -247,8 +234,4 @@ async function cancelInTheMoment(client: Client, domain: string, random: Random)
 
 function batches<T>(all: readonly T[], size: number): T[][] {
   return Array.from({ length: Math.ceil(all.length / size) }, (_, at) => all.slice(at * size, (at + 1) * size));
-}
-
-function fail(what: string): never {
-  throw new Error(what);
 }

@@ -1,14 +1,11 @@
 /** Tests that holders can still renew and release their leases during a continuous flood of acquires. */
-import { randomUUID } from 'node:crypto';
 import { expect, it } from 'vitest';
 import type { AcquireCall } from '../../../src/base/api.js';
-import type { Domain, RequestId } from '../../../src/base/ids.js';
-import { ZERO_REVISION } from '../../../src/base/revision.js';
 import { connect } from '../../../src/client/index.js';
 import type { Channel, Reply } from '../../../src/client/rpc/channel.js';
 import { openPipelineChannel } from '../../../src/client/rpc/pipeline-channel.js';
-import { PLAIN } from '../../support/answers.js';
 import { until } from '../../support/until.js';
+import { acquireOf } from '../harness/calls.js';
 import { ProcessCluster } from '../harness/cluster.js';
 import { HolderTestbed } from '../leases/holder-process.js';
 
@@ -27,16 +24,7 @@ interface Ends {
 }
 
 function stormCall(n: number): AcquireCall {
-  return {
-    type: 'acquire',
-    domain: `storm/${n % DOMAINS}` as Domain,
-    requestId: randomUUID() as RequestId,
-    holder: 'storm',
-    ttlMs: 60_000,
-    metadata: [],
-    ...PLAIN,
-    seenRevision: ZERO_REVISION,
-  };
+  return acquireOf(`storm/${n % DOMAINS}`, { holder: 'storm' });
 }
 
 /** Replaces each finished acquire with a new one until `over()`. Resolves when the last one has finished. */

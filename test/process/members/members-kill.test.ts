@@ -7,8 +7,9 @@ import { expect, it } from 'vitest';
 import type { MemberView } from '../../../src/base/api.js';
 import { until } from '../../support/until.js';
 import { ProcessCluster, type ProcessNode } from '../harness/cluster.js';
-import { member, startMemberCommand, Work } from '../harness/member-work.js';
+import { Work } from '../harness/work.js';
 import { patchedPackage, SLOW_DISK } from '../harness/package.js';
+import { member, startMemberCommand } from './command.js';
 
 /** Detects a step of a change from a follower's member list or from the command's progress output. */
 type Shows = (members: readonly MemberView[], progress: string) => boolean;

@@ -2,7 +2,8 @@
 import { expect, it } from 'vitest';
 import { until } from '../../support/until.js';
 import { ProcessCluster, type ProcessNode } from '../harness/cluster.js';
-import { member, Work } from '../harness/member-work.js';
+import { Work } from '../harness/work.js';
+import { member } from './command.js';
 
 it('all three disks are lost and replaced in turn, starting with the leader', async () => {
   await using cluster = await ProcessCluster.started();
@@ -15,8 +16,10 @@ it('all three disks are lost and replaced in turn, starting with the leader', as
     await cluster.wipe(node);
     cluster.start(node);
     // The node logs the command that the operator must run.
-    const command = `fencepost member replace ${node.name}`;
+    const command = `run \\"fencepost member replace ${node.name}\\" against any running member`;
     await until(command, () => node.log.includes(command), { more: () => cluster.logs() });
+    expect(node.log).toContain('the disk was wiped or replaced');
+    await work.expectHealthy();
     await member(cluster.others(node), 'replace', node.name);
     await cluster.untilAllServe();
     const { members, alarms } = await cluster.status(node);

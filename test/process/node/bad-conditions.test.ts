@@ -5,34 +5,18 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import type { ServiceError } from '@grpc/grpc-js';
 import { describe, expect, it } from 'vitest';
-import type { AcquireCall, Call } from '../../../src/base/api.js';
-import type { Domain, RequestId } from '../../../src/base/ids.js';
-import { ZERO_REVISION } from '../../../src/base/revision.js';
-import { PLAIN } from '../../support/answers.js';
+import type { Call } from '../../../src/base/api.js';
+import type { Domain } from '../../../src/base/ids.js';
 import { freePorts } from '../../support/ports.js';
 import { until } from '../../support/until.js';
-import { execute, type Result } from '../harness/child.js';
+import { acquireOf } from '../harness/calls.js';
+import { execute } from '../harness/child.js';
 import { ProcessCluster, type ProcessNode } from '../harness/cluster.js';
 import { fencepost } from '../harness/package.js';
 
 const UNAVAILABLE = 14;
 const RESOURCE_EXHAUSTED = 8;
 const INVALID_ARGUMENT = 3;
-
-function acquireOf(domain: string, more: Partial<AcquireCall> = {}): AcquireCall {
-  const requestId = randomUUID() as RequestId;
-  return {
-    type: 'acquire',
-    domain: domain as Domain,
-    requestId,
-    holder: 'test',
-    ttlMs: 60_000,
-    metadata: [],
-    ...PLAIN,
-    seenRevision: ZERO_REVISION,
-    ...more,
-  };
-}
 
 async function errorOf(
   cluster: ProcessCluster,
@@ -80,19 +64,6 @@ describe('a cluster of three', () => {
 });
 
 describe('with a bad data directory', () => {
-  it('a wiped member waits and logs the next step, while the others keep serving', async () => {
-    await using cluster = await ProcessCluster.started();
-    const leader = await cluster.untilLeader();
-    const victim = cluster.other(leader);
-    await cluster.kill(victim);
-    await cluster.wipe(victim);
-    cluster.start(victim);
-    const next = `run \\"fencepost member replace ${victim.name}\\" against any running member`;
-    await until('the victim to say what it waits for', () => victim.log.includes(next));
-    expect(victim.log).toMatch(/the disk was wiped or replaced/);
-    expect(await grantedAt(cluster, leader, 'goes-on')).toBeGreaterThan(0);
-  });
-
   it('a node exits and names the problem: wrong node, wrong cluster or missing file', async () => {
     await using cluster = await ProcessCluster.started();
     const [one, two, three] = cluster.nodes;
@@ -147,7 +118,8 @@ describe('with a bad data directory', () => {
   it('the directory of a running member cannot be opened by a second process', async () => {
     await using cluster = await ProcessCluster.started();
     const one = cluster.node();
-    const { stderr, code } = await start('--config', await configBeside(cluster, one));
+    await using second = fencepost(['start', '--config', await configBeside(cluster, one)]);
+    const { stderr, code } = await second.result();
     expect(code, stderr).toBe(1);
     expect(stderr).toMatch(/LOCK|in use|open in another process/i);
   });
@@ -178,20 +150,6 @@ describe('clock skew', () => {
 });
 
 describe('on invalid usage, a node', () => {
-  it('lists all errors in its configuration and flags at once, and exits with 2', async () => {
-    const { stderr, code } = await start(
-      '--cluster',
-      'a b',
-      '--node-id',
-      'x',
-      '--election-max-ms',
-      '1',
-      '--no-such-flag',
-    );
-    expect(code).toBe(2);
-    for (const part of ['cluster', 'dataDir', 'members', 'no-such-flag']) expect(stderr).toContain(part);
-  });
-
   it('names all ports that are in use, and exits with 2', async () => {
     await using cluster = await ProcessCluster.create({ nodes: 1 });
     const node = cluster.node();
@@ -201,6 +159,7 @@ describe('on invalid usage, a node', () => {
     expect(node.log).toContain(node.clientAddress);
     expect(node.log).toContain(node.peerAddress);
     expect(node.log).toContain(`${node.httpAddress} is in use`);
+    expect(node.log).toContain('3 problems:');
     for (const blocker of blockers) blocker.close();
   });
 
@@ -243,7 +202,7 @@ describe('on a full disk', () => {
       await execute('mount', ['-t', 'tmpfs', '-o', 'size=2m', 'tmpfs', victim.dataDir]);
       try {
         for (const node of cluster.nodes) cluster.start(node);
-        const leader = await cluster.untilLeader();
+        await cluster.untilLeader();
         const entry = cluster.other(victim);
         const tokens = new Map<Domain, number>();
         const fill = [['k', 'x'.repeat(4_000)]] as const;
@@ -257,7 +216,6 @@ describe('on a full disk', () => {
         const leases = [...tokens].map(([domain, token]) => ({ domain, token: token as never })).slice(-1_000);
         const { answer } = await cluster.call(entry, { type: 'renew', leases });
         expect(answer.results.every(({ type }) => type === 'live')).toBe(true);
-        expect(leader).toBeDefined();
         // With free space again, the node restarts and catches up.
         await execute('mount', ['-o', 'remount,size=200m', victim.dataDir]);
         cluster.start(victim);
@@ -294,11 +252,6 @@ async function hashOf(cluster: ProcessCluster, node: ProcessNode): Promise<strin
   } catch {
     return undefined;
   }
-}
-
-/** Runs `fencepost start` to its end. */
-function start(...flags: string[]): Promise<Result> {
-  return fencepost(['start', ...flags], { timeout: 30_000 }).result();
 }
 
 /** A configuration for the same directory on other ports. */

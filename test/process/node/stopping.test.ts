@@ -13,7 +13,7 @@ import { endWithTest } from '../../support/cleanup.js';
 import { until } from '../../support/until.js';
 import { ProcessCluster, type ProcessNode } from '../harness/cluster.js';
 import { probe, untilReadyz } from '../harness/http.js';
-import { Work } from '../harness/member-work.js';
+import { Work } from '../harness/work.js';
 import { fencepost } from '../harness/package.js';
 
 /** Longer than any test. */

@@ -1,20 +1,8 @@
-/** Helpers for the membership tests: the `member` command, and a client load that must see no error. */
+/** A client load that must see no error while nodes fail, stop or are replaced. */
 import { expect } from 'vitest';
 import { type Client, connect, type Lease } from '../../../src/client/index.js';
 import { until } from '../../support/until.js';
-import type { Child } from './child.js';
 import type { ProcessNode } from './cluster.js';
-import { fencepost } from './package.js';
-
-/** Starts `fencepost member …` with these nodes as endpoints. */
-export function startMemberCommand(nodes: readonly ProcessNode[], words: readonly string[]): Child {
-  return fencepost(['member', ...words, '--endpoints', nodes.map(({ clientAddress }) => clientAddress).join()]);
-}
-
-/** Runs `fencepost member …` and returns its standard output. Rejects unless it exits with 0. */
-export async function member(nodes: readonly ProcessNode[], ...words: string[]): Promise<string> {
-  return (await startMemberCommand(nodes, words).success()).stdout;
-}
 
 /** A client that holds 20 leases while it continuously acquires and releases 8 other domains. */
 export class Work implements AsyncDisposable {
