@@ -119,7 +119,7 @@ export class Load {
     if (this.#programs !== undefined) await rm(this.#programs, { recursive: true, force: true });
   }
 
-  #untilAbove(what: string, byWorker: ReadonlyMap<string, number>, least: number): Promise<void> {
+  #untilAbove(what: string, byWorker: ReadonlyMap<string, number>, least: number): Promise<unknown> {
     const reached = (): boolean => {
       this.#read();
       return WORKERS.every((worker) => (byWorker.get(worker) ?? 0) > least);
