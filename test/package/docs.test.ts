@@ -18,7 +18,7 @@ const FILES = [
   ...readdirSync('.').filter((name) => /\.(md|ts|js|cjs)$/.test(name)),
   ...['clients', 'cluster', 'docs', 'proto/fencepost', 'scripts', 'src', 'test'].flatMap(filesBelow),
 ];
-const PAGES = FILES.filter((file) => file.endsWith('.md') && !file.endsWith('.api.md'));
+const PAGES = FILES.filter((file) => file.endsWith('.md'));
 
 const withoutCode = (text: string): string => text.replace(/^```.*?^```$/gms, '');
 

@@ -50,7 +50,8 @@ function exportBreaks(checker: ts.TypeChecker, walk: TypeWalk, before: ts.Symbol
   return breaks;
 }
 
-function exportsOf(program: ts.Program, path: string): Map<string, ts.Symbol> {
+/** The exports of a module by name, with re-exports resolved. */
+export function exportsOf(program: ts.Program, path: string): Map<string, ts.Symbol> {
   const checker = program.getTypeChecker();
   const file = program.getSourceFile(path);
   const module = file && checker.getSymbolAtLocation(file);

@@ -4,6 +4,7 @@ import { join, relative, sep } from 'node:path';
 import ts from 'typescript';
 import { exportedSpecifiers } from '../surfaces/exports.js';
 import { typeBreaks } from './compare.js';
+import { reachableFiles } from './reachable.js';
 
 const OPTIONS: ts.CompilerOptions = {
   strict: true,
@@ -19,8 +20,8 @@ const OPTIONS: ts.CompilerOptions = {
 const ENTRY_LINE = /^\/\/\/\/ entry (\S+) (\S+)$/gm;
 const FILE_LINE = /^\/\/\/\/ file (\S+)$/m;
 
-/** The declarations that the exports of the built package in `root` reach, without comments. */
-export function freezeDeclarations(root: string): string {
+/** The declaration file of each entry point of the built package in `root`, and a program that has them all. */
+export function loadDeclarations(root: string) {
   const entries = exportedSpecifiers(root).flatMap((specifier) => {
     const file = declarationsOf(root, specifier);
     return file === undefined ? [] : [{ specifier, file }];
@@ -29,9 +30,17 @@ export function freezeDeclarations(root: string): string {
     entries.map(({ file }) => file),
     { ...OPTIONS, typeRoots: [join(root, 'node_modules/@types')] },
   );
+  return { entries, program };
+}
+
+/** The declarations that the exports of the built package in `root` reach, without comments. */
+export function freezeDeclarations(root: string, { entries, program } = loadDeclarations(root)): string {
   const printer = ts.createPrinter({ removeComments: true, newLine: ts.NewLineKind.LineFeed });
   const pathOf = (file: string): string => relative(root, file).replaceAll(sep, '/');
-  const own = program.getSourceFiles().filter(({ fileName }) => !fileName.includes('/node_modules/'));
+  const own = reachableFiles(
+    program,
+    entries.map(({ file }) => file),
+  );
   return [
     ...entries.map(({ specifier, file }) => `//// entry ${specifier} ${pathOf(file)}\n`),
     ...own.map((file) => `//// file ${pathOf(file.fileName)}\n${withoutWording(printer.printFile(file))}`),
@@ -45,17 +54,30 @@ function withoutWording(declarations: string): string {
     .replace(/^(\s*readonly retryDelayMs): \d+;$/gm, '$1: number;');
 }
 
-/** How the declarations of the built package in `root` break programs that compile against `frozen`. */
-export function declarationBreaks(root: string, frozen: string): string[] {
-  // The folder does not exist. It lies inside the package, so that both sides share the types of dependencies.
-  const folder = join(root, 'frozen-declarations');
+/** Places frozen declarations in a folder that does not exist. */
+function mount(folder: string, frozen: string) {
   const [head = '', ...parts] = frozen.split(FILE_LINE);
   const files = new Map<string, string>();
   for (let at = 0; at < parts.length; at += 2) files.set(join(folder, parts[at] ?? ''), parts[at + 1] ?? '');
-  const entries = [...head.matchAll(ENTRY_LINE)].map(([, name = '', path = '']) => ({
+  return {
+    entries: new Map([...head.matchAll(ENTRY_LINE)].map(([, name = '', path = '']) => [name, join(folder, path)])),
+    files,
+  };
+}
+
+/**
+ * How the declarations of the built package in `root` break programs that compile against `frozen`. With `successor`,
+ * those frozen declarations take the place of the built ones.
+ */
+export function declarationBreaks(root: string, frozen: string, successor?: string): string[] {
+  // The folders lie inside the package, so that both sides share the types of dependencies.
+  const old = mount(join(root, 'frozen-declarations'), frozen);
+  const next = successor === undefined ? undefined : mount(join(root, 'next-declarations'), successor);
+  const files = new Map([...old.files, ...(next?.files ?? [])]);
+  const entries = [...old.entries].map(([name, before]) => ({
     name,
-    before: join(folder, path),
-    after: declarationsOf(root, name),
+    before,
+    after: next === undefined ? declarationsOf(root, name) : next.entries.get(name),
   }));
   if (entries.length === 0) throw new Error('the frozen declarations have no entry');
   const roots = entries.flatMap(({ before, after }) => (after === undefined ? [before] : [before, after]));
