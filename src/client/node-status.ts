@@ -72,7 +72,8 @@ export function nodeInfo(response: GetStatusAnswer): NodeInfo {
     committedRevision: BigInt(response.committedRevision),
     appliedRevision: BigInt(response.appliedRevision),
     members: members.map(memberInfo),
-    alarms,
+    // All decoded messages share one empty list, which a program must not be able to change.
+    alarms: [...alarms],
   });
 }
 

@@ -20,7 +20,7 @@ const LAST_POLL_MS = 500;
 /** The methods whose requests can have many elements, and so can be slow to decode. */
 const PACED = ['Acquire', 'Renew'];
 
-/** Creates the method `name`. Its handlers never throw: unexpected errors are reported and become INTERNAL. */
+/** Creates a unary method. Its handlers never throw: unexpected errors are reported and become INTERNAL. */
 export function unaryMethod(
   admission: Admission,
   codec: Codec<WireRequest, PublicResponse>,

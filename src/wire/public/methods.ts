@@ -59,7 +59,8 @@ function unaryMethod(type: CallType): PublicMethod {
 }
 
 /** Builds the request message of a call. Most calls already have the fields of their message. */
-function requestOf(call: Call): Init<RequestMessages[CallType]> {
+function requestOf(call: Call): Init<RequestMessages[Exclude<CallType, 'getStateHash'>]> {
+  if (call.type === 'getStateHash') return {};
   if (call.type === 'list' || call.type === 'listSemaphores') return { ...call, pageToken: call.after };
   if (call.type === 'transferLeadership') return { toNodeId: call.to };
   if (call.type === 'changeMembers') {
