@@ -48,7 +48,8 @@ export class Nodes {
       const alarm = /"([^"]*although it acknowledged[^"]*)"/.exec(text)?.[1];
       if (alarm !== undefined) this.violations.push(`${node.name} logged: ${alarm}`);
     });
-    void child.exited.then((end) => {
+    child.process.once('exit', (code, signal) => {
+      const end = code ?? String(signal);
       if (this.#expectedExits.get(child)?.includes(end) === true) return;
       this.violations.push(
         `${node.name} exited with ${end}, which no injected fault explains: ${node.log.slice(-1_000)}`,

@@ -119,12 +119,12 @@ export class Load {
     if (this.#programs !== undefined) await rm(this.#programs, { recursive: true, force: true });
   }
 
-  #untilAbove(what: string, byWorker: ReadonlyMap<string, number>, least: number): Promise<unknown> {
+  async #untilAbove(what: string, byWorker: ReadonlyMap<string, number>, least: number): Promise<void> {
     const reached = (): boolean => {
       this.#read();
       return WORKERS.every((worker) => (byWorker.get(worker) ?? 0) > least);
     };
-    return until(what, reached, { more: () => JSON.stringify([...byWorker]) });
+    await until(what, reached, { more: () => JSON.stringify([...byWorker]) });
   }
 
   #read(): void {
