@@ -8,6 +8,7 @@ import {
   docOf,
   fieldsOf,
   IMPORTS,
+  isVarint,
   labelsOf,
   nested,
   oneofOf,
@@ -32,6 +33,9 @@ const RULE_TYPES = new Map([
   ['revision', 'Revision'],
   ['token', 'Revision'],
 ]);
+
+/** Zeroed bytes would otherwise read as a message of unknown fields. */
+const REJECT_ZEROS = "case 0: throw new RangeError('a field has the number 0');";
 
 /**
  * Returns a module with the type of each message. It imports only `base`, so that the core may use it.
@@ -162,7 +166,7 @@ function readFunction(message, tag) {
     );
   return `function read${message.name}(from: FieldReader, outer: number): ${type} {
     ${slots.map((field) => declare(field, type)).join('')}
-    ${readLoop(message, (field) => readField(message, field))}${slots
+    ${readLoop(message, (field) => checkTag(field) + readField(message, field), REJECT_ZEROS)}${slots
       .filter(isFormat)
       .map((field) => checkFormat(message, field))
       .join('')}
@@ -178,6 +182,15 @@ function declare(field, owner) {
   if (field.resolvedType instanceof protobuf.Type) return `let $${name}: ${owner}['${name}'] | undefined;`;
   const { type, zero } = field.resolvedType === null ? scalarOf(field) : { type: 'number', zero: '0' };
   return field.partOf === null ? `let $${name} = ${zero};` : `let $${name}: ${type} | undefined;`;
+}
+
+/**
+ * A list of numbers may be packed, so it has two wire types.
+ * @type {(field: protobuf.Field) => string}
+ */
+function checkTag(field) {
+  const expected = isVarint(field) ? (field.repeated ? '(tag & 7) === 2 ? 2 : 0' : 0) : 2;
+  return `rules.wireType(tag, ${expected}, '${field.name}');`;
 }
 
 /** @type {(message: protobuf.Type, field: protobuf.Field) => string} */

@@ -135,6 +135,15 @@ export function readValue({ name, type, resolvedType }) {
 }
 
 /**
+ * Whether a value of the field is a varint. Every other supported type is length-delimited.
+ * @param {protobuf.Field} field
+ * @returns {boolean}
+ */
+export function isVarint({ resolvedType, type }) {
+  return resolvedType instanceof protobuf.Enum || type in protobuf.types.packed;
+}
+
+/**
  * Returns the statement that adds an element to the list of a repeated field.
  * @param {protobuf.Field} field
  * @param {string} element
@@ -142,8 +151,7 @@ export function readValue({ name, type, resolvedType }) {
  */
 export function append(field, element) {
   const push = `($${nameOf(field)} ??= []).push(${element})`;
-  const packable = field.resolvedType instanceof protobuf.Enum || field.type in protobuf.types.packed;
-  return packable && !field.map ? `from.eachPacked(tag, () => ${push});` : `${push};`;
+  return isVarint(field) && !field.map ? `from.eachPacked(tag, () => ${push});` : `${push};`;
 }
 
 /**
@@ -151,16 +159,17 @@ export function append(field, element) {
  * type, keeps the last of several values, and skips unknown fields.
  * @param {protobuf.Type} message
  * @param {(field: protobuf.Field) => string} read the statements for one occurrence of a field
+ * @param {string} [moreCases] cases for field numbers that the message does not have
  * @returns {string}
  */
-export function readLoop(message, read) {
+export function readLoop(message, read, moreCases = '') {
   return `while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
       ${fieldsOf(message)
         .map((field) => `case ${field.id}: ${read(field)} break;`)
         .join('\n')}
-      default: from.skipType(tag & 7);
+      ${moreCases}default: from.skipType(tag & 7);
     }
   }
   from.leave(outer);`;

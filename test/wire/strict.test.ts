@@ -85,6 +85,11 @@ describe('a command', () => {
     expect(() => decodeCommand(made('Command', { format: 1, release: wrong }))).toThrow(fault);
   });
 
+  it('that ends no cool-down keeps the format of the first release', () => {
+    const forced = { ...release, type: 'forceRelease', note: '', by: '' } as const;
+    expect(encodeCommand({ ...forced, coolDown: false })).toEqual(encodeCommand(forced));
+  });
+
   it('round-trips with the highest possible token', () => {
     const greatest = { ...release, token: Number.MAX_SAFE_INTEGER as Revision };
     expect(decodeCommand(encodeCommand(greatest))).toEqual(greatest);

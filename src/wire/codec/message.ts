@@ -115,5 +115,6 @@ function isMessage(bytes: Uint8Array): boolean {
 export function mapOf<Value>(pairs: Pair<Value>[] | undefined): readonly Pair<Value>[] {
   if (pairs === undefined) return EMPTY;
   pairs.sort(([left], [right]) => (left === right ? 0 : left < right ? -1 : 1));
-  return pairs.filter(([key], at) => key !== pairs[at + 1]?.[0]);
+  // The copy drops the list's spare capacity, which a lease would keep.
+  return pairs.filter(([key], at) => key !== pairs[at + 1]?.[0]).slice();
 }

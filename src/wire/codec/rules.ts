@@ -72,12 +72,18 @@ export function metadata(pairs: Metadata, field: string): Metadata {
     before = text(key, field);
     text(value, field);
   }
-  return pairs;
+  // A list that was built with `push` has room for 17 pairs, and this one lives as long as its lease.
+  return pairs.length === 0 ? pairs : pairs.slice();
 }
 
 /** The rule of every enum. Number 0 means "unspecified" and is never written. */
 export function label<Label>(labels: readonly (Label | undefined)[], number: number, field: string): Label {
   return labels[number] ?? reject(field, `${number} is not known to this version`);
+}
+
+/** The rule of every tag of a known field. */
+export function wireType(tag: number, expected: number, field: string): void {
+  if ((tag & 7) !== expected) reject(field, `has wire type ${tag & 7}`);
 }
 
 /** Rejects a message without a required nested message. */

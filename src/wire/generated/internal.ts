@@ -49,8 +49,11 @@ function readGetMemberStatusRequest(from: FieldReader, outer: number): types.Get
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 2, 'hello');
         $hello = readHello(from, from.enter());
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -81,14 +84,19 @@ function readGetMemberStatusResponse(from: FieldReader, outer: number): types.Ge
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 2, 'hello');
         $hello = readHello(from, from.enter());
         break;
       case 2:
+        rules.wireType(tag, 2, 'status');
         $status = from.bytes();
         break;
       case 3:
+        rules.wireType(tag, 2, 'hashScheme');
         $hashScheme = from.string();
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -125,14 +133,19 @@ function readHashStateRequest(from: FieldReader, outer: number): types.HashState
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 2, 'hello');
         $hello = readHello(from, from.enter());
         break;
       case 2:
+        rules.wireType(tag, 0, 'index');
         $index = from.safeInteger('index');
         break;
       case 3:
+        rules.wireType(tag, 2, 'hashScheme');
         $hashScheme = from.string();
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -169,14 +182,19 @@ function readHashStateResponse(from: FieldReader, outer: number): types.HashStat
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 2, 'hello');
         $hello = readHello(from, from.enter());
         break;
       case 2:
+        rules.wireType(tag, 0, 'revision');
         $revision = from.safeInteger('revision');
         break;
       case 3:
+        rules.wireType(tag, 2, 'hash');
         $hash = from.string();
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -214,26 +232,35 @@ function readHello(from: FieldReader, outer: number): types.Hello {
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 2, 'cluster');
         $cluster = from.string();
         break;
       case 2:
+        rules.wireType(tag, 2, 'incarnation');
         $incarnation = from.string();
         break;
       case 3:
+        rules.wireType(tag, 2, 'node');
         $node = from.string();
         break;
       case 4:
+        rules.wireType(tag, 2, 'directory');
         $directory = from.string();
         break;
       case 5:
+        rules.wireType(tag, 2, 'boot');
         $boot = from.string();
         break;
       case 6:
+        rules.wireType(tag, 0, 'format');
         $format = from.uint32();
         break;
       case 7:
+        rules.wireType(tag, 0, 'memoryQuotaBytes');
         $memoryQuotaBytes = from.safeInteger('memoryQuotaBytes');
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -271,14 +298,19 @@ function readFrame(from: FieldReader, outer: number): types.Frame {
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 2, 'hello');
         $hello = from.bytes();
         break;
       case 2:
+        rules.wireType(tag, 2, 'parts');
         ($parts ??= []).push(from.bytes());
         break;
       case 3:
+        rules.wireType(tag, (tag & 7) === 2 ? 2 : 0, 'numbers');
         from.eachPacked(tag, () => ($numbers ??= []).push(from.safeInteger('numbers')));
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -310,11 +342,15 @@ function readControlRequest(from: FieldReader, outer: number): types.ControlRequ
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 2, 'hello');
         $hello = readHello(from, from.enter());
         break;
       case 2:
+        rules.wireType(tag, 2, 'messages');
         ($messages ??= []).push(readCoreMessage(from, from.enter()));
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -349,11 +385,15 @@ function readControlResponse(from: FieldReader, outer: number): types.ControlRes
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 2, 'hello');
         $hello = readHello(from, from.enter());
         break;
       case 2:
+        rules.wireType(tag, 2, 'messages');
         ($messages ??= []).push(readCoreMessage(from, from.enter()));
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -385,11 +425,15 @@ function readAppendRequest(from: FieldReader, outer: number): types.AppendReques
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 2, 'hello');
         $hello = readHello(from, from.enter());
         break;
       case 2:
+        rules.wireType(tag, 2, 'messages');
         ($messages ??= []).push(readCoreMessage(from, from.enter()));
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -423,8 +467,11 @@ function readAppendResponse(from: FieldReader, outer: number): types.AppendRespo
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 2, 'hello');
         $hello = readHello(from, from.enter());
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -454,11 +501,15 @@ function readInstallSnapshotRequest(from: FieldReader, outer: number): types.Ins
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 2, 'hello');
         $hello = readHello(from, from.enter());
         break;
       case 2:
+        rules.wireType(tag, 2, 'chunk');
         $chunk = from.bytes();
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -489,11 +540,15 @@ function readInstallSnapshotResponse(from: FieldReader, outer: number): types.In
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 2, 'hello');
         $hello = readHello(from, from.enter());
         break;
       case 2:
+        rules.wireType(tag, 0, 'doneRequest');
         $doneRequest = from.safeInteger('doneRequest');
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -521,11 +576,15 @@ function readPosition(from: FieldReader, outer: number): types.Position {
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 0, 'index');
         $index = from.safeInteger('index');
         break;
       case 2:
+        rules.wireType(tag, 0, 'term');
         $term = from.safeInteger('term');
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -551,17 +610,23 @@ function readSnapshotMeta(from: FieldReader, outer: number): types.SnapshotMeta 
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 0, 'index');
         $index = from.safeInteger('index');
         break;
       case 2:
+        rules.wireType(tag, 0, 'term');
         $term = from.safeInteger('term');
         break;
       case 3:
+        rules.wireType(tag, 2, 'configuration');
         $configuration = readConfiguration(from, from.enter());
         break;
       case 4:
+        rules.wireType(tag, 0, 'configurationIndex');
         $configurationIndex = from.safeInteger('configurationIndex');
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -598,47 +663,63 @@ function readCoreMessage(from: FieldReader, outer: number): types.CoreMessage {
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 2, 'from');
         $from = readMember(from, from.enter());
         break;
       case 2:
+        rules.wireType(tag, 2, 'to');
         $to = readMember(from, from.enter());
         break;
       case 3:
+        rules.wireType(tag, 0, 'term');
         $term = from.safeInteger('term');
         break;
       case 4:
+        rules.wireType(tag, 2, 'preVote');
         $body = readPreVote(from, from.enter());
         break;
       case 5:
+        rules.wireType(tag, 2, 'preVoteReply');
         $body = readPreVoteReply(from, from.enter());
         break;
       case 6:
+        rules.wireType(tag, 2, 'vote');
         $body = readVote(from, from.enter());
         break;
       case 7:
+        rules.wireType(tag, 2, 'voteReply');
         $body = readVoteReply(from, from.enter());
         break;
       case 8:
+        rules.wireType(tag, 2, 'append');
         $body = readAppend(from, from.enter());
         break;
       case 9:
+        rules.wireType(tag, 2, 'appendReply');
         $body = readAppendReply(from, from.enter());
         break;
       case 10:
+        rules.wireType(tag, 2, 'heartbeat');
         $body = readHeartbeat(from, from.enter());
         break;
       case 11:
+        rules.wireType(tag, 2, 'heartbeatReply');
         $body = readHeartbeatReply(from, from.enter());
         break;
       case 12:
+        rules.wireType(tag, 2, 'installSnapshot');
         $body = readInstallSnapshot(from, from.enter());
         break;
       case 13:
+        rules.wireType(tag, 2, 'timeoutNow');
         $body = readTimeoutNow(from, from.enter());
         break;
       case 14:
+        rules.wireType(tag, 2, 'notMember');
         $body = readNotMember(from, from.enter());
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -731,11 +812,15 @@ function readPreVote(from: FieldReader, outer: number): types.PreVote {
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 2, 'last');
         $last = readPosition(from, from.enter());
         break;
       case 2:
+        rules.wireType(tag, 0, 'attempt');
         $attempt = from.safeInteger('attempt');
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -767,11 +852,15 @@ function readPreVoteReply(from: FieldReader, outer: number): types.PreVoteReply 
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 0, 'granted');
         $granted = from.bool();
         break;
       case 2:
+        rules.wireType(tag, 0, 'attempt');
         $attempt = from.safeInteger('attempt');
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -796,14 +885,19 @@ function readVote(from: FieldReader, outer: number): types.Vote {
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 2, 'last');
         $last = readPosition(from, from.enter());
         break;
       case 2:
+        rules.wireType(tag, 0, 'attempt');
         $attempt = from.safeInteger('attempt');
         break;
       case 3:
+        rules.wireType(tag, 0, 'transfer');
         $transfer = from.bool();
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -837,11 +931,15 @@ function readVoteReply(from: FieldReader, outer: number): types.VoteReply {
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 0, 'granted');
         $granted = from.bool();
         break;
       case 2:
+        rules.wireType(tag, 0, 'attempt');
         $attempt = from.safeInteger('attempt');
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -867,17 +965,23 @@ function readAppend(from: FieldReader, outer: number): types.Append {
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 2, 'prev');
         $prev = readPosition(from, from.enter());
         break;
       case 2:
+        rules.wireType(tag, 2, 'entries');
         ($entries ??= []).push(readEntry(from, from.enter()));
         break;
       case 3:
+        rules.wireType(tag, 0, 'commit');
         $commit = from.safeInteger('commit');
         break;
       case 4:
+        rules.wireType(tag, 0, 'request');
         $request = from.safeInteger('request');
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -920,20 +1024,27 @@ function readAppendReply(from: FieldReader, outer: number): types.AppendReply {
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 0, 'request');
         $request = from.safeInteger('request');
         break;
       case 2:
+        rules.wireType(tag, 0, 'matched');
         $matched = from.safeInteger('matched');
         break;
       case 3:
+        rules.wireType(tag, 2, 'conflict');
         $conflict = readPosition(from, from.enter());
         break;
       case 4:
+        rules.wireType(tag, 0, 'durable');
         $durable = from.safeInteger('durable');
         break;
       case 5:
+        rules.wireType(tag, 0, 'diskLow');
         $diskLow = from.bool();
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -971,11 +1082,15 @@ function readHeartbeat(from: FieldReader, outer: number): types.Heartbeat {
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 0, 'commit');
         $commit = from.safeInteger('commit');
         break;
       case 2:
+        rules.wireType(tag, 0, 'round');
         $round = from.safeInteger('round');
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -1003,14 +1118,19 @@ function readHeartbeatReply(from: FieldReader, outer: number): types.HeartbeatRe
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 0, 'round');
         $round = from.safeInteger('round');
         break;
       case 2:
+        rules.wireType(tag, 0, 'diskLow');
         $diskLow = from.bool();
         break;
       case 3:
+        rules.wireType(tag, 0, 'unixMs');
         $unixMs = from.safeInteger('unixMs');
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -1039,11 +1159,15 @@ function readInstallSnapshot(from: FieldReader, outer: number): types.InstallSna
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 2, 'meta');
         $meta = readSnapshotMeta(from, from.enter());
         break;
       case 2:
+        rules.wireType(tag, 0, 'request');
         $request = from.safeInteger('request');
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -1072,6 +1196,8 @@ function readTimeoutNow(from: FieldReader, outer: number): types.TimeoutNow {
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -1089,6 +1215,8 @@ function readNotMember(from: FieldReader, outer: number): types.NotMember {
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -1109,11 +1237,15 @@ function readKeyValue(from: FieldReader, outer: number): types.KeyValue {
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 2, 'key');
         $key = from.bytes();
         break;
       case 2:
+        rules.wireType(tag, 2, 'value');
         $value = from.bytes();
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -1137,11 +1269,15 @@ function readSnapshotTotal(from: FieldReader, outer: number): types.SnapshotTota
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 0, 'count');
         $count = from.safeInteger('count');
         break;
       case 2:
+        rules.wireType(tag, 2, 'digest');
         $digest = from.string();
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -1171,30 +1307,40 @@ function readSnapshotChunk(from: FieldReader, outer: number): types.SnapshotChun
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 0, 'format');
         $format = from.uint32();
         checkFormatVersion(from.what, $format, 1);
         break;
       case 2:
+        rules.wireType(tag, 0, 'term');
         $term = from.safeInteger('term');
         break;
       case 3:
+        rules.wireType(tag, 0, 'request');
         $request = from.safeInteger('request');
         break;
       case 4:
+        rules.wireType(tag, 0, 'sequence');
         $sequence = from.safeInteger('sequence');
         break;
       case 5:
+        rules.wireType(tag, 2, 'meta');
         $meta = readSnapshotMeta(from, from.enter());
         break;
       case 6:
+        rules.wireType(tag, 2, 'summary');
         $summary = readStateSummary(from, from.enter());
         break;
       case 7:
+        rules.wireType(tag, 2, 'records');
         ($records ??= []).push(readKeyValue(from, from.enter()));
         break;
       case 8:
+        rules.wireType(tag, 2, 'total');
         $total = readSnapshotTotal(from, from.enter());
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -1253,14 +1399,19 @@ function readForwardRequest(from: FieldReader, outer: number): types.ForwardRequ
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 2, 'hello');
         $hello = readHello(from, from.enter());
         break;
       case 2:
+        rules.wireType(tag, 2, 'calls');
         ($calls ??= []).push(readForwardedCall(from, from.enter()));
         break;
       case 3:
+        rules.wireType(tag, (tag & 7) === 2 ? 2 : 0, 'cancelled');
         from.eachPacked(tag, () => ($cancelled ??= []).push(from.safeInteger('cancelled')));
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -1303,29 +1454,39 @@ function readForwardedCall(from: FieldReader, outer: number): types.ForwardedCal
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 0, 'id');
         $id = from.safeInteger('id');
         break;
       case 2:
+        rules.wireType(tag, 2, 'principal');
         $principal = from.string();
         break;
       case 3:
+        rules.wireType(tag, 0, 'authenticated');
         $authenticated = from.bool();
         break;
       case 4:
+        rules.wireType(tag, 0, 'timeoutMs');
         $timeoutMs = from.uint32();
         break;
       case 5:
+        rules.wireType(tag, 0, 'method');
         $method = from.int32();
         break;
       case 6:
+        rules.wireType(tag, 2, 'request');
         $request = from.bytes();
         break;
       case 7:
+        rules.wireType(tag, 0, 'holdMs');
         $holdMs = from.uint32();
         break;
       case 8:
+        rules.wireType(tag, 0, 'term');
         $term = from.safeInteger('term');
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -1367,11 +1528,15 @@ function readForwardResponse(from: FieldReader, outer: number): types.ForwardRes
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 2, 'hello');
         $hello = readHello(from, from.enter());
         break;
       case 2:
+        rules.wireType(tag, 2, 'results');
         ($results ??= []).push(readForwardedResult(from, from.enter()));
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -1406,17 +1571,23 @@ function readForwardedResult(from: FieldReader, outer: number): types.ForwardedR
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 0, 'id');
         $id = from.safeInteger('id');
         break;
       case 2:
+        rules.wireType(tag, 2, 'answer');
         $result = readForwardedAnswer(from, from.enter());
         break;
       case 3:
+        rules.wireType(tag, 2, 'failure');
         $result = readForwardedFailure(from, from.enter());
         break;
       case 4:
+        rules.wireType(tag, 2, 'notLeader');
         $result = readForwardedNotLeader(from, from.enter());
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -1458,14 +1629,19 @@ function readForwardedAnswer(from: FieldReader, outer: number): types.ForwardedA
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 0, 'method');
         $method = from.int32();
         break;
       case 2:
+        rules.wireType(tag, 0, 'revision');
         $revision = from.safeInteger('revision');
         break;
       case 3:
+        rules.wireType(tag, 2, 'response');
         $response = from.bytes();
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -1500,17 +1676,23 @@ function readForwardedFailure(from: FieldReader, outer: number): types.Forwarded
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 2, 'reason');
         $reason = from.string();
         break;
       case 2:
+        rules.wireType(tag, 2, 'message');
         $message = from.string();
         break;
       case 3:
+        rules.wireType(tag, 0, 'outcome');
         $outcome = from.int32();
         break;
       case 4:
+        rules.wireType(tag, 0, 'revision');
         $revision = from.safeInteger('revision');
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -1544,8 +1726,11 @@ function readForwardedNotLeader(from: FieldReader, outer: number): types.Forward
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 0, 'outcome');
         $outcome = from.int32();
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -1577,29 +1762,39 @@ function readFormRequest(from: FieldReader, outer: number): types.FormRequest {
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 2, 'hello');
         $hello = readHello(from, from.enter());
         break;
       case 2:
+        rules.wireType(tag, 2, 'initialMembersDigest');
         $initialMembersDigest = from.string();
         break;
       case 3:
+        rules.wireType(tag, 0, 'unixUs');
         $unixUs = from.safeInteger('unixUs');
         break;
       case 4:
+        rules.wireType(tag, 2, 'stateDigest');
         $stateDigest = from.string();
         break;
       case 5:
+        rules.wireType(tag, 2, 'genesis');
         $genesis = readGenesis(from, from.enter());
         break;
       case 6:
+        rules.wireType(tag, 2, 'listedDirectory');
         $listedDirectory = from.string();
         break;
       case 7:
+        rules.wireType(tag, 0, 'floor');
         $floor = from.safeInteger('floor');
         break;
       case 8:
+        rules.wireType(tag, 0, 'holdMs');
         $holdMs = from.safeInteger('holdMs');
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -1653,32 +1848,43 @@ function readFormResponse(from: FieldReader, outer: number): types.FormResponse 
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 2, 'hello');
         $hello = readHello(from, from.enter());
         break;
       case 2:
+        rules.wireType(tag, 2, 'initialMembersDigest');
         $initialMembersDigest = from.string();
         break;
       case 3:
+        rules.wireType(tag, 0, 'unixUs');
         $unixUs = from.safeInteger('unixUs');
         break;
       case 4:
+        rules.wireType(tag, 2, 'stateDigest');
         $stateDigest = from.string();
         break;
       case 5:
+        rules.wireType(tag, 2, 'genesis');
         $genesis = readGenesis(from, from.enter());
         break;
       case 6:
+        rules.wireType(tag, 0, 'bootstrapping');
         $bootstrapping = from.bool();
         break;
       case 7:
+        rules.wireType(tag, 2, 'listedDirectory');
         $listedDirectory = from.string();
         break;
       case 8:
+        rules.wireType(tag, 0, 'floor');
         $floor = from.safeInteger('floor');
         break;
       case 9:
+        rules.wireType(tag, 0, 'holdMs');
         $holdMs = from.safeInteger('holdMs');
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -1727,11 +1933,15 @@ function readMember(from: FieldReader, outer: number): types.Member {
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 2, 'node');
         $node = from.string();
         break;
       case 2:
+        rules.wireType(tag, 2, 'directory');
         $directory = from.string();
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -1761,21 +1971,28 @@ function readConfiguration(from: FieldReader, outer: number): types.Configuratio
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 0, 'format');
         $format = from.uint32();
         checkFormatVersion(from.what, $format, 1);
         break;
       case 2:
+        rules.wireType(tag, 2, 'voters');
         ($voters ??= []).push(readMember(from, from.enter()));
         break;
       case 3:
+        rules.wireType(tag, 2, 'outgoing');
         ($outgoing ??= []).push(readMember(from, from.enter()));
         break;
       case 4:
+        rules.wireType(tag, 2, 'learners');
         ($learners ??= []).push(readMember(from, from.enter()));
         break;
       case 5:
+        rules.wireType(tag, 2, 'addresses');
         ($addresses ??= []).push(readMemberAddress(from, from.enter()));
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -1824,11 +2041,15 @@ function readMemberAddress(from: FieldReader, outer: number): types.MemberAddres
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 2, 'node');
         $node = from.string();
         break;
       case 2:
+        rules.wireType(tag, 2, 'peerAddress');
         $peerAddress = from.string();
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -1856,14 +2077,19 @@ function readEntry(from: FieldReader, outer: number): types.Entry {
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 0, 'term');
         $term = from.safeInteger('term');
         break;
       case 2:
+        rules.wireType(tag, 0, 'kind');
         $kind = from.int32();
         break;
       case 3:
+        rules.wireType(tag, 2, 'payload');
         $payload = from.bytes();
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -1892,11 +2118,15 @@ function readMetadataPair(from: FieldReader, outer: number): types.MetadataPair 
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 2, 'key');
         $key = from.string();
         break;
       case 2:
+        rules.wireType(tag, 2, 'value');
         $value = from.string();
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -1923,54 +2153,72 @@ function readCommand(from: FieldReader, outer: number): types.Command {
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 0, 'format');
         $format = from.uint32();
         checkFormatVersion(from.what, $format, LATEST_CLUSTER_VERSION);
         break;
       case 2:
+        rules.wireType(tag, 2, 'acquire');
         $command = readAcquireCommand(from, from.enter());
         break;
       case 3:
+        rules.wireType(tag, 2, 'withdraw');
         $command = readWithdrawCommand(from, from.enter());
         break;
       case 4:
+        rules.wireType(tag, 2, 'release');
         $command = readReleaseCommand(from, from.enter());
         break;
       case 5:
+        rules.wireType(tag, 2, 'forceRelease');
         $command = readForceReleaseCommand(from, from.enter());
         break;
       case 6:
+        rules.wireType(tag, 2, 'expire');
         $command = readExpireCommand(from, from.enter());
         break;
       case 7:
+        rules.wireType(tag, 2, 'checkpoint');
         $command = readCheckpointCommand(from, from.enter());
         break;
       case 8:
+        rules.wireType(tag, 2, 'clearCheckpoint');
         $command = readClearCheckpointCommand(from, from.enter());
         break;
       case 9:
+        rules.wireType(tag, 2, 'endHold');
         $command = readEndHoldCommand(from, from.enter());
         break;
       case 10:
+        rules.wireType(tag, 2, 'endWait');
         $command = readEndWaitCommand(from, from.enter());
         break;
       case 11:
+        rules.wireType(tag, 2, 'endCoolDown');
         $command = readEndCoolDownCommand(from, from.enter());
         break;
       case 12:
+        rules.wireType(tag, 2, 'limits');
         $command = readLimitsCommand(from, from.enter());
         break;
       case 13:
+        rules.wireType(tag, 2, 'raiseVersion');
         $command = readRaiseVersionCommand(from, from.enter());
         break;
       case 14:
+        rules.wireType(tag, 2, 'advance');
         $command = readAdvanceCommand(from, from.enter());
         break;
       case 15:
+        rules.wireType(tag, 2, 'changeSemaphore');
         $command = readChangeSemaphoreCommand(from, from.enter());
         break;
       case 16:
+        rules.wireType(tag, 2, 'checkpointHolds');
         $command = readCheckpointHoldsCommand(from, from.enter());
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -2093,23 +2341,31 @@ function readChangeSemaphoreCommand(from: FieldReader, outer: number): types.Cha
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 2, 'name');
         $name = from.string();
         break;
       case 2:
+        rules.wireType(tag, 0, 'slots');
         $slots = from.uint32();
         break;
       case 3:
+        rules.wireType(tag, 0, 'grow');
         $grow = from.bool();
         break;
       case 4:
+        rules.wireType(tag, 2, 'by');
         $by = from.string();
         break;
       case 5:
+        rules.wireType(tag, 2, 'detached');
         ($detached ??= []).push(rules.requestId(from.string(), 'detached'));
         break;
       case 6:
+        rules.wireType(tag, 0, 'atUnixMs');
         $atUnixMs = from.safeInteger('atUnixMs');
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -2147,8 +2403,11 @@ function readRaiseVersionCommand(from: FieldReader, outer: number): types.RaiseV
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 0, 'version');
         $version = from.uint32();
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -2176,8 +2435,11 @@ function readAdvanceCommand(from: FieldReader, outer: number): types.AdvanceComm
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 0, 'to');
         $to = from.safeInteger('to');
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -2214,44 +2476,59 @@ function readAcquireCommand(from: FieldReader, outer: number): types.AcquireComm
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 2, 'domain');
         $domain = from.string();
         break;
       case 2:
+        rules.wireType(tag, 2, 'requestId');
         $requestId = from.uniqueString();
         break;
       case 3:
+        rules.wireType(tag, 2, 'holder');
         $holder = from.string();
         break;
       case 4:
+        rules.wireType(tag, 0, 'ttlMs');
         $ttlMs = from.uint32();
         break;
       case 5:
+        rules.wireType(tag, 2, 'metadata');
         ($metadata ??= []).push(from.pair((from) => from.string()));
         break;
       case 6:
+        rules.wireType(tag, 0, 'seenRevision');
         $seenRevision = from.safeInteger('seenRevision');
         break;
       case 7:
+        rules.wireType(tag, 0, 'atUnixMs');
         $atUnixMs = from.safeInteger('atUnixMs');
         break;
       case 8:
+        rules.wireType(tag, 2, 'owner');
         $owner = from.string();
         break;
       case 9:
+        rules.wireType(tag, 0, 'waitMs');
         $waitMs = from.uint32();
         break;
       case 10:
+        rules.wireType(tag, 0, 'coolDownMs');
         $coolDownMs = from.uint32();
         break;
       case 11:
+        rules.wireType(tag, 0, 'slots');
         $slots = from.uint32();
         break;
       case 12:
+        rules.wireType(tag, 2, 'principal');
         $principal = from.string();
         break;
       case 13:
+        rules.wireType(tag, 0, 'minHoldMs');
         $minHoldMs = from.uint32();
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -2319,20 +2596,27 @@ function readWithdrawCommand(from: FieldReader, outer: number): types.WithdrawCo
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 2, 'domain');
         $domain = from.string();
         break;
       case 2:
+        rules.wireType(tag, 2, 'requestId');
         $requestId = from.uniqueString();
         break;
       case 3:
+        rules.wireType(tag, 2, 'owner');
         $owner = from.string();
         break;
       case 4:
+        rules.wireType(tag, 2, 'detached');
         ($detached ??= []).push(rules.requestId(from.string(), 'detached'));
         break;
       case 5:
+        rules.wireType(tag, 0, 'atUnixMs');
         $atUnixMs = from.safeInteger('atUnixMs');
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -2373,23 +2657,31 @@ function readReleaseCommand(from: FieldReader, outer: number): types.ReleaseComm
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 2, 'domain');
         $domain = from.string();
         break;
       case 2:
+        rules.wireType(tag, 0, 'token');
         $token = from.safeInteger('token');
         break;
       case 3:
+        rules.wireType(tag, 2, 'owner');
         $owner = from.string();
         break;
       case 4:
+        rules.wireType(tag, 2, 'detached');
         ($detached ??= []).push(rules.requestId(from.string(), 'detached'));
         break;
       case 5:
+        rules.wireType(tag, 0, 'atUnixMs');
         $atUnixMs = from.safeInteger('atUnixMs');
         break;
       case 6:
+        rules.wireType(tag, 0, 'heldMs');
         $heldMs = from.uint32();
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -2440,26 +2732,35 @@ function readForceReleaseCommand(from: FieldReader, outer: number): types.ForceR
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 2, 'domain');
         $domain = from.string();
         break;
       case 2:
+        rules.wireType(tag, 0, 'token');
         $token = from.safeInteger('token');
         break;
       case 3:
+        rules.wireType(tag, 2, 'note');
         $note = from.string();
         break;
       case 4:
+        rules.wireType(tag, 2, 'by');
         $by = from.string();
         break;
       case 5:
+        rules.wireType(tag, 2, 'detached');
         ($detached ??= []).push(rules.requestId(from.string(), 'detached'));
         break;
       case 6:
+        rules.wireType(tag, 0, 'atUnixMs');
         $atUnixMs = from.safeInteger('atUnixMs');
         break;
       case 7:
+        rules.wireType(tag, 0, 'coolDown');
         $coolDown = from.bool();
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -2504,11 +2805,15 @@ function readLimitsCommand(from: FieldReader, outer: number): types.LimitsComman
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 2, 'change');
         $change = readLimitsChange(from, from.enter());
         break;
       case 2:
+        rules.wireType(tag, 2, 'by');
         $by = from.string();
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -2543,20 +2848,27 @@ function readLeaseEnd(from: FieldReader, outer: number): types.LeaseEnd {
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 2, 'domain');
         $domain = from.string();
         break;
       case 2:
+        rules.wireType(tag, 0, 'token');
         $token = from.safeInteger('token');
         break;
       case 3:
+        rules.wireType(tag, 0, 'version');
         $version = from.safeInteger('version');
         break;
       case 4:
+        rules.wireType(tag, 2, 'detached');
         ($detached ??= []).push(rules.requestId(from.string(), 'detached'));
         break;
       case 5:
+        rules.wireType(tag, 0, 'heldMs');
         $heldMs = from.uint32();
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -2597,14 +2909,19 @@ function readExpireCommand(from: FieldReader, outer: number): types.ExpireComman
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 0, 'term');
         $term = from.safeInteger('term');
         break;
       case 2:
+        rules.wireType(tag, 2, 'leases');
         ($leases ??= []).push(readLeaseEnd(from, from.enter()));
         break;
       case 3:
+        rules.wireType(tag, 0, 'atUnixMs');
         $atUnixMs = from.safeInteger('atUnixMs');
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -2645,11 +2962,15 @@ function readWaitEnd(from: FieldReader, outer: number): types.WaitEnd {
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 2, 'requestId');
         $requestId = from.uniqueString();
         break;
       case 2:
+        rules.wireType(tag, 2, 'detached');
         ($detached ??= []).push(rules.requestId(from.string(), 'detached'));
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -2680,14 +3001,19 @@ function readEndWaitCommand(from: FieldReader, outer: number): types.EndWaitComm
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 0, 'term');
         $term = from.safeInteger('term');
         break;
       case 2:
+        rules.wireType(tag, 2, 'waits');
         ($waits ??= []).push(readWaitEnd(from, from.enter()));
         break;
       case 3:
+        rules.wireType(tag, 0, 'atUnixMs');
         $atUnixMs = from.safeInteger('atUnixMs');
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -2722,14 +3048,19 @@ function readCoolDownEnd(from: FieldReader, outer: number): types.CoolDownEnd {
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 2, 'domain');
         $domain = from.string();
         break;
       case 2:
+        rules.wireType(tag, 0, 'since');
         $since = from.safeInteger('since');
         break;
       case 3:
+        rules.wireType(tag, 2, 'detached');
         ($detached ??= []).push(rules.requestId(from.string(), 'detached'));
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -2762,14 +3093,19 @@ function readEndCoolDownCommand(from: FieldReader, outer: number): types.EndCool
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 0, 'term');
         $term = from.safeInteger('term');
         break;
       case 2:
+        rules.wireType(tag, 2, 'domains');
         ($domains ??= []).push(readCoolDownEnd(from, from.enter()));
         break;
       case 3:
+        rules.wireType(tag, 0, 'atUnixMs');
         $atUnixMs = from.safeInteger('atUnixMs');
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -2804,14 +3140,19 @@ function readLeaseLeft(from: FieldReader, outer: number): types.LeaseLeft {
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 2, 'domain');
         $domain = from.string();
         break;
       case 2:
+        rules.wireType(tag, 0, 'token');
         $token = from.safeInteger('token');
         break;
       case 3:
+        rules.wireType(tag, 0, 'leftMs');
         $leftMs = from.safeInteger('leftMs');
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -2842,8 +3183,11 @@ function readCheckpointCommand(from: FieldReader, outer: number): types.Checkpoi
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 2, 'leases');
         ($leases ??= []).push(readLeaseLeft(from, from.enter()));
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -2874,14 +3218,19 @@ function readHoldCheckpoint(from: FieldReader, outer: number): types.HoldCheckpo
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 2, 'domain');
         $domain = from.string();
         break;
       case 2:
+        rules.wireType(tag, 0, 'since');
         $since = from.safeInteger('since');
         break;
       case 3:
+        rules.wireType(tag, 0, 'heldMs');
         $heldMs = from.uint32();
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -2912,8 +3261,11 @@ function readCheckpointHoldsCommand(from: FieldReader, outer: number): types.Che
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 2, 'holds');
         ($holds ??= []).push(readHoldCheckpoint(from, from.enter()));
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -2943,11 +3295,15 @@ function readLeaseKey(from: FieldReader, outer: number): types.LeaseKey {
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 2, 'domain');
         $domain = from.string();
         break;
       case 2:
+        rules.wireType(tag, 0, 'token');
         $token = from.safeInteger('token');
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -2976,8 +3332,11 @@ function readClearCheckpointCommand(from: FieldReader, outer: number): types.Cle
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 2, 'leases');
         ($leases ??= []).push(readLeaseKey(from, from.enter()));
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -3009,8 +3368,11 @@ function readEndHoldCommand(from: FieldReader, outer: number): types.EndHoldComm
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 0, 'term');
         $term = from.safeInteger('term');
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -3045,48 +3407,64 @@ function readDomainRecord(from: FieldReader, outer: number): types.DomainRecord 
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 0, 'format');
         $format = from.uint32();
         checkFormatVersion(from.what, $format, 4);
         break;
       case 2:
+        rules.wireType(tag, 0, 'token');
         $token = from.safeInteger('token');
         break;
       case 3:
+        rules.wireType(tag, 2, 'requestId');
         $requestId = from.uniqueString();
         break;
       case 4:
+        rules.wireType(tag, 2, 'holder');
         $holder = from.string();
         break;
       case 5:
+        rules.wireType(tag, 2, 'metadata');
         ($metadata ??= []).push(from.pair((from) => from.string()));
         break;
       case 6:
+        rules.wireType(tag, 0, 'ttlMs');
         $ttlMs = from.uint32();
         break;
       case 7:
+        rules.wireType(tag, 0, 'grantedAtUnixMs');
         $grantedAtUnixMs = from.safeInteger('grantedAtUnixMs');
         break;
       case 8:
+        rules.wireType(tag, 2, 'owner');
         $owner = from.string();
         break;
       case 9:
+        rules.wireType(tag, 0, 'version');
         $version = from.safeInteger('version');
         break;
       case 10:
+        rules.wireType(tag, 0, 'checkpointLeftMs');
         $checkpointLeftMs = from.safeInteger('checkpointLeftMs');
         break;
       case 11:
+        rules.wireType(tag, 0, 'coolDownMs');
         $coolDownMs = from.uint32();
         break;
       case 12:
+        rules.wireType(tag, 2, 'principal');
         $principal = from.string();
         break;
       case 13:
+        rules.wireType(tag, 0, 'minHoldMs');
         $minHoldMs = from.uint32();
         break;
       case 14:
+        rules.wireType(tag, 0, 'heldMs');
         $heldMs = from.uint32();
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -3161,45 +3539,60 @@ function readWaiterRecord(from: FieldReader, outer: number): types.WaiterRecord 
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 0, 'format');
         $format = from.uint32();
         checkFormatVersion(from.what, $format, 3);
         break;
       case 2:
+        rules.wireType(tag, 2, 'domain');
         $domain = from.string();
         break;
       case 3:
+        rules.wireType(tag, 2, 'requestId');
         $requestId = from.uniqueString();
         break;
       case 4:
+        rules.wireType(tag, 2, 'holder');
         $holder = from.string();
         break;
       case 5:
+        rules.wireType(tag, 2, 'metadata');
         ($metadata ??= []).push(from.pair((from) => from.string()));
         break;
       case 6:
+        rules.wireType(tag, 0, 'ttlMs');
         $ttlMs = from.uint32();
         break;
       case 7:
+        rules.wireType(tag, 0, 'queuedAtUnixMs');
         $queuedAtUnixMs = from.safeInteger('queuedAtUnixMs');
         break;
       case 8:
+        rules.wireType(tag, 2, 'owner');
         $owner = from.string();
         break;
       case 9:
+        rules.wireType(tag, 0, 'waitMs');
         $waitMs = from.uint32();
         break;
       case 10:
+        rules.wireType(tag, 0, 'coolDownMs');
         $coolDownMs = from.uint32();
         break;
       case 11:
+        rules.wireType(tag, 0, 'slots');
         $slots = from.uint32();
         break;
       case 12:
+        rules.wireType(tag, 2, 'principal');
         $principal = from.string();
         break;
       case 13:
+        rules.wireType(tag, 0, 'minHoldMs');
         $minHoldMs = from.uint32();
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -3266,21 +3659,28 @@ function readCoolDownRecord(from: FieldReader, outer: number): types.CoolDownRec
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 0, 'format');
         $format = from.uint32();
         checkFormatVersion(from.what, $format, 4);
         break;
       case 2:
+        rules.wireType(tag, 0, 'since');
         $since = from.safeInteger('since');
         break;
       case 3:
+        rules.wireType(tag, 0, 'ms');
         $ms = from.safeInteger('ms');
         break;
       case 4:
+        rules.wireType(tag, 0, 'heldMs');
         $heldMs = from.uint32();
         break;
       case 5:
+        rules.wireType(tag, 2, 'principal');
         $principal = from.string();
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -3326,18 +3726,24 @@ function readSemaphoreRecord(from: FieldReader, outer: number): types.SemaphoreR
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 0, 'format');
         $format = from.uint32();
         checkFormatVersion(from.what, $format, 3);
         break;
       case 2:
+        rules.wireType(tag, 0, 'slots');
         $slots = from.uint32();
         break;
       case 3:
+        rules.wireType(tag, 2, 'principal');
         $principal = from.string();
         break;
       case 4:
+        rules.wireType(tag, 0, 'minSlots');
         $minSlots = from.uint32();
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -3377,17 +3783,23 @@ function readAsked(from: FieldReader, outer: number): types.Asked {
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 0, 'ttlMs');
         $ttlMs = from.uint32();
         break;
       case 2:
+        rules.wireType(tag, 2, 'holder');
         $holder = from.string();
         break;
       case 3:
+        rules.wireType(tag, 0, 'coolDownMs');
         $coolDownMs = from.uint32();
         break;
       case 4:
+        rules.wireType(tag, 0, 'slots');
         $slots = from.uint32();
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -3428,32 +3840,43 @@ function readFinishedRequest(from: FieldReader, outer: number): types.FinishedRe
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 2, 'requestId');
         $requestId = from.uniqueString();
         break;
       case 2:
+        rules.wireType(tag, 2, 'domain');
         $domain = from.string();
         break;
       case 3:
+        rules.wireType(tag, 0, 'finishedAt');
         $finishedAt = from.safeInteger('finishedAt');
         break;
       case 4:
+        rules.wireType(tag, 0, 'token');
         $token = from.safeInteger('token');
         break;
       case 5:
+        rules.wireType(tag, 0, 'reason');
         $reason = from.int32();
         break;
       case 6:
+        rules.wireType(tag, 2, 'by');
         $by = from.string();
         break;
       case 7:
+        rules.wireType(tag, 2, 'note');
         $note = from.string();
         break;
       case 8:
+        rules.wireType(tag, 2, 'owner');
         $owner = from.string();
         break;
       case 9:
+        rules.wireType(tag, 2, 'asked');
         $asked = readAsked(from, from.enter());
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -3501,12 +3924,16 @@ function readFinishedRecord(from: FieldReader, outer: number): types.FinishedRec
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 0, 'format');
         $format = from.uint32();
         checkFormatVersion(from.what, $format, 1);
         break;
       case 2:
+        rules.wireType(tag, 2, 'requests');
         ($requests ??= []).push(readFinishedRequest(from, from.enter()));
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -3539,23 +3966,31 @@ function readStateLimits(from: FieldReader, outer: number): types.StateLimits {
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 0, 'finishedRequests');
         $finishedRequests = from.uint32();
         break;
       case 2:
+        rules.wireType(tag, 0, 'queue');
         $queue = from.uint32();
         break;
       case 3:
+        rules.wireType(tag, 0, 'leasesPerPrincipal');
         $leasesPerPrincipal = from.uint32();
         break;
       case 4:
+        rules.wireType(tag, 0, 'waitersPerPrincipal');
         $waitersPerPrincipal = from.uint32();
         break;
       case 5:
+        rules.wireType(tag, 0, 'semaphores');
         $semaphores = from.uint32();
         break;
       case 6:
+        rules.wireType(tag, 2, 'prefixes');
         ($prefixes ??= []).push(readPrefixQuota(from, from.enter()));
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -3595,14 +4030,19 @@ function readPrefixQuota(from: FieldReader, outer: number): types.PrefixQuota {
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 2, 'prefix');
         $prefix = from.string();
         break;
       case 2:
+        rules.wireType(tag, 0, 'leases');
         $leases = from.uint32();
         break;
       case 3:
+        rules.wireType(tag, 0, 'waiters');
         $waiters = from.uint32();
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -3633,17 +4073,23 @@ function readLimitsChange(from: FieldReader, outer: number): types.LimitsChange 
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 0, 'queue');
         $queue = from.uint32();
         break;
       case 2:
+        rules.wireType(tag, 0, 'leasesPerPrincipal');
         $leasesPerPrincipal = from.uint32();
         break;
       case 3:
+        rules.wireType(tag, 0, 'waitersPerPrincipal');
         $waitersPerPrincipal = from.uint32();
         break;
       case 4:
+        rules.wireType(tag, 2, 'prefixes');
         $prefixes = readPrefixQuotas(from, from.enter());
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -3677,8 +4123,11 @@ function readPrefixQuotas(from: FieldReader, outer: number): types.PrefixQuotas 
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 2, 'prefixes');
         ($prefixes ??= []).push(readPrefixQuota(from, from.enter()));
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -3708,21 +4157,28 @@ function readStateSummary(from: FieldReader, outer: number): types.StateSummary 
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 0, 'format');
         $format = from.uint32();
         checkFormatVersion(from.what, $format, LATEST_CLUSTER_VERSION);
         break;
       case 2:
+        rules.wireType(tag, 0, 'forgotten');
         $forgotten = from.safeInteger('forgotten');
         break;
       case 3:
+        rules.wireType(tag, 0, 'holding');
         $holding = from.bool();
         break;
       case 4:
+        rules.wireType(tag, 2, 'limits');
         $limits = readStateLimits(from, from.enter());
         break;
       case 5:
+        rules.wireType(tag, 0, 'skipped');
         $skipped = from.safeInteger('skipped');
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }
@@ -3768,36 +4224,48 @@ function readGenesis(from: FieldReader, outer: number): types.Genesis {
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
+        rules.wireType(tag, 0, 'format');
         $format = from.uint32();
         checkFormatVersion(from.what, $format, 2);
         break;
       case 2:
+        rules.wireType(tag, 2, 'incarnation');
         $incarnation = from.string();
         break;
       case 3:
+        rules.wireType(tag, 2, 'cluster');
         $cluster = from.string();
         break;
       case 4:
+        rules.wireType(tag, 0, 'base');
         $base = from.safeInteger('base');
         break;
       case 5:
+        rules.wireType(tag, 0, 'start');
         $start = from.safeInteger('start');
         break;
       case 6:
+        rules.wireType(tag, 0, 'startTerm');
         $startTerm = from.safeInteger('startTerm');
         break;
       case 7:
+        rules.wireType(tag, 0, 'holdMs');
         $holdMs = from.safeInteger('holdMs');
         break;
       case 8:
+        rules.wireType(tag, 2, 'limits');
         $limits = readStateLimits(from, from.enter());
         break;
       case 9:
+        rules.wireType(tag, 2, 'members');
         ($members ??= []).push(readMember(from, from.enter()));
         break;
       case 10:
+        rules.wireType(tag, 2, 'stateDigest');
         $stateDigest = from.string();
         break;
+      case 0:
+        throw new RangeError('a field has the number 0');
       default:
         from.skipType(tag & 7);
     }

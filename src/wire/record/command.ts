@@ -38,6 +38,8 @@ function formatOf(command: StoredCommand): number {
 
 function toStored(command: Command): StoredCommand {
   if (command.type === 'changeSemaphore') return { ...command, grow: command.action === 'grow' };
+  // A field that is present raises the format, even if it is false.
+  if (command.type === 'forceRelease' && command.coolDown === false) return { ...command, coolDown: undefined };
   if (command.type !== 'limits') return command;
   const { queue, leasesPerPrincipal, waitersPerPrincipal, prefixes } = command.change;
   // The prefixes are nested, so that an empty list differs from no change.

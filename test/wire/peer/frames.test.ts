@@ -58,6 +58,10 @@ describe('a frame', () => {
     );
   });
 
+  it.each(['0000', '0800', '1000', '1d00'])('%s, with field 0 or a wrong wire type, is rejected', (hex) => {
+    expect(() => decodeFrame(Buffer.from(hex, 'hex'), 'frame')).toThrow(CorruptBytes);
+  });
+
   it('of random bytes is decoded or rejected as corrupt', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
