@@ -125,7 +125,7 @@ function leadOnce(session: Session, args: AcquireArgs, lead: (lease: Lease) => P
       .elect(domain, { ttlMs, coolDownMs, metadata, signal, onRetry: retryReporter(session) }, async (lease) => {
         elected.abort();
         const ending = await lead(lease);
-        // A signal lets the user skip the wait for the release.
+        // A second signal lets the user skip the wait for the release.
         session.onSignal(() => {
           resolve(ending);
         });

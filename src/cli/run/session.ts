@@ -98,11 +98,14 @@ export class Session {
     this.#io.err(`fencepost ${this.#options.name}: ${printable(text)}`);
   };
 
-  /** Stops forwarding signals. From now on, a signal interrupts the session and calls `handler`. */
-  onSignal(handler?: () => void): void {
+  /**
+   * Stops forwarding signals. From now on, a signal interrupts the session. Any but the process's first also calls `skip`.
+   * The first may be the Ctrl-C that has just ended the command, because Node can report that exit before the signal.
+   */
+  onSignal(skip?: () => void): void {
     this.#signals.interrupt(() => {
       this.#interrupted.abort();
-      handler?.();
+      if (this.#signals.repeated) skip?.();
     });
   }
 
@@ -214,7 +217,7 @@ export async function withLease(
   const lease = await acquire(session, args);
   if (lease === undefined) return session.interruptedCode;
   const { code } = await work(lease);
-  // A signal lets the user skip the wait for the release.
+  // A second signal lets the user skip the wait for the release.
   const skipped = new Promise<void>((resolve) => {
     session.onSignal(resolve);
   });

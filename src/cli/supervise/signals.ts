@@ -19,6 +19,8 @@ type Handler = (signal: NodeJS.Signals) => void;
 export class Signals {
   /** The last signal that was routed. */
   last: NodeJS.Signals = 'SIGTERM';
+  /** Whether more than one signal has arrived. */
+  repeated = false;
   /** Includes the signals that were not routed, because the command got them too. */
   readonly #received = new Set<NodeJS.Signals>();
   readonly #terminal: Terminal;
@@ -73,6 +75,7 @@ export class Signals {
   }
 
   readonly #listener = (signal: NodeJS.Signals): void => {
+    this.repeated = this.#received.size > 0;
     this.#received.add(signal);
     const { sharesGroup, redirected } = this.#terminal;
     // A signal for the group, such as Ctrl-C, has reached a command in that group. A second one often means "abort".
