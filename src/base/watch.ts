@@ -1,5 +1,5 @@
 /** The `Watch` call as plain data. The comments in `proto/fencepost/v1/lease.proto` are the reference. */
-import type { EndedView, LeaseRef, LeaseView } from './api.js';
+import type { EndedView, Header, LeaseRef, LeaseView } from './api.js';
 import type { Domain } from './ids.js';
 import type { Revision } from './revision.js';
 
@@ -32,3 +32,15 @@ export type WatchUpdate =
   | { readonly type: 'progress' }
   /** The final message: the requested revision is before `oldest`, the oldest revision that is still available. */
   | { readonly type: 'compacted'; readonly oldest: Revision };
+
+/** An update with its header. */
+export interface WatchMessage {
+  readonly header: Header;
+  readonly update: WatchUpdate;
+}
+
+/** A message as a client decodes it. Its payload is undefined if this version does not know the kind. */
+export interface DecodedWatchMessage {
+  readonly header: Header;
+  readonly update: WatchUpdate | undefined;
+}

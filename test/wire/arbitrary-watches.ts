@@ -1,7 +1,6 @@
 /** Random watches and their messages, all within the limits. */
 import fc from 'fast-check';
-import type { ChangeView, WatchCall, WatchUpdate } from '../../src/base/watch.js';
-import type { WatchMessage } from '../../src/wire/public/watch.js';
+import type { ChangeView, WatchCall, WatchMessage, WatchUpdate } from '../../src/base/watch.js';
 import * as any from './arbitraries.js';
 import { ended, header, leaseView } from './arbitrary-answers.js';
 

@@ -2,8 +2,7 @@
  * The interface for one watch at one endpoint, without retries. `grpc.ts` implements it. Each watch has its own
  * connection, so that its unread messages cannot delay a renewal.
  */
-import type { WatchCall } from '../../base/watch.js';
-import type { DecodedWatchMessage } from '../../wire/public/watch.js';
+import type { DecodedWatchMessage, WatchCall } from '../../base/watch.js';
 import type { Reply } from '../rpc/channel.js';
 
 /** How a watch ended: the server closed the stream, or the call failed. */

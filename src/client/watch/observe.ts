@@ -1,8 +1,7 @@
 /** Implements `Client.observe` on top of single watches. */
 import { serializable } from '../../base/json.js';
 import type { Revision } from '../../base/revision.js';
-import type { ChangeView } from '../../base/watch.js';
-import type { DecodedWatchMessage } from '../../wire/public/watch.js';
+import type { ChangeView, DecodedWatchMessage } from '../../base/watch.js';
 import type { Timeline } from '../clock.js';
 import { ClosedError, CompactedError, OldClusterError, UnexpectedAnswerError } from '../errors.js';
 import type { ObserveSettings } from '../options.js';

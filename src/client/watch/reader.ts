@@ -1,7 +1,6 @@
 /** Turns the callbacks of a watch into promises. */
 import type { Revision } from '../../base/revision.js';
-import type { WatchCall } from '../../base/watch.js';
-import type { DecodedWatchMessage } from '../../wire/public/watch.js';
+import type { DecodedWatchMessage, WatchCall } from '../../base/watch.js';
 import { onAbort } from '../abort.js';
 import { errorFromFailure, type FencepostError, UnexpectedAnswerError, UnreachableError } from '../errors.js';
 import type { Runtime } from '../runtime.js';

@@ -1,9 +1,8 @@
 import { assert } from '../../base/assert.js';
 import type { Failure } from '../../base/errors.js';
-import type { WatchCall } from '../../base/watch.js';
+import type { WatchCall, WatchMessage } from '../../base/watch.js';
 import type { WatchEffect, WatchPort } from '../../replica/ports.js';
 import type { Event, Principal, WatchId } from '../../replica/types.js';
-import type { WatchMessage } from '../../wire/public/watch.js';
 
 /** The destination of one watch's messages. Neither method throws. */
 export interface WatchSink {

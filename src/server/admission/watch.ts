@@ -3,7 +3,8 @@
  * reports it as sent when flow control has released it. A client that does not read holds only one message.
  */
 import type { Failure } from '../../base/errors.js';
-import { parseWatch, type UnvalidatedWatchRequest, WATCH_METHOD, type WatchMessage } from '../../wire/public/watch.js';
+import { parseWatch, type UnvalidatedWatchRequest, WATCH_METHOD } from '../../wire/public/watch.js';
+import type { WatchMessage } from '../../base/watch.js';
 import type { Action } from '../access/policy.js';
 import type { Admission } from './admission.js';
 import { type StreamCall, type StreamMethod, UNEXPECTED } from './call.js';

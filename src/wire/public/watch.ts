@@ -1,9 +1,8 @@
 /** The wire form of `LeaseService.Watch`, for server and client. */
-import type { Header } from '../../base/api.js';
 import { MAX_DOMAIN_BYTES } from '../../base/domain.js';
 import type { Revision } from '../../base/revision.js';
 import { isCleanString, utf8Length } from '../../base/utf8.js';
-import type { ChangeView, WatchCall, WatchUpdate } from '../../base/watch.js';
+import type { ChangeView, DecodedWatchMessage, WatchCall, WatchMessage, WatchUpdate } from '../../base/watch.js';
 import { encode, type Init } from '../codec/message.js';
 import { type Event, LeaseService, WatchRequest, WatchResponse } from '../generated/v1.js';
 import { decodeRequest } from './elements.js';
@@ -19,18 +18,6 @@ import {
   required,
 } from './response-decode.js';
 import { wireHeader } from './response-encode.js';
-
-/** One message of a watch. */
-export interface WatchMessage {
-  readonly header: Header;
-  readonly update: WatchUpdate;
-}
-
-/** A message as a client decodes it. Its payload is undefined if this version does not know the kind. */
-export interface DecodedWatchMessage {
-  readonly header: Header;
-  readonly update: WatchUpdate | undefined;
-}
 
 /** A request that is not yet validated. */
 export type UnvalidatedWatchRequest = Unvalidated<WatchRequest>;

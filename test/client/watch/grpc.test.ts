@@ -11,13 +11,8 @@ import { connect } from '../../../src/client/index.js';
 import type { OpenedWatch, WatchEnd } from '../../../src/client/watch/channel.js';
 import { grpcWatches } from '../../../src/client/watch/grpc.js';
 import { failureToStatus } from '../../../src/wire/public/status.js';
-import {
-  parseWatch,
-  type DecodedWatchMessage,
-  type UnvalidatedWatchRequest,
-  WATCH_METHOD,
-  type WatchMessage,
-} from '../../../src/wire/public/watch.js';
+import { parseWatch, type UnvalidatedWatchRequest, WATCH_METHOD } from '../../../src/wire/public/watch.js';
+import type { DecodedWatchMessage, WatchMessage } from '../../../src/base/watch.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
 import { until } from '../../support/until.js';
 import { header } from '../world.js';

@@ -4,9 +4,9 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { failure } from '../../../src/base/errors.js';
 import type { Domain } from '../../../src/base/ids.js';
 import type { Revision } from '../../../src/base/revision.js';
-import type { WatchCall, WatchUpdate } from '../../../src/base/watch.js';
+import type { DecodedWatchMessage, WatchCall, WatchUpdate } from '../../../src/base/watch.js';
 import type { Event } from '../../../src/replica/types.js';
-import { type DecodedWatchMessage, WATCH_METHOD } from '../../../src/wire/public/watch.js';
+import { WATCH_METHOD } from '../../../src/wire/public/watch.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
 import { until } from '../../support/until.js';
 import {

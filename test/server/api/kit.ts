@@ -15,11 +15,11 @@ import {
 import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt';
 import { compressionGzip, createConnectTransport } from '@connectrpc/connect-node';
 import type { Call } from '../../../src/base/api.js';
-import type { WatchCall } from '../../../src/base/watch.js';
+import type { DecodedWatchMessage, WatchCall } from '../../../src/base/watch.js';
 import type { ApiOptions } from '../../../src/server/api/server.js';
 import { encodeCall, METHOD_OF } from '../../../src/wire/public/methods.js';
 import type { PublicResponse } from '../../../src/wire/public/response-encode.js';
-import { type DecodedWatchMessage, WATCH_METHOD } from '../../../src/wire/public/watch.js';
+import { WATCH_METHOD } from '../../../src/wire/public/watch.js';
 import { PROTO_DIRECTORY } from '../../support/proto-path.js';
 import type { Served } from '../kit.js';
 

@@ -4,14 +4,9 @@
  */
 import { type Failure, failure } from '../../../src/base/errors.js';
 import type { NodeId } from '../../../src/base/ids.js';
-import type { WatchCall } from '../../../src/base/watch.js';
+import type { DecodedWatchMessage, WatchCall, WatchMessage } from '../../../src/base/watch.js';
 import type { OpenedWatch, OpenWatch, WatchEnd, WatchListener } from '../../../src/client/watch/channel.js';
-import {
-  parseWatch,
-  type DecodedWatchMessage,
-  WATCH_METHOD,
-  type WatchMessage,
-} from '../../../src/wire/public/watch.js';
+import { parseWatch, WATCH_METHOD } from '../../../src/wire/public/watch.js';
 import { type ChannelPorts, principalOf } from './channel.js';
 import { failureReply } from './codec.js';
 
