@@ -1,16 +1,13 @@
 /** What the supervisor and the operator do when a member's process exits by itself. */
-import { createRandom, nextUint32 } from '../../src/base/random.js';
 import { RolledBack } from '../../src/raft/rollback.js';
 import type { OperatedWorld, Restore } from './faults/restore.js';
 import type { SimMember } from './member.js';
 import type { Violation } from './observation.js';
 import type { ExitReason } from './process.js';
-import { between, stream } from './random.js';
-import type { Scheduler } from './scheduler.js';
+import { between } from './random.js';
 
 /** The parts of the simulated world that an exit affects. */
 interface SupervisedWorld extends OperatedWorld {
-  readonly scheduler: Scheduler;
   readonly checksDisabled: boolean;
   readonly restore: Restore | undefined;
   readonly report: (violation: Violation) => void;
@@ -23,8 +20,7 @@ const RESTART_MS = [20, 600] as const;
 
 /** Restarts the member or retires its machine. An exit that no injected fault explains fails the run. */
 export function handleExit(world: SupervisedWorld, member: SimMember, ending: ExitReason): void {
-  const random = createRandom(nextUint32(stream(world.parameters.seed, `${member.node} ${world.scheduler.count}`)));
-  const restartMs = between(random, ...RESTART_MS);
+  const restartMs = between(member.streams('restarts'), ...RESTART_MS);
   switch (ending.type) {
     case 'stopped':
       world.coverage.count('stopped in order');

@@ -17,10 +17,11 @@ import type { Observer, Process } from './observation.js';
 import type { Parameters } from './parameters.js';
 import type { CrashOptions, Disk, Server, SimRuntime } from './ports.js';
 import { CLUSTER, type ExitReason, type ProcessState } from './process.js';
-import { between, chance, hexId } from './random.js';
+import { between, chance, hexId, type Streams } from './random.js';
 
 /** The parts of the simulated world that a member uses. */
-export interface MemberPorts extends SimRuntime {
+export interface MemberPorts extends Omit<SimRuntime, 'random'> {
+  readonly streams: Streams;
   readonly parameters: Parameters;
   readonly network: SimNetwork;
   readonly codec: EntryCodec;
@@ -46,6 +47,8 @@ export class SimMember implements Server {
   readonly node: NodeId;
   readonly machine: Machine;
   readonly disk: Disk;
+  /** A clone continues these streams, so its boot ids differ from those of the original. */
+  readonly streams: Streams;
   /** The disk was wiped, so the machine must not rejoin as the same member. */
   wiped = false;
   /** A byte on the disk was corrupted, so the process is allowed to fail at startup. */
@@ -72,6 +75,7 @@ export class SimMember implements Server {
     this.mayBootstrap = mayBootstrap;
     this.machine = machine;
     this.disk = disk;
+    this.streams = ports.streams;
     this.addresses = ports.addresses;
     this.#ports = ports;
   }
@@ -135,7 +139,7 @@ export class SimMember implements Server {
   start(): void {
     if (this.#state !== undefined) return;
     const state: ProcessState = {
-      boot: hexId(this.#ports.random) as BootId,
+      boot: hexId(this.streams('boot ids')) as BootId,
       run: this.#ports.nextRun(this),
       paused: false,
       buffered: [],
@@ -185,7 +189,7 @@ export class SimMember implements Server {
     this.#ports.trace(`resume ${this.node}`);
     state.paused = false;
     const buffered = state.buffered.splice(0);
-    const timersFirst = chance(this.#ports.random, 500);
+    const timersFirst = chance(this.streams('resumes'), 500);
     const go = (timers: boolean): void => {
       for (const { task, timer } of buffered) if (timer === timers) this.#whenAwake(state, task, timer);
       if (!timers) this.#ports.network.resume(this.node, state.boot);
@@ -222,7 +226,7 @@ export class SimMember implements Server {
     const directory = found.type === 'member' ? found.directory : await this.disk.prepare();
     if (this.#state !== state) return;
     this.#directory = directory;
-    const { parameters, random, network } = this.#ports;
+    const { parameters, network } = this.#ports;
     const bootstrap = createBootstrap({
       self: { node: this.node, directory },
       boot: state.boot,
@@ -232,7 +236,7 @@ export class SimMember implements Server {
       floor: this.floor,
       holdMs: parameters.holdMs,
       limits: parameters.limits,
-      incarnation: hexId(random) as Incarnation,
+      incarnation: hexId(this.streams('incarnations')) as Incarnation,
       genesis: state.store?.loaded.genesis,
       restored: found.restored,
     });
@@ -286,12 +290,12 @@ export class SimMember implements Server {
 
   #run(state: ProcessState, genesis: Genesis): void {
     const { store } = state;
-    const { parameters, network, codec, observer, random, scheduler } = this.#ports;
+    const { parameters, network, codec, observer, scheduler } = this.#ports;
     const { member } = this;
     if (store === undefined || member === undefined) throw new Error(`${this.node} runs before it has a directory`);
     const process: Process = { member, run: state.run, genesis };
     // An upgrade is never undone, because a member could otherwise meet a version that was raised while it was down.
-    this.#upgraded ||= parameters.upgrades === 1_000 || chance(random, parameters.upgrades);
+    this.#upgraded ||= parameters.upgrades === 1_000 || chance(this.streams('upgrades'), parameters.upgrades);
     const maxClusterVersion = this.#upgraded ? LATEST_CLUSTER_VERSION : FIRST_CLUSTER_VERSION;
     const options = {
       maxClusterVersion,
@@ -299,7 +303,7 @@ export class SimMember implements Server {
       addresses: this.addresses,
       ...parameters.replica,
       limits: parameters.limits,
-      seed: nextUint32(random),
+      seed: nextUint32(this.streams('replica')),
     };
     const replica = createReplica(options, codec, store.loaded);
     const watched: Replica = {
@@ -330,7 +334,7 @@ export class SimMember implements Server {
           this.#whenAwake(state, turn);
         };
         if (parameters.turnMs === 0) scheduler.soon(run);
-        else scheduler.after(between(random, 0, parameters.turnMs), run);
+        else scheduler.after(between(this.streams('turns'), 0, parameters.turnMs), run);
       },
       peers,
       clients: listener,

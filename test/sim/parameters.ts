@@ -2,6 +2,7 @@
  * The parameters of one run, drawn from its seed so that each run tests a different kind of cluster (swarm testing).
  * Small limits make rare paths common. Ordinary runs and mutation tests use the same distribution.
  *
+ * Each parameter is drawn from the stream with its name, so a new parameter changes no other.
  * A pair of numbers is a minimum and a maximum. Probabilities are in thousandths.
  */
 import type { Domain } from '../../src/base/ids.js';
@@ -11,7 +12,7 @@ import type { StateLimits } from '../../src/lease/types.js';
 import type { ReplicaOptions } from '../../src/replica/types.js';
 import { FAULT_WEIGHTS, type FaultKind } from './faults/kinds.js';
 import type { NetworkParameters } from './network/parameters.js';
-import { between, chance, skewed, skewedInt, stream, weighted } from './random.js';
+import { between, chance, skewed, skewedInt, split, stream, type Streams, weighted } from './random.js';
 
 /** The replica options that are the same for every member. */
 export type ReplicaParameters = Omit<ReplicaOptions, 'self' | 'addresses' | 'seed' | 'limits' | 'maxClusterVersion'>;
@@ -139,16 +140,16 @@ const NODES = [
 
 /** Draws the parameters of a general run. `profiles/draw.ts` specialises them for some seeds. */
 export function drawParameters(seed: number): Parameters {
-  const random = stream(seed, 'parameters');
-  const nodes = weighted(random, NODES);
-  const scale = weighted(random, [
+  const of = split(stream(seed, 'parameters'));
+  const nodes = weighted(of('nodes'), NODES);
+  const scale = weighted(of('scale'), [
     [0.2, 7],
     [0.4, 1.7],
     [1, 0.3],
   ] as const);
-  const replica = { ...drawReplica(random, scale), watch: drawWatch(stream(seed, 'watch')) };
-  const clients = { ...drawClients(random, replica), ...drawWatchers(stream(seed, 'watchers')) };
-  const deaf = weighted(stream(seed, 'deaf'), [
+  const replica = { ...drawReplica(split(of('replica')), scale), watch: drawWatch(of) };
+  const clients = { ...drawClients(split(of('clients')), replica), ...drawWatchers(of) };
+  const deaf = weighted(of('deaf'), [
     ['leader', 1],
     ['follower', 3],
     ['nobody', 16],
@@ -157,37 +158,37 @@ export function drawParameters(seed: number): Parameters {
     seed,
     nodes,
     spares: 0,
-    codecs: chance(random, 280),
+    codecs: chance(of('codecs'), 280),
     replica,
-    network: drawNetwork(random, replica),
+    network: drawNetwork(split(of('network')), replica),
     disk: {
-      syncMs: [0.1, skewed(random, 0.3, replica.electionMinMs / 12)],
-      stepMs: [0.01, skewed(random, 0.05, 2)],
-      trialEvery: skewedInt(random, 20, 300),
+      syncMs: [0.1, skewed(of('syncMs'), 0.3, replica.electionMinMs / 12)],
+      stepMs: [0.01, skewed(of('stepMs'), 0.05, 2)],
+      trialEvery: skewedInt(of('trialEvery'), 20, 300),
     },
     clients: {
       ...clients,
-      ...drawMinHolds(stream(seed, 'hold times'), clients.ttlMs[0]),
-      limitsEveryMs: drawLimitsEvery(stream(seed, 'limits operator'), clients.ttlMs[0]),
-      semaphoresEveryMs: drawSemaphoresEvery(stream(seed, 'semaphore operator'), clients.ttlMs[0]),
+      ...drawMinHolds(of, clients.ttlMs[0]),
+      limitsEveryMs: drawLimitsEvery(of('limits operator'), clients.ttlMs[0]),
+      semaphoresEveryMs: drawSemaphoresEvery(of('semaphore operator'), clients.ttlMs[0]),
       membersEveryMs: 0,
     },
-    limits: drawLimits(stream(seed, 'limits')),
-    holdMs: chance(random, 100) ? nextInt(random, 100, 2_000) : 0,
-    upgrades: chance(stream(seed, 'upgrades'), 120) ? 600 : 1_000,
-    turnMs: chance(random, 400) ? skewed(random, 0.1, replica.tickMs) : 0,
-    rates: Array.from({ length: nodes }, () => drawRate(random)),
-    wallOffsetsMs: drawWallOffsets(random, nodes),
-    ...drawStarts(random, replica),
-    durationMs: between(random, 1, 1.6) * clients.ttlMs[0],
-    ...drawLength(seed, deaf),
-    waitForAllLeases: chance(random, 300),
-    faultEveryMs: skewed(random, 150, 2_500),
+    limits: drawLimits(of),
+    holdMs: chance(of('holdMs'), 100) ? nextInt(of('holdMs'), 100, 2_000) : 0,
+    upgrades: chance(of('upgrades'), 120) ? 600 : 1_000,
+    turnMs: chance(of('turnMs'), 400) ? skewed(of('turnMs'), 0.1, replica.tickMs) : 0,
+    rates: Array.from({ length: nodes }, () => drawRate(of('rates'))),
+    wallOffsetsMs: drawWallOffsets(of('wallOffsetsMs'), nodes),
+    ...drawStarts(of, replica),
+    durationMs: between(of('durationMs'), 1, 1.6) * clients.ttlMs[0],
+    ...drawLength(of, deaf),
+    waitForAllLeases: chance(of('waitForAllLeases'), 300),
+    faultEveryMs: skewed(of('faultEveryMs'), 150, 2_500),
     // From less than a heartbeat to more than a lease.
     faultMs: [replica.heartbeatMs / 2, 1.5 * clients.ttlMs[1]],
     faultWeights: FAULT_WEIGHTS.map(([kind, weight]) => [
       kind,
-      chance(random, 450) ? 0 : weight * skewed(random, 0.3, 3),
+      chance(of(`weight of ${kind}`), 450) ? 0 : weight * skewed(of(`weight of ${kind}`), 0.3, 3),
     ]),
     onceFaults: [
       ['clone', 25, 0.3],
@@ -207,9 +208,9 @@ export function drawParameters(seed: number): Parameters {
  * without a limit on its events is not stretched, because it could then take minutes. Nor is one with a deaf
  * follower, whose check needs a run that ends before its first fault.
  */
-function drawLength(seed: number, deaf: Parameters['deaf']): Pick<Parameters, 'safetyEvents' | 'stretch'> {
-  if (chance(stream(seed, 'length'), 100)) return { safetyEvents: Infinity, stretch: 1 };
-  return { safetyEvents: 3_200, stretch: deaf !== 'follower' && chance(stream(seed, 'stretch'), 700) ? 3 : 1 };
+function drawLength(of: Streams, deaf: Parameters['deaf']): Pick<Parameters, 'safetyEvents' | 'stretch'> {
+  if (chance(of('length'), 100)) return { safetyEvents: Infinity, stretch: 1 };
+  return { safetyEvents: 3_200, stretch: deaf !== 'follower' && chance(of('stretch'), 700) ? 3 : 1 };
 }
 
 /** Draws a machine's clock rate. The extremes of the allowed range are favoured, because bugs show there. */
@@ -234,18 +235,18 @@ export function drawRate(random: Random): number {
 
 /** Most runs bootstrap at once, because they test what happens afterwards. */
 function drawStarts(
-  random: Random,
+  of: Streams,
   { electionMaxMs }: ReplicaParameters,
 ): Pick<Parameters, 'startsMs' | 'firstStartsLast'> {
-  return chance(random, 300)
+  return chance(of('startsMs'), 300)
     ? { startsMs: 2 * electionMaxMs, firstStartsLast: false }
     : { startsMs: 20, firstStartsLast: true };
 }
 
-function drawReplica(random: Random, scale: number): Omit<ReplicaParameters, 'watch'> {
+function drawReplica(of: Streams, scale: number): Omit<ReplicaParameters, 'watch'> {
   const electionMinMs = 500 * scale;
   // Some runs have a very narrow range of timeouts, which causes split votes.
-  const electionMaxMs = electionMinMs * (chance(random, 100) ? 1.1 : 2);
+  const electionMaxMs = electionMinMs * (chance(of('electionMaxMs'), 100) ? 1.1 : 2);
   return {
     tickMs: 50 * scale,
     heartbeatMs: 125 * scale,
@@ -256,70 +257,74 @@ function drawReplica(random: Random, scale: number): Omit<ReplicaParameters, 'wa
     maxPageBytes: MAX_PAGE_BYTES,
     stepBudget: STEP_BUDGET,
     diskFloorBytes: 1_000,
-    maxAppendBytes: skewedInt(random, 1, 100_000),
-    maxInflightAppends: skewedInt(random, 1, 64),
-    maxInflightBytes: skewedInt(random, 100, 1_000_000),
-    maxUncommittedBytes: chance(random, 200) ? skewedInt(random, 200, 5_000) : 16 * 1024 * 1024,
-    maxUnappliedEntries: chance(random, 200) ? skewedInt(random, 2, 50) : 50_000,
+    maxAppendBytes: skewedInt(of('maxAppendBytes'), 1, 100_000),
+    maxInflightAppends: skewedInt(of('maxInflightAppends'), 1, 64),
+    maxInflightBytes: skewedInt(of('maxInflightBytes'), 100, 1_000_000),
+    maxUncommittedBytes: chance(of('maxUncommittedBytes'), 200)
+      ? skewedInt(of('maxUncommittedBytes'), 200, 5_000)
+      : 16 * 1024 * 1024,
+    maxUnappliedEntries: chance(of('maxUnappliedEntries'), 200) ? skewedInt(of('maxUnappliedEntries'), 2, 50) : 50_000,
     // A new leader inherits more leases than this, so some are used or end before their timers have started.
     timersPerTick: 1,
-    snapshotAfterBytes: skewedInt(random, 100, 5_000),
-    snapshotAfterMs: skewedInt(random, 5, 500),
-    logKeepBytes: skewedInt(random, 20, 4_000),
-    logKeepTransferBytes: chance(random, 300) ? skewedInt(random, 500, 5_000) : 1_000_000,
-    maxHeldCalls: chance(random, 200) ? skewedInt(random, 1, 10) : 10_000,
+    snapshotAfterBytes: skewedInt(of('snapshotAfterBytes'), 100, 5_000),
+    snapshotAfterMs: skewedInt(of('snapshotAfterMs'), 5, 500),
+    logKeepBytes: skewedInt(of('logKeepBytes'), 20, 4_000),
+    logKeepTransferBytes: chance(of('logKeepTransferBytes'), 300)
+      ? skewedInt(of('logKeepTransferBytes'), 500, 5_000)
+      : 1_000_000,
+    maxHeldCalls: chance(of('maxHeldCalls'), 200) ? skewedInt(of('maxHeldCalls'), 1, 10) : 10_000,
     // From less than an election to about as long as a lease.
-    waiterGraceMs: skewedInt(random, 40, 3 * electionMaxMs),
-    auditGrants: chance(random, 500),
-    auditReleases: chance(random, 500),
+    waiterGraceMs: skewedInt(of('waiterGraceMs'), 40, 3 * electionMaxMs),
+    auditGrants: chance(of('auditGrants'), 500),
+    auditReleases: chance(of('auditReleases'), 500),
   };
 }
 
 function drawNetwork(
-  random: Random,
+  of: Streams,
   { electionMinMs }: Pick<ReplicaParameters, 'electionMinMs'>,
 ): Omit<NetworkParameters, 'codecs'> {
-  const bad = chance(random, 600);
+  const bad = chance(of('bad'), 600);
   return {
-    latencyMs: [0.05, skewed(random, 0.2, electionMinMs / 12)],
-    spikeChance: chance(random, 500) ? nextInt(random, 0, 50) : 0,
-    loss: bad && chance(random, 500) ? skewedInt(random, 1, 300) : 0,
-    duplicate: bad && chance(random, 500) ? skewedInt(random, 1, 500) : 0,
-    replay: bad && chance(random, 500) ? skewedInt(random, 1, 200) : 0,
-    reorder: bad && chance(random, 500),
+    latencyMs: [0.05, skewed(of('latencyMs'), 0.2, electionMinMs / 12)],
+    spikeChance: chance(of('spikeChance'), 500) ? nextInt(of('spikeChance'), 0, 50) : 0,
+    loss: bad && chance(of('loss'), 500) ? skewedInt(of('loss'), 1, 300) : 0,
+    duplicate: bad && chance(of('duplicate'), 500) ? skewedInt(of('duplicate'), 1, 500) : 0,
+    replay: bad && chance(of('replay'), 500) ? skewedInt(of('replay'), 1, 200) : 0,
+    reorder: bad && chance(of('reorder'), 500),
     chunkTwice: 0,
-    keepAliveMs: between(random, 2, 10) * electionMinMs,
-    chunkBytes: skewedInt(random, 1, 4_000),
-    room: skewedInt(random, 4, 1_000),
+    keepAliveMs: between(of('keepAliveMs'), 2, 10) * electionMinMs,
+    chunkBytes: skewedInt(of('chunkBytes'), 1, 4_000),
+    room: skewedInt(of('room'), 4, 1_000),
   };
 }
 
 function drawClients(
-  random: Random,
+  of: Streams,
   { electionMaxMs }: Pick<ReplicaParameters, 'electionMaxMs'>,
 ): Omit<ClientParameters, keyof Watchers | keyof MinHolds | 'limitsEveryMs' | 'membersEveryMs'> {
   const least = 3 * electionMaxMs;
-  const domains = weighted(random, [
+  const domains = weighted(of('domains'), [
     [1, 1],
     [8, 3],
     [20, 5],
   ] as const);
-  const counts = chance(random, 450) ? 300 : 0;
+  const counts = chance(of('counts'), 450) ? 300 : 0;
   return {
-    workers: nextInt(random, 1, 3),
-    rawSessions: nextInt(random, 1, 4),
+    workers: nextInt(of('workers'), 1, 3),
+    rawSessions: nextInt(of('rawSessions'), 1, 4),
     domains,
-    ttlMs: [least, least * skewed(random, 1.1, 2)],
-    pauseMs: [1, electionMaxMs * skewed(random, 0.02, 0.12)],
-    latencyMs: [0.05, skewed(random, 0.2, electionMaxMs / 16)],
-    loss: chance(random, 500) ? skewedInt(random, 1, 100) : 0,
-    sleeps: chance(random, 400) ? skewedInt(random, 20, 300) : 0,
-    leftToExpire: skewedInt(random, 10, 100),
-    waits: chance(random, 850) ? skewedInt(random, 150, 900) : 0,
+    ttlMs: [least, least * skewed(of('ttlMs'), 1.1, 2)],
+    pauseMs: [1, electionMaxMs * skewed(of('pauseMs'), 0.02, 0.12)],
+    latencyMs: [0.05, skewed(of('latencyMs'), 0.2, electionMaxMs / 16)],
+    loss: chance(of('loss'), 500) ? skewedInt(of('loss'), 1, 100) : 0,
+    sleeps: chance(of('sleeps'), 400) ? skewedInt(of('sleeps'), 20, 300) : 0,
+    leftToExpire: skewedInt(of('leftToExpire'), 10, 100),
+    waits: chance(of('waits'), 850) ? skewedInt(of('waits'), 150, 900) : 0,
     waitMs: [20, 2 * least],
-    coolDowns: chance(random, 400) ? skewedInt(random, 50, 600) : 0,
+    coolDowns: chance(of('coolDowns'), 400) ? skewedInt(of('coolDowns'), 50, 600) : 0,
     coolDownMs: [1, least],
-    slots: Array.from({ length: domains }, () => (chance(random, counts) ? nextInt(random, 2, 4) : 1)),
+    slots: Array.from({ length: domains }, () => (chance(of('slots'), counts) ? nextInt(of('slots'), 2, 4) : 1)),
   };
 }
 
@@ -327,9 +332,9 @@ function drawClients(
 type MinHolds = Pick<ClientParameters, 'minHolds' | 'minHoldMs'>;
 
 /** Few runs have minimum holds, because a closed domain is not granted. The longest holds outlast an unrenewed lease. */
-function drawMinHolds(random: Random, leastTtlMs: number): MinHolds {
+function drawMinHolds(of: Streams, leastTtlMs: number): MinHolds {
   return {
-    minHolds: chance(random, 120) ? skewedInt(random, 150, 700) : 0,
+    minHolds: chance(of('minHolds'), 95) ? skewedInt(of('minHolds'), 150, 700) : 0,
     minHoldMs: [leastTtlMs / 10, 3 * leastTtlMs],
   };
 }
@@ -337,41 +342,43 @@ function drawMinHolds(random: Random, leastTtlMs: number): MinHolds {
 /** The client parameters that concern watchers. */
 type Watchers = Pick<ClientParameters, 'watchers' | 'readPauses' | 'window'>;
 
-function drawWatchers(random: Random): Watchers {
+function drawWatchers(of: Streams): Watchers {
   return {
-    watchers: weighted(random, [
+    watchers: weighted(of('watchers'), [
       [0, 6],
       [1, 3],
       [2, 1],
     ] as const),
-    readPauses: chance(random, 600) ? skewedInt(random, 10, 400) : 0,
-    window: nextInt(random, 1, 3),
+    readPauses: chance(of('readPauses'), 600) ? skewedInt(of('readPauses'), 10, 400) : 0,
+    window: nextInt(of('window'), 1, 3),
   };
 }
 
 /** Draws the sizes of the watch history and of watch messages. They are usually tiny. */
-function drawWatch(random: Random): ReplicaParameters['watch'] {
+function drawWatch(of: Streams): ReplicaParameters['watch'] {
   // As with the real limits, any single change fits in a message. Often the changes of one entry together do not.
-  const messageBytes = chance(random, 600) ? nextInt(random, 190, 350) : skewedInt(random, 350, 10_000);
+  const messageBytes = chance(of('messageBytes'), 600)
+    ? nextInt(of('messageBytes'), 190, 350)
+    : skewedInt(of('messageBytes'), 350, 10_000);
   return {
     ...WATCH_LIMITS,
-    ringBytes: skewedInt(random, 200, 100_000),
-    batchBytes: skewedInt(random, 100, messageBytes),
+    ringBytes: skewedInt(of('ringBytes'), 200, 100_000),
+    batchBytes: skewedInt(of('batchBytes'), 100, messageBytes),
     messageBytes,
   };
 }
 
 /** Draws the limits of the state machine. Most runs lower only the number of remembered requests; some lower all. */
-function drawLimits(random: Random): StateLimits {
-  const finishedRequests = chance(random, 700) ? skewedInt(random, 3, 40) : 65_536;
-  if (!chance(random, 150)) return { ...STATE_LIMITS, finishedRequests };
+function drawLimits(of: Streams): StateLimits {
+  const finishedRequests = chance(of('finishedRequests'), 700) ? skewedInt(of('finishedRequests'), 3, 40) : 65_536;
+  if (!chance(of('low limits'), 150)) return { ...STATE_LIMITS, finishedRequests };
   return {
     finishedRequests,
-    queue: skewedInt(random, 1, 5),
-    leasesPerPrincipal: skewedInt(random, 2, 8),
-    waitersPerPrincipal: skewedInt(random, 1, 5),
-    semaphores: nextInt(random, 0, 4),
-    prefixes: [{ prefix: 'd1', leases: nextInt(random, 1, 4), waiters: nextInt(random, 0, 3) }],
+    queue: skewedInt(of('queue'), 1, 5),
+    leasesPerPrincipal: skewedInt(of('leasesPerPrincipal'), 2, 8),
+    waitersPerPrincipal: skewedInt(of('waitersPerPrincipal'), 1, 5),
+    semaphores: nextInt(of('semaphores'), 0, 4),
+    prefixes: [{ prefix: 'd1', leases: nextInt(of('leases'), 1, 4), waiters: nextInt(of('waiters'), 0, 3) }],
   };
 }
 

@@ -1,4 +1,7 @@
-/** Seeded random streams, and distributions over them. */
+/**
+ * Seeded random streams, and distributions over them. Each source of randomness has its own stream, which depends only
+ * on the seed and on a name. A new source therefore changes no other, and a recorded seed keeps its meaning.
+ */
 import { createRandom, nextInt, nextUint32, type Random } from '../../src/base/random.js';
 
 /** Creates an independent stream for one part of a run. Changing `part` changes the run of every seed. */
@@ -9,6 +12,19 @@ export function stream(seed: number, part: string): Random {
   // Adjacent seeds must not produce similar streams.
   random.state = nextUint32(random) ^ nextUint32(random);
   return random;
+}
+
+/** Returns the stream with this name. A second call with the same name continues that stream. */
+export type Streams = (name: string) => Random;
+
+/** Splits the unused stream `parent` into named ones. */
+export function split({ state }: Random): Streams {
+  const streams = new Map<string, Random>();
+  return (name) => {
+    let random = streams.get(name);
+    if (random === undefined) streams.set(name, (random = stream(state, name)));
+    return random;
+  };
 }
 
 /** Returns a uniform number from `low` (inclusive) to `high` (exclusive). */
@@ -38,18 +54,20 @@ export function pick<T>(random: Random, items: readonly T[]): T {
   return item;
 }
 
-/** Returns one of the keys, with a probability proportional to its weight. */
+/**
+ * Returns one of the distinct keys, with a probability proportional to its weight. Each key draws an exponential time
+ * from its own stream, and the earliest wins. A new key thus changes only the choices that it wins.
+ */
 export function weighted<K extends string | number>(random: Random, weights: readonly (readonly [K, number])[]): K {
-  let left = between(
-    random,
-    0,
-    weights.reduce((sum, pair) => sum + pair[1], 0),
-  );
-  for (const pair of weights) {
-    if (left < pair[1]) return pair[0];
-    left -= pair[1];
+  const seed = nextUint32(random);
+  let winner: K | undefined;
+  let earliest = Infinity;
+  for (const [key, weight] of weights) {
+    const time = -Math.log(1 - between(stream(seed, String(key)), 0, 1)) / weight;
+    if (time < earliest) [winner, earliest] = [key, time];
   }
-  throw new Error('nothing to choose from');
+  if (winner === undefined) throw new Error('nothing to choose from');
+  return winner;
 }
 
 /** Returns 32 random hex digits. */

@@ -13,7 +13,7 @@ import { planFaults } from './faults/plan.js';
 import type { SimMember } from './member.js';
 import { describeMembers, isListed, isSettled, canLoseDisk } from './membership.js';
 import { parametersOf } from './profiles/draw.js';
-import { between, stream } from './random.js';
+import { between } from './random.js';
 import type { RunOptions, RunResult } from './result.js';
 import { World } from './world.js';
 
@@ -83,9 +83,8 @@ class Run {
   async execute(): Promise<void> {
     const world = this.#world;
     const { startsMs, firstStartsLast, stretch, replica, clients } = world.parameters;
-    const starts = stream(this.#seed, 'starts');
     for (const [at, member] of world.members.entries()) {
-      const ms = between(starts, 0, startsMs);
+      const ms = between(member.streams('first start'), 0, startsMs);
       world.startLater(member, firstStartsLast && at === 0 ? startsMs + LISTENING_MS : ms);
     }
     world.clients.start();

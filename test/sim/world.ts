@@ -37,7 +37,7 @@ import type { Violation, Observer, Process, Step } from './observation.js';
 import type { Parameters } from './parameters.js';
 import type { SimRuntime } from './ports.js';
 import { CLUSTER } from './process.js';
-import { between, stream } from './random.js';
+import { between, split, stream } from './random.js';
 import { Resource } from './resource.js';
 import type { RunOptions, RunResult } from './result.js';
 import { Scheduler } from './scheduler.js';
@@ -103,19 +103,20 @@ export class World {
   constructor(parameters: Parameters, judges: NonNullable<RunOptions['judges']>) {
     this.parameters = parameters;
     this.#judges = judges;
-    const { seed, nodes, spares, codecs, rates, wallOffsetsMs } = parameters;
+    const { nodes, spares, codecs, rates, wallOffsetsMs } = parameters;
     this.#watches = new WatchChecker(this.report, this.coverage);
     this.#queues = new QueueChecker(this.report, this.coverage);
     this.network = new SimNetwork(this.runtimeFor('network'), { ...parameters.network, codecs });
     const names = Array.from({ length: nodes + spares }, (_, at) => `n${at + 1}` as NodeId);
     const addresses = names.map((node) => ({ node, peerAddress: `${node}:7201` }));
-    const machines = stream(seed, 'machines');
     const codec = createEntryCodec();
     this.members = names.map((node, at) => {
+      const { random, ...services } = this.runtimeFor(`member ${node}`);
+      const streams = split(random);
       const machine = new Machine(
         this.scheduler,
         rates[at] ?? 1,
-        between(machines, 0, 1e6),
+        between(streams('clock'), 0, 1e6),
         START_UNIX_MS + (wallOffsetsMs[at] ?? 0),
       );
       const runtime = this.runtimeFor(`disk ${node}`);
@@ -123,7 +124,8 @@ export class World {
         ? new ByteDisk(runtime, { node, cluster: CLUSTER }, parameters.disk, this.#trialsOf(node))
         : new ObjectDisk(runtime, { node, cluster: CLUSTER }, parameters.disk);
       return new SimMember(node, at < nodes, machine, disk, {
-        ...this.runtimeFor(`member ${node}`),
+        ...services,
+        streams,
         parameters,
         network: this.network,
         codec,

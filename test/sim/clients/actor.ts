@@ -29,12 +29,12 @@ export class Actor implements SimClient {
 
   constructor(ports: ClientPorts) {
     const { runtime, machine, servers, links, attempts, codecs, name, parameters } = ports;
-    const process = new ClientProcess(machine, runtime.scheduler, runtime.random);
+    const process = new ClientProcess(machine, runtime.scheduler, ports.streams('timers'));
     this.ports = ports;
     this.#channelPorts = { runtime, process, links, attempts, client: name, processName: name, servers, codecs };
     this.#client = createClient(
       { endpoints: servers().map(({ node }) => endpointOf(node)), holder: name },
-      createClientRuntime(process, runtime.random),
+      createClientRuntime(process, ports.streams('library')),
       simChannels(this.#channelPorts),
       simWatches(this.#channelPorts, parameters.window),
     );

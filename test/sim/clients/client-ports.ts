@@ -5,6 +5,7 @@ import type { Machine } from '../machine.js';
 import type { Report } from '../observation.js';
 import type { ClientParameters } from '../parameters.js';
 import type { Server, SimRuntime } from '../ports.js';
+import type { Streams } from '../random.js';
 import type { Write } from '../resource.js';
 import type { Attempts } from './attempts.js';
 import type { ClientLinks } from './network.js';
@@ -14,6 +15,8 @@ export interface ClientPorts {
   /** The name of the machine. */
   readonly name: string;
   readonly runtime: SimRuntime;
+  /** The machine's other random streams. `runtime.random` draws its workload. */
+  readonly streams: Streams;
   readonly machine: Machine;
   readonly links: ClientLinks;
   readonly parameters: ClientParameters;

@@ -1,6 +1,6 @@
 import type { Call } from '../../../src/base/api.js';
 import type { Domain, Incarnation, NodeId } from '../../../src/base/ids.js';
-import { createRandom, nextUint32, type Random } from '../../../src/base/random.js';
+import type { Random } from '../../../src/base/random.js';
 import type { Loaded } from '../../../src/replica/types.js';
 import { historyOf, checkHistory, withoutRestored } from '../checkers/history.js';
 import { HolderChecker } from '../checkers/holds.js';
@@ -14,7 +14,7 @@ import { Machine } from '../machine.js';
 import type { Observer, Report } from '../observation.js';
 import { type ClientParameters, drawRate } from '../parameters.js';
 import type { Server, SimRuntime } from '../ports.js';
-import { between, chance, pick, skewed } from '../random.js';
+import { between, chance, pick, skewed, split, type Streams } from '../random.js';
 import { checkWrites, type Resource } from '../resource.js';
 import { Attempts, type RepliedAttempt } from './attempts.js';
 import type { ClientPorts, SimClient } from './client-ports.js';
@@ -58,6 +58,7 @@ export class Clients {
   readonly #takeover: TakeoverChecker;
   readonly attempts: Attempts;
   readonly #runtime: SimRuntime;
+  readonly #streams: Streams;
   readonly #parameters: ClientParameters & { readonly codecs: boolean };
   readonly #servers: () => readonly Server[];
   readonly #resource: Resource;
@@ -90,6 +91,7 @@ export class Clients {
   ) {
     const { coverage, scheduler } = runtime;
     this.#runtime = runtime;
+    this.#streams = split(runtime.random);
     // Pauses grow with the number of clients, so that client calls do not crowd the members' events out of a run.
     const [min, max] = parameters.pauseMs;
     const pauseFactor = (parameters.workers + parameters.rawSessions) / 2;
@@ -152,7 +154,6 @@ export class Clients {
     this.#watchers = Array.from({ length: parameters.watchers }, (_, at) =>
       this.#createHost(`o${at + 1}`, (ports) => new Watcher(ports, watches)),
     );
-    // The operators are created last, so the other clients get the same random streams with or without them.
     const { limitsEveryMs, membersEveryMs } = parameters;
     const operators =
       limitsEveryMs === 0
@@ -335,20 +336,21 @@ export class Clients {
   }
 
   #createHost<C extends SimClient>(name: string, make: (ports: ClientPorts) => C, rate?: number): ClientHost<C> {
-    const { scheduler, random, coverage, trace } = this.#runtime;
-    // Each machine has its own random stream.
-    const own = createRandom(nextUint32(random));
-    const runtime = { scheduler, random: own, coverage, trace };
+    const { scheduler } = this.#runtime;
+    const streams: Streams = (purpose) => this.#streams(`${name} ${purpose}`);
+    const runtime = { ...this.#runtime, random: streams('workload') };
+    const clocks = streams('clocks');
     const machine = new Machine(
       scheduler,
-      rate ?? drawRate(own),
-      between(own, 0, 1e6),
-      START_UNIX_MS + between(own, -WALL_ERROR_MS, WALL_ERROR_MS),
+      rate ?? drawRate(clocks),
+      between(clocks, 0, 1e6),
+      START_UNIX_MS + between(clocks, -WALL_ERROR_MS, WALL_ERROR_MS),
     );
-    const links = new ClientLinks(runtime, this.#parameters);
+    const links = new ClientLinks(runtime, streams, this.#parameters);
     const client: C = make({
       name,
       runtime,
+      streams,
       machine,
       links,
       parameters: this.#parameters,

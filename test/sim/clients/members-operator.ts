@@ -36,7 +36,7 @@ export class MembersOperator implements SimClient {
     this.#ports = ports;
     this.#everyMs = everyMs;
     this.#random = ports.runtime.random;
-    this.#process = new ClientProcess(ports.machine, ports.runtime.scheduler, this.#random);
+    this.#process = new ClientProcess(ports.machine, ports.runtime.scheduler, ports.streams('timers'));
   }
 
   /** True when the operator has no call in flight. */

@@ -2,7 +2,7 @@
 import type { NodeId } from '../../../src/base/ids.js';
 import type { ClientParameters } from '../parameters.js';
 import type { SimRuntime } from '../ports.js';
-import { between, chance } from '../random.js';
+import { between, chance, type Streams } from '../random.js';
 
 /** The probability, per mille, that a message takes ten times as long. */
 const SPIKE = 20;
@@ -10,11 +10,13 @@ const SPIKE = 20;
 /** The links from one client machine to the nodes. Like TCP, a partitioned link keeps its messages until it heals. */
 export class ClientLinks {
   readonly #runtime: SimRuntime;
+  readonly #streams: Streams;
   readonly #parameters: ClientParameters;
   readonly #partitions = new Map<NodeId, (() => void)[]>();
 
-  constructor(runtime: SimRuntime, parameters: ClientParameters) {
+  constructor(runtime: SimRuntime, streams: Streams, parameters: ClientParameters) {
     this.#runtime = runtime;
+    this.#streams = streams;
     this.#parameters = parameters;
   }
 
@@ -30,7 +32,7 @@ export class ClientLinks {
     for (const [node, blocked] of this.#partitions) {
       this.#partitions.delete(node);
       for (const deliver of blocked) {
-        if (chance(this.#runtime.random, 500)) continue;
+        if (chance(this.#streams(`link to ${node}`), 500)) continue;
         this.#runtime.coverage.count('client message late by a cut');
         this.transmit(node, deliver);
       }
@@ -39,14 +41,15 @@ export class ClientLinks {
 
   /** Draws whether a call or a response is lost. */
   losesMessage(): boolean {
-    const lost = chance(this.#runtime.random, this.#parameters.loss);
+    const lost = chance(this.#streams('loss'), this.#parameters.loss);
     if (lost) this.#runtime.coverage.count('client message lost');
     return lost;
   }
 
   /** Sends a message in either direction between this machine and `node`. `deliver` runs when it arrives. */
   transmit(node: NodeId, deliver: () => void): void {
-    const { scheduler, random } = this.#runtime;
+    const { scheduler } = this.#runtime;
+    const random = this.#streams(`link to ${node}`);
     const [min, max] = this.#parameters.latencyMs;
     const slower = chance(random, SPIKE) ? 10 : 1;
     scheduler.after(between(random, min, max) * slower, () => {

@@ -33,7 +33,7 @@ export class PeriodicOperator implements SimClient {
     this.#everyMs = everyMs;
     this.#draw = draw;
     this.#random = ports.runtime.random;
-    this.#process = new ClientProcess(ports.machine, ports.runtime.scheduler, this.#random);
+    this.#process = new ClientProcess(ports.machine, ports.runtime.scheduler, ports.streams('timers'));
   }
 
   start(): void {

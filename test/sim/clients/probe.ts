@@ -32,7 +32,7 @@ export class Probe implements SimClient {
     this.#ports = ports;
     this.#domain = domain;
     this.#holdTtls = chance(runtime.random, BEYOND_TTL) ? 1.2 : 0.5;
-    this.#process = new ClientProcess(machine, runtime.scheduler, runtime.random);
+    this.#process = new ClientProcess(machine, runtime.scheduler, ports.streams('timers'));
   }
 
   get idle(): boolean {
@@ -46,7 +46,7 @@ export class Probe implements SimClient {
     const ports = { runtime, process, links, attempts, client: name, processName: name, servers, codecs };
     const client = createClient(
       { endpoints, holder: name },
-      createClientRuntime(process, runtime.random),
+      createClientRuntime(process, this.#ports.streams('library')),
       simChannels(ports),
       simWatches(ports, parameters.window),
     );

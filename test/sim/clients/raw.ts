@@ -66,7 +66,7 @@ export class RawClient implements SimClient {
   constructor(ports: ClientPorts) {
     this.#ports = ports;
     this.#random = ports.runtime.random;
-    this.#process = new ClientProcess(ports.machine, ports.runtime.scheduler, this.#random);
+    this.#process = new ClientProcess(ports.machine, ports.runtime.scheduler, this.#ports.streams('timers'));
     this.#holdings = new Holdings(this.#random);
     this.#queue = new Queueing(ports, {
       after: (ms, run) => this.#process.after(ms, run),
@@ -275,7 +275,11 @@ export class RawClient implements SimClient {
   #vanish(): void {
     this.#ports.runtime.coverage.count('client vanished');
     this.#process.end();
-    this.#process = new ClientProcess(this.#ports.machine, this.#ports.runtime.scheduler, this.#random);
+    this.#process = new ClientProcess(
+      this.#ports.machine,
+      this.#ports.runtime.scheduler,
+      this.#ports.streams('timers'),
+    );
     this.#boots++;
     this.#channels = new Map();
     this.#holdings.forget();

@@ -127,9 +127,9 @@ export class Watcher implements SimClient {
       return;
     }
     const { runtime, machine, name, codecs, servers, links, attempts } = this.#ports;
-    const process = new ClientProcess(machine, runtime.scheduler, this.#random);
+    const process = new ClientProcess(machine, runtime.scheduler, this.#ports.streams('timers'));
     const ports = { runtime, process, links, attempts, client: name, processName: name, servers, codecs };
-    const clientRuntime = createClientRuntime(process, this.#random);
+    const clientRuntime = createClientRuntime(process, this.#ports.streams('library'));
     const streams = new Set<OpenedWatch>();
     const options = {
       endpoints: servers().map(({ node }) => endpointOf(node)),

@@ -113,7 +113,7 @@ export class Worker implements SimClient {
 
   #boot(): void {
     const { runtime, machine, name, codecs, servers, links, attempts } = this.#ports;
-    const process = new ClientProcess(machine, runtime.scheduler, this.#random);
+    const process = new ClientProcess(machine, runtime.scheduler, this.#ports.streams('timers'));
     this.#boots++;
     const instance = `${name}.${this.#boots}`;
     const ports = {
@@ -132,7 +132,7 @@ export class Worker implements SimClient {
       holder: instance,
       callTimeoutMs: skewedInt(this.#random, 300, 6_000),
     };
-    const clientRuntime = createClientRuntime(process, this.#random);
+    const clientRuntime = createClientRuntime(process, this.#ports.streams('library'));
     const watches = simWatches(ports, this.#ports.parameters.window);
     const client = createClient(options, clientRuntime, simChannels(ports), watches);
     this.#instance = { name: instance, process, client, clientRuntime, leases: new Set(), lost: [] };

@@ -1,8 +1,9 @@
 /** The behaviour that both kinds of disk share: latency, operations in flight, stalls and failures. */
 import type { DirectoryId } from '../../../src/base/ids.js';
-import { nextInt, nextUint32, type Random } from '../../../src/base/random.js';
+import { nextInt, type Random } from '../../../src/base/random.js';
 import { DirectoryRefused } from '../../../src/storage/refused.js';
 import type { CrashOptions, SimRuntime } from '../ports.js';
+import { between, hexId, split, type Streams } from '../random.js';
 import { Countdown } from './countdown.js';
 
 /** The latency ranges of a disk, as minimum and maximum in milliseconds of true time. */
@@ -51,16 +52,19 @@ export class Device {
   fault: FaultCode | undefined;
   /** Is called just before a write takes effect, while the disk is still as the previous write left it. */
   beforeWrite: () => void = noop;
+  readonly #streams: Streams;
 
   constructor(name: string, runtime: SimRuntime, latency: DiskLatency) {
     this.name = name;
     this.runtime = runtime;
+    this.#streams = split(runtime.random);
     this.latency = latency;
     this.countdown = new Countdown(runtime.scheduler);
   }
 
+  /** Decides the effects of crashes, failures and damage. */
   get random(): Random {
-    return this.runtime.random;
+    return this.#streams('faults');
   }
 
   /** Returns true with a probability of 1 / `times`. */
@@ -70,12 +74,11 @@ export class Device {
 
   /** Draws a time uniformly from the range. */
   draw([low, high]: readonly [number, number]): number {
-    return low + (nextUint32(this.random) / 2 ** 32) * (high - low);
+    return between(this.#streams('latency'), low, high);
   }
 
   newDirectoryId(): DirectoryId {
-    const words = Array.from({ length: 4 }, () => nextUint32(this.random).toString(16).padStart(8, '0'));
-    return words.join('') as DirectoryId;
+    return hexId(this.#streams('directory ids')) as DirectoryId;
   }
 
   count(name: string): void {

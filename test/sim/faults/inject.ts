@@ -44,7 +44,7 @@ export class FaultInjector {
   inject(fault: PlannedFault): void {
     const world = this.#world;
     const { kind, ms } = fault;
-    const random = createRandom(fault.draws[0] ?? 0);
+    const random = createRandom(fault.seed);
     const member = pick(random, world.members);
     world.trace.record(`fault ${fault.number}: ${kind} ${member.node} ${Math.round(ms)} ms`);
     switch (kind) {

@@ -1,6 +1,6 @@
 /**
- * The kinds of faults and their weights. `ms` in these comments is the duration of the planned fault. Some names also
- * seed a random stream, so renaming a kind can change the runs.
+ * The kinds of faults and their weights. `ms` in these comments is the duration of the planned fault. Each name also
+ * seeds a random stream, so renaming a kind changes the runs.
  */
 
 /** Faults of the network between the members. */

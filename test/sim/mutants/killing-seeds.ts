@@ -1,17 +1,33 @@
 /**
- * Stores the seed that last killed each mutant. A stored seed is only a hint: it is run and checked like any other. If
- * it no longer kills the mutant, the search starts again at seed 1.
+ * Stores the seed that last killed each mutant. A stored seed is only a hint: it is run and checked like any other.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { profileOf } from '../profiles/draw.js';
 import { root } from '../runner/bundle.js';
 import { MUTANTS } from './mutants.js';
 
 const FILE = join(root, 'test/sim/mutants/killing-seeds.json');
 
 /** Returns the killing seeds by mutant name. */
-export function readKillingSeeds(): ReadonlyMap<string, number> {
+function readKillingSeeds(): ReadonlyMap<string, number> {
   return new Map(Object.entries(JSON.parse(readFileSync(FILE, 'utf8')) as Record<string, number>));
+}
+
+/**
+ * Yields the recorded seed of the mutant `name`, and then `count` others with the same profile or scripted scenario.
+ * Those are the most likely to kill the mutant if a change of behaviour has made the recorded seed miss it.
+ */
+export function* likelySeeds(name: string, count: number): Iterable<number> {
+  const recorded = readKillingSeeds().get(name);
+  if (recorded === undefined) return;
+  yield recorded;
+  const profile = profileOf(recorded);
+  for (let seed = 1, left = count; left > 0; seed++) {
+    if (seed === recorded || profileOf(seed) !== profile) continue;
+    yield seed;
+    left--;
+  }
 }
 
 /** Stores `seed` for the mutant `name`, and drops the seeds of mutants that no longer exist. */

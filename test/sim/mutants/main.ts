@@ -4,7 +4,7 @@ import { mutationOptions, type MutationOptions, UsageError } from '../runner/opt
 import { inParallel, numbers, Worker } from '../runner/pool.js';
 import { ENTRY } from '../runner/sim.js';
 import { killedBy, patchedFunctions } from './kill.js';
-import { readKillingSeeds, recordKillingSeed } from './killing-seeds.js';
+import { likelySeeds, recordKillingSeed } from './killing-seeds.js';
 import { needsOwnChecker, patchesOf, type Mutant } from './mutant.js';
 import { MUTANTS } from './mutants.js';
 
@@ -12,6 +12,8 @@ import { MUTANTS } from './mutants.js';
 const MIN_REFINEMENT_KILLS = 15;
 /** A mutant that is killed within this many seeds is run with two more series of seeds, to get a median of three. */
 const REPEAT_WITHIN = 40;
+/** With `--witnesses`, the search begins with this many similar seeds for each one of `--max-seeds`. */
+const LIKELY_SHARE = 0.2;
 /** The first seeds of the three series, far apart. */
 const SERIES = [1, 1_000_001, 2_000_001] as const;
 
@@ -94,13 +96,15 @@ export async function testMutant(
   const patched = patchedFunctions(each);
   const otherFailures = new Map<string, number>();
   const seeds: number[] = [];
-  const killingSeed = witnesses ? readKillingSeeds().get(each.name) : undefined;
-  const hints = killingSeed !== undefined && killingSeed <= maxSeeds ? [killingSeed] : [];
+  function* candidates(budget: number): Iterable<number> {
+    if (witnesses) yield* likelySeeds(each.name, Math.floor(budget * LIKELY_SHARE));
+    yield* numbers(1, budget);
+  }
   let by: string | undefined;
   try {
     for (const first of SERIES) {
       const budget = first === SERIES[0] ? maxSeeds : REPEAT_WITHIN;
-      for (const tried of [...hints, ...numbers(1, budget)]) {
+      for (const tried of candidates(budget)) {
         const result = await worker.run(first + tried - 1, { judges });
         const killed = killedBy(result, patched, judges);
         if (killed !== undefined && (options.judges !== 'harm' || (each.code ?? killed) === killed)) {

@@ -21,8 +21,8 @@ export interface FormCall {
 export function ask(network: Network, { from, to, request, timeoutMs, done, listener }: FormCall): () => void {
   const { wire, codec } = network;
   const { scheduler, coverage, trace } = wire.runtime;
-  const there = new Pipe(wire, from, to);
-  const back = new Pipe(wire, to, from);
+  const there = new Pipe(wire, from, to, 'bootstrap');
+  const back = new Pipe(wire, to, from, 'bootstrap');
   let finished = false;
   const finish = (response: FormResponse | undefined, notify = true): void => {
     if (finished) return;

@@ -1,4 +1,5 @@
-import { nextInt } from '../../../src/base/random.js';
+import { nextInt, type Random } from '../../../src/base/random.js';
+import { between, chance, type Streams } from '../random.js';
 import type { MessagePart, Part } from './part.js';
 import type { Stream } from './stream.js';
 import { messageLine } from './trace.js';
@@ -25,6 +26,7 @@ export class MessageFaults {
 
   /** Sends a part from the dialler of `stream`, which belongs to `incarnation`. `take` receives each delivery. */
   send(stream: Stream, incarnation: string, part: Part, take: (part: Part) => void): void {
+    const of: Streams = (fault) => stream.randomOf('dialer', fault);
     const deliver: Deliver = (each, delivery) => {
       stream.send(
         'dialer',
@@ -36,18 +38,18 @@ export class MessageFaults {
     };
     if (part.type !== 'message') {
       deliver(part, 'inOrder');
-      if (part.type === 'chunk' && this.#duplicatesChunk(part)) deliver(part, 'inOrder');
+      if (part.type === 'chunk' && this.#duplicatesChunk(of('chunkTwice'), part)) deliver(part, 'inOrder');
       return;
     }
     const { parameters, runtime } = this.#wire;
     const { coverage, trace, scheduler } = runtime;
-    if (parameters.loss > 0 && this.#wire.chance(parameters.loss)) {
+    if (parameters.loss > 0 && chance(of('loss'), parameters.loss)) {
       coverage.count('message lost');
       trace(`lost ${messageLine(part.sent)}`);
     } else deliver(part, parameters.reorder ? 'alone' : 'inOrder');
-    if (parameters.duplicate > 0 && this.#wire.chance(parameters.duplicate)) {
+    if (parameters.duplicate > 0 && chance(of('duplicate'), parameters.duplicate)) {
       coverage.count('message duplicated');
-      const laterMs = this.#wire.between(0, LATE_FACTOR * parameters.latencyMs[1]);
+      const laterMs = between(of('duplicate'), 0, LATE_FACTOR * parameters.latencyMs[1]);
       if (laterMs < parameters.latencyMs[1]) deliver(part, 'inOrder');
       else {
         scheduler.after(laterMs, () => {
@@ -55,7 +57,7 @@ export class MessageFaults {
         });
       }
     }
-    if (parameters.replay > 0) this.#replay(incarnation, part, deliver);
+    if (parameters.replay > 0) this.#replay(of('replay'), incarnation, part, deliver);
   }
 
   /** Drops the messages that are kept for replay. */
@@ -63,21 +65,21 @@ export class MessageFaults {
     this.#remembered.clear();
   }
 
-  #duplicatesChunk({ packed }: Extract<Part, { readonly type: 'chunk' }>): boolean {
+  #duplicatesChunk(random: Random, { packed }: Extract<Part, { readonly type: 'chunk' }>): boolean {
     const { parameters, runtime } = this.#wire;
-    if (parameters.chunkTwice === 0 || !this.#wire.chance(parameters.chunkTwice)) return false;
+    if (parameters.chunkTwice === 0 || !chance(random, parameters.chunkTwice)) return false;
     if (packed().total !== undefined) return false;
     runtime.coverage.count('chunk doubled');
     return true;
   }
 
-  #replay(incarnation: string, part: MessagePart, deliver: Deliver): void {
+  #replay(random: Random, incarnation: string, part: MessagePart, deliver: Deliver): void {
     const { from, to } = part.sent;
-    const { random, coverage } = this.#wire.runtime;
+    const { coverage } = this.#wire.runtime;
     const key = `${incarnation} ${from.node} ${from.directory} ${to.node}`;
     let remembered = this.#remembered.get(key);
     if (remembered === undefined) this.#remembered.set(key, (remembered = []));
-    if (remembered.length > 0 && this.#wire.chance(this.#wire.parameters.replay)) {
+    if (remembered.length > 0 && chance(random, this.#wire.parameters.replay)) {
       const again = remembered[nextInt(random, 0, remembered.length - 1)];
       if (again !== undefined) {
         coverage.count('message replayed');

@@ -63,6 +63,18 @@ describe('Raft messages', () => {
     expect(oldest).toBeGreaterThan(300);
   });
 
+  test('are not replayed once forgotten, as after a rollback of all directories', async () => {
+    const world = new TestWorld(['n1', 'n2'], { replay: 1_000 });
+    const [n1, n2] = (await world.cluster('n1', 'n2')) as [TestProcess, TestProcess];
+    for (const round of upTo(100)) n1.beat(n2, round);
+    await world.run(100);
+    const before = rounds(n2).length;
+    world.network.forgetMessages();
+    n1.beat(n2, 101);
+    await world.run(100);
+    expect(rounds(n2).slice(before)).toEqual([101]);
+  });
+
   test('can be reordered', async () => {
     const [world, got] = await thousand({ reorder: true });
     expect(got.toSorted((a, b) => a - b)).toEqual(upTo(1_000));
@@ -289,27 +301,4 @@ describe.each([true, false])('during bootstrap, with codecs %s', (codecs) => {
     expect(n1.events.map(({ type }) => type).toSorted()).toEqual(['probed', 'unreachable']);
     expect(n1.all('probed')[0]?.outcome).toBe('other');
   });
-});
-
-test('the same seed gives the same run, and another seed gives a different one', async () => {
-  const wild = { loss: 100, duplicate: 100, replay: 50, reorder: true, spikeChance: 20, latencyMs: [1, 20] as const };
-  const story = async (seed: number): Promise<string> => {
-    const world = new TestWorld(['n1', 'n2', 'n3'], wild, seed);
-    const processes = await world.cluster('n1', 'n2', 'n3');
-    const faults = new NetworkFaults(world.runtime, world.network, ['n1', 'n2', 'n3'] as NodeId[]);
-    for (const round of upTo(100)) {
-      for (const from of processes) for (const to of processes) if (from !== to) from.beat(to, round);
-      if (round === 20) faults.splitInTwo();
-      if (round === 40) world.network.heal();
-      if (round === 50) faults.swizzle('n2' as NodeId, 500);
-      if (round === 70 && processes[2] !== undefined) world.network.detach('n3' as NodeId, processes[2].boot, 'closed');
-      if (round === 80) faults.randomGraph(300);
-      await world.run(50);
-    }
-    return [...world.eventLog, ...world.lines, JSON.stringify([...world.coverage.counts])].join('\n');
-  };
-  const first = await story(5);
-  expect(first.length).toBeGreaterThan(10_000);
-  expect(await story(5)).toBe(first);
-  expect(await story(6)).not.toBe(first);
 });

@@ -219,8 +219,8 @@ export class SimNetwork implements Network {
   }
 
   tryConnect(from: NodeId, to: NodeId, done: (result: ConnectResult) => void): void {
-    const there = new Pipe(this.wire, from, to);
-    const back = new Pipe(this.wire, to, from);
+    const there = new Pipe(this.wire, from, to, 'dial');
+    const back = new Pipe(this.wire, to, from, 'dial');
     there.send(() => {
       const host = this.#host(to);
       if (host.poweredOff) return;
@@ -265,7 +265,7 @@ export class SimNetwork implements Network {
   /** Closes each end of `stream` after its keepalive timeout, if `lasts` reports that the outage still continues. */
   #startKeepAliveTimers(stream: Stream, lasts: () => boolean): void {
     for (const side of ['dialer', 'acceptor'] as const) {
-      this.wire.runtime.scheduler.after(this.wire.keepAliveTimeout(), () => {
+      this.wire.runtime.scheduler.after(this.wire.keepAliveTimeout(stream.randomOf(side, 'keepalive')), () => {
         if (lasts()) stream.timeOut(side);
       });
     }

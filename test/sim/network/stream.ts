@@ -1,5 +1,7 @@
 import type { NodeId } from '../../../src/base/ids.js';
+import type { Random } from '../../../src/base/random.js';
 import type { IncomingKind } from '../../../src/transport/incoming.js';
+import { chance } from '../random.js';
 import type { SimProcess } from './process.js';
 import { type Delivery, Pipe, type Wire } from './wire.js';
 
@@ -31,10 +33,15 @@ export class Stream {
     this.#onClosed = onClosed;
     this.#nodes = { dialer: dialer.process.node, acceptor };
     this.#pipes = {
-      dialer: new Pipe(wire, dialer.process.node, acceptor),
-      acceptor: new Pipe(wire, acceptor, dialer.process.node),
+      dialer: new Pipe(wire, dialer.process.node, acceptor, kind),
+      acceptor: new Pipe(wire, acceptor, dialer.process.node, kind),
     };
     this.#ends = { dialer, acceptor: undefined };
+  }
+
+  /** Returns the random stream that the link from this side has for `purpose`. */
+  randomOf(side: Side, purpose: string): Random {
+    return this.#wire.randomOf(this.#nodes[side], this.#nodes[otherSide(side)], purpose);
   }
 
   /** Whether this end has neither closed nor learned that the other end has. */
@@ -116,7 +123,7 @@ export class Stream {
       this.#lose(other, reason);
     };
     // A reset may overtake packets in flight, which are then lost.
-    this.#pipes[side].send(lose, how === 'reset' && this.#wire.between(0, 1) < 0.5 ? 'past' : 'inOrder');
+    this.#pipes[side].send(lose, how === 'reset' && chance(this.randomOf(side, 'resets'), 500) ? 'past' : 'inOrder');
   }
 
   /** Resets the connection from outside. Both ends are notified after the usual latency. */

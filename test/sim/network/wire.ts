@@ -1,6 +1,7 @@
 import type { NodeId } from '../../../src/base/ids.js';
-import { nextInt, nextUint32 } from '../../../src/base/random.js';
+import type { Random } from '../../../src/base/random.js';
 import type { SimRuntime } from '../ports.js';
+import { between, chance, split, type Streams } from '../random.js';
 import { type NetworkParameters, SPIKE_FACTOR } from './parameters.js';
 
 /** The directed links between machines, with their latency, partitions and stalls. */
@@ -14,35 +15,32 @@ export class Wire {
   readonly #stalledUntil = new Map<string, number>();
   /** The pipes that hold blocked packets, in the order in which they were first blocked. */
   readonly #waiting = new Set<Pipe>();
+  readonly #streams: Streams;
 
   constructor(runtime: SimRuntime, parameters: NetworkParameters) {
     this.runtime = runtime;
+    this.#streams = split(runtime.random);
     this.parameters = parameters;
   }
 
-  /** Returns true with a probability of `perMille` / 1000. */
-  chance(perMille: number): boolean {
-    return perMille > 0 && nextInt(this.runtime.random, 0, 999) < perMille;
-  }
-
-  /** Draws a number uniformly from the range. */
-  between(low: number, high: number): number {
-    return low + (nextUint32(this.runtime.random) / 2 ** 32) * (high - low);
+  /** Returns the random stream that one direction of a link has for `purpose`. */
+  randomOf(from: NodeId, to: NodeId, purpose: string): Random {
+    return this.#streams(`${from}>${to} ${purpose}`);
   }
 
   /** Draws the delay of a packet that is sent now, in milliseconds. */
-  delay(from: NodeId, to: NodeId): number {
+  delay(from: NodeId, to: NodeId, random: Random): number {
     const [low, high] = this.parameters.latencyMs;
-    const ms = this.between(low, high) * (this.chance(this.parameters.spikeChance) ? SPIKE_FACTOR : 1);
+    const ms = between(random, low, high) * (chance(random, this.parameters.spikeChance) ? SPIKE_FACTOR : 1);
     if (this.#stalledUntil.size === 0) return ms;
     const stallMs = (this.#stalledUntil.get(`${from}>${to}`) ?? 0) - this.runtime.scheduler.now;
     return ms + Math.max(0, stallMs);
   }
 
   /** Draws the time that one end needs to notice an unresponsive peer, in milliseconds. */
-  keepAliveTimeout(): number {
+  keepAliveTimeout(random: Random): number {
     const { keepAliveMs } = this.parameters;
-    return this.between(keepAliveMs / 2, keepAliveMs);
+    return between(random, keepAliveMs / 2, keepAliveMs);
   }
 
   isPartitioned(from: NodeId, to: NodeId): boolean {
@@ -111,16 +109,18 @@ export class Pipe {
   readonly #wire: Wire;
   readonly #from: NodeId;
   readonly #to: NodeId;
+  readonly #delays: Random;
   /** The ordered packets in flight. Each timer delivers the first one, so rounding of times cannot reorder them. */
   readonly #queue: Packet[] = [];
   #held: Packet[] = [];
   #lastAt = 0;
   #closed = false;
 
-  constructor(wire: Wire, from: NodeId, to: NodeId) {
+  constructor(wire: Wire, from: NodeId, to: NodeId, kind: string) {
     this.#wire = wire;
     this.#from = from;
     this.#to = to;
+    this.#delays = wire.randomOf(from, to, `${kind} delays`);
   }
 
   /** Sends a packet, and calls `arrive` when it has arrived. */
@@ -128,7 +128,7 @@ export class Pipe {
     if (this.#closed) return;
     const { scheduler, coverage } = this.#wire.runtime;
     const packet: Packet = { arrive, connect: delivery === 'connect' };
-    const at = scheduler.now + this.#wire.delay(this.#from, this.#to);
+    const at = scheduler.now + this.#wire.delay(this.#from, this.#to, this.#delays);
     this.inFlight++;
     if (delivery === 'alone' || delivery === 'past') {
       if (delivery === 'alone') {

@@ -1,7 +1,7 @@
 import type { Random } from '../../../src/base/random.js';
 import type { FaultKind } from '../faults/kinds.js';
 import type { Parameters } from '../parameters.js';
-import { between, chance } from '../random.js';
+import { between, chance, type Streams } from '../random.js';
 
 const FAULTS: readonly (readonly [FaultKind, number])[] = [
   ['power at an operation', 14],
@@ -20,20 +20,20 @@ const FAULTS: readonly (readonly [FaultKind, number])[] = [
  * Profile: the cluster bootstraps several times in one run. Power is lost at any step, disks are wiped, and the clocks
  * differ by nearly the allowed spread or by more.
  */
-export function repeatedBootstrap(random: Random, drawn: Parameters): Parameters {
+export function repeatedBootstrap(of: Streams, drawn: Parameters): Parameters {
   const { electionMinMs } = drawn.replica;
-  const apart = chance(random, 400);
+  const apart = chance(of('apart'), 400);
   return {
     ...drawn,
-    codecs: chance(random, 900),
-    wallOffsetsMs: apart ? aroundTheFirst(random, drawn.nodes) : drawn.wallOffsetsMs,
+    codecs: chance(of('codecs'), 900),
+    wallOffsetsMs: apart ? aroundTheFirst(of('wallOffsetsMs'), drawn.nodes) : drawn.wallOffsetsMs,
     // The members start one after another, or all at once as after a power outage.
-    startsMs: chance(random, 600) ? 10 : 2 * drawn.replica.electionMaxMs,
+    startsMs: chance(of('startsMs'), 600) ? 10 : 2 * drawn.replica.electionMaxMs,
     firstStartsLast: false,
     // High latency lets a peer's reported state become outdated before it arrives.
     network: { ...drawn.network, latencyMs: [electionMinMs / 100, electionMinMs / 12] },
-    durationMs: between(random, 1_400, 3_500) + drawn.replica.electionMaxMs,
-    faultEveryMs: between(random, 80, 300),
+    durationMs: between(of('durationMs'), 1_400, 3_500) + drawn.replica.electionMaxMs,
+    faultEveryMs: between(of('faultEveryMs'), 80, 300),
     faultMs: [20, 1_000],
     faultWeights: apart ? [...FAULTS, ['star', 20]] : FAULTS,
   };

@@ -1,7 +1,6 @@
-import type { Random } from '../../../src/base/random.js';
 import type { FaultKind } from '../faults/kinds.js';
 import type { Parameters } from '../parameters.js';
-import { between, skewed, skewedInt } from '../random.js';
+import { between, skewed, skewedInt, type Streams } from '../random.js';
 
 const FAULTS: readonly (readonly [FaultKind, number])[] = [
   ['isolate busy leader', 12],
@@ -19,7 +18,7 @@ const FAULTS: readonly (readonly [FaultKind, number])[] = [
  * this profile, only one run in a hundred truncates a log in the middle of a block. Clusters of fewer than three nodes
  * keep their parameters.
  */
-export function hardOnDisks(random: Random, parameters: Parameters): Parameters {
+export function hardOnDisks(of: Streams, parameters: Parameters): Parameters {
   const { nodes, replica, network, disk, clients } = parameters;
   if (nodes < 3) return parameters;
   const { electionMinMs, electionMaxMs } = replica;
@@ -29,20 +28,20 @@ export function hardOnDisks(random: Random, parameters: Parameters): Parameters 
     replica: {
       ...replica,
       // Small appends give each member different block boundaries.
-      maxAppendBytes: skewedInt(random, 1, 200),
-      maxInflightAppends: skewedInt(random, 1, 4),
+      maxAppendBytes: skewedInt(of('maxAppendBytes'), 1, 200),
+      maxInflightAppends: skewedInt(of('maxInflightAppends'), 1, 4),
       maxUnappliedEntries: 50_000,
       maxUncommittedBytes: 16 * 1024 * 1024,
-      snapshotAfterMs: skewedInt(random, 50, 500),
-      snapshotAfterBytes: skewedInt(random, 500, 5_000),
-      logKeepBytes: skewedInt(random, 100, 4_000),
+      snapshotAfterMs: skewedInt(of('snapshotAfterMs'), 50, 500),
+      snapshotAfterBytes: skewedInt(of('snapshotAfterBytes'), 500, 5_000),
+      logKeepBytes: skewedInt(of('logKeepBytes'), 100, 4_000),
     },
     // Slow round trips let a leader write many uncommitted entries. Slow syncs put many entries into one block.
-    network: { ...network, latencyMs: [0.05, between(random, 1 / 60, 1 / 20) * electionMinMs] },
-    disk: { ...disk, syncMs: [0.1, between(random, 1 / 40, 1 / 12) * electionMinMs] },
-    clients: { ...clients, workers: 3, rawSessions: 3, domains: 12, pauseMs: [1, skewed(random, 8, 30)] },
-    durationMs: between(random, 5, 8) * electionMaxMs,
-    faultEveryMs: between(random, 0.8, 2) * electionMaxMs,
+    network: { ...network, latencyMs: [0.05, between(of('latencyMs'), 1 / 60, 1 / 20) * electionMinMs] },
+    disk: { ...disk, syncMs: [0.1, between(of('syncMs'), 1 / 40, 1 / 12) * electionMinMs] },
+    clients: { ...clients, workers: 3, rawSessions: 3, domains: 12, pauseMs: [1, skewed(of('pauseMs'), 8, 30)] },
+    durationMs: between(of('durationMs'), 5, 8) * electionMaxMs,
+    faultEveryMs: between(of('faultEveryMs'), 0.8, 2) * electionMaxMs,
     faultWeights: FAULTS,
   };
 }

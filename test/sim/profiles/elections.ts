@@ -1,7 +1,6 @@
-import type { Random } from '../../../src/base/random.js';
 import type { FaultKind } from '../faults/kinds.js';
 import type { Parameters } from '../parameters.js';
-import { between, chance, pick, skewed } from '../random.js';
+import { between, chance, pick, skewed, type Streams } from '../random.js';
 import { sameMachines } from './alike.js';
 
 const FAULTS = ['outage', 'transfer cut short', 'leaders in turn'] as const satisfies readonly FaultKind[];
@@ -10,11 +9,11 @@ const FAULTS = ['outage', 'transfer cut short', 'leaders in turn'] as const sati
  * Profile: all machines have identical clocks, latencies and disks. Only the members' own random election timeouts can
  * break the symmetry.
  */
-export function elections(random: Random, drawn: Parameters): Parameters {
+export function elections(of: Streams, drawn: Parameters): Parameters {
   const { replica, clients } = drawn;
-  const latencyMs = skewed(random, 0.5, replica.tickMs / 4);
-  const nodes = chance(random, 150) ? 5 : 3;
-  const durationMs = between(random, 1.5, 2.5) * clients.ttlMs[0];
+  const latencyMs = skewed(of('latencyMs'), 0.5, replica.tickMs / 4);
+  const nodes = chance(of('nodes'), 150) ? 5 : 3;
+  const durationMs = between(of('durationMs'), 1.5, 2.5) * clients.ttlMs[0];
   return {
     ...drawn,
     ...sameMachines(nodes),
@@ -35,6 +34,6 @@ export function elections(random: Random, drawn: Parameters): Parameters {
     waitForAllLeases: false,
     faultEveryMs: durationMs / 4,
     // Each run has one kind of fault. Otherwise a leader change could hide a leadership transfer that is stuck.
-    faultWeights: [[pick(random, FAULTS), 1]],
+    faultWeights: [[pick(of('faultWeights'), FAULTS), 1]],
   };
 }

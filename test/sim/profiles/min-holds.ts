@@ -1,7 +1,6 @@
-import type { Random } from '../../../src/base/random.js';
 import type { FaultKind } from '../faults/kinds.js';
 import { drawRate, type Parameters } from '../parameters.js';
-import { between } from '../random.js';
+import { between, type Streams } from '../random.js';
 
 const NODES = 3;
 const FAULTS = [
@@ -14,15 +13,15 @@ const FAULTS = [
  * Profile: leases with long minimum holds end under another leader than the one that granted them. After an outage,
  * that leader has them from a snapshot. The wall clocks differ by seconds.
  */
-export function minHolds(random: Random, drawn: Parameters): Parameters {
+export function minHolds(of: Streams, drawn: Parameters): Parameters {
   const { replica, network, clients } = drawn;
   const [ttlMs] = clients.ttlMs;
   const each = Array.from({ length: NODES });
   return {
     ...drawn,
     nodes: NODES,
-    rates: each.map(() => drawRate(random)),
-    wallOffsetsMs: each.map(() => between(random, 0, 4_000)),
+    rates: each.map(() => drawRate(of('rates'))),
+    wallOffsetsMs: each.map(() => between(of('wallOffsetsMs'), 0, 4_000)),
     replica: { ...replica, snapshotAfterBytes: 100, snapshotAfterMs: 20 },
     network: { ...network, loss: 0 },
     clients: {

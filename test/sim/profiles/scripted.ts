@@ -1,17 +1,16 @@
 import { STATE_LIMITS } from '../../../src/base/limits.js';
-import type { Random } from '../../../src/base/random.js';
 import { DOMAIN, type Scenario, QUEUE, TTL_MS } from '../faults/scripted/stage.js';
 import type { Parameters } from '../parameters.js';
-import { between, chance } from '../random.js';
+import { between, chance, type Streams } from '../random.js';
 import { sameMachines } from './alike.js';
 
 /**
  * Profile: one scenario of `faults/scripted/` runs alongside the usual clients, with the production timeouts and a fast
  * network. It is usually the only fault.
  */
-export function scripted(random: Random, drawn: Parameters, scenario: Scenario): Parameters {
+export function scripted(of: Streams, drawn: Parameters, scenario: Scenario): Parameters {
   const { replica, network, disk, clients } = drawn;
-  const latencyMs = [0.05, between(random, 0.2, 3)] as const;
+  const latencyMs = [0.05, between(of('latencyMs'), 0.2, 3)] as const;
   const parameters: Parameters = {
     ...drawn,
     ...sameMachines(3),
@@ -48,7 +47,7 @@ export function scripted(random: Random, drawn: Parameters, scenario: Scenario):
     safetyEvents: Infinity,
     stretch: 1,
     faultEveryMs: TTL_MS / 2,
-    faultWeights: chance(random, 200) ? drawn.faultWeights : [],
+    faultWeights: chance(of('faultWeights'), 200) ? drawn.faultWeights : [],
     onceFaults: [['plot', 1_000, 0]],
   };
   return { ...parameters, ...scenario.overrides?.(parameters) };

@@ -1,7 +1,6 @@
-import type { Random } from '../../../src/base/random.js';
 import type { FaultKind } from '../faults/kinds.js';
 import type { Parameters } from '../parameters.js';
-import { between, chance, skewed, skewedInt } from '../random.js';
+import { between, chance, skewed, skewedInt, type Streams } from '../random.js';
 import { sameMachines } from './alike.js';
 
 const FAULTS = [
@@ -13,9 +12,9 @@ const FAULTS = [
 ] as const satisfies readonly (readonly [FaultKind, number])[];
 
 /** Profile: almost no log is kept after a snapshot, so any follower that falls behind needs a snapshot transfer. */
-export function snapshots(random: Random, drawn: Parameters): Parameters {
+export function snapshots(of: Streams, drawn: Parameters): Parameters {
   const { replica, clients } = drawn;
-  const durationMs = between(random, 1.5, 2.6) * clients.ttlMs[0];
+  const durationMs = between(of('durationMs'), 1.5, 2.6) * clients.ttlMs[0];
   return {
     ...drawn,
     ...sameMachines(3),
@@ -24,21 +23,21 @@ export function snapshots(random: Random, drawn: Parameters): Parameters {
       maxInflightAppends: 64,
       maxInflightBytes: 1_000_000,
       snapshotAfterBytes: 5_000,
-      snapshotAfterMs: skewedInt(random, 2, 30),
+      snapshotAfterMs: skewedInt(of('snapshotAfterMs'), 2, 30),
       logKeepBytes: 20,
       logKeepTransferBytes: 1_000_000,
     },
     network: {
       ...drawn.network,
-      latencyMs: [0.1, skewed(random, 0.5, 5)],
+      latencyMs: [0.1, skewed(of('latencyMs'), 0.5, 5)],
       spikeChance: 0,
       loss: 0,
-      chunkBytes: chance(random, 700) ? 100_000 : skewedInt(random, 50, 1_000),
-      chunkTwice: skewedInt(random, 100, 500),
+      chunkBytes: chance(of('chunkBytes'), 700) ? 100_000 : skewedInt(of('chunkBytes'), 50, 1_000),
+      chunkTwice: skewedInt(of('chunkTwice'), 100, 500),
       room: 1_000,
     },
-    disk: { ...drawn.disk, syncMs: [0.1, skewed(random, 0.3, 5)], stepMs: [0.01, 0.1] },
-    clients: { ...clients, workers: 2, rawSessions: 3, pauseMs: [1, skewed(random, 8, 80)], loss: 0 },
+    disk: { ...drawn.disk, syncMs: [0.1, skewed(of('syncMs'), 0.3, 5)], stepMs: [0.01, 0.1] },
+    clients: { ...clients, workers: 2, rawSessions: 3, pauseMs: [1, skewed(of('pauseMs'), 8, 80)], loss: 0 },
     turnMs: 0,
     holdMs: 0,
     durationMs,

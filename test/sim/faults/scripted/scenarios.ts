@@ -7,17 +7,18 @@ import { LEADER_SCENARIOS } from './leaders.js';
 import { OPERATOR_SCENARIOS } from './operator.js';
 import { type Scenario, Stage, type StageFaults } from './stage.js';
 
-/** The scenarios without an operator. Each runs equally often. The order determines which seed runs which scenario. */
+/** All scripted scenarios. Each runs equally often, and its name determines its seeds. */
 export const SCENARIOS: readonly Scenario[] = [
   ...LEADER_SCENARIOS,
   ...EXPIRY_SCENARIOS,
   ...HOLDER_SCENARIOS,
   ...BOOTSTRAP_SCENARIOS,
+  ...OPERATOR_SCENARIOS,
 ];
 
 /** Starts the scenario that the parameters name. Throws if there is none. */
 export function startScenario(world: World, random: Random, faults: StageFaults): void {
-  const scenario = [...SCENARIOS, ...OPERATOR_SCENARIOS].find(({ name }) => name === world.parameters.scenario);
+  const scenario = SCENARIOS.find(({ name }) => name === world.parameters.scenario);
   if (scenario === undefined)
     throw new Error(`the parameters of seed ${world.parameters.seed} name no scripted scenario`);
   const stage = new Stage(world, random, faults);
