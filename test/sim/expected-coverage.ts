@@ -1,4 +1,3 @@
-import { OPERATOR_SCENARIOS } from './faults/scripted/operator.js';
 import { SCENARIOS } from './faults/scripted/scenarios.js';
 
 /** The faults and rare paths that must occur in a long batch. A counter at zero means an untested path. */
@@ -236,7 +235,7 @@ export const EXPECTED_COVERAGE: readonly string[] = [
   'at the end of a lease: renew',
   'at the end of a lease: replace',
   'at the end of a lease: repeat and release',
-  ...[...SCENARIOS, ...OPERATOR_SCENARIOS].map(({ name }) => name),
+  ...SCENARIOS.map(({ name }) => name),
 ];
 
 /** These occur in at most about one seed of 200, so a few thousand seeds can miss one by chance. */

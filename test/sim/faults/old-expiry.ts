@@ -3,13 +3,9 @@
  * are never forwarded, and it acknowledges no renewal while an Expire is in flight. The planted command tests the
  * second line of defence, which compares the term and the lease version when the entry is applied.
  */
-import type { Command } from '../../../src/lease/commands.js';
 import type { Lease } from '../../../src/lease/types.js';
 import { step } from '../../../src/raft/raft.js';
 import type { SimMember } from '../member.js';
-
-/** Marks a planted command. No wall clock in a run shows this time. */
-const PLANTED_UNIX_MS = 1;
 
 /**
  * Appends an Expire for the leases in `seen` to the leader's log. Use it only if `turnMs` is 0, because nothing may
@@ -21,13 +17,8 @@ export function plantExpiry(leader: SimMember, seen: readonly Lease[], of: 'this
   const term = of === 'this term' ? raft.hard.term : raft.hard.term - 1;
   const leases = seen.map(({ domain, token, version }) => ({ domain, token, version, detached: [] }));
   if (leases.length > 0 && term > 0) {
-    const payload = codec.encode({ type: 'expire', term, leases, atUnixMs: PLANTED_UNIX_MS });
+    const payload = codec.encode({ type: 'expire', term, leases, atUnixMs: Math.floor(leader.machine.wallMs) });
     step(raft, { type: 'propose', payload, exempt: true });
   }
   leader.dispatch({ type: 'diskFree', bytes: leader.freeBytes });
-}
-
-/** Whether the command was planted, and so is not a decision of the leader. */
-export function isPlanted(command: Command): boolean {
-  return command.type === 'expire' && command.atUnixMs === PLANTED_UNIX_MS;
 }

@@ -5,6 +5,8 @@ import { type Scenario, TTL_MS } from './stage.js';
 const BEHIND_MS = 9_000;
 /** After this time, a bootstrapping member has timed out on peers that do not respond. */
 const ASKED_MS = 3_000;
+/** The members have started again within this time after the loss of their disks. */
+const RESTARTED_MS = 400;
 
 /**
  * Scenarios in which a new incarnation could begin while a holder from the old one is still active. The first member is
@@ -36,6 +38,20 @@ export const BOOTSTRAP_SCENARIOS: readonly Scenario[] = [
       first.start();
       await stage.wait(ASKED_MS);
       for (const member of members) await stage.send(member, stage.request());
+    },
+  },
+  {
+    // A restarted member offers its Genesis. The offer arrives after every directory that it lists is lost.
+    name: 'old Genesis offered to new directories',
+    async run(stage) {
+      const { members, network } = stage.world;
+      const first = await stage.orWaitForever(members[0]);
+      first.kill({ lose: 'none', inFlight: 'lost' });
+      for (const { node } of stage.others(first)) network.stall(first.node, node, RESTARTED_MS);
+      first.start();
+      await stage.settle();
+      stage.inject('form again');
+      await stage.wait(RESTARTED_MS);
     },
   },
 ];

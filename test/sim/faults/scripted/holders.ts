@@ -39,6 +39,20 @@ export const HOLDER_SCENARIOS: readonly Scenario[] = [
       await stage.settle();
     },
   },
+  {
+    // The Release skips the waiter, which has no open call. Its next call arrives while the domain is still held.
+    name: 'waiter back behind a release',
+    overrides: ({ replica }) => ({ replica: { ...replica, waiterGraceMs: TTL_MS } }),
+    async run(stage, leader) {
+      const lease = await stage.acquire(leader);
+      const waiter = stage.request({ waitMs: 2 * TTL_MS });
+      await stage.call(leader, waiter);
+      const resume = stage.stall(stage.others(leader));
+      await stage.send(leader, { type: 'release', lease }, waiter);
+      resume();
+      await stage.wait(TTL_MS / 4);
+    },
+  },
 ];
 
 /**

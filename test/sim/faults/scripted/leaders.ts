@@ -1,4 +1,5 @@
-import type { Message } from '../../../../src/raft/types.js';
+import type { Append, Message } from '../../../../src/raft/types.js';
+import { lastIndex } from '../../../../src/raft/view.js';
 import { sameMachines } from '../../profiles/alike.js';
 import { shortenAppends } from '../sequences.js';
 import { DOMAIN, type Scenario, QUEUE, TTL_MS } from './stage.js';
@@ -135,6 +136,40 @@ export const LEADER_SCENARIOS: readonly Scenario[] = [
       await stage.step(leader, () => true);
       leader.kill({ lose: 'none', inFlight: 'lost' });
       await stage.leader(leader);
+    },
+  },
+  {
+    // A late append keeps the follower's disk busy, so the install of the first snapshot has to wait.
+    name: 'second snapshot before an install',
+    overrides: ({ replica, network }) => ({
+      replica: { ...replica, snapshotAfterMs: 5, logKeepBytes: 20, logKeepTransferBytes: 20 },
+      network: { ...network, chunkBytes: 100_000 },
+    }),
+    async run(stage, leader) {
+      const { network, effectTriggers } = stage.world;
+      const behind = stage.other(leader);
+      const appends: Append[] = [];
+      effectTriggers.set('late appends', (effect) => {
+        if (effect.type === 'send' && effect.message.type === 'append' && effect.message.to.node === behind.node)
+          appends.push(effect.message);
+        return false;
+      });
+      await stage.settle();
+      stage.partition([leader], [behind]);
+      for (let round = 0; round < 4; round++) await stage.fillLog(leader, 2);
+      const last = lastIndex((await stage.orWaitForever(behind.replica)).context.raft);
+      const late = await stage.orWaitForever(appends.find(({ prev, entries }) => prev.index + entries.length > last));
+      network.sever(behind.node);
+      network.heal();
+      await stage.step(behind, ({ events }) => events.some(({ type }) => type === 'chunk'));
+      network.deliverLate(late);
+      await stage.step(behind, ({ context }) => context.raft.persistence.install !== undefined);
+      const resume = stage.stall([behind]);
+      await stage.fillLog(leader, 4);
+      network.sever(behind.node);
+      await stage.step(behind, ({ events }) => events.some(({ type }) => type === 'chunk'));
+      resume();
+      await stage.settle();
     },
   },
 ];

@@ -4,6 +4,7 @@ import { BOOTSTRAP_SCENARIOS } from './bootstrap.js';
 import { EXPIRY_SCENARIOS } from './expiry.js';
 import { HOLDER_SCENARIOS } from './holders.js';
 import { LEADER_SCENARIOS } from './leaders.js';
+import { MEMBER_SCENARIOS } from './members.js';
 import { OPERATOR_SCENARIOS } from './operator.js';
 import { type Scenario, Stage, type StageFaults } from './stage.js';
 
@@ -13,6 +14,7 @@ export const SCENARIOS: readonly Scenario[] = [
   ...EXPIRY_SCENARIOS,
   ...HOLDER_SCENARIOS,
   ...BOOTSTRAP_SCENARIOS,
+  ...MEMBER_SCENARIOS,
   ...OPERATOR_SCENARIOS,
 ];
 
