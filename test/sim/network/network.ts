@@ -111,7 +111,17 @@ export class SimNetwork implements Network {
     done: (response: FormResponse | undefined) => void,
   ): () => void {
     const target = this.#host(to);
-    return ask(this, { from, to, request, timeoutMs, done, listener: () => target.processes[0]?.listener });
+    const [sender] = this.#host(from).processes;
+    const senderEnded = (): boolean => this.#host(from).processes[0] !== sender;
+    return ask(this, {
+      from,
+      to,
+      request,
+      timeoutMs,
+      done,
+      senderEnded,
+      listener: () => target.processes[0]?.listener,
+    });
   }
 
   /** Blocks the link from `from` to `to`. Streams between the two stay open until each end's keepalive times out. */
