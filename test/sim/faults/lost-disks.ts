@@ -115,6 +115,8 @@ export class LostDisks {
     const { members, parameters } = this.#world;
     this.#copies.discard();
     for (const member of members) member.kill({ lose: 'unsynced', inFlight: 'lost' });
+    // A real restore outlasts the old members' last requests. A node that got one would wait for a restart.
+    if (restore !== undefined) this.#world.network.resetAsks();
     this.#world.allowNewIncarnation(restore);
     // The members start one after another, or all at once as after a power outage.
     const withinMs = pick(random, [300, 10, 10]);

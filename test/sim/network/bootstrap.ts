@@ -15,15 +15,10 @@ export interface FormCall {
   readonly done: (response: FormResponse | undefined) => void;
   /** Returns the endpoint that is listening at `to` now. */
   readonly listener: () => BootstrapEndpoint | undefined;
-  /** A process that ends while it connects never sends its request. */
-  readonly senderEnded: () => boolean;
 }
 
 /** Sends a bootstrap request. Returns a function that cancels it, after which `done` is not called. */
-export function ask(
-  network: Network,
-  { from, to, request, timeoutMs, done, listener, senderEnded }: FormCall,
-): () => void {
+export function ask(network: Network, { from, to, request, timeoutMs, done, listener }: FormCall): () => void {
   const { wire, codec } = network;
   const { scheduler, coverage, trace } = wire.runtime;
   const there = new Pipe(wire, from, to, 'bootstrap');
@@ -43,17 +38,17 @@ export function ask(
   });
   const packed = codec.formRequest(request);
   network.tryConnect(from, to, (connectResult) => {
-    if (finished || senderEnded()) return;
+    if (finished) return;
     if (connectResult === 'refused') {
       coverage.count('forming ask refused');
       finish(undefined);
       return;
     }
-    const endpoint = listener();
     there.send(() => {
+      const endpoint = listener();
       trace(`${from}>${to} form ask`);
-      // The listener has gone since the connect, so the connection is reset. A later process never gets the request.
-      if (endpoint === undefined || listener() !== endpoint) {
+      // The listener has gone since the connect, so the connection is reset.
+      if (endpoint === undefined) {
         back.send(() => {
           finish(undefined);
         });

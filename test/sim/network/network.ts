@@ -51,6 +51,7 @@ export class SimNetwork implements Network {
   readonly #messageFaults: MessageFaults;
   readonly #hosts = new Map<NodeId, Host>();
   readonly #streams = new Set<Stream>();
+  #askEpoch = 0;
 
   constructor(runtime: SimRuntime, parameters: NetworkParameters) {
     this.wire = new Wire(runtime, parameters);
@@ -111,17 +112,15 @@ export class SimNetwork implements Network {
     done: (response: FormResponse | undefined) => void,
   ): () => void {
     const target = this.#host(to);
-    const [sender] = this.#host(from).processes;
-    const senderEnded = (): boolean => this.#host(from).processes[0] !== sender;
-    return ask(this, {
-      from,
-      to,
-      request,
-      timeoutMs,
-      done,
-      senderEnded,
-      listener: () => target.processes[0]?.listener,
-    });
+    const epoch = this.#askEpoch;
+    const listener = (): BootstrapEndpoint | undefined =>
+      epoch === this.#askEpoch ? target.processes[0]?.listener : undefined;
+    return ask(this, { from, to, request, timeoutMs, done, listener });
+  }
+
+  /** Resets the bootstrap requests in flight. */
+  resetAsks(): void {
+    this.#askEpoch++;
   }
 
   /** Blocks the link from `from` to `to`. Streams between the two stay open until each end's keepalive times out. */
