@@ -9,13 +9,11 @@ import * as any from '../../wire/arbitraries.js';
 const FIRST = 1_796_000_000_000_000 as Revision;
 
 const change: fc.Arbitrary<Change> = fc.oneof(
-  fc
-    .tuple(any.lease, fc.constantFrom(0, 60_000))
-    .map(([lease, minHoldMs]) => ({
-      type: 'granted' as const,
-      domain: lease.domain,
-      lease: leaseView({ ...lease, minHoldMs }),
-    })),
+  fc.tuple(any.lease, fc.constantFrom(0, 60_000)).map(([lease, minHoldMs]) => ({
+    type: 'granted' as const,
+    domain: lease.domain,
+    lease: leaseView({ ...lease, minHoldMs }),
+  })),
   fc
     .tuple(any.finishedRequest, any.token, any.revision, fc.maxSafeNat())
     .map(([{ domain, reason, by, note }, token, currentToken, atUnixMs]) => {
