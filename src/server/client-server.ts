@@ -45,10 +45,11 @@ export function createClientServer(
   const methodsOfBothPorts = [
     ...Object.values(METHOD_OF).map((codec) => unaryMethod(admission, codec)),
     watchMethod(admission, context),
+    pipelines.method,
     health.check,
     health.list,
   ];
-  const grpc = new GrpcServer([...methodsOfBothPorts, health.watch, pipelines.method]);
+  const grpc = new GrpcServer([...methodsOfBothPorts, health.watch]);
   const listener = new Listener(grpc, address, { pool, admission, tls });
   let apiListener: Listener | undefined;
   return {

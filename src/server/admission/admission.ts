@@ -4,7 +4,7 @@ import { failure, type Failure } from '../../base/errors.js';
 import type { Caller } from '../access/identity.js';
 import { type Connection, openConnection } from './account.js';
 import type { Backlog } from './backlog.js';
-import type { IncomingCall, StreamCall } from './call.js';
+import type { IncomingCall, StreamingCall } from './call.js';
 import { Intake } from './intake.js';
 import type { CallMeter } from './meter.js';
 import { StreamScheduler } from './scheduler.js';
@@ -72,10 +72,10 @@ export class Admission {
   }
 
   /** Returns the handler of the streaming method `name`. It counts each call, and passes it to `serve` with a session. */
-  streamHandler<Request, Response>(
+  streamHandler<Call extends StreamingCall, Request>(
     name: string,
-    serve: (session: Session, call: StreamCall<Response>, request: Request) => void,
-  ): (call: StreamCall<Response>, request: Request) => void {
+    serve: (session: Session, call: Call, request: Request) => void,
+  ): (call: Call, request: Request) => void {
     const meter = this.meter?.method(name, 'stream');
     return (call, request) => {
       meter?.opened();

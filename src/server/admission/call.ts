@@ -42,10 +42,14 @@ export interface UnaryCall<Response = unknown> extends IncomingCall {
   respond(response: Response): void;
 }
 
-/** A call with a stream of responses. */
-export interface StreamCall<Response = unknown> extends IncomingCall {
+/** A call with a stream in one direction or in both. */
+export interface StreamingCall extends IncomingCall {
   /** Once the call has closed: its first error, `CANCELLED`, or undefined after a regular end. */
   readonly ending: CallError | undefined;
+}
+
+/** A call with one request and a stream of responses. */
+export interface StreamCall<Response = unknown> extends StreamingCall {
   /** Sends a message, and calls `sent` once it has left this process. If it cannot leave, the call closes instead. */
   send(response: Response, sent: () => void): void;
   /** Ends the call without an error, after the messages already sent. */
@@ -84,7 +88,7 @@ export type Messages = Readable & Writable;
 export interface DuplexMethod {
   readonly kind: 'bidi';
   readonly codec: Codec;
-  serve(call: StreamCall, messages: Messages): void;
+  serve(call: StreamingCall, messages: Messages): void;
 }
 
 /** An RPC with its handler. */

@@ -5,6 +5,7 @@
 import type { CallAccount } from '../admission/account.js';
 import { type Rejection, type StreamCall, type UnaryCall, UNEXPECTED } from '../admission/call.js';
 import { type CallError, CANCELLED } from '../admission/meter.js';
+import { endOfStream } from './errors.js';
 import type { Exchange } from './exchange.js';
 
 /** The size of an envelope without its message. */
@@ -115,9 +116,7 @@ export class ApiStreamCall extends ApiCall implements StreamCall {
       super.fail(error, httpStatus);
       return;
     }
-    const { body, headers } = this.exchange.errorOf(error);
-    const metadata = Object.fromEntries(Object.entries(headers).map(([key, value]) => [key, [value]]));
-    this.#finish({ error: body, metadata });
+    this.#finish(endOfStream(this.exchange.errorOf(error)));
   }
 
   #finish(status: object): void {

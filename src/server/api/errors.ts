@@ -51,6 +51,11 @@ export function connectError({ code, message, trailers: all }: CallStatus): Conn
   };
 }
 
+/** Returns the last message of a stream that fails. */
+export function endOfStream({ body, headers }: ConnectError): object {
+  return { error: body, metadata: Object.fromEntries(Object.entries(headers).map(([key, value]) => [key, [value]])) };
+}
+
 function detailsOf(status: Uint8Array): object[] {
   return decode(Status, status).details.map(({ typeUrl, value }) => {
     const type: MessageType = typeUrl.endsWith(RetryInfo.name) ? RetryInfo : ErrorInfo;

@@ -15,7 +15,7 @@ const GZIP_EXPANSION = 1_032;
 const ONE_ENVELOPE =
   'the body of a streaming call must be one envelope: a zero byte, the length of the message in 4 big-endian bytes, and the message';
 
-/** HTTP/1.1 cannot carry a stream of requests. */
+/** A method with one request. */
 export type ApiMethod = UnaryMethod | StreamMethod;
 
 /** Passes the decoded request of a call to its method. */

@@ -1,17 +1,18 @@
-/** The API port: RPCs over the Connect protocol, and the dashboard's pages. It speaks HTTP/1.1. */
-import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+/** The API port: RPCs over the Connect protocol or a WebSocket, and the dashboard's pages. It speaks HTTP/1.1. */
+import { createServer, IncomingMessage, type ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { failure } from '../../base/errors.js';
 import type { Connection } from '../admission/account.js';
 import type { Admission } from '../admission/admission.js';
-import { UNEXPECTED } from '../admission/call.js';
+import { type DuplexMethod, type Method, UNEXPECTED } from '../admission/call.js';
 import type { Port } from '../listener.js';
 import { invalid, unimplemented } from './errors.js';
 import { type ApiConnection, Exchange } from './exchange.js';
 import { hostProblem, originProblem } from './origin.js';
 import { type ApiPage, healthPage, servePage } from './pages.js';
-import { type ApiMethod, Rpc } from './rpc.js';
+import { Rpc } from './rpc.js';
 import { closeVanished } from './vanished.js';
+import { serveWebSocket } from './websocket.js';
 
 /** A connection without a running call is closed after this many milliseconds without traffic. */
 const IDLE_MS = 30_000;
@@ -36,25 +37,31 @@ export class ApiServer implements Port {
   readonly protocol = 'http/1.1';
   readonly #options: ApiOptions;
   readonly #admission: Admission;
-  readonly #rpcs: ReadonlyMap<string, Rpc>;
+  readonly #rpcs = new Map<string, Rpc>();
+  readonly #duplexes = new Map<string | undefined, DuplexMethod>();
   readonly #pages: ApiOptions['pages'];
   readonly #vanishedCheck: NodeJS.Timeout;
   readonly #connections = new Map<Socket, ApiConnection>();
-  readonly #http = createServer({ keepAliveTimeout: IDLE_MS }, (request, response) => {
-    this.#open(request, response);
+  readonly #http = createServer({
+    keepAliveTimeout: IDLE_MS,
+    IncomingMessage: requestsThatUpgrade((request) => this.#duplexOf(request) !== undefined),
   });
   #closing = false;
 
   /** `serving` returns the node's health. */
-  constructor(methods: readonly ApiMethod[], admission: Admission, options: ApiOptions, serving: () => boolean) {
+  constructor(methods: readonly Method[], admission: Admission, options: ApiOptions, serving: () => boolean) {
     this.#options = options;
     this.#admission = admission;
-    this.#rpcs = new Map(methods.map((method) => [method.codec.path, new Rpc(method, admission)]));
+    for (const method of methods) {
+      if (method.kind === 'bidi') this.#duplexes.set(method.codec.path, method);
+      else this.#rpcs.set(method.codec.path, new Rpc(method, admission));
+    }
     this.#pages = new Map(options.pages).set('/health', healthPage(serving));
+    this.#http.on('request', this.#open.bind(this)).on('upgrade', this.#upgrade.bind(this));
     this.#http.timeout = IDLE_MS;
     this.#vanishedCheck = setInterval(() => {
-      const sending = [...this.#connections.values()].filter(({ exchanges }) =>
-        [...exchanges].some(({ response }) => response.headersSent),
+      const sending = [...this.#connections.values()].filter(
+        ({ exchanges, upgraded }) => upgraded || [...exchanges].some(({ response }) => response.headersSent),
       );
       closeVanished(sending.map(({ tcp }) => tcp)).catch(admission.report);
     }, VANISHED_CHECK_MS).unref();
@@ -63,7 +70,8 @@ export class ApiServer implements Port {
   drain(): void {
     clearInterval(this.#vanishedCheck);
     this.#closing = true;
-    for (const [socket, { exchanges }] of this.#connections) if (exchanges.size === 0) socket.destroySoon();
+    for (const [socket, { exchanges, upgraded }] of this.#connections)
+      if (exchanges.size === 0 && !upgraded) socket.destroySoon();
   }
 
   accept(socket: Socket, connection: Connection): void {
@@ -72,13 +80,38 @@ export class ApiServer implements Port {
     tcp.setKeepAlive(true, VANISHED_CHECK_MS);
     const exchanges = new Set<Exchange>();
     const peer = `${tcp.remoteAddress ?? 'unknown'}:${tcp.remotePort ?? 0}`;
-    this.#connections.set(socket, { ...connection, peer, exchanges });
+    this.#connections.set(socket, { ...connection, peer, exchanges, upgraded: false });
     tcp.once('close', () => {
       this.#connections.delete(socket);
       // Node.js emits no event for a pipelined response that never got its turn.
       for (const exchange of exchanges) exchange.close();
     });
     this.#http.emit('connection', socket);
+  }
+
+  /** Returns the method for which `request` may open a WebSocket. Any other request gets an ordinary response. */
+  #duplexOf(request: IncomingMessage): DuplexMethod | undefined {
+    if (request.method !== 'GET' || request.headers.upgrade?.toLowerCase() !== 'websocket') return undefined;
+    // Browsers open a WebSocket to any site without a preflight.
+    const problem = hostProblem(request, this.#options.hosts) ?? originProblem(request, this.#options.hosts);
+    return problem === undefined ? this.#duplexes.get(request.url) : undefined;
+  }
+
+  #upgrade(request: IncomingMessage, socket: Socket, head: Buffer): void {
+    const connection = this.#connections.get(socket);
+    const method = this.#duplexOf(request);
+    // The response to an earlier request would land among the frames.
+    if (method === undefined || connection?.exchanges.size !== 0 || connection.tcp.destroyed) {
+      socket.destroy();
+      return;
+    }
+    connection.upgraded = true;
+    try {
+      serveWebSocket(method, request, head, connection);
+    } catch (error) {
+      this.#admission.report(error);
+      socket.destroy();
+    }
   }
 
   #open(request: IncomingMessage, response: ServerResponse): void {
@@ -120,7 +153,7 @@ export class ApiServer implements Port {
       return;
     }
     if (target === undefined) {
-      const details = `${JSON.stringify(path)} is not served here; the methods are ${[...this.#rpcs.keys()].join(', ')}`;
+      const details = `${JSON.stringify(path)} is not served here; the methods are ${[...this.#rpcs.keys()].join(', ')}, and Pipeline on a WebSocket`;
       exchange.fail(unimplemented(details), 404);
       return;
     }
@@ -132,4 +165,22 @@ export class ApiServer implements Port {
     } else if (target instanceof Rpc) target.serve(exchange);
     else servePage(exchange, target, this.#admission).catch(this.#admission.report);
   }
+}
+
+/**
+ * Returns a request class that is upgraded only if `upgrades` says so. A server with an `upgrade` listener otherwise
+ * stops parsing at any Upgrade header, and the HTTP client of Java sends one for HTTP/2 with ordinary calls. Node.js 20
+ * lacks `shouldUpgradeCallback`.
+ */
+function requestsThatUpgrade(upgrades: (request: IncomingMessage) => boolean): typeof IncomingMessage {
+  return class extends IncomingMessage {
+    get upgrade(): boolean {
+      // Node.js closes the connection of a CONNECT request in the same code.
+      return this.method === 'CONNECT' || upgrades(this);
+    }
+
+    set upgrade(_: boolean) {
+      // The parser's own finding is ignored.
+    }
+  };
 }

@@ -9,7 +9,7 @@ import {
 } from '../../wire/public/pipeline.js';
 import type { CallAccount } from '../admission/account.js';
 import type { Admission } from '../admission/admission.js';
-import { type DuplexMethod, type Messages, type StreamCall, UNEXPECTED } from '../admission/call.js';
+import { type DuplexMethod, type Messages, type StreamingCall, UNEXPECTED } from '../admission/call.js';
 import type { Session } from '../admission/session.js';
 import { type PipelineDuplex, PipelineStream, type StreamPorts } from './stream.js';
 
@@ -46,7 +46,7 @@ export class Pipelines {
     for (const stream of this.#streams) stream.finish();
   }
 
-  #serve(session: Session, call: StreamCall, raw: Messages): void {
+  #serve(session: Session, call: StreamingCall, raw: Messages): void {
     const denial = session.check({ type: 'pipeline' });
     if (denial !== undefined) {
       call.fail(denial);

@@ -195,7 +195,7 @@ export class PipelineStream implements ScheduledStream {
     this.#endIfDone();
   }
 
-  /** Cancels all operations. Called when the gRPC stream has ended. */
+  /** Cancels all operations. Called when the stream has ended. */
   drop(): void {
     if (this.#ended) return;
     this.#ended = true;
