@@ -40,6 +40,8 @@ export class ConnectionPool {
   readonly #unused: Queue = new Map();
   readonly #idle: Queue = new Map();
   readonly #busy: Queue = new Map();
+  /** The busy connections that carry nothing but one long poll. */
+  readonly #polling: Queue = new Map();
 
   /** `dropped` is told of every connection that the pool closes. */
   constructor(limits: PoolLimits, nowMs: () => number, dropped: (reason: DropReason, remote: string) => void) {
@@ -81,6 +83,14 @@ export class ConnectionPool {
     this.#touch(socket, 1);
   }
 
+  /**
+   * Records that the latest call is a long poll. Waiters with a connection each could fill the port and keep renewals
+   * out, so they make room. An evicted waiter keeps its place in the queue if it calls again.
+   */
+  callPolls(socket: PooledSocket): void {
+    if (this.openCalls(socket) === 1) this.#polling.set(socket, this.#nowMs());
+  }
+
   /** Records the end of a call. */
   callClosed(socket: PooledSocket): void {
     this.#touch(socket, -1);
@@ -108,6 +118,7 @@ export class ConnectionPool {
       this.#oldest(this.#unused, flooded ? 0 : HANDSHAKE_MS) ??
       this.#oldest(this.#idle, idleMs) ??
       this.#oldest(this.#busy, silentMs) ??
+      this.#oldest(this.#polling, 0) ??
       this.#oldest(this.#unused, 0)
     );
   }
@@ -120,6 +131,7 @@ export class ConnectionPool {
   #touch(socket: PooledSocket, change: number): void {
     const before = this.#openCalls.get(socket);
     if (before === undefined) return;
+    this.#polling.delete(socket);
     if (before > 0) this.#busy.delete(socket);
     else if (!this.#idle.delete(socket)) this.#unused.delete(socket);
     this.#openCalls.set(socket, before + change);
@@ -135,6 +147,6 @@ export class ConnectionPool {
   }
 
   #forget(socket: PooledSocket): void {
-    for (const map of [this.#openCalls, this.#unused, this.#idle, this.#busy]) map.delete(socket);
+    for (const map of [this.#openCalls, this.#unused, this.#idle, this.#busy, this.#polling]) map.delete(socket);
   }
 }

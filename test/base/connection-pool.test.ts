@@ -53,6 +53,14 @@ describe('a full port', () => {
     expect([dropped, destroyed(), pool.size]).toEqual([['evicted'], [3], 16]);
   });
 
+  it('evicts a connection with a long poll only while it has no other call', () => {
+    const { pool, connect, at, destroyed } = fullPort();
+    pool.callOpened(at(1));
+    for (const index of [1, 2, 3]) pool.callPolls(at(index));
+    pool.callOpened(at(2));
+    expect([connect().destroyed, destroyed()]).toEqual([false, [3]]);
+  });
+
   it('evicts a connection with an open call only after a long time without messages', () => {
     const { pool, clock, connect, at, destroyed } = fullPort();
     clock.nowMs = 29_999;

@@ -94,6 +94,11 @@ export class CallAccount {
     this.#pool.active(this.#tcp);
   }
 
+  /** See {@link ConnectionPool.callPolls}. */
+  polls(): void {
+    if (!this.#closed) this.#pool.callPolls(this.#tcp);
+  }
+
   /** The client has sent everything. A small request is freed, because its call may stay open for long. */
   requestsEnded(): void {
     if (!this.isBidirectional && this.#held.requests <= LARGE_REQUEST_BYTES) this.requestTaken();

@@ -74,11 +74,13 @@ class OpenCall {
         this.fail(call);
         return;
       }
-      if (isLongPoll(call))
+      if (isLongPoll(call)) {
+        this.#incoming.account?.polls();
         this.#unsubscribe = session.whenDenied(this.#incoming, call, (denial) => {
           this.#cancel();
           this.fail({ ...denial, outcome: 'unknown' });
         });
+      }
       this.#dispatch(session, call);
     });
   }

@@ -101,6 +101,19 @@ it('shares the connection limit of the client port', async () => {
   expect(calls.size).toBe(1);
 });
 
+it('ends a long poll to make room for a renewal when waiters fill the port', async () => {
+  const pool = poolOf('client', 2, () => 0);
+  const { url, calls, events } = await withApi(await serve(SILENT, undefined, undefined, undefined, { pool }));
+  const send = (path: string, body: object) => post(url + path, body).catch(() => 'closed');
+  void send(ACQUIRE, { domain: 'free', holder: 'h' });
+  await until('the first call', () => calls.size === 1);
+  const poll = send(ACQUIRE, { domain: 'hot', holder: 'h', waitMs: 60_000 });
+  await until('the long poll', () => calls.size === 2);
+  const renewal = send(ACQUIRE.replace('Acquire', 'Renew'), { leases: CALLS.renew.leases });
+  expect(await Promise.race([poll.then(() => 'poll'), renewal.then(() => 'renewal')])).toBe('poll');
+  await until('the renewal', () => events.some((event) => event.type === 'call' && event.call.type === 'renew'));
+});
+
 it('lets an open call finish at shutdown, and waits for no idle connection', async () => {
   const { apiPort, url, calls, close } = await withApi(await serve(SILENT));
   const idle = await socketTo(apiPort);
