@@ -3,14 +3,15 @@
  * watcher that is up to date costs only a prefix lookup. A lagging watcher reads a bounded part of the ring in each
  * turn, so it does not delay the others. If the ring has dropped events that it needs, it gets `compacted`.
  */
+import type { Header } from '../../base/api.js';
 import { assert } from '../../base/assert.js';
 import { WATCH_HISTORY_HEAP_BYTES } from '../../base/limits.js';
 import type { Revision } from '../../base/revision.js';
-import type { ChangeView } from '../../base/watch.js';
+import type { ChangeView, WatchUpdate } from '../../base/watch.js';
 import type { Command } from '../../lease/commands.js';
 import type { Applied } from '../../lease/types.js';
-import type { Context } from '../state.js';
-import { changesOf, changeView } from './changes.js';
+import { type Context, headerAt } from '../state.js';
+import { changesOf } from './changes.js';
 import type { ChangeRing } from './ring.js';
 import { next, type Watcher, type WatchState } from './state.js';
 import { sendMessage } from './subscriptions.js';
@@ -20,6 +21,17 @@ const READ_A_TURN = 2_000;
 const READ_A_STEP = 20_000;
 /** The number of gaps that a node remembers. Each leader change leaves one. */
 const MAX_GAPS = 100;
+
+/** The result of one watcher's turn. */
+interface Turn {
+  /** The watcher, at its new position. */
+  readonly watcher: Watcher;
+  /** The number of revisions read. */
+  readonly cost: number;
+  readonly header: Header;
+  /** Undefined if no event matched. */
+  readonly update: WatchUpdate | undefined;
+}
 
 /** Adds the events of the entry at `revision` to the ring, and wakes the watchers whose prefixes match. */
 export function noteChanges(
@@ -78,10 +90,11 @@ export function deliverChanges(context: Context): void {
   const { due } = context.watch;
   if (due.size === 0) return;
   let left = READ_A_STEP;
+  const turns = new Map<string, Turn>();
   for (const watcher of [...due]) {
     if (left <= 0) return;
     due.delete(watcher);
-    left -= deliver(context, watcher);
+    left -= deliver(context, watcher, turns);
     // A watcher that is still behind goes to the back of the line.
     if (watcher.behind && watcher.ready && context.watch.watchers.has(watcher.id)) due.add(watcher);
   }
@@ -99,18 +112,37 @@ function setBehind(watch: WatchState, watcher: Watcher): void {
   if (watcher.ready) watch.due.add(watcher);
 }
 
-/** Reads the ring from the watcher's position and sends the matching events. Returns the cost in revisions read. */
-function deliver(context: Context, watcher: Watcher): number {
+/**
+ * Sends a watcher its next events, and returns the cost. Watchers with the same prefix and position share one of the
+ * step's `turns`, and so one message.
+ */
+function deliver(context: Context, watcher: Watcher, turns: Map<string, Turn>): number {
+  assert(watcher.behind && watcher.ready, () => `watch ${watcher.id} is not due for delivery`);
+  const key = `${watcher.from} ${watcher.skip} ${watcher.prefix}`;
+  const turn = turns.get(key) ?? readEvents(context, watcher);
+  turns.set(key, turn);
+  watcher.from = turn.watcher.from;
+  watcher.skip = turn.watcher.skip;
+  watcher.behind = turn.watcher.behind;
+  if (turn.update !== undefined) sendMessage(context, watcher, turn.header, turn.update);
+  return turn.cost;
+}
+
+/** Reads the matching events from the watcher's position, and advances it. */
+function readEvents(context: Context, watcher: Watcher): Turn {
   const { watch, options } = context;
   const { ring } = watch;
-  assert(watcher.behind && watcher.ready, () => `watch ${watcher.id} is not due for delivery`);
   const oldest = oldestFor(watch, watcher);
   if (watcher.from < oldest) {
-    sendMessage(context, watcher, context.lease.revision, { type: 'compacted', oldest });
-    return 1;
+    return {
+      watcher,
+      cost: 1,
+      header: headerAt(context, context.lease.revision),
+      update: { type: 'compacted', oldest },
+    };
   }
   const { batchBytes, messageBytes } = options.watch;
-  const events: ChangeView[] = [];
+  let events: ChangeView[] = [];
   let bytes = 0;
   let read = 0;
   for (let start = ring.positionOf(watcher.from); read < READ_A_TURN; read++) {
@@ -122,23 +154,30 @@ function deliver(context: Context, watcher: Watcher): number {
     const end = ring.endOfRevision(start);
     const found = matching(ring, revision === watcher.from ? start + watcher.skip : start, end, watcher.prefix);
     if (bytes > 0 && bytes + found.bytes > batchBytes) break;
-    if (found.bytes > messageBytes) return sendPart(context, watcher, start, found.positions) + read;
-    for (const position of found.positions) events.push(changeView(revision, ring.changeAt(position)));
+    if (found.bytes > messageBytes) {
+      events = readPart(context, watcher, start, found.positions);
+      break;
+    }
+    for (const position of found.positions) events.push(ring.viewAt(position));
     bytes += found.bytes;
     watcher.from = next(revision);
     watcher.skip = 0;
     start = end;
   }
   const complete = watcher.behind ? ((watcher.from - 1) as Revision) : context.lease.revision;
-  if (events.length > 0) sendMessage(context, watcher, complete, { type: 'events', events });
-  return read + 1;
+  return {
+    watcher,
+    cost: read + 1,
+    header: headerAt(context, complete),
+    update: events.length > 0 ? { type: 'events', events } : undefined,
+  };
 }
 
 /**
- * Sends the first of `positions`, which belong to the revision that begins at `start` and exceed one message. The header
- * names the previous revision, as this one is incomplete.
+ * Reads the first of `positions`, which belong to the revision that begins at `start` and exceed one message. The watcher
+ * stays at this revision, so the header names the previous one.
  */
-function sendPart(context: Context, watcher: Watcher, start: number, positions: readonly number[]): number {
+function readPart(context: Context, watcher: Watcher, start: number, positions: readonly number[]): ChangeView[] {
   const { ring } = context.watch;
   const revision = ring.revisionAt(start);
   const events: ChangeView[] = [];
@@ -146,14 +185,13 @@ function sendPart(context: Context, watcher: Watcher, start: number, positions: 
   for (const position of positions) {
     bytes += ring.bytesAt(position);
     if (events.length > 0 && bytes > context.options.watch.messageBytes) break;
-    events.push(changeView(revision, ring.changeAt(position)));
+    events.push(ring.viewAt(position));
   }
   const unsent = positions[events.length];
   assert(unsent !== undefined, () => `revision ${revision} was split although it fits into one message`);
   watcher.from = revision;
   watcher.skip = unsent - start;
-  sendMessage(context, watcher, (revision - 1) as Revision, { type: 'events', events });
-  return 1;
+  return events;
 }
 
 /** Returns the positions from `start` to `end - 1` whose changes match `prefix`, and their size in bytes. */

@@ -4,7 +4,8 @@ import { RowQueue } from '../../base/collections/row-queue.js';
 import type { Domain } from '../../base/ids.js';
 import { type LeaseOptions, withOptions } from '../../base/lease-options.js';
 import type { Revision } from '../../base/revision.js';
-import { bytesOf, type Change, footprintOf } from './changes.js';
+import type { ChangeView } from '../../base/watch.js';
+import { bytesOf, type Change, changeView, footprintOf } from './changes.js';
 
 /** The columns of every change. Numbers and values are counted separately. */
 const NUMBER = { revision: 0, bytes: 1, footprint: 2 } as const;
@@ -20,6 +21,8 @@ const NUMBER_COLUMNS = 6;
 const VALUE_COLUMNS = 5;
 /** Most grants share this object. */
 const NO_OPTIONS: LeaseOptions = {};
+/** The number of views that are kept. Watchers that keep up are a few messages apart at most. */
+const KEPT_VIEWS = 2_048;
 
 type ChangeOf<T extends Change['type']> = Extract<Change, { readonly type: T }>;
 
@@ -30,6 +33,8 @@ type ChangeOf<T extends Change['type']> = Extract<Change, { readonly type: T }>;
  */
 export class ChangeRing {
   readonly #rows = new RowQueue(NUMBER_COLUMNS, VALUE_COLUMNS);
+  /** The views that were read last, by position modulo {@link KEPT_VIEWS}. */
+  readonly #views: ({ readonly position: number; readonly view: ChangeView } | undefined)[] = [];
   #oldest: Revision;
   #bytes = 0;
   #footprint = 0;
@@ -101,6 +106,15 @@ export class ChangeRing {
   /** An upper bound of the change's encoded size. */
   bytesAt(position: number): number {
     return this.#rows.number(position, NUMBER.bytes);
+  }
+
+  /** Returns the event for a change. Watchers get the same object, so the server can encode it once for all. */
+  viewAt(position: number): ChangeView {
+    const kept = this.#views[position % KEPT_VIEWS];
+    if (kept?.position === position) return kept.view;
+    const view = changeView(this.revisionAt(position), this.changeAt(position));
+    this.#views[position % KEPT_VIEWS] = { position, view };
+    return view;
   }
 
   /** Returns a new object with the fields that were appended. */
@@ -175,6 +189,8 @@ export class ChangeRing {
     const rows = this.#rows;
     this.#bytes -= rows.number(rows.first, NUMBER.bytes);
     this.#footprint -= rows.number(rows.first, NUMBER.footprint);
+    // A view would keep the change's metadata alive, outside the ring's limits.
+    if (this.#views[rows.first % KEPT_VIEWS]?.position === rows.first) this.#views[rows.first % KEPT_VIEWS] = undefined;
     rows.shift();
   }
 }

@@ -3,12 +3,13 @@
  * stopping, knows no leader for the maximum election timeout, or does not reach the start revision in time. The client
  * can then resume at another node.
  */
+import type { Header } from '../../base/api.js';
 import { assert } from '../../base/assert.js';
 import { failure, type Failure } from '../../base/errors.js';
-import { type Revision, ZERO_REVISION } from '../../base/revision.js';
+import { ZERO_REVISION } from '../../base/revision.js';
 import type { WatchUpdate } from '../../base/watch.js';
 import { isStopping } from '../health/state.js';
-import { type Context, headerAt } from '../state.js';
+import type { Context } from '../state.js';
 import type { Event, WatchId } from '../types.js';
 import { addWatcher, dropWatcher, next, type Watcher } from './state.js';
 
@@ -63,10 +64,10 @@ export function watchClosed({ watch }: Context, id: WatchId): void {
 }
 
 /** Sends one message. The next one has to wait for `watchReady`. */
-export function sendMessage(context: Context, watcher: Watcher, revision: Revision, update: WatchUpdate): void {
+export function sendMessage(context: Context, watcher: Watcher, header: Header, update: WatchUpdate): void {
   const { id } = watcher;
   assert(watcher.ready, () => `watch ${id} already has a message in flight`);
-  context.out.push({ type: 'watchUpdate', id, header: headerAt(context, revision), update });
+  context.out.push({ type: 'watchUpdate', id, header, update });
   watcher.ready = false;
   watcher.sentAt = context.time.nowMs;
   if (update.type === 'compacted') dropWatcher(context.watch, watcher);

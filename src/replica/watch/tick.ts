@@ -3,7 +3,7 @@ import { failure, type Failure } from '../../base/errors.js';
 import { WATCH_AHEAD_MS, WATCH_PROGRESS_MS } from '../../base/limits.js';
 import type { Revision } from '../../base/revision.js';
 import { leaderOf } from '../../raft/view.js';
-import { type Context, EVERY_TICK } from '../state.js';
+import { type Context, EVERY_TICK, headerAt } from '../state.js';
 import { next } from './state.js';
 import { endWatchers, failWatcher, isLeaderless, noLeader, sendMessage } from './subscriptions.js';
 
@@ -23,7 +23,7 @@ export function tick(context: Context): void {
       if (nowMs - watcher.since >= WATCH_AHEAD_MS)
         failWatcher(context, watcher, nodeBehind(context, watcher.from, applied));
     } else if (watcher.ready && nowMs - watcher.sentAt >= WATCH_PROGRESS_MS) {
-      sendMessage(context, watcher, applied, { type: 'progress' });
+      sendMessage(context, watcher, headerAt(context, applied), { type: 'progress' });
     }
   }
 }

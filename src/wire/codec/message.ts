@@ -56,6 +56,11 @@ export interface MessageType<T extends object = object> extends Codec<T, Init<T>
   readonly fields: readonly Field[];
 }
 
+/** Returns the number of a field, for code that reads or writes a message in parts. */
+export function fieldId<T extends object>(type: MessageType<T>, name: keyof T): number {
+  return type.fields.find((field) => field.name === name)?.id ?? 0;
+}
+
 /** The value of an unset repeated field. Most leases have no metadata, and sharing this list saves an object for each. */
 export const EMPTY = NO_ITEMS;
 /** The value of an unset `bytes` field. */

@@ -4,7 +4,7 @@
  */
 import type { Answer, Call, Header } from '../../base/api.js';
 import { ERRORS, type Failure } from '../../base/errors.js';
-import type { Init } from '../codec/message.js';
+import { fieldId, type Init } from '../codec/message.js';
 import { FieldReader } from '../codec/reader.js';
 import { FieldWriter } from '../codec/writer.js';
 import * as v1 from '../generated/v1.js';
@@ -33,8 +33,8 @@ const BATCH_BYTES = 256 * 1024;
 /** The size of a batch's first buffer. Larger ones follow as needed. */
 const FIRST_BUFFER_BYTES = 1_024;
 
-const OPERATIONS_FIELD = v1.PipelineRequest.fields.find(({ name }) => name === 'operations')?.id;
-const ID_FIELD = v1.Operation.fields.find(({ name }) => name === 'id')?.id;
+const OPERATIONS_FIELD = fieldId(v1.PipelineRequest, 'operations');
+const ID_FIELD = fieldId(v1.Operation, 'id');
 
 const asIs = (bytes: Buffer): Buffer => bytes;
 
@@ -158,7 +158,7 @@ function idOf(operation: Uint8Array): number {
 }
 
 /** Moves the reader to the next value of a field. Returns false at the end of the message. */
-function seek(from: FieldReader, field: number | undefined): boolean {
+function seek(from: FieldReader, field: number): boolean {
   while (from.pos < from.len) {
     const tag = from.uint32();
     if (tag >>> 3 === field) return true;

@@ -1,10 +1,12 @@
 /** The wire form of `LeaseService.Watch`, for server and client. */
+import type { Header } from '../../base/api.js';
 import { MAX_DOMAIN_BYTES } from '../../base/domain.js';
 import type { Revision } from '../../base/revision.js';
 import { isCleanString, utf8Length } from '../../base/utf8.js';
 import type { ChangeView, DecodedWatchMessage, WatchCall, WatchMessage, WatchUpdate } from '../../base/watch.js';
-import { encode, type Init } from '../codec/message.js';
-import { type Event, LeaseService, WatchRequest, WatchResponse } from '../generated/v1.js';
+import { encode, fieldId, type Init, pooledEncoder } from '../codec/message.js';
+import { FieldWriter } from '../codec/writer.js';
+import { Event, LeaseService, WatchEvents, WatchRequest, WatchResponse } from '../generated/v1.js';
 import { decodeRequest } from './elements.js';
 import type { Unvalidated } from './messages.js';
 import {
@@ -19,6 +21,15 @@ import {
 } from './response-decode.js';
 import { wireHeader } from './response-encode.js';
 
+const EVENTS_FIELD = fieldId(WatchResponse, 'events');
+const EVENT_FIELD = fieldId(WatchEvents, 'events');
+
+/** The replica gives all watchers the same events, and those at one position the same update. Each is encoded once. */
+const encodedEvents = new WeakMap<ChangeView, Uint8Array>();
+const encodedUpdates = new WeakMap<WatchUpdate, { readonly header: Header; readonly bytes: Buffer }>();
+const encodePooled = pooledEncoder();
+const writer = new FieldWriter();
+
 /** A request that is not yet validated. */
 export type UnvalidatedWatchRequest = Unvalidated<WatchRequest>;
 
@@ -28,8 +39,8 @@ export const WATCH_METHOD = {
   requestSerialize: (call: WatchCall) => encode(WatchRequest, call),
   /** Never throws. A malformed request has no `message`, which {@link parseWatch} reports. */
   requestDeserialize: (bytes: Uint8Array) => decodeRequest(WatchRequest, bytes),
-  responseSerialize: ({ header, update }: WatchMessage) =>
-    encode(WatchResponse, { header: wireHeader(header), ...wirePayload(update) }),
+  /** Watchers that get the same message share the result, so it must not be modified. */
+  responseSerialize: encodeMessage,
   /** Throws `UnexpectedResponse`. */
   responseDeserialize: (bytes: Uint8Array): DecodedWatchMessage => {
     const message = decodeResponse(WatchResponse, bytes);
@@ -55,15 +66,29 @@ export function parseWatch({
   return problems.length > 0 ? { problems } : { ok: { prefix, startRevision: Number(startRevision) as Revision } };
 }
 
-function wirePayload(update: WatchUpdate): Init<WatchResponse> {
-  switch (update.type) {
-    case 'events':
-      return { events: { events: update.events.map(wireEvent) } };
-    case 'progress':
-      return { progress: {} };
-    case 'compacted':
-      return { compacted: { oldestRevision: update.oldest } };
+function encodeMessage({ header, update }: WatchMessage): Buffer {
+  const known = encodedUpdates.get(update);
+  if (known?.header === header) return known.bytes;
+  writer.clear();
+  WatchResponse.write(writer, {
+    header: wireHeader(header),
+    progress: update.type === 'progress' ? {} : undefined,
+    compacted: update.type === 'compacted' ? { oldestRevision: update.oldest } : undefined,
+  });
+  if (update.type === 'events') {
+    const begun = writer.begin(EVENTS_FIELD);
+    for (const event of update.events) writer.bytes(EVENT_FIELD, encodedEvents.get(event) ?? encodeEvent(event));
+    writer.end(begun);
   }
+  const bytes = writer.copy();
+  encodedUpdates.set(update, { header, bytes });
+  return bytes;
+}
+
+function encodeEvent(event: ChangeView): Uint8Array {
+  const bytes = encodePooled<Init<Event>>(Event, wireEvent(event));
+  encodedEvents.set(event, bytes);
+  return bytes;
 }
 
 function wireEvent(change: ChangeView): Init<Event> {

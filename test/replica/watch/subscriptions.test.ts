@@ -4,6 +4,7 @@ import { WATCH_LIMITS } from '../../../src/base/limits.js';
 import type { Revision } from '../../../src/base/revision.js';
 import { bytesOf } from '../../../src/replica/watch/changes.js';
 import { createState } from '../../../src/replica/watch/state.js';
+import { WATCH_METHOD } from '../../../src/wire/public/watch.js';
 import { MemoryCluster } from '../../support/memory-cluster.js';
 import { changesSeen, describeChange, type MemoryWatch, seenUpTo } from '../../support/memory-watches.js';
 import { acquireOf, responseOf, granted, others, release } from '../helpers.js';
@@ -93,6 +94,16 @@ describe('a watch', () => {
     for (const [number, watch] of watches.entries())
       expect(words(watch), watch.id.toString()).toEqual(historyOf(cluster, leader, prefixes[number], 1));
     expect(watches.map((watch) => words(watch).length)).toEqual([6, 4, 3, 2, 1, 1, 0]);
+  });
+
+  it('shares its messages with the watchers of its prefix, and its events with all others', async () => {
+    const { cluster, leader } = await scene();
+    const watches = ['d', 'd', ''].map((prefix) => cluster.watches.open(leader, prefix, 0));
+    await cluster.run(100);
+    await granted(cluster, leader, acquireOf('d', LONG));
+    await cluster.until('the events', () => watches.every((watch) => changesSeen(watch).length === 1));
+    const encoded = watches.flatMap(({ messages }) => messages.slice(-1).map(WATCH_METHOD.responseSerialize));
+    expect([new Set(encoded).size, new Set(watches.flatMap(changesSeen)).size]).toEqual([2, 1]);
   });
 
   it('gets the same events from every node, and no event is newer than its header', async () => {
