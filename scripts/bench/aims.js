@@ -3,10 +3,10 @@ import { format } from './results.js';
 import { SIZES } from './sizes.js';
 import { median, pairedRatio } from './stats.js';
 
-/** The aims that compare with another build of Fencepost refer to this commit. */
-export const BASELINE = 'f547148';
-
-const AT_256 = { table: 'cycles', load: '256 in flight' };
+const LONE = { table: 'cycles', load: '1 × 1', figure: 'p50 ms' };
+const FLEET = { table: 'cycles', load: '64 × 1', figure: 'cycles/s' };
+const BUSY = { table: 'cycles', load: '1 × 256', figure: 'cycles/s' };
+const WATCHED = { table: 'watchers', load: '100 watchers', figure: 'cycles/s' };
 const MILLION = { table: 'million', load: `${format(SIZES.full.liveLeases.many)} leases` };
 
 /**
@@ -14,47 +14,66 @@ const MILLION = { table: 'million', load: `${format(SIZES.full.liveLeases.many)}
  * @typedef {object} Aim
  * @property {string} table
  * @property {string} load
+ * @property {string} system
  * @property {string} figure
  * @property {{ system: string } | { load: string }} [over]
  * @property {number} [atLeast]
  * @property {number} [atMost]
  */
 
-const AGAINST = { system: 'against' };
+const ETCD = { system: 'etcd' };
 
 /** @type {readonly Aim[]} */
 const AIMS = [
-  { ...AT_256, figure: 'cycles/s', over: AGAINST, atLeast: 3 },
-  { ...AT_256, figure: 'cycles/s', over: { system: 'etcd' }, atLeast: 6 },
-  { ...AT_256, figure: 'cycles/s', over: { system: 'zookeeper' }, atLeast: 3 },
-  { ...AT_256, figure: 'client µs', over: AGAINST, atMost: 0.25 },
-  { ...AT_256, figure: 'nodes µs', over: AGAINST, atMost: 0.6 },
-  { table: 'cycles', load: '1 in flight', figure: 'p50 ms', over: { system: 'etcd' }, atMost: 1 },
-  { table: 'failover', load: 'kill -9', figure: 'ms', over: { system: 'etcd' }, atMost: 0.15 },
-  { ...MILLION, figure: 'cycles/s', over: { load: `${format(SIZES.full.liveLeases.few)} leases` }, atLeast: 0.9 },
-  { ...MILLION, figure: 'largest RSS MB', atMost: 1_000 },
-  { table: 'catchup', load: `${format(SIZES.full.catchUpLeases)} leases`, figure: 's', over: AGAINST, atMost: 0.3 },
-  { table: 'idle', load: 'no calls', figure: '% of a core per node', over: AGAINST, atMost: 0.5 },
-  { table: 'startup', load: 'import the client', figure: 'CPU ms', over: AGAINST, atMost: 0.5 },
-  { table: 'startup', load: 'fencepost --version', figure: 'ms', over: AGAINST, atMost: 0.5 },
-  { table: 'startup', load: 'fencepost get', figure: 'ms', over: AGAINST, atMost: 0.5 },
+  { ...BUSY, system: 'go', over: ETCD, atLeast: 2.5 },
+  { ...FLEET, system: 'go', over: ETCD, atLeast: 1.3 },
+  { ...FLEET, system: 'go', over: { system: 'zookeeper' }, atLeast: 1 },
+  { ...WATCHED, system: 'fencepost', over: { load: '0 watchers' }, atLeast: 0.35 },
+  ...['fencepost', 'go', 'python'].map((system) => ({ ...LONE, system, over: ETCD, atMost: 1 })),
+  { ...FLEET, system: 'unary', over: ETCD, atLeast: 0.9 },
+  { ...BUSY, system: 'python', over: { system: 'python-against' }, atLeast: 2 },
+  { ...MILLION, system: 'fencepost', figure: 'largest RSS MB', atMost: 1_000 },
+];
+
+/** The greatest cost of a fenced transaction of one writer, relative to an unfenced one. */
+const GUARD_AIMS = [
+  { resource: 'PostgreSQL', variant: 'domain layout', atMost: 1.5 },
+  { resource: 'PostgreSQL', variant: 'domain layout through an adapter', atMost: 2 },
+  { resource: 'MariaDB', variant: 'domain layout', atMost: 2.5 },
 ];
 
 /**
  * The aims that the results allow to evaluate, with the titles in the first row.
  * @param {import('./results.js').Results} results
+ * @param {readonly Record<string, any>[]} guardRows the table of the workload `guards`
  * @returns {string[][]}
  */
-export function aimCells(results) {
-  const rows = AIMS.flatMap(({ table, load, figure, over, atLeast, atMost }) => {
-    const row = { table, load, system: 'fencepost' };
+export function aimCells(results, guardRows = []) {
+  const rows = AIMS.flatMap(({ table, load, system, figure, over, ...bounds }) => {
+    const row = { table, load, system };
     const ours = results.series(row, figure);
     const value = over ? pairedRatio(ours, results.series({ ...row, ...over }, figure)) : median([...ours.values()]);
-    if (Number.isNaN(value)) return [];
-    const bound = atLeast === undefined ? `≤ ${atMost}` : `≥ ${atLeast}`;
-    const isMet = value >= (atLeast ?? -Infinity) && value <= (atMost ?? Infinity);
-    const divisor = Object.values(over ?? {}).join();
-    return [[`${table}, ${load}: ${figure}`, divisor, format(value), bound, isMet ? 'met' : 'missed']];
+    return verdict(`${system}, ${load}: ${figure}`, Object.values(over ?? {}).join(), value, bounds);
   });
-  return [['figure', 'divided by', 'measured', 'aim', 'result'], ...rows];
+  const guards = GUARD_AIMS.flatMap(({ resource, variant, ...bounds }) => {
+    const row = guardRows.find(
+      (it) => it['resource'].includes(resource) && it['variant'] === variant && it['writers'] === 1,
+    );
+    return verdict(`${resource}, ${variant}: time`, 'unfenced', Number(row?.['against begin … commit']), bounds);
+  });
+  return [['figure', 'divided by', 'measured', 'aim', 'result'], ...rows, ...guards];
+}
+
+/**
+ * One row, or none if the value was not measured.
+ * @param {string} figure
+ * @param {string} divisor
+ * @param {number} value
+ * @param {Pick<Aim, 'atLeast' | 'atMost'>} bounds
+ */
+function verdict(figure, divisor, value, { atLeast, atMost }) {
+  if (Number.isNaN(value)) return [];
+  const bound = atLeast === undefined ? `≤ ${atMost}` : `≥ ${atLeast}`;
+  const isMet = value >= (atLeast ?? -Infinity) && value <= (atMost ?? Infinity);
+  return [[figure, divisor, format(value), bound, isMet ? 'met' : 'missed']];
 }

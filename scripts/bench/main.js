@@ -1,6 +1,6 @@
 /** Runs the benchmark on what is installed and built. Tables go to standard output, and progress to standard error. */
 import { cpus } from 'node:os';
-import { aimCells, BASELINE } from './aims.js';
+import { aimCells } from './aims.js';
 import { optionsOrExit } from './options.js';
 import { cleanUp } from './processes.js';
 import { markdown } from './results.js';
@@ -16,6 +16,10 @@ import { million } from './workloads/million.js';
 import { renewals } from './workloads/renewals.js';
 import { startup } from './workloads/startup.js';
 import { steady } from './workloads/steady.js';
+import { watchers } from './workloads/watchers.js';
+
+/** @type {object[]} */
+let guardRows = [];
 
 /** @type {Readonly<Record<string, (session: Session) => Promise<void>>>} */
 const WORKLOADS = {
@@ -31,14 +35,20 @@ const WORKLOADS = {
   catchup: catchUp,
   expiry,
   million,
+  'million-memory': million,
+  watchers,
   growth,
-  guards: async () => printRows('guards', await (await import('./guards.js')).benchGuards()),
+  async guards() {
+    guardRows = await (await import('./guards.js')).benchGuards();
+    printRows('guards', guardRows);
+  },
   heap: async () => printRows('heap', await (await import('./heap.js')).benchHeap()),
 };
 
 const LEGEND = `Each figure is the median of alternating runs, and each ratio is the median of the ratios within a run.
 Expensive workloads have fewer runs unless --runs is given; see the column "runs". Latencies are those of acquires.
 Columns in µs are the CPU time of all threads per cycle (per renewal in renewals, per lease in expiry).
+A load of 64 × 1 is 64 clients with 1 cycle in flight each. The system fencepost is the TypeScript client.
 The workloads million and growth measure one build only.`;
 
 const options = optionsOrExit();
@@ -60,8 +70,8 @@ for (const workload of new Set(options.workloads.map((name) => WORKLOADS[name]))
 }
 
 for (const failure of session.failures) console.log(`\nFailed: ${failure}`);
-const aims = aimCells(session.results);
-if (aims.length > 1) printTable(`aims (they apply to the full size, against ${BASELINE})`, aims);
+const aims = aimCells(session.results, guardRows);
+if (aims.length > 1) printTable('aims (they apply to the full size, with etcd 3.7 and --against 0.2.0)', aims);
 process.exitCode = session.failures.length === 0 ? 0 : 1;
 
 /**

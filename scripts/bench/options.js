@@ -15,9 +15,10 @@ const DEFAULT_WORKLOADS = [
   'catchup',
   'expiry',
   'million',
+  'watchers',
   'growth',
 ];
-const WORKLOADS = [...DEFAULT_WORKLOADS, 'guards', 'heap'];
+const WORKLOADS = [...DEFAULT_WORKLOADS, 'million-memory', 'guards', 'heap'];
 
 /** Earlier names, each with the nearest workload. */
 const ALIASES = new Map([
@@ -30,18 +31,31 @@ const ALIASES = new Map([
 ]);
 
 const PEERS = ['etcd', 'zookeeper', 'redis'];
-const SYSTEMS = ['fencepost', 'against', 'unary', ...PEERS];
+/** Each client of this build, with the name of the same client of the build to compare with. */
+const TWINS = new Map([
+  ['fencepost', 'against'],
+  ['go', 'go-against'],
+  ['python', 'python-against'],
+  ['unary', 'unary-against'],
+]);
+const DEFAULT_SYSTEMS = [...TWINS.keys(), ...PEERS];
+const DEFAULT_LOADS = '1x1,64x1,1x256';
 
 const USAGE = `Usage: npm run bench -- [WORKLOAD …] [FLAG …]
 
 Workloads: ${DEFAULT_WORKLOADS.join(', ')}.
-All of these run by default. guards and heap run only when they are named.
+All of these run by default. million-memory, guards and heap run only when they are named. growth includes watchers.
 
-  --against COMMIT|DIR   also measure another build of Fencepost; a directory must be built already
-  --systems NAME,…       some of ${SYSTEMS.join(', ')} (default: all)
+  --systems NAME,…       some of ${DEFAULT_SYSTEMS.join(', ')} (default: all);
+                         fencepost is the TypeScript client, and go, python and unary (stock gRPC) run only in cycles
+  --against REF|DIR      also measure the nodes and clients of a release, a commit or a built directory;
+                         --systems may limit that to some of ${[...TWINS.values()].join(', ')}
   --runs N               runs of every workload (default: 5, and fewer for the expensive ones)
-  --in-flight N,…        cycles in flight in the workload cycles (default: 1,64,256,1024)
-  --size NAME            full (default); short, for a quick comparison; smoke, which only shows that it works`;
+  --loads CxN,…          the loads of cycles: C clients with N cycles in flight each (default: ${DEFAULT_LOADS})
+  --in-flight N,…        the same as --loads 1xN,…
+  --size NAME            full (default); short, for a quick comparison; smoke, which only shows that it works
+
+ETCD_BIN names the etcd program (default: etcd on the path). The peers, go, unary and watchers need Go.`;
 
 /**
  * @typedef {object} Options
@@ -50,7 +64,7 @@ All of these run by default. guards and heap run only when they are named.
  * @property {string[]} systems
  * @property {string | undefined} against
  * @property {number | undefined} runs undefined leaves the number to each workload
- * @property {number[]} inFlight
+ * @property {{ clients: number, inFlight: number }[]} loads
  * @property {import('./sizes.js').Size} size
  */
 
@@ -67,25 +81,23 @@ export function parseOptions(args) {
       against: { type: 'string' },
       systems: { type: 'string' },
       runs: { type: 'string' },
-      'in-flight': { type: 'string', default: '1,64,256,1024' },
+      loads: { type: 'string' },
+      'in-flight': { type: 'string' },
       size: { type: 'string', default: 'full' },
       help: { type: 'boolean', short: 'h', default: false },
     },
   });
   const { against, help } = values;
   const named = positionals.map((name) => ALIASES.get(name) ?? name);
-  const systems = values.systems?.split(',') ?? SYSTEMS.filter((name) => name !== 'against' || against !== undefined);
-  if (systems.includes('against') && against === undefined) throw new Error('the system against needs --against');
-  // A build to compare with is measured even if `--systems` names only peers beside this build.
-  if (against !== undefined) systems.push('against');
+  if (named.includes('growth')) named.push('watchers');
   choose('size', [values.size], Object.keys(SIZES));
   return {
     help,
     workloads: named.length === 0 ? DEFAULT_WORKLOADS : choose('workload', named, WORKLOADS),
-    systems: choose('system', systems, SYSTEMS),
+    systems: chooseSystems(values.systems?.split(',') ?? DEFAULT_SYSTEMS, against),
     against,
     runs: values.runs === undefined ? undefined : positiveInteger('--runs', values.runs),
-    inFlight: [...new Set(values['in-flight'].split(',').map((text) => positiveInteger('--in-flight', text)))],
+    loads: parseLoads(values.loads, values['in-flight']),
     size: SIZES[/** @type {keyof typeof SIZES} */ (values.size)],
   };
 }
@@ -104,13 +116,31 @@ export function optionsOrExit() {
 }
 
 /**
- * Whether the run loads a package of `test/servers`.
- * @param {Options} options
+ * @param {readonly string[]} names
+ * @param {string | undefined} against
  */
-export function needsTestPackages({ workloads, systems }) {
-  const comparing = ['cycles', 'open-loop', 'contended', 'failover', 'cold', 'idle'];
-  const hasPeers = systems.some((name) => PEERS.includes(name));
-  return workloads.includes('guards') || (hasPeers && workloads.some((name) => comparing.includes(name)));
+function chooseSystems(names, against) {
+  const known = [...TWINS, PEERS].flat();
+  const namedTwin = [...TWINS.values()].find((twin) => names.includes(twin));
+  if (namedTwin !== undefined && against === undefined) throw new Error(`the system ${namedTwin} needs --against`);
+  if (namedTwin !== undefined || against === undefined) return choose('system', names, known);
+  const twins = names.flatMap((name) => TWINS.get(name) ?? []);
+  // A build to compare with is measured even if `--systems` names only peers.
+  return choose('system', [...names, ...(twins.length > 0 ? twins : ['against'])], known);
+}
+
+/**
+ * @param {string | undefined} loads
+ * @param {string | undefined} levels the value of `--in-flight`
+ */
+function parseLoads(loads, levels) {
+  const named = loads?.split(',') ?? [];
+  for (const level of levels?.split(',') ?? []) named.push(`1x${positiveInteger('--in-flight', level)}`);
+  return [...new Set(named.length > 0 ? named : DEFAULT_LOADS.split(','))].map((text) => {
+    const match = /^([1-9]\d*)x([1-9]\d*)$/.exec(text);
+    if (match === null) throw new Error(`--loads takes loads such as 64x1, not "${text}"`);
+    return { clients: Number(match[1]), inFlight: Number(match[2]) };
+  });
 }
 
 /**

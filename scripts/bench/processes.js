@@ -1,5 +1,5 @@
 /** Owns the benchmark's child processes and temporary directories. None of them outlives the benchmark. */
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { constants, tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -43,6 +43,17 @@ export async function killProcess(child) {
   const exited = new Promise((done) => child.once('exit', done));
   child.kill('SIGKILL');
   await exited;
+}
+
+/**
+ * Returns the first version number that a command prints.
+ * @param {readonly string[]} command
+ * @param {string} missing the message of the error if the command fails
+ */
+export function versionOf([program = '', ...args], missing) {
+  const { status, stdout } = spawnSync(program, args, { encoding: 'utf8' });
+  if (status !== 0) throw new Error(missing);
+  return /\d+\.\d+\.\d+/.exec(stdout)?.[0] ?? 'unknown version';
 }
 
 export function makeDirectory() {

@@ -10,6 +10,7 @@ export const WIDE = 256;
 export class Rig {
   /** @type {Server | undefined} */
   #leader;
+  #clients = 1;
 
   /**
    * @param {import('./systems/cluster.js').System} system
@@ -19,44 +20,46 @@ export class Rig {
     this.name = system.name;
     this.system = system;
     this.cluster = cluster;
-    this.load = new Load(system.recipe);
+    this.load = new Load(system.driver);
   }
 
   /**
-   * Runs `work` with the load connected to the leader. The cluster is paused afterwards.
+   * Runs `work` on the resumed cluster, and pauses the cluster afterwards.
    * @param {() => Promise<unknown>} work
    */
   async turn(work) {
     try {
       await this.cluster.resume();
-      await this.connected(work);
+      await work();
     } finally {
       this.cluster.pause();
     }
   }
 
   /**
-   * Runs `work` with the load connected to the leader.
-   * @param {() => Promise<unknown>} work
+   * Runs `work` with the load connected. A single client gets only the leader's address. Several clients get all
+   * addresses, and choose among them as their library does by default.
+   * @template T
+   * @param {() => Promise<T>} work
    */
-  async connected(work) {
+  async connected(work, clients = 1) {
     this.#leader = await this.cluster.leader();
-    await this.load.connect(this.#leader);
-    try {
-      await work();
-    } finally {
-      await this.load.run('disconnect');
-    }
+    this.#clients = clients;
+    await this.load.connect(clients === 1 ? this.#leader : this.cluster.servers, clients);
+    const result = await work().finally(() => this.load.run('disconnect'));
     if ((await this.cluster.leader()) !== this.#leader) console.log(`Note: ${this.name} changed its leader in a turn.`);
+    return result;
   }
 
   /**
-   * Warms up by count, not by time, so that a slow system gets as warm as a fast one.
-   * @param {{ wide?: number, lone?: number }} cycles the numbers of cycles with many in flight, and with one
+   * Warms the cluster up by count, not by time, so that a slow system gets as warm as a fast one.
+   * @param {number} count the number of cycles
    */
-  async warmUp({ wide = 0, lone = 0 }) {
-    await this.load.run('closedLoop', { inFlight: WIDE, count: Math.min(wide, this.system.maxWarmUp ?? Infinity) });
-    await this.load.run('closedLoop', { inFlight: 1, count: lone });
+  async warmUp(count) {
+    const load = this.system.primer ? new Load(this.system.primer) : this.load;
+    await load.connect(await this.cluster.leader());
+    await load.run('closedLoop', { inFlight: WIDE, count });
+    await (load === this.load ? load.run('disconnect') : load.kill());
   }
 
   /**
@@ -64,6 +67,8 @@ export class Rig {
    * @param {{ inFlight: number, ms: number, contended?: boolean }} load
    */
   async closedLoop(load) {
+    // A client needs a few cycles to connect and to find its node.
+    await this.load.run('closedLoop', { inFlight: 1, count: 3 * this.#clients });
     await this.load.run('closedLoop', { ...load, ms: load.ms / 10 });
     const cpu = this.cpuMeter();
     const { cycles, ms, p50, p99 } = await this.load.run('closedLoop', load);

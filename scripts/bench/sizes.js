@@ -5,7 +5,9 @@ const FULL = {
   runs: 5,
   /** A node remembers 65 536 finished requests, and a cycle costs more once that table is full. */
   wideWarmUp: 70_000,
-  /** A wide warm-up sends few messages, so it leaves the code that runs once per message uncompiled. */
+  /** Each load then runs unmeasured, because a wide warm-up leaves the code that runs once per message uncompiled. */
+  loadWarmUpMs: 4_000,
+  /** Scales the warm-ups of `failover` and of the waiters, which have few cycles in flight. */
   loneWarmUp: 4_000,
   /** The length of one measurement. Figures that vary more take a multiple of it. */
   windowMs: 2_000,
@@ -20,7 +22,8 @@ const FULL = {
     { leases: 200_000, ttlMs: 30_000 },
   ],
   liveLeases: { few: 1_000, many: 1_000_000 },
-  growth: { watchers: [0, 10, 100], waiters: [10, 1_000], members: [3, 5, 7], leases: 100_000 },
+  watchers: [0, 10, 100],
+  growth: { waiters: [10, 1_000], members: [3, 5, 7], leases: 100_000 },
 };
 
 /** @typedef {typeof FULL} Size */
@@ -33,6 +36,7 @@ export const SIZES = {
     name: 'short',
     runs: 3,
     wideWarmUp: 12_000,
+    loadWarmUpMs: 2_000,
     loneWarmUp: 1_500,
     windowMs: 1_500,
     renewals: { leases: 20_000, ttlMs: 6_000 },
@@ -44,6 +48,7 @@ export const SIZES = {
     name: 'smoke',
     runs: 1,
     wideWarmUp: 50,
+    loadWarmUpMs: 50,
     loneWarmUp: 5,
     windowMs: 50,
     settleMs: 50,
@@ -52,6 +57,7 @@ export const SIZES = {
     catchUpLeases: 200,
     storms: [{ leases: 500, ttlMs: 3_000 }],
     liveLeases: { few: 10, many: 500 },
-    growth: { watchers: [0, 2], waiters: [2, 10], members: [1, 3], leases: 500 },
+    watchers: [0, 2],
+    growth: { waiters: [2, 10], members: [1, 3], leases: 500 },
   },
 };

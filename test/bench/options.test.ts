@@ -6,17 +6,20 @@ interface Options {
   readonly systems: string[];
 }
 
-const { parseOptions, needsTestPackages } = await loadBench<{
+const { parseOptions } = await loadBench<{
   parseOptions: (args: string[]) => Options;
-  needsTestPackages: (options: Options) => boolean;
 }>('options.js');
 
 const parse = (line: string): Options => parseOptions(line.split(' '));
 
 test('a run without arguments measures every system but another build', () => {
   expect(parseOptions([])).toMatchObject({
-    systems: ['fencepost', 'unary', 'etcd', 'zookeeper', 'redis'],
-    inFlight: [1, 64, 256, 1_024],
+    systems: ['fencepost', 'go', 'python', 'unary', 'etcd', 'zookeeper', 'redis'],
+    loads: [
+      { clients: 1, inFlight: 1 },
+      { clients: 64, inFlight: 1 },
+      { clients: 1, inFlight: 256 },
+    ],
     runs: undefined,
     size: { name: 'full', runs: 5 },
   });
@@ -28,7 +31,7 @@ test('flags choose the systems, the runs, the load and the size', () => {
     systems: ['fencepost', 'against', 'etcd'],
     against: 'abc',
     runs: 2,
-    inFlight: [8],
+    loads: [{ clients: 1, inFlight: 8 }],
     size: { name: 'smoke' },
   });
 });
@@ -36,7 +39,7 @@ test('flags choose the systems, the runs, the load and the size', () => {
 test('every earlier name is accepted, and each workload runs once', () => {
   const earlier = 'machine client cycles pipeline failover leases heap handover memory takeover catchup expiry guards';
   expect(parse(earlier).workloads.join(' ')).toBe(
-    'machine cycles contended failover catchup expiry million growth guards heap',
+    'machine cycles contended failover catchup expiry million watchers growth guards heap',
   );
 });
 
@@ -47,12 +50,16 @@ test.each([
   ['--size constructor', 'unknown size "constructor"'],
   ['--runs 0', '--runs takes positive integers, not "0"'],
   ['--in-flight 1,,2', '--in-flight takes positive integers, not ""'],
+  ['--loads 64', '--loads takes loads such as 64x1, not "64"'],
   ['--fast', '--fast'],
 ])('%s is rejected', (line, message) => {
   expect(() => parse(line)).toThrow(message);
 });
 
-test('only guards and the other systems need the packages of test/servers', () => {
-  const lines = ['guards', 'cycles', 'cycles --systems fencepost', 'million'];
-  expect(lines.map((line) => needsTestPackages(parse(line)))).toEqual([true, true, false, false]);
+test.each([
+  ['go,python', 'go go-against python python-against'],
+  ['go,python,python-against', 'go python python-against'],
+  ['etcd', 'against etcd'],
+])('--against with --systems %s measures %s', (named, measured) => {
+  expect(parse(`--against abc --systems ${named}`).systems.join(' ')).toBe(measured);
 });

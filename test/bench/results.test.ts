@@ -16,15 +16,14 @@ const { Results, format, markdown } = await loadBench<{
   format: (value: number) => string;
   markdown: (cells: string[][]) => string;
 }>('results.js');
-const { aimCells } = await loadBench<{ aimCells: (results: Results) => string[][] }>('aims.js');
+const { aimCells } = await loadBench<{ aimCells: (results: Results, guardRows?: object[]) => string[][] }>('aims.js');
 
 /** The rates of each system by run. An undefined rate is a failed turn. */
 function resultsOf(rates: Record<string, (number | undefined)[]>): Results {
   const results = new Results();
   for (const [system, byRun] of Object.entries(rates)) {
     for (const [run, rate] of byRun.entries()) {
-      if (rate !== undefined)
-        results.add({ table: 'cycles', load: '256 in flight', system }, run, { 'cycles/s': rate });
+      if (rate !== undefined) results.add({ table: 'cycles', load: '64 × 1', system }, run, { 'cycles/s': rate });
     }
   }
   return results;
@@ -44,15 +43,23 @@ test('a ratio pairs the figures of one run, and leaves out a run that lacks one'
   const results = resultsOf({ fencepost: [900, 10, 40, 60], etcd: [undefined, 5, 20, 6] });
   expect(results.cells('cycles')).toEqual([
     ['load', 'system', 'runs', 'cycles/s', 'range', 'fencepost ÷ this'],
-    ['256 in flight', 'fencepost', '4', '50', '10–900', ''],
-    ['256 in flight', 'etcd', '3', '6', '5–20', '2'],
+    ['64 × 1', 'fencepost', '4', '50', '10–900', ''],
+    ['64 × 1', 'etcd', '3', '6', '5–20', '2'],
   ]);
 });
 
 test('only the aims with both of their figures are reported', () => {
-  expect(aimCells(resultsOf({ fencepost: [60], etcd: [10], zookeeper: [30] })).slice(1)).toEqual([
-    ['cycles, 256 in flight: cycles/s', 'etcd', '6', '≥ 6', 'met'],
-    ['cycles, 256 in flight: cycles/s', 'zookeeper', '2', '≥ 3', 'missed'],
+  expect(aimCells(resultsOf({ go: [60], etcd: [10], zookeeper: [120] })).slice(1)).toEqual([
+    ['go, 64 × 1: cycles/s', 'etcd', '6', '≥ 1.3', 'met'],
+    ['go, 64 × 1: cycles/s', 'zookeeper', '0.500', '≥ 1', 'missed'],
+  ]);
+});
+
+test("a guard's aim refers to one writer", () => {
+  const row = { resource: 'MariaDB 10.11', variant: 'domain layout' };
+  const rows = [16, 1].map((writers) => ({ ...row, writers, 'against begin … commit': String(2 * writers) }));
+  expect(aimCells(new Results(), rows).slice(1)).toEqual([
+    ['MariaDB, domain layout: time', 'unfenced', '2', '≤ 2.5', 'met'],
   ]);
 });
 

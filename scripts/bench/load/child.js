@@ -1,48 +1,56 @@
-/** The load process. It runs the commands that `load.js` sends, so that its CPU time is that of one client. */
+/**
+ * The load process for the TypeScript client of the build that its argument names. It runs the commands that `load.js`
+ * sends, so that its CPU time is only that of the clients.
+ */
+import { createInterface } from 'node:readline';
+import { importClient } from '../builds.js';
 import { closedLoop, failover, openLoop } from './loops.js';
-import { openRecipe } from './recipes/recipe.js';
 
 const FILL_IN_FLIGHT = 1_024;
 
-/** @type {import('./recipes/recipe.js').Recipe} */
-let recipe;
+const { connect } = await importClient(process.argv[2] ?? '.');
+
+/** @type {import('./loops.js').Client[]} */
+let clients = [];
 let stop = new AbortController();
 /** @type {import('../../../dist/client/index.js').Lease[]} */
 const held = [];
 
-function fencepostClient() {
-  if (recipe.client === undefined) throw new Error('this command needs the client of Fencepost');
-  return recipe.client;
+function firstClient() {
+  if (clients[0] === undefined) throw new Error('no client is connected');
+  return clients[0];
 }
 
 const COMMANDS = {
-  /** @param {{ choice: import('./recipes/recipe.js').RecipeChoice, address: string }} target */
-  async connect({ choice, address }) {
-    recipe = await openRecipe(choice, address);
+  /** @param {{ recipe: string | undefined, endpoints: string[][] }} target has one list of endpoints for each client */
+  async connect(target) {
+    clients = target.endpoints.map((endpoints) => connect({ endpoints }));
+    // A client connects on its first call. The peers' clients also connect before the measurement starts.
+    await Promise.all(clients.map((client) => client.status()));
   },
 
-  disconnect: async () => void (await recipe.close()),
+  disconnect: async () => void (await Promise.all(clients.map((client) => client.close()))),
 
   /** @param {Parameters<typeof closedLoop>[1]} load */
-  closedLoop: (load) => closedLoop(recipe, load),
+  closedLoop: (load) => closedLoop(clients, load),
 
   /** @param {Parameters<typeof openLoop>[1]} load */
   openLoop(load) {
     stop = new AbortController();
-    return openLoop(recipe, load, stop.signal);
+    return openLoop(firstClient(), load, stop.signal);
   },
 
   stopOpenLoop: async () => stop.abort(),
 
-  /** @param {number} leaderPid */
-  failover: (leaderPid) => failover(recipe, leaderPid),
+  /** @param {{ leaderPid: number }} target */
+  failover: ({ leaderPid }) => failover(firstClient(), leaderPid),
 
   /**
    * Acquires the domains `held/<n % 100>/<n>`, which the client then renews. A prefix thus selects an even sample.
    * @param {{ from: number, to: number, ttlMs: number }} leases
    */
   async hold({ from, to, ttlMs }) {
-    const client = fencepostClient();
+    const client = firstClient();
     let next = from;
     const fill = async () => {
       for (let n = next++; n < to; n = next++) held.push(await client.acquire(`held/${n % 100}/${n}`, { ttlMs }));
@@ -51,29 +59,19 @@ const COMMANDS = {
   },
 
   countLost: async () => held.filter(({ state }) => state === 'lost').length,
-
-  /**
-   * Starts watchers that read every change of the cycles until the client closes.
-   * @param {number} count
-   */
-  async watch(count) {
-    const watchers = Array.from({ length: count }, () => fencepostClient().observe('bench/'));
-    await Promise.all(watchers.map((watcher) => watcher.next()));
-    // A watcher that fails ends this process, and so the measurement.
-    watchers.forEach(async (watcher) => {
-      while (!(await watcher.next()).done);
-    });
-  },
 };
 
 /** @typedef {typeof COMMANDS} Commands */
 
-process.on('message', async (/** @type {{ id: number, command: keyof Commands, argument: never }} */ message) => {
-  const { id, command, argument } = message;
+const input = createInterface(process.stdin);
+input.on('line', async (line) => {
+  const { id, command, argument } = /** @type {{ id: number, command: keyof Commands, argument: never }} */ (
+    JSON.parse(line)
+  );
   try {
-    process.send?.({ id, result: await COMMANDS[command](argument) });
+    console.log(JSON.stringify({ id, result: await COMMANDS[command](argument) }));
   } catch (error) {
-    process.send?.({ id, error: String(error) });
+    console.log(JSON.stringify({ id, error: String(error) }));
   }
 });
-process.on('disconnect', () => process.exit());
+input.on('close', () => process.exit());

@@ -1,32 +1,57 @@
-/** Starts a load process and sends it commands. */
-import { fileURLToPath } from 'node:url';
+/** Starts a load process and sends it commands. Each command and each response is one line of JSON. */
+import { createInterface } from 'node:readline';
 import { killProcess, startProcess } from '../processes.js';
 
-/** @typedef {import('./child.js').Commands} Commands */
+/** @typedef {import('../systems/cluster.js').Server} Server */
 
-const CHILD = fileURLToPath(new URL('child.js', import.meta.url));
+/**
+ * The commands that only the Go driver has.
+ * @typedef {object} WatchCommands
+ * @property {(target: { address: string, watchers: number }) => void} watch
+ * @property {(expected: { events: number }) => void} awaitEvents
+ */
+
+/** @typedef {import('./child.js').Commands & WatchCommands} Commands */
+
 /** No command takes this long unless a client hangs. */
 const COMMAND_LIMIT_MS = 300_000;
 
 export class Load {
-  child = startProcess([process.execPath, CHILD], ['ignore', 'inherit', 'inherit', 'ipc']);
-  #choice;
+  #recipe;
   #nextId = 0;
   /** @type {Map<number, (response: { result?: any, error?: string }) => void>} */
   #pending = new Map();
 
-  /** @param {import('./recipes/recipe.js').RecipeChoice} choice */
-  constructor(choice) {
-    this.#choice = choice;
-    this.child.on('message', (/** @type {any} */ response) => this.#pending.get(response.id)?.(response));
+  /** @param {import('./drivers.js').Driver} driver */
+  constructor({ command, recipe }) {
+    this.#recipe = recipe;
+    this.child = /** @type {import('node:child_process').ChildProcessWithoutNullStreams} */ (
+      startProcess(command, ['pipe', 'pipe', 'inherit'])
+    );
+    // The callback of the failed write reports the error.
+    this.child.stdin.on('error', () => {});
+    createInterface(this.child.stdout).on('line', (line) => {
+      const response = JSON.parse(line);
+      this.#pending.get(response.id)?.(response);
+    });
     this.child.once('exit', () => {
       for (const settle of this.#pending.values()) settle({ error: 'the load process has exited' });
     });
   }
 
-  /** @param {{ address: string }} server */
-  connect({ address }) {
-    return this.run('connect', { choice: this.#choice, address });
+  /**
+   * Opens clients with connections of their own. Each client's list of the servers starts one further.
+   * @param {Server | readonly Server[]} servers
+   */
+  connect(servers, clients = 1) {
+    const addresses = [servers]
+      .flat()
+      .map(({ address, apiAddress = address }) => (this.#recipe === 'go' ? apiAddress : address));
+    const endpoints = Array.from({ length: clients }, (_, at) => {
+      const first = at % addresses.length;
+      return [...addresses.slice(first), ...addresses.slice(0, first)];
+    });
+    return this.run('connect', { recipe: this.#recipe, endpoints });
   }
 
   /**
@@ -46,7 +71,8 @@ export class Load {
         else fail(new Error(`${command}: ${error}`));
       };
       this.#pending.set(id, settle);
-      this.child.send({ id, command, argument }, (error) => error && settle({ error: error.message }));
+      const line = `${JSON.stringify({ id, command, argument })}\n`;
+      this.child.stdin.write(line, (error) => error && settle({ error: error.message }));
     });
   }
 

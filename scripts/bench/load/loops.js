@@ -1,8 +1,8 @@
-/** The ways to put load on a recipe. A cycle is one acquire and one release. */
+/** The ways to put load on clients. A cycle is one acquire and one release. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { quantile } from '../stats.js';
 
-/** @typedef {import('./recipes/recipe.js').Recipe} Recipe */
+/** @typedef {import('../../../dist/client/index.js').Client} Client */
 
 /**
  * The number of cycles, their total time, and the latencies of their acquires in milliseconds.
@@ -13,22 +13,23 @@ import { quantile } from '../stats.js';
 const PROBE_MS = 5;
 
 /**
- * Keeps `inFlight` cycles in flight, until `count` have started or `ms` have passed. Each has a lock of its own, unless
- * they are `contended`.
- * @param {Recipe} recipe
+ * Keeps `inFlight` cycles of each client in flight, until `count` have started or `ms` have passed. Each has a domain
+ * of its own, unless they are `contended`.
+ * @param {readonly Client[]} clients
  * @param {{ inFlight: number, count?: number, ms?: number, contended?: boolean }} load
  */
-export async function closedLoop(recipe, { inFlight, count = Infinity, ms = Infinity, contended = false }) {
+export async function closedLoop(clients, { inFlight, count = Infinity, ms = Infinity, contended = false }) {
   /** @type {number[]} */
   const latencies = [];
-  const acquire = contended ? recipe.queue : recipe.acquire;
+  const options = contended ? { waitMs: 600_000 } : undefined;
+  const workers = Array.from({ length: inFlight }, () => clients).flat();
   const start = performance.now();
   let started = 0;
   await Promise.all(
-    Array.from({ length: inFlight }, async (_, at) => {
+    workers.map(async (client, at) => {
       const name = contended ? 'bench/contended' : `bench/${at}`;
       for (let now = performance.now(); now < start + ms && started++ < count; now = performance.now()) {
-        await cycle(acquire, name, now, latencies);
+        await cycle(client.acquire(name, options), now, latencies);
       }
     }),
   );
@@ -38,11 +39,11 @@ export async function closedLoop(recipe, { inFlight, count = Infinity, ms = Infi
 /**
  * Starts cycles at a fixed rate, whether or not earlier ones have finished. Latency counts from the scheduled start, so
  * a stall counts once for every call that it delays. It includes up to a millisecond by which a timer is late.
- * @param {Recipe} recipe
+ * @param {Client} client
  * @param {{ perSecond: number, ms?: number }} load
  * @param {AbortSignal} stop
  */
-export async function openLoop(recipe, { perSecond, ms = Infinity }, stop) {
+export async function openLoop(client, { perSecond, ms = Infinity }, stop) {
   /** @type {number[]} */
   const latencies = [];
   /** @type {unknown[]} */
@@ -51,7 +52,7 @@ export async function openLoop(recipe, { perSecond, ms = Infinity }, stop) {
   const start = performance.now();
   for (let due = start; due < start + ms && !stop.aborted; due += 1_000 / perSecond) {
     while (performance.now() < due) await sleep(due - performance.now());
-    cycles.push(cycle(recipe.acquire, `bench/${cycles.length}`, due, latencies).catch((error) => errors.push(error)));
+    cycles.push(cycle(client.acquire(`bench/${cycles.length}`), due, latencies).catch((error) => errors.push(error)));
   }
   await Promise.all(cycles);
   if (errors.length > 0) throw errors[0];
@@ -61,15 +62,15 @@ export async function openLoop(recipe, { perSecond, ms = Infinity }, stop) {
 /**
  * Kills the leader, and returns the milliseconds until an acquire succeeds. A new acquire starts every few
  * milliseconds, so a call that was lost with the leader does not add its timeout to the result.
- * @param {Recipe} recipe
+ * @param {Client} client
  * @param {number} leaderPid
  */
-export async function failover(recipe, leaderPid) {
+export async function failover(client, leaderPid) {
   let grantedAt = Infinity;
   process.kill(leaderPid, 'SIGKILL');
   const start = performance.now();
   for (let probe = 0; grantedAt === Infinity; probe++) {
-    recipe.acquire(`failover/${leaderPid}/${probe}`).then(
+    client.acquire(`failover/${leaderPid}/${probe}`).then(
       () => (grantedAt = Math.min(grantedAt, performance.now())),
       // Calls are expected to fail until there is a new leader.
       () => {},
@@ -81,15 +82,14 @@ export async function failover(recipe, leaderPid) {
 }
 
 /**
- * @param {Recipe['acquire']} acquire
- * @param {string} name
+ * @param {ReturnType<Client['acquire']>} acquiring
  * @param {number} since
  * @param {number[]} latencies
  */
-async function cycle(acquire, name, since, latencies) {
-  const lock = await acquire(name);
+async function cycle(acquiring, since, latencies) {
+  const lease = await acquiring;
   latencies.push(performance.now() - since);
-  await lock.release();
+  await lease.release();
 }
 
 /**

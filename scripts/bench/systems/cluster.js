@@ -7,14 +7,16 @@ import { killProcess, removeDirectory, startProcess, until } from '../processes.
  * A system under test.
  * @typedef {object} System
  * @property {string} name
- * @property {import('../load/recipes/recipe.js').RecipeChoice} recipe
+ * @property {import('../load/drivers.js').Driver} driver
  * @property {() => Promise<Cluster>} start starts a new cluster and waits for its leader
- * @property {number} [maxWarmUp] limits the wide warm-up of a slow system that is warm after fewer cycles
+ * @property {import('../load/drivers.js').Driver} [primer] a faster client of the same cluster, for the long warm-up
  */
 
 export class Server {
   #command;
   #stdio;
+  /** @type {string | undefined} the address of a Fencepost node's JSON API, if that is on */
+  apiAddress;
 
   /**
    * Starts the process.

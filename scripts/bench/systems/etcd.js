@@ -1,21 +1,14 @@
-/** Three members of Debian's etcd, with its default timeouts. */
-import { spawnSync } from 'node:child_process';
+/** Three members of etcd, with its default timeouts. */
 import { join } from 'node:path';
 import { freePorts } from '../../nodes.js';
-import { missingLibrary } from '../libraries.js';
-import { makeDirectory } from '../processes.js';
+import { makeDirectory, versionOf } from '../processes.js';
 import { Cluster, Server } from './cluster.js';
+
+const PROGRAM = process.env['ETCD_BIN'] || 'etcd';
 
 export const etcd = {
   name: 'etcd',
-  recipe: /** @type {const} */ ({ name: 'etcd' }),
-  // Go needs no warm-up, so only the client does.
-  maxWarmUp: 10_000,
-
-  missing() {
-    if (spawnSync('etcd', ['--version']).status !== 0) return 'etcd is missing (apt-get install etcd-server)';
-    return missingLibrary('etcd3');
-  },
+  version: () => versionOf([PROGRAM, '--version'], `${PROGRAM} is missing (put etcd on the path, or set ETCD_BIN)`),
 
   async start() {
     const home = makeDirectory();
@@ -28,7 +21,7 @@ export const etcd = {
     const servers = members.map(
       ({ name, address, peerUrl }) =>
         new Server(address, [
-          'etcd',
+          PROGRAM,
           `--name=${name}`,
           `--data-dir=${join(home, name)}`,
           `--listen-client-urls=http://${address}`,

@@ -1,13 +1,14 @@
 /** Runs a build of Fencepost through its command and its public client only, so that any commit can be measured. */
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { configureNodes } from '../../nodes.js';
-import { importClient } from '../load/recipes/fencepost.js';
+import { configureNodes, freePorts } from '../../nodes.js';
+import { importClient } from '../builds.js';
+import { nodeDriver } from '../load/drivers.js';
 import { makeDirectory, until } from '../processes.js';
 import { Cluster, Server } from './cluster.js';
 
 /** @typedef {import('../../../dist/client/index.js').Client} Client */
-/** @typedef {{ members?: number, settings?: object, nodeFlags?: readonly string[] }} Setup */
+/** @typedef {{ members?: number, settings?: object, nodeFlags?: readonly string[], api?: boolean }} Setup */
 
 const SETTINGS = { cluster: 'bench', logLevel: 'error' };
 /** An election that a pause provokes starts within this time after the nodes continue. */
@@ -17,22 +18,22 @@ export class Fencepost {
   /**
    * @param {string} name
    * @param {string} root the directory of a built package
-   * @param {'fencepost' | 'unary'} recipe
    */
-  constructor(name, root, recipe = 'fencepost') {
+  constructor(name, root) {
     this.name = name;
     this.root = root;
     this.command = join(root, 'dist/cli/main.js');
-    this.recipe = { name: recipe, root };
+    this.driver = nodeDriver(root);
   }
 
   /** @param {Setup} setup */
-  async start({ members = 3, settings = {}, nodeFlags = [] } = {}) {
+  async start({ members = 3, settings = {}, nodeFlags = [], api = false } = {}) {
     const home = makeDirectory();
     const names = Array.from({ length: members }, (_, at) => `n${at + 1}`);
     const nodes = await configureNodes(home, names, { ...SETTINGS, ...settings, form: true });
     const { connect } = await importClient(this.root);
-    const servers = nodes.map((node) => this.#startNode(node, nodeFlags));
+    const apiAddresses = (await freePorts(api ? members : 0)).map((port) => `127.0.0.1:${port}`);
+    const servers = nodes.map((node, at) => this.#startNode(node, nodeFlags, apiAddresses[at]));
     await Promise.all(servers.map((server) => server.untilListening()));
     const cluster = new FencepostCluster(home, servers, connect);
     await cluster.leader();
@@ -56,10 +57,12 @@ export class Fencepost {
    * The IPC channel serves `memory-report.js`.
    * @param {import('../../nodes.js').ConfiguredNode} node
    * @param {readonly string[]} nodeFlags
+   * @param {string} [apiAddress]
    */
-  #startNode({ clientAddress, file }, nodeFlags) {
+  #startNode({ clientAddress, file }, nodeFlags, apiAddress) {
     const command = [process.execPath, ...nodeFlags, this.command, 'start', '--config', file];
-    return new Server(clientAddress, command, ['ignore', 'ignore', 'ignore', 'ipc']);
+    if (apiAddress !== undefined) command.push('--api-address', apiAddress);
+    return Object.assign(new Server(clientAddress, command, ['ignore', 'ignore', 'ignore', 'ipc']), { apiAddress });
   }
 }
 

@@ -1,51 +1,72 @@
 /** Finds the systems that the command line names. */
-import { existsSync } from 'node:fs';
-import { join, resolve } from 'node:path';
 import { root } from '../../prepare.js';
+import { findBuild } from '../builds.js';
+import { goDriver, pythonDriver } from '../load/drivers.js';
 import { etcd } from './etcd.js';
 import { Fencepost } from './fencepost.js';
 import { redis } from './redis.js';
 import { zookeeper } from './zookeeper.js';
 
-/**
- * @typedef {object} Systems
- * @property {Fencepost[]} builds this build and the one to compare with
- * @property {import('./cluster.js').System[]} unary this build as a client in another language calls it
- * @property {import('./cluster.js').System[]} peers the installed ones of etcd, ZooKeeper and Redis
- */
+/** @typedef {import('./cluster.js').System} System */
 
 /**
- * Prints a line for each system that is skipped.
+ * @typedef {object} Systems
+ * @property {Fencepost[]} builds this build and the one to compare with, through their TypeScript clients
+ * @property {System[]} clients the same builds through their other clients
+ * @property {System[]} peers the installed ones of etcd, ZooKeeper and Redis
+ */
+
+const WORKLOADS_WITH_PEERS = ['cycles', 'open-loop', 'contended', 'failover', 'cold', 'idle'];
+
+const DRIVERS = {
+  go: (/** @type {string} */ build) => goDriver('go', build),
+  python: pythonDriver,
+  unary: () => goDriver('unary'),
+};
+
+/**
+ * Prepares only the systems that the workloads use. Prints the versions of each, or the reason why it is skipped.
  * @param {import('../options.js').Options} options
  * @returns {Promise<Systems>}
  */
-export async function findSystems({ systems, against }) {
-  const builds = systems.includes('fencepost') ? [new Fencepost('fencepost', root)] : [];
+export async function findSystems({ systems, against, workloads }) {
+  const builds = [new Fencepost('fencepost', root)];
   if (against !== undefined) builds.push(new Fencepost('against', await findBuild(against)));
-  // Unary calls are slow, and each is a message of its own, so few of them warm the code.
-  const unary = Object.assign(new Fencepost('unary', root, 'unary'), { maxWarmUp: 4_000 });
-  const peers = [etcd, zookeeper, redis].filter((peer) => {
-    if (!systems.includes(peer.name)) return false;
-    const missing = peer.missing();
-    if (missing !== undefined) console.log(`Skipping ${peer.name}: ${missing}.`);
-    return missing === undefined;
-  });
-  return { builds, unary: systems.includes('unary') ? [unary] : [], peers };
+  /** @type {Systems} */
+  const found = { builds: builds.filter(({ name }) => systems.includes(name)), clients: [], peers: [] };
+
+  for (const [client, driverOf] of workloads.includes('cycles') ? Object.entries(DRIVERS) : []) {
+    for (const build of builds) {
+      const name = build.name === 'against' ? `${client}-against` : client;
+      if (!systems.includes(name)) continue;
+      const driver = await orSkip(name, () => driverOf(build.root));
+      if (driver === undefined) continue;
+      console.log(`${name}: ${driver.version}`);
+      found.clients.push({ name, driver, primer: build.driver, start: () => build.start({ api: client === 'go' }) });
+    }
+  }
+
+  const peers = workloads.some((name) => WORKLOADS_WITH_PEERS.includes(name)) ? [etcd, zookeeper, redis] : [];
+  for (const { name, version, start } of peers.filter((peer) => systems.includes(peer.name))) {
+    const peer = await orSkip(name, () => ({ version: version(), driver: goDriver(name) }));
+    if (peer === undefined) continue;
+    console.log(`${name}: ${peer.version}, driven from ${peer.driver.version}`);
+    found.peers.push({ name, driver: peer.driver, start });
+  }
+  return found;
 }
 
 /**
- * Returns the directory of a built package. A commit is built once, into the cache of the compatibility tests.
- * @param {string} name a directory or a commit
+ * Returns what `prepare` returns, or prints its error as the reason for skipping `name`.
+ * @template T
+ * @param {string} name
+ * @param {() => T | Promise<T>} prepare
  */
-async function findBuild(name) {
-  // npm runs a script in the package's root, and passes the caller's directory in INIT_CWD.
-  const directory = resolve(process.env['INIT_CWD'] ?? '.', name);
-  if (existsSync(join(directory, 'dist/cli/main.js'))) return directory;
-  const { runnerImport } = await import('vite');
-  /** @type {{ module: any }} */
-  const { module: history } = await runnerImport(join(root, 'test/compat/history.ts'));
-  const commit = await history.findCommit(name);
-  if (commit === undefined) throw new Error(`--against ${name} is neither a commit nor a directory with a build`);
-  console.log(`Building ${name}, unless it is cached …`);
-  return /** @type {string} */ ((await history.buildCommit(commit)).root);
+export async function orSkip(name, prepare) {
+  try {
+    return await prepare();
+  } catch (error) {
+    console.log(`Skipping ${name}: ${/** @type {Error} */ (error).message}.`);
+    return undefined;
+  }
 }

@@ -1,18 +1,11 @@
 /** One Redis that syncs every write. It has no replica, so it shows what a lock costs without consensus. */
-import { spawnSync } from 'node:child_process';
 import { freePorts } from '../../nodes.js';
-import { missingLibrary } from '../libraries.js';
-import { makeDirectory } from '../processes.js';
+import { makeDirectory, versionOf } from '../processes.js';
 import { Cluster, Server } from './cluster.js';
 
 export const redis = {
   name: 'redis',
-  recipe: /** @type {const} */ ({ name: 'redis' }),
-
-  missing() {
-    const isInstalled = spawnSync('redis-server', ['--version']).status === 0;
-    return isInstalled ? missingLibrary('ioredis') : 'Redis is missing (apt-get install redis-server)';
-  },
+  version: () => versionOf(['redis-server', '--version'], 'Redis is missing (apt-get install redis-server)'),
 
   async start() {
     const home = makeDirectory();

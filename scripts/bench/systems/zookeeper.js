@@ -1,27 +1,21 @@
 /** Three servers of Debian's ZooKeeper, with the timeouts of its sample configuration. */
-import { spawnSync } from 'node:child_process';
-import { existsSync } from 'node:fs';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { freePorts } from '../../nodes.js';
-import { missingLibrary } from '../libraries.js';
-import { makeDirectory } from '../processes.js';
+import { makeDirectory, versionOf } from '../processes.js';
 import { Cluster, Server } from './cluster.js';
 
 const JAR = '/usr/share/java/zookeeper.jar';
 /** A killed JVM would leave its performance counters behind in the system's temporary directory. */
-const JAVA = ['java', '-XX:-UsePerfData', '-cp', JAR, 'org.apache.zookeeper.server.quorum.QuorumPeerMain'];
+const JAVA = ['java', '-XX:-UsePerfData', '-cp', JAR];
+const SERVER = 'org.apache.zookeeper.server.quorum.QuorumPeerMain';
 const IDS = [1, 2, 3];
 
 export const zookeeper = {
   name: 'zookeeper',
-  recipe: /** @type {const} */ ({ name: 'zookeeper' }),
-
-  missing() {
-    const isInstalled = existsSync(JAR) && spawnSync('java', ['-version']).status === 0;
-    return isInstalled ? missingLibrary('node-zookeeper-client') : 'ZooKeeper is missing (apt-get install zookeeper)';
-  },
+  version: () =>
+    versionOf([...JAVA, 'org.apache.zookeeper.Version'], 'ZooKeeper is missing (apt-get install zookeeper)'),
 
   async start() {
     const home = makeDirectory();
@@ -34,6 +28,8 @@ export const zookeeper = {
         'tickTime=2000',
         'initLimit=10',
         'syncLimit=5',
+        // All clients come from one address, for which the default limit is 60.
+        'maxClientCnxns=0',
         'admin.enableServer=false',
         `dataDir=${dataDir}`,
         'clientPortAddress=127.0.0.1',
@@ -43,7 +39,7 @@ export const zookeeper = {
       await mkdir(dataDir);
       await writeFile(join(dataDir, 'myid'), String(id));
       await writeFile(file, settings.join('\n'));
-      servers.push(new Server(`127.0.0.1:${ports[3 * at]}`, [...JAVA, file]));
+      servers.push(new Server(`127.0.0.1:${ports[3 * at]}`, [...JAVA, SERVER, file]));
     }
     const cluster = new Cluster(home, servers, roleOf);
     await cluster.leader();

@@ -45,7 +45,7 @@ export async function expiry(session) {
  * @param {{ leases: number, ttlMs: number }} storm
  */
 async function abandonLeases(build, cluster, { leases, ttlMs }) {
-  const holder = new Load(build.recipe);
+  const holder = new Load(build.driver);
   try {
     await holder.connect(await cluster.leader());
     await holder.run('hold', { from: 0, to: leases, ttlMs });

@@ -9,19 +9,19 @@ export async function failover(session) {
   for (const system of [...systems.builds, ...systems.peers.filter(({ name }) => name !== 'redis')]) {
     const cluster = await system.start();
     cluster.pause();
-    subjects.push({ name: system.name, recipe: system.recipe, cluster });
+    subjects.push({ name: system.name, driver: system.driver, cluster });
   }
-  await session.alternate(subjects, async ({ name, recipe, cluster }, run) => {
+  await session.alternate(subjects, async ({ name, driver, cluster }, run) => {
     await cluster.resume();
     const leader = await cluster.leader();
     // Each run has a new client, because the calls that were lost with the last leader may still be pending.
-    const load = new Load(recipe);
+    const load = new Load(driver);
     try {
       await load.connect(cluster.servers.find((server) => server !== leader) ?? leader);
       await load.run('closedLoop', { inFlight: 4, count: size.loneWarmUp / 20 });
       await sleep(size.settleMs);
       if ((await cluster.leader()) !== leader) throw new Error('the leader changed before the kill');
-      const ms = await load.run('failover', leader.child.pid);
+      const ms = await load.run('failover', { leaderPid: Number(leader.child.pid) });
       results.add({ table: 'failover', load: 'kill -9', system: name }, run, { ms });
     } finally {
       await load.kill();

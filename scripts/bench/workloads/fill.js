@@ -15,7 +15,7 @@ const LEASES_PER_PROCESS = 100_000;
  */
 export async function fill(build, cluster, from, to) {
   for (let next = from; next < to; next += LEASES_PER_PROCESS) {
-    const filler = new Load(build.recipe);
+    const filler = new Load(build.driver);
     try {
       await filler.connect(await cluster.leader());
       await filler.run('hold', { from: next, to: Math.min(to, next + LEASES_PER_PROCESS), ttlMs: TTL_MS });

@@ -1,7 +1,6 @@
-/** The workload `growth`: how the cost grows with members, watchers, waiters and leases. */
+/** The workload `growth`: how the cost grows with members, waiters and leases. */
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Load } from '../load/load.js';
 import { format } from '../results.js';
 import { Rig, WIDE } from '../rig.js';
 import { fill } from './fill.js';
@@ -21,10 +20,7 @@ export async function growth(session) {
   if (build === undefined) return;
   await byMembers(session, build);
   const rig = await warmRig(session, build, 3);
-  await rig.turn(async () => {
-    await byWatchers(session, rig);
-    await byWaiters(session, rig);
-  });
+  await rig.turn(() => rig.connected(() => byWaiters(session, rig)));
   await rig.stop();
   await byLeases(session, build);
 }
@@ -37,7 +33,7 @@ export async function growth(session) {
  */
 async function warmRig({ size }, build, members) {
   const rig = new Rig(build, await build.start({ members }));
-  await rig.turn(() => rig.warmUp({ wide: size.wideWarmUp / 4 }));
+  await rig.turn(() => rig.warmUp(size.wideWarmUp / 4));
   return rig;
 }
 
@@ -54,36 +50,12 @@ async function byMembers(session, build) {
     subjects,
     ({ name, rig }, run) =>
       rig.turn(async () => {
-        const figures = await rig.closedLoop({ inFlight: WIDE, ms: session.size.windowMs });
+        const figures = await rig.connected(() => rig.closedLoop({ inFlight: WIDE, ms: session.size.windowMs }));
         session.results.add({ table: 'growth with members', load: name, system: build.name }, run, figures);
       }),
     MAX_RUNS,
   );
   for (const { rig } of subjects) await rig.stop();
-}
-
-/**
- * Each watcher receives every change from the leader. The watchers have a process of their own, which is not counted.
- * @param {Session} session
- * @param {Rig} rig
- */
-async function byWatchers(session, rig) {
-  await session.alternate(
-    session.size.growth.watchers.map((count) => ({ name: `${count} watchers`, count })),
-    async ({ name, count }, run) => {
-      const watchers = new Load(rig.system.recipe);
-      try {
-        await watchers.connect(await rig.cluster.leader());
-        await watchers.run('watch', count);
-        const figures = await rig.closedLoop({ inFlight: WIDE, ms: session.size.windowMs });
-        await watchers.run('disconnect');
-        session.results.add({ table: 'growth with watchers', load: name, system: rig.name }, run, figures);
-      } finally {
-        await watchers.kill();
-      }
-    },
-    MAX_RUNS,
-  );
 }
 
 /**

@@ -1,4 +1,7 @@
-/** The workload `million`: cycles on a cluster with many live leases, beside a cluster with few. */
+/**
+ * The workload `million`: cycles on a cluster with many live leases, beside a cluster with few. `million-memory` leaves
+ * out the second cluster. It keeps the cycles, because their garbage is part of a node's memory.
+ */
 import { format } from '../results.js';
 import { Rig, WIDE } from '../rig.js';
 import { residentMB } from '../usage.js';
@@ -19,11 +22,12 @@ export async function million(session) {
   const [build] = systems.builds;
   if (build === undefined) return;
   const subjects = [];
-  for (const leases of [size.liveLeases.many, size.liveLeases.few]) {
+  const { many, few } = size.liveLeases;
+  for (const leases of session.options.workloads.includes('million') ? [many, few] : [many]) {
     const cluster = await build.start(SETUP);
     await fill(build, cluster, 0, leases);
     const rig = new Rig(build, cluster);
-    await rig.connected(() => rig.warmUp({ wide: size.wideWarmUp }));
+    await rig.warmUp(size.wideWarmUp);
     subjects.unshift({ name: `${format(leases)} leases`, rig });
   }
   // Neither cluster is paused. An election would make the new leader restart a million timers during its turn.

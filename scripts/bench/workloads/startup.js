@@ -1,7 +1,7 @@
 /** The workload `startup`: the cost of importing the client, and the time that a short command takes. */
 import { once } from 'node:events';
 import { text } from 'node:stream/consumers';
-import { clientUrl } from '../load/recipes/fencepost.js';
+import { clientUrl } from '../builds.js';
 import { startProcess } from '../processes.js';
 
 /** Prints the milliseconds and the CPU milliseconds of one import, without the start of Node.js itself. */

@@ -6,29 +6,53 @@ import { expect, test } from 'vitest';
 import { ETCD } from '../../servers/etcd.js';
 import { REDIS_MISSING } from '../../servers/redis.js';
 import { temporaryFolder } from '../../support/cleanup.js';
+import { goMissing, run } from '../go/toolchain.js';
 import { execute } from '../harness/child.js';
 import { ROOT } from '../harness/package.js';
+import { pythonMissing } from '../python/environment.js';
 
-test('the benchmark measures each installed system, names the others, and leaves no files', async () => {
+const MAIN = join(ROOT, 'scripts/bench/main.js');
+
+async function bench(line: string, variables: Record<string, string>): Promise<string> {
+  const options = { env: { ...process.env, ...variables }, timeout: 280_000 };
+  return (await execute(process.execPath, [MAIN, ...line.split(' '), '--size', 'smoke'], options)).stdout;
+}
+
+function countRows(output: string, system: string): number {
+  return output.match(new RegExp(`\\| ${system} +\\| 1 +\\| \\d`, 'g'))?.length ?? 0;
+}
+
+// This check compiles the clients of all peers, so it is not in the gate.
+test('the Go driver passes go vet', async (context) => {
+  if (goMissing !== undefined) context.skip(goMissing);
+  await expect(run(['go', 'vet', '.'], join(ROOT, 'scripts/bench/load/go'))).resolves.not.toContain('.go:');
+});
+
+test('the benchmark measures each installed system, names the others, and leaves no files', async (context) => {
+  if (goMissing !== undefined) context.skip(goMissing);
   const home = temporaryFolder();
-  const isInstalled = {
-    fencepost: true,
-    etcd: ETCD.isHere,
-    zookeeper: existsSync('/usr/share/java/zookeeper.jar'),
-    redis: REDIS_MISSING === undefined,
+  const rows = {
+    fencepost: 6,
+    go: 2,
+    unary: 2,
+    python: pythonMissing === undefined ? 2 : 0,
+    etcd: ETCD.isHere ? 4 : 0,
+    zookeeper: existsSync('/usr/share/java/zookeeper.jar') ? 4 : 0,
+    redis: REDIS_MISSING === undefined ? 4 : 0,
   };
-  const workloads = ['cycles', 'open-loop', 'contended'];
-  const flags = ['--size', 'smoke', '--in-flight', '4', '--systems', Object.keys(isInstalled).join()];
 
-  const { stdout } = await execute(process.execPath, [join(ROOT, 'scripts/bench/main.js'), ...workloads, ...flags], {
-    env: { ...process.env, TMPDIR: home },
-    timeout: 240_000,
-  });
+  const output = await bench('cycles open-loop contended watchers --loads 1x4,3x1', { TMPDIR: home });
 
-  for (const [system, isHere] of Object.entries(isInstalled)) {
-    const rows = stdout.match(new RegExp(`\\| ${system} +\\| 1 +\\| \\d`, 'g')) ?? [];
-    expect(rows, stdout).toHaveLength(isHere ? workloads.length : 0);
-    expect(stdout.includes(`Skipping ${system}`), stdout).toBe(!isHere);
+  for (const [system, count] of Object.entries(rows)) {
+    expect(countRows(output, system), output).toBe(count);
+    expect(output.includes(`Skipping ${system}`), output).toBe(count === 0);
   }
   expect(await readdir(home)).toEqual([]);
+});
+
+test('with only Node, the benchmark measures the TypeScript client and names all that it skips', async () => {
+  const output = await bench('cycles watchers --loads 1x1', { PATH: temporaryFolder() });
+
+  expect(countRows(output, 'fencepost'), output).toBe(1);
+  expect(output.match(/(?<=^Skipping )\w+/gm)?.join(' ')).toBe('go python unary etcd zookeeper redis watchers');
 });

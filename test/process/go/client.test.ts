@@ -112,7 +112,7 @@ describe('the Go client', () => {
   });
 
   it('passes gofmt and go vet, and requires no other module', async () => {
-    expect(await run(['gofmt', '-l', '.'])).toBe('');
+    expect(await run(['gofmt', '-l', '.', '../../scripts/bench'])).toBe('');
     // Otherwise `go vet` would report its downloads.
     await run(['go', 'mod', 'download'], DRIVER_TESTS);
     for (const folder of [MODULE, DRIVER_TESTS]) expect(await run(['go', 'vet', '-race', './...'], folder)).toBe('');

@@ -52,12 +52,13 @@ describe.concurrent('the installed wheel', () => {
 });
 
 describe('the source', () => {
-  const ALL = ['--no-cache', '--config', 'pyproject.toml', '.', '../../cluster/examples/python'];
+  const BENCH = '../../scripts/bench/load/child.py';
+  const ALL = ['--no-cache', '--config', 'pyproject.toml', '.', '../../cluster/examples/python', BENCH];
 
   it.for([
     { tool: 'ruff check', args: ALL, says: 'All checks passed' },
     { tool: 'ruff format --check', args: ALL, says: 'already formatted' },
-    { tool: 'mypy --strict', args: ['--cache-dir=/dev/null', 'src'], says: 'no issues found' },
+    { tool: 'mypy --strict', args: ['--cache-dir=/dev/null', 'src', BENCH], says: 'no issues found' },
   ])('passes $tool', async ({ tool, args, says }, context) => {
     if (pythonMissing !== undefined) context.skip(pythonMissing);
     expect(await output([await pythonWith(), '-m', ...tool.split(' '), ...args], PACKAGE)).toContain(says);

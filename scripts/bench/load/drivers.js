@@ -1,0 +1,72 @@
+/** A driver is the program of a load process. There is one for each language. */
+import { spawnSync } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { copyFileSync, existsSync, mkdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { root } from '../../prepare.js';
+import { importTestModule } from '../builds.js';
+
+/**
+ * @typedef {object} Driver
+ * @property {readonly string[]} command
+ * @property {string} [recipe] chooses among the clients in `go/main.go`
+ * @property {string} [version] that of the language
+ */
+
+/**
+ * @param {string} build the directory of a built package
+ * @returns {Driver}
+ */
+export function nodeDriver(build) {
+  return { command: [process.execPath, join(import.meta.dirname, 'child.js'), build] };
+}
+
+/**
+ * Compiles the driver, or throws an error that says what is missing.
+ * @param {string} recipe
+ * @param {string} build the package whose Go client is linked
+ * @returns {Driver}
+ */
+export function goDriver(recipe, build = root) {
+  const cwd = join(import.meta.dirname, 'go');
+  const go = (/** @type {string[]} */ ...args) => {
+    const env = { ...process.env, GOWORK: 'off' };
+    const { error, status, stdout, stderr } = spawnSync('go', args, { cwd, env, encoding: 'utf8' });
+    if (error) throw new Error('Go is missing (put Go 1.26 or later on the path)');
+    if (status !== 0) throw new Error(`go ${args[0]} failed: ${stderr.trim()}`);
+    return stdout.trim();
+  };
+  const client = clientFolder(build, 'clients/go');
+  const home = join(root, '.cache/bench', createHash('sha256').update(build).digest('hex').slice(0, 16));
+  const [program, modfile] = [join(home, 'load'), join(home, 'go.mod')];
+  mkdirSync(home, { recursive: true });
+  for (const file of ['go.mod', 'go.sum']) copyFileSync(join(cwd, file), join(home, file));
+  go('mod', 'edit', `-replace=fencepost.invalid/fencepost=${client}`, modfile);
+  go('build', '-buildvcs=false', '-modfile', modfile, '-o', program);
+  return { command: [program], recipe, version: go('env', 'GOVERSION') };
+}
+
+/**
+ * Uses the cached environment of the tests, so every build gets the same grpcio. Throws if Python is missing.
+ * @param {string} build the package whose Python client runs
+ * @returns {Promise<Driver>}
+ */
+export async function pythonDriver(build) {
+  const source = clientFolder(build, 'clients/python/src');
+  const { output, pythonMissing, pythonWith } = await importTestModule('process/python/environment.ts');
+  if (pythonMissing !== undefined) throw new Error(`the client ${pythonMissing}`);
+  const python = await pythonWith();
+  return {
+    command: ['env', `PYTHONPATH=${source}`, python, '-B', join(import.meta.dirname, 'child.py')],
+    version: (await output([python, '--version'], root)).trim(),
+  };
+}
+
+/**
+ * @param {string} build
+ * @param {string} path
+ */
+function clientFolder(build, path) {
+  if (!existsSync(join(build, path))) throw new Error(`that build has no ${path}`);
+  return join(build, path);
+}

@@ -1,0 +1,53 @@
+package main
+
+import (
+	"crypto/rand"
+	"fmt"
+
+	"fencepost.invalid/fencepost"
+)
+
+// openFencepost uses the Go client with its default options. The client moves to the leader by itself.
+func openFencepost(endpoints []string) (recipe, error) {
+	client, err := fencepost.NewClient(fencepost.Config{Endpoints: endpoints})
+	if err != nil {
+		return recipe{}, err
+	}
+	acquire := func(name string) (releaseFunc, error) {
+		lease, err := client.Acquire(ctx, name, fencepost.Options{})
+		return func() error { return lease.Release(ctx) }, err
+	}
+	return recipe{acquire: acquire, close: client.Close}, nil
+}
+
+// openUnary makes one unary gRPC call for each operation, as a generated stub does. It stays with its first endpoint,
+// like gRPC's default policy, so a follower forwards its calls.
+func openUnary(endpoints []string) (recipe, error) {
+	conn, err := dial(endpoints[0])
+	if err != nil {
+		return recipe{}, err
+	}
+	acquire := func(name string) (releaseFunc, error) {
+		request := message{}.with(acquireDomain, []byte(name)).with(acquireRequestID, requestID()).
+			with(acquireHolder, []byte(holder)).withNumber(acquireTTL, uint64(ttl.Milliseconds()))
+		var token uint64
+		err := conn.Invoke(ctx, service+"Acquire", request, func(response message) {
+			token = response.get(acquireGranted).number(leaseToken)
+		})
+		return func() error {
+			lease := message{}.with(leaseDomain, []byte(name)).withNumber(leaseToken, token)
+			var released bool
+			err := conn.Invoke(ctx, service+"Release", message{}.with(releaseLease, lease), func(response message) {
+				released = response.number(releaseReleased) == 1
+			})
+			return expect(released, err)
+		}, expect(token > 0, err)
+	}
+	return recipe{acquire: acquire, close: conn.Close}, nil
+}
+
+func requestID() []byte {
+	var b [16]byte
+	rand.Read(b[:])
+	return fmt.Appendf(nil, "%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
+}

@@ -1,0 +1,135 @@
+// Command bench is the load process for every client that is written in Go. It runs the commands that ../load.js
+// sends, one at a time. ../child.js is its twin for the TypeScript client.
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log"
+	"os"
+	"sync"
+	"time"
+)
+
+const (
+	// ttl is that of every lock or session. It is the default of Fencepost.
+	ttl    = 15 * time.Second
+	holder = "bench"
+)
+
+// The calls have no deadline, because load.js limits the time of each command.
+var ctx = context.Background()
+
+type (
+	releaseFunc func() error
+	acquireFunc func(name string) (releaseFunc, error)
+)
+
+// A recipe is the best usual way to take a lock with a fencing token from one system. Each has its own connections.
+type recipe struct {
+	// acquire takes a free lock, and fails if it is held.
+	acquire acquireFunc
+	// queue waits for a lock in order of arrival. Only the peers have it.
+	queue acquireFunc
+	close func() error
+}
+
+var recipes = map[string]func(endpoints []string) (recipe, error){
+	"go":        openFencepost,
+	"unary":     openUnary,
+	"etcd":      openEtcd,
+	"zookeeper": openZooKeeper,
+	"redis":     openRedis,
+}
+
+// argument has the fields of all commands.
+type argument struct {
+	Recipe    string
+	Endpoints [][]string // One list for each client.
+	InFlight  int
+	Count     *float64
+	Ms        *float64
+	Contended bool
+	PerSecond float64
+	LeaderPid int
+	Address   string
+	Watchers  int
+	Events    int64
+}
+
+type process struct {
+	clients  []recipe
+	watchers []*watcher
+}
+
+func (p *process) run(command string, arg argument) (result any, err error) {
+	switch command {
+	case "connect":
+		p.clients = make([]recipe, len(arg.Endpoints))
+		return nil, concurrently(len(p.clients), func(at int) (err error) {
+			p.clients[at], err = recipes[arg.Recipe](arg.Endpoints[at])
+			return err
+		})
+	case "disconnect":
+		return nil, concurrently(len(p.clients), func(at int) error { return p.clients[at].close() })
+	case "closedLoop":
+		return closedLoop(p.clients, arg)
+	case "openLoop":
+		return openLoop(p.clients[0], arg)
+	case "failover":
+		return failover(p.clients[0], arg.LeaderPid)
+	case "watch":
+		p.watchers = make([]*watcher, arg.Watchers)
+		return nil, concurrently(len(p.watchers), func(at int) (err error) {
+			p.watchers[at], err = watch(arg.Address)
+			return err
+		})
+	case "awaitEvents":
+		return nil, awaitEvents(p.watchers, arg.Events)
+	}
+	return nil, fmt.Errorf("unknown command %q", command)
+}
+
+func main() {
+	var p process
+	input, output := json.NewDecoder(os.Stdin), json.NewEncoder(os.Stdout)
+	for {
+		var request struct {
+			ID       int
+			Command  string
+			Argument argument
+		}
+		if err := input.Decode(&request); errors.Is(err, io.EOF) {
+			return
+		} else if err != nil {
+			log.Fatal(err)
+		}
+		result, err := p.run(request.Command, request.Argument)
+		response := map[string]any{"id": request.ID, "result": result}
+		if err != nil {
+			response["error"] = err.Error()
+		}
+		if err := output.Encode(response); err != nil {
+			log.Fatal(err)
+		}
+	}
+}
+
+// expect turns a call that had no effect into an error, so that it never counts as a cycle.
+func expect(hadEffect bool, err error) error {
+	if err == nil && !hadEffect {
+		return errors.New("a lock was not granted or not released")
+	}
+	return err
+}
+
+// signals has a channel for each name. Either side may create it, because a signal can arrive before its waiter.
+type signals struct{ channels sync.Map }
+
+func (s *signals) of(name string) chan struct{} {
+	channel, _ := s.channels.LoadOrStore(name, make(chan struct{}))
+	return channel.(chan struct{})
+}
