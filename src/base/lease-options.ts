@@ -16,8 +16,11 @@ export interface LeaseOptions {
  */
 export const LEASE_OPTIONS = [{ name: 'minHoldMs', field: 'min_hold_ms', version: MIN_HOLD_VERSION }] as const;
 
+/** No caller of {@link withOptions} compiles while an option is missing from the list, where it would be dropped. */
+type ListedOptions = keyof LeaseOptions extends (typeof LEASE_OPTIONS)[number]['name'] ? LeaseOptions : never;
+
 /** Returns `record` with the options that `source` sets. As in protobuf, a default value counts as unset. */
-export function withOptions<const T extends object>(record: T, source: LeaseOptions): T & LeaseOptions {
+export function withOptions<const T extends object>(record: T, source: ListedOptions): T & LeaseOptions {
   let result = record;
   for (const { name } of LEASE_OPTIONS) if (source[name]) result = { ...result, [name]: source[name] };
   return result;
