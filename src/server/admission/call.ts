@@ -63,6 +63,9 @@ export interface Codec<Request = unknown, Response = unknown> {
   readonly response: MessageType;
   requestDeserialize(bytes: Buffer): Request;
   responseSerialize(response: Response): Buffer;
+  /** If these two are present, JSON need not pass through the binary form. */
+  fromMessage?(message: object): Request;
+  toMessage?(response: Response): object;
 }
 
 /** A method with one response. */

@@ -1,10 +1,11 @@
-/** Converts between protobuf's canonical JSON and its binary form, which is the only form that the handlers know. */
+/** Reads requests and writes responses in protobuf's canonical JSON. */
 import { gunzipSync } from 'node:zlib';
 import { errorMessage } from '../../base/error-message.js';
 import { MAX_METADATA_BYTES, MAX_RENEW_LEASES } from '../../base/limits.js';
 import { fromJson, toJson } from '../../wire/codec/json.js';
 import { decode, encode, type MessageType } from '../../wire/codec/message.js';
 import { MAX_REQUEST_BYTES } from '../admission/account.js';
+import type { Codec } from '../admission/call.js';
 
 /** No valid request has this many JSON values. Parsing the 300 000 that fit into a request would stall the node. */
 const MAX_VALUES = 8_192;
@@ -16,8 +17,15 @@ const [QUOTE, BACKSLASH, BRACKET, BRACE, COMMA] = Buffer.from('"\\[{,');
 /** Rejects invalid UTF-8, and drops a byte order mark. */
 const UTF8 = new TextDecoder('utf-8', { fatal: true });
 
-/** Converts a JSON request to a message of `type`, or returns what is wrong with it. An empty body is an empty message. */
-export function requestFromJson(type: MessageType, body: Buffer): Buffer | { readonly problem: string } {
+/** Watchers share the binary form of a message, and so they share its JSON. */
+const jsonOfBytes = new WeakMap<Buffer, Buffer>();
+
+/** A request, or what is wrong with its body. */
+export type Decoded = { readonly request: unknown } | { readonly problem: string };
+
+/** Decodes a JSON request. An empty body is an empty message. */
+export function requestFromJson(codec: Codec, body: Buffer): Decoded {
+  const type = codec.request;
   const problem = sizeProblem(body);
   if (problem !== undefined) return { problem };
   let json: unknown;
@@ -27,7 +35,8 @@ export function requestFromJson(type: MessageType, body: Buffer): Buffer | { rea
     return { problem: `the body is not JSON in UTF-8: ${errorMessage(error)}` };
   }
   try {
-    return encode(type, fromJson(type, json));
+    const message = fromJson(type, json);
+    return { request: codec.fromMessage?.(message) ?? codec.requestDeserialize(encode(type, message)) };
   } catch (error) {
     const fields = type.fields.map(({ name }) => name).join(', ');
     const expected = fields === '' ? 'without fields' : `with the fields ${fields}`;
@@ -35,14 +44,18 @@ export function requestFromJson(type: MessageType, body: Buffer): Buffer | { rea
   }
 }
 
-/** Maps field names to their JSON form. It omits the names that `body` contains, which an error must quote unchanged. */
-export function jsonNames(type: MessageType, body: Buffer, names = new Map<string, string>()): Map<string, string> {
+/** Maps field names to their JSON form. */
+export function jsonNames(type: MessageType, names = new Map<string, string>()): ReadonlyMap<string, string> {
   for (const field of type.fields) {
-    const { name, protoName } = field;
-    if (protoName !== name && !body.includes(protoName)) names.set(protoName, name);
-    if (field.kind === 'message') jsonNames(field.type(), body, names);
+    if (field.protoName !== field.name) names.set(field.protoName, field.name);
+    if (field.kind === 'message') jsonNames(field.type(), names);
   }
   return names;
+}
+
+/** Omits the names that `body` contains, which an error must quote unchanged. */
+export function namesNotIn(names: ReadonlyMap<string, string>, body: Buffer): ReadonlyMap<string, string> {
+  return body.includes('_') ? new Map([...names].filter(([protoName]) => !body.includes(protoName))) : names;
 }
 
 /** Decompresses a message, or returns what is wrong with it. The Connect protocol leaves an empty message as it is. */
@@ -58,9 +71,14 @@ export function gunzip(message: Buffer): Buffer | { readonly problem: string } {
   }
 }
 
-/** Converts a message of `type` to JSON. */
-export function responseToJson(type: MessageType, message: Uint8Array): Buffer {
-  return Buffer.from(JSON.stringify(toJson(type, decode(type, message))));
+/** Encodes a response as JSON. The result must not be modified. */
+export function responseToJson(codec: Codec, response: unknown): Buffer {
+  const stringify = (message: object): Buffer => Buffer.from(JSON.stringify(toJson(codec.response, message)));
+  if (codec.toMessage !== undefined) return stringify(codec.toMessage(response));
+  const bytes = codec.responseSerialize(response);
+  const json = jsonOfBytes.get(bytes) ?? stringify(decode(codec.response, bytes));
+  jsonOfBytes.set(bytes, json);
+  return json;
 }
 
 /** Checks the body's values without building them. Each value follows a bracket, a brace or a comma. */

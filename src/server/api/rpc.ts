@@ -4,7 +4,7 @@ import { MAX_REQUEST_BYTES } from '../admission/account.js';
 import type { Admission } from '../admission/admission.js';
 import type { StreamMethod, UnaryMethod } from '../admission/call.js';
 import { type ApiCall, ApiStreamCall, ApiUnaryCall, ENVELOPE_BYTES, JSON_LINES, openEnvelope } from './call.js';
-import { gunzip, jsonNames, requestFromJson, responseToJson } from './codec.js';
+import { type Decoded, gunzip, jsonNames, namesNotIn, requestFromJson, responseToJson } from './codec.js';
 import { invalid, unimplemented } from './errors.js';
 import type { Exchange } from './exchange.js';
 
@@ -16,7 +16,7 @@ const ONE_ENVELOPE =
   'the body of a streaming call must be one envelope: a zero byte, the length of the message in 4 big-endian bytes, and the message';
 
 /** A method with one request. */
-export type ApiMethod = UnaryMethod | StreamMethod;
+type ApiMethod = UnaryMethod | StreamMethod;
 
 /** Passes the decoded request of a call to its method. */
 type Serve = (request: unknown) => void;
@@ -34,10 +34,12 @@ export class Rpc {
   readonly #method: ApiMethod;
   readonly #admission: Admission;
   readonly #contentTypes: readonly string[];
+  readonly #jsonNames: ReadonlyMap<string, string>;
 
   constructor(method: ApiMethod, admission: Admission) {
     this.#method = method;
     this.#admission = admission;
+    this.#jsonNames = jsonNames(method.codec.request);
     const others = method.kind === 'serverStream' ? ['connect+json', 'connect+proto'] : ['proto'];
     this.#contentTypes = ['json', ...others].map((type) => `application/${type}`);
   }
@@ -104,25 +106,23 @@ export class Rpc {
   }
 
   #encode(response: unknown, { json }: Format): Buffer {
-    const bytes = this.#method.codec.responseSerialize(response);
-    return json ? responseToJson(this.#method.codec.response, bytes) : bytes;
+    const { codec } = this.#method;
+    return json ? responseToJson(codec, response) : codec.responseSerialize(response);
   }
 
-  #decode(
-    exchange: Exchange,
-    { json, enveloped, gzip }: Format,
-  ): { readonly request: unknown } | { readonly problem: string } {
+  #decode(exchange: Exchange, { json, enveloped, gzip }: Format): Decoded {
     const { codec } = this.#method;
     const body = exchange.takeBody();
     const sent = enveloped ? openEnvelope(body, gzip) : { message: body, compressed: gzip };
     if (sent === undefined) return { problem: ONE_ENVELOPE };
     const message = sent.compressed ? gunzip(sent.message) : sent.message;
     if ('problem' in message) return message;
-    if (json) exchange.fieldNames = jsonNames(codec.request, message);
-    const bytes = json ? requestFromJson(codec.request, message) : message;
-    if ('problem' in bytes) return bytes;
+    if (json) {
+      exchange.fieldNames = namesNotIn(this.#jsonNames, message);
+      return requestFromJson(codec, message);
+    }
     try {
-      return { request: codec.requestDeserialize(bytes) };
+      return { request: codec.requestDeserialize(message) };
     } catch {
       // Only the health service throws here. The other methods leave malformed bytes to their handlers.
       return { problem: `the bytes are not a valid ${codec.request.name}` };
@@ -132,6 +132,7 @@ export class Rpc {
 
 /** Drops the parameter `charset=utf-8`. A pattern for the whole header would take quadratic time on a long run of spaces. */
 export function mediaTypeOf(header: string): string {
+  if (header === 'application/json') return header;
   const parts = header.toLowerCase().split(';');
   return parts
     .map((part) => part.trim())

@@ -2,7 +2,16 @@
  * Converts public messages to and from protobuf's canonical JSON (https://protobuf.dev/programming-guides/json).
  * The converters of protobufjs 7 would wrap an integer that is out of range, and ignore an unknown field.
  */
-import type { EnumType, Field, Int64, MessageType, Pair } from './message.js';
+import {
+  decode,
+  type EnumType,
+  type Field,
+  type Int64,
+  mapOf,
+  type MessageType,
+  NO_BYTES,
+  type Pair,
+} from './message.js';
 
 /** The lowest and the highest value of each integer type. */
 const RANGES = {
@@ -14,12 +23,20 @@ const RANGES = {
 /** An error quotes at most this many characters of a value. */
 const MAX_SHOWN = 100;
 
-/** Returns the JSON value of a decoded message. Defaults are included, so that scripts need no fallbacks. */
+const emptyMessages = new Map<MessageType, object>();
+
+/** Returns the message in which every field has its default value. */
+function defaultsOf(type: MessageType): Readonly<Record<string, unknown>> {
+  if (!emptyMessages.has(type)) emptyMessages.set(type, decode(type, NO_BYTES));
+  return emptyMessages.get(type) as Record<string, unknown>;
+}
+
+/** Returns the JSON value of a message. Defaults are included, so that scripts need no fallbacks. */
 export function toJson(type: MessageType, message: object): unknown {
   if (type.name === 'google.protobuf.Duration') return durationToJson(message as { seconds: Int64; nanos: number });
   const json: Record<string, unknown> = {};
   for (const field of type.fields) {
-    const value = (message as Record<string, unknown>)[field.name];
+    const value = (message as Record<string, unknown>)[field.name] ?? defaultsOf(type)[field.name];
     if (field.many === 'map')
       json[field.name] = Object.fromEntries(
         (value as Pair<unknown>[]).map(([key, each]) => [key, valueToJson(field, each)]),
@@ -43,11 +60,11 @@ function durationToJson({ seconds, nanos }: { readonly seconds: Int64; readonly 
 }
 
 /**
- * Returns the message to encode for a JSON value. Throws a `RangeError` that names the first invalid field. An unknown
+ * Returns the message that the binary decoder would. Throws a `RangeError` that names the first invalid field. An unknown
  * field is an error, because ignoring a misspelt option of a lease would give up a protection.
  */
 export function fromJson(type: MessageType, json: unknown, path = ''): object {
-  const message: Record<string, unknown> = {};
+  const message = { ...defaultsOf(type) };
   const keysSeen = new Map<string, string>();
   for (const [key, value] of entriesOf(json, path || 'the body')) {
     const at = path === '' ? key : `${path}.${key}`;
@@ -68,10 +85,12 @@ function fieldFromJson(field: Field, json: unknown, path: string): unknown {
     if (!Array.isArray(json)) reject(path, json, 'an array');
     return json.map((each, at) => valueFromJson(field, each, `${path}[${at}]`));
   }
-  return entriesOf(json, path).map(([key, each]) => [
-    stringFromJson(key, `a key of ${path}`),
-    valueFromJson(field, each, `${path}[${shown(key)}]`),
-  ]);
+  return mapOf(
+    entriesOf(json, path).map(([key, each]) => [
+      stringFromJson(key, `a key of ${path}`),
+      valueFromJson(field, each, `${path}[${shown(key)}]`),
+    ]),
+  );
 }
 
 function valueFromJson(field: Field, json: unknown, path: string): unknown {
@@ -96,7 +115,7 @@ function valueFromJson(field: Field, json: unknown, path: string): unknown {
 }
 
 function enumFromJson({ labels, names }: EnumType, json: unknown, path: string): unknown {
-  if (typeof json === 'number') return integerFromJson('int32', json, path);
+  if (typeof json === 'number') return labels[json] ?? integerFromJson('int32', json, path);
   return labels[names.indexOf(json as string)] ?? reject(path, json, `one of ${names.join(', ')}`);
 }
 
@@ -112,7 +131,8 @@ function integerFromJson(kind: keyof typeof RANGES, json: unknown, path: string)
     reject(path, json, 'an integer');
   if (value < least || value > most)
     throw new RangeError(`${path} is ${shown(json)}, which is out of range; it must be from ${least} to ${most}`);
-  return value;
+  // Adding 0 turns -0 into 0.
+  return kind === 'int64' && (value < 0 || value > Number.MAX_SAFE_INTEGER) ? BigInt(value) : Number(value) + 0;
 }
 
 function parseInteger(kind: keyof typeof RANGES, text: string): Int64 | undefined {

@@ -21,6 +21,9 @@ export interface PublicMethod {
   /** Never throws. A malformed request has no `message`, which `parseRequest` reports. */
   readonly requestDeserialize: (bytes: Uint8Array) => WireRequest;
   readonly responseSerialize: (response: PublicResponse) => Buffer;
+  /** Like the two functions above, for a decoded message in place of its bytes. */
+  readonly fromMessage: (message: object) => WireRequest;
+  readonly toMessage: (response: PublicResponse) => object;
   /** Throws `UnexpectedResponse`. */
   readonly responseDeserialize: (bytes: Uint8Array) => PublicResponse;
 }
@@ -54,6 +57,8 @@ function unaryMethod(type: CallType): PublicMethod {
     // `type` and `message` always match, but the type checker cannot follow that through the union.
     requestDeserialize: (bytes) => ({ type, ...decodeRequest(request, bytes) }) as WireRequest,
     responseSerialize: (given) => encode(response, responseOf(given)),
+    fromMessage: (message) => ({ type, message }) as WireRequest,
+    toMessage: responseOf,
     responseDeserialize: (bytes) => readResponse({ type, message: decodeResponse(response, bytes) } as WireResponse),
   };
 }

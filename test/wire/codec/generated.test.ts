@@ -66,12 +66,14 @@ describe.each(messages.map((message) => [message.name, message] as const))('%s',
     const property = fc.property(jsonOf(theirs), (json) => {
       const expected = canonical(theirBytes(json));
       expect(canonical(encode(ours, fromJson(ours, json)))).toEqual(expected);
+      if (name.endsWith('Request')) expect(fromJson(ours, json)).toEqual(decode(ours, theirBytes(json)));
       expect(toJson(ours, decode(ours, theirBytes(json)))).toEqual(expected);
     });
     fc.assert(property, { numRuns: 25 });
     for (const { jsonName } of name.endsWith('Request') ? theirs.fields : [])
       for (const json of ODD_VALUES.map((value) => ({ [jsonName]: value }))) {
         const got = outcomeOf(() => canonical(encode(ours, fromJson(ours, json))));
+        if (got !== 'rejected') expect(fromJson(ours, json)).toEqual(decode(ours, theirBytes(json)));
         expect(got, JSON.stringify(json)).toEqual(outcomeOf(() => canonical(theirBytes(json))));
       }
   });
