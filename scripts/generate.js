@@ -7,6 +7,7 @@ import { dirname, join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { format, resolveConfig } from 'prettier';
 import { publicDescriptors, reflectionIndex } from './generate/descriptors.js';
+import { goMessages } from './generate/go.js';
 import { internalCodecs, internalTypes } from './generate/internal.js';
 import { jsonTypes, publicCodecs } from './generate/public.js';
 import { load } from './generate/schema.js';
@@ -17,6 +18,7 @@ const api = load('fencepost/v1', 'fencepost');
 const internal = load('fencepost/internal', 'fencepost');
 const descriptors = publicDescriptors();
 const files = {
+  'clients/go/internal/generated/lease.go': goMessages(api),
   'proto/fencepost-v1.binpb': descriptors,
   'src/base/generated/internal.ts': internalTypes(internal),
   'src/dashboard/generated/v1.ts': jsonTypes(api),

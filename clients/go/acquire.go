@@ -8,6 +8,8 @@ import (
 	"maps"
 	"strings"
 	"time"
+
+	pb "fencepost.invalid/fencepost/internal/generated"
 )
 
 const (
@@ -92,7 +94,7 @@ func (a *acquisition) run(ctx context.Context) (*Lease, error) {
 // delayed copy of a request that it has forgotten, which it would otherwise grant a second time.
 func (a *acquisition) readRevision(ctx context.Context) error {
 	for a.transport.endpoints.seenRevision() == 0 {
-		_, err := call[getResponse](ctx, a.transport, "Get", getRequest{a.domain, "FRESHNESS_LOCAL"}, a.timing())
+		_, err := call[pb.GetResponse](ctx, a.transport, probe(a.domain), a.timing())
 		if err == nil {
 			break
 		}
@@ -108,17 +110,17 @@ func (a *acquisition) readRevision(ctx context.Context) error {
 // request repeats the Acquire call with one new request id until that id is granted, is rejected or has ended. A grant
 // is either returned or withdrawn. The result "again" means that only another id can still succeed.
 func (a *acquisition) request(ctx context.Context) (lease *Lease, again bool, err error) {
-	request := acquireRequest{
+	request := &pb.AcquireRequest{
 		Domain:       a.domain,
 		RequestID:    newRequestID(),
 		Holder:       a.transport.holder,
-		TTL:          toMillis(a.options.TTL),
-		Wait:         toMillis(min(max(a.waitLeft(), 0), day)),
+		TTLMs:        toMillis(a.options.TTL),
+		WaitMs:       toMillis(min(max(a.waitLeft(), 0), day)),
 		Metadata:     a.options.Metadata,
-		CoolDown:     toMillis(a.options.CoolDown),
-		Slots:        a.options.Slots,
+		CoolDownMs:   toMillis(a.options.CoolDown),
+		Slots:        uint32(a.options.Slots),
 		SeenRevision: max(a.seen, a.transport.endpoints.seenRevision()),
-		MinHold:      toMillis(a.options.MinHold),
+		MinHoldMs:    toMillis(a.options.MinHold),
 	}
 	// live is true while the id may hold a lease or a queue position, or a delayed copy of the call may still get one.
 	live := false
@@ -128,11 +130,15 @@ func (a *acquisition) request(ctx context.Context) (lease *Lease, again bool, er
 			a.withdraw(request)
 		}
 	}()
+	r := rpc{method: "Acquire", request: request, lane: changes}
+	if request.WaitMs > 0 {
+		r.lane = joins
+	}
 	var poll time.Duration
 	for {
 		limits := a.timing()
 		limits.longPoll, poll = poll, 0
-		got, err := call[acquireResponse](ctx, a.transport, "Acquire", request, limits)
+		got, err := call[pb.AcquireResponse](ctx, a.transport, r, limits)
 		if err != nil {
 			failure := callError(err)
 			live = live || failure.OutcomeUnknown
@@ -148,21 +154,21 @@ func (a *acquisition) request(ctx context.Context) (lease *Lease, again bool, er
 			live = true
 			return a.accept(ctx, request, got)
 		case body.Queued != nil:
-			live, poll = true, longPoll
+			live, poll, r.lane = true, longPoll, polls
 			// The cluster ends the wait with wait_over, unless a failover has extended it.
 			if a.waitLeft() <= 0 {
-				return nil, false, &NotGrantedError{Domain: a.domain, Reason: "wait_over", Current: body.Queued.Current.info(body.Header)}
+				return nil, false, &NotGrantedError{Domain: a.domain, Reason: "wait_over", Current: infoOf(body.Queued.Current, body.Header)}
 			}
 		case body.NotGranted != nil:
 			rejection := a.rejection(body)
 			// After wait_over the cluster has recorded the id as ended, so no copy of the call can be granted.
-			waitOver := body.NotGranted.Reason.reason() == "wait_over"
+			waitOver := reasonOf(body.NotGranted.Reason) == "wait_over"
 			live = !waitOver && (live || got.earlierUnknown)
 			// The cluster limits the wait of one id to a day.
-			return nil, waitOver && request.Wait == toMillis(day) && a.waitLeft() > 0, rejection
+			return nil, waitOver && request.WaitMs == toMillis(day) && a.waitLeft() > 0, rejection
 		case body.Ended != nil:
 			live = false
-			return nil, true, a.timedOut("the request ended (" + body.Ended.Reason.reason() + ") before its grant arrived")
+			return nil, true, a.timedOut("the request ended (" + reasonOf(body.Ended.Reason) + ") before its grant arrived")
 		default:
 			live = true
 			return nil, false, unexpected("the acquire of %s has an outcome that this client does not know", a.domain)
@@ -170,8 +176,8 @@ func (a *acquisition) request(ctx context.Context) (lease *Lease, again bool, er
 	}
 }
 
-func (a *acquisition) rejection(body acquireResponse) *NotGrantedError {
-	reason := body.NotGranted.Reason.reason()
+func (a *acquisition) rejection(body *pb.AcquireResponse) *NotGrantedError {
+	reason := reasonOf(body.NotGranted.Reason)
 	// If the wait ran out between two request ids, the last one did not queue.
 	if a.options.Wait > 0 && a.waitLeft() <= 0 && (reason == "held" || reason == "cool_down") {
 		reason = "wait_over"
@@ -179,13 +185,13 @@ func (a *acquisition) rejection(body acquireResponse) *NotGrantedError {
 	return &NotGrantedError{
 		Domain:       a.domain,
 		Reason:       reason,
-		Current:      body.NotGranted.Current.info(body.Header),
-		CoolDownLeft: body.NotGranted.CoolDownLeft.duration(),
+		Current:      infoOf(body.NotGranted.Current, body.Header),
+		CoolDownLeft: fromMillis(body.NotGranted.CoolDownLeftMs),
 	}
 }
 
 // accept checks a grant and turns it into a lease. Its results are those of request.
-func (a *acquisition) accept(ctx context.Context, request acquireRequest, got reply[acquireResponse]) (*Lease, bool, error) {
+func (a *acquisition) accept(ctx context.Context, request *pb.AcquireRequest, got reply[pb.AcquireResponse]) (*Lease, bool, error) {
 	grant := got.body.Granted
 	name := grant.Domain
 	if request.Slots > 1 {
@@ -194,7 +200,7 @@ func (a *acquisition) accept(ctx context.Context, request acquireRequest, got re
 	if got.body.RequestID != request.RequestID || name != a.domain || grant.Token <= 0 {
 		return nil, false, unexpected("the response to the acquire of %s belongs to another call", a.domain)
 	}
-	if grant.MinHold != request.MinHold {
+	if grant.MinHoldMs != request.MinHoldMs {
 		return nil, false, unexpected("a node ignored the minimum hold of %s, so the grant was withdrawn: "+
 			"upgrade all members first", a.domain)
 	}
@@ -205,23 +211,23 @@ func (a *acquisition) accept(ctx context.Context, request acquireRequest, got re
 	if err != nil {
 		return nil, hasEnded || a.waitsAfter(ctx, err), err
 	}
-	lease, err := a.hold(*grant.info(got.body.Header), sentAt, request.CoolDown > 0)
+	lease, err := a.hold(*infoOf(*grant, got.body.Header), sentAt, request.CoolDownMs > 0)
 	return lease, false, err
 }
 
 // confirm returns the time from which the grant's safe deadline counts. If the granting call took more than a third of
 // the TTL, as a long poll may, confirm renews the lease first.
 func (a *acquisition) confirm(
-	ctx context.Context, grant *wireLease, sentAt time.Duration,
+	ctx context.Context, grant *pb.Lease, sentAt time.Duration,
 ) (confirmedAt time.Duration, hasEnded bool, err error) {
-	ttl := grant.TTL.duration()
+	ttl := fromMillis(grant.TTLMs)
 	safeLeft := func() time.Duration { return safeTime(ttl) - (a.transport.now() - sentAt) }
 	for a.transport.now()-sentAt > ttl/3 || safeLeft() <= 0 {
 		limits := timing{total: min(a.timeLeft(), safeLeft()), attempt: a.transport.attemptTimeout(ttl)}
 		if limits.total <= 0 {
 			return 0, false, a.timedOut("the grant arrived too late to be used, and was withdrawn")
 		}
-		got, err := call[renewResponse](ctx, a.transport, "Renew", renewRequest{[]leaseRef{grant.leaseRef}}, limits)
+		got, err := call[pb.RenewResponse](ctx, a.transport, renewalOf(refOf(*grant)), limits)
 		if err != nil {
 			return 0, false, err
 		}
@@ -241,13 +247,13 @@ func (a *acquisition) timedOut(why string) *Error {
 }
 
 // withdraw ends the request's lease or wait in the background, and prevents a later grant.
-func (a *acquisition) withdraw(request acquireRequest) {
+func (a *acquisition) withdraw(request *pb.AcquireRequest) {
+	withdrawal := &pb.WithdrawRequest{Domain: request.Domain, RequestID: request.RequestID}
 	a.pending.Add(1)
 	go func() {
 		defer a.pending.Done()
 		// If the withdrawal fails, the lease expires or the waiter leaves the queue by itself.
-		_, _ = cleanUp[withHeader](a.Client, "Withdraw", withdrawRequest{request.Domain, request.RequestID},
-			timing{total: withdrawTimeout, attempt: firstAttempt})
+		_, _ = cleanUp[pb.WithdrawResponse](a.Client, "Withdraw", withdrawal, timing{total: withdrawTimeout, attempt: firstAttempt})
 	}()
 }
 

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	pb "fencepost.invalid/fencepost/internal/generated"
 )
 
 var (
@@ -15,31 +17,33 @@ var (
 )
 
 func TestRetriesKeepTheRequestIDAndTheSeenRevision(t *testing.T) {
-	node := newFakeNode(t)
-	newer := func(*received) object {
-		return object{"queued": object{}, "header": header{Incarnation: "first", Revision: 500, NodeID: "n1"}}
-	}
-	node.on("Acquire", drop, noLeader, newer, grant)
-	connect(t, Config{}, node).mustAcquire(t, "a", Options{Wait: Forever})
-	calls := node.received("Acquire")
-	for _, call := range calls {
-		equal(t, call.RequestID, calls[0].RequestID)
-		equal(t, call.SeenRevision, 100)
-		equal(t, call.Wait.duration(), day)
-	}
-	equal(t, len(calls), 4)
-	equal(t, len(node.received("Withdraw")), 0)
+	onBothPaths(t, func(t *testing.T, node *fakeNode) {
+		newer := func(*received) object {
+			return object{"queued": object{}, "header": pb.ResponseHeader{Incarnation: "first", Revision: 500, NodeID: "n1"}}
+		}
+		node.on("Acquire", drop, noLeader, newer, grant)
+		connect(t, Config{}, node).mustAcquire(t, "a", Options{Wait: Forever})
+		calls := node.received("Acquire")
+		for _, call := range calls {
+			equal(t, call.RequestID, calls[0].RequestID)
+			equal(t, call.SeenRevision, 100)
+			equal(t, fromMillis(call.WaitMs), day)
+		}
+		equal(t, len(calls), 4)
+		equal(t, len(node.received("Withdraw")), 0)
+	})
 }
 
 func TestRequestTooOldIsWithdrawnAndReplaced(t *testing.T) {
-	node := newFakeNode(t)
-	node.on("Acquire", failWith("REQUEST_TOO_OLD", "unknown", "fencepost-revision", "900"), grant)
-	connect(t, Config{}, node).mustAcquire(t, "a", Options{})
-	calls := node.received("Acquire")
-	first, last := calls[0], calls[len(calls)-1]
-	equal(t, last.RequestID != first.RequestID, true)
-	equal(t, last.SeenRevision, 900)
-	equal(t, node.await(t, "Withdraw").RequestID, first.RequestID)
+	onBothPaths(t, func(t *testing.T, node *fakeNode) {
+		node.on("Acquire", failWith("REQUEST_TOO_OLD", "unknown", "fencepost-revision", "900"), grant)
+		connect(t, Config{}, node).mustAcquire(t, "a", Options{})
+		calls := node.received("Acquire")
+		first, last := calls[0], calls[len(calls)-1]
+		equal(t, last.RequestID != first.RequestID, true)
+		equal(t, last.SeenRevision, 900)
+		equal(t, node.await(t, "Withdraw").RequestID, first.RequestID)
+	})
 }
 
 func TestAnEndedRequestIsReplaced(t *testing.T) {
@@ -89,29 +93,31 @@ func TestARequestThatMayBeLiveIsWithdrawn(t *testing.T) {
 	}
 	for name, each := range cases {
 		t.Run(name, func(t *testing.T) {
-			node := newFakeNode(t)
-			node.on("Acquire", each.scripts...)
-			_, err := connect(t, Config{}, node).Acquire(testContext(t), "a", each.options)
-			if err == nil || !strings.Contains(err.Error(), each.message) {
-				t.Fatalf("got %v, want %s", err, each.message)
-			}
-			equal(t, node.await(t, "Withdraw").RequestID, node.await(t, "Acquire").RequestID)
+			onBothPaths(t, func(t *testing.T, node *fakeNode) {
+				node.on("Acquire", each.scripts...)
+				_, err := connect(t, Config{}, node).Acquire(testContext(t), "a", each.options)
+				if err == nil || !strings.Contains(err.Error(), each.message) {
+					t.Fatalf("got %v, want %s", err, each.message)
+				}
+				equal(t, node.await(t, "Withdraw").RequestID, node.await(t, "Acquire").RequestID)
+			})
 		})
 	}
 }
 
 func TestCancellationAtTheGrantWithdrawsIt(t *testing.T) {
-	node := newFakeNode(t)
-	ctx, cancel := context.WithCancelCause(testContext(t))
-	shutdown := errors.New("shutdown")
-	node.on("Acquire", func(call *received) object {
-		cancel(shutdown)
-		return grant(call)
+	onBothPaths(t, func(t *testing.T, node *fakeNode) {
+		ctx, cancel := context.WithCancelCause(testContext(t))
+		shutdown := errors.New("shutdown")
+		node.on("Acquire", func(call *received) object {
+			cancel(shutdown)
+			return grant(call)
+		})
+		_, err := connect(t, Config{}, node).Acquire(ctx, "a", Options{})
+		is(t, err, context.Canceled)
+		is(t, err, shutdown)
+		equal(t, node.await(t, "Withdraw").RequestID, node.await(t, "Acquire").RequestID)
 	})
-	_, err := connect(t, Config{}, node).Acquire(ctx, "a", Options{})
-	is(t, err, context.Canceled)
-	is(t, err, shutdown)
-	equal(t, node.await(t, "Withdraw").RequestID, node.await(t, "Acquire").RequestID)
 }
 
 // delayed returns a script whose first response takes d on the client's clock.
@@ -124,12 +130,13 @@ func delayed(client *testClient, d time.Duration, respond script) script {
 }
 
 func TestTheSafeDeadlineCountsFromTheSend(t *testing.T) {
-	node := newFakeNode(t)
-	client := connect(t, Config{}, node)
-	node.on("Acquire", delayed(client, 10*time.Second, grant))
-	equal(t, client.mustAcquire(t, "a", Options{}).Remaining(), 48200*time.Millisecond)
-	equal(t, safeTime(15*time.Second), 14550*time.Millisecond)
-	equal(t, safeTime(time.Second), 940*time.Millisecond)
+	onBothPaths(t, func(t *testing.T, node *fakeNode) {
+		client := connect(t, Config{}, node)
+		node.on("Acquire", delayed(client, 10*time.Second, grant))
+		equal(t, client.mustAcquire(t, "a", Options{}).Remaining(), 48200*time.Millisecond)
+		equal(t, safeTime(15*time.Second), 14550*time.Millisecond)
+		equal(t, safeTime(time.Second), 940*time.Millisecond)
+	})
 }
 
 func TestASlowGrantIsRenewedFirst(t *testing.T) {

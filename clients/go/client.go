@@ -8,12 +8,8 @@ import (
 	"time"
 )
 
-const (
-	// closeTimeout is how long Close waits for releases and withdrawals.
-	closeTimeout = 2 * time.Second
-	// maxCleanUps limits the concurrent releases and withdrawals, because each needs its own connection.
-	maxCleanUps = 64
-)
+// closeTimeout is how long Close waits for releases and withdrawals.
+const closeTimeout = 2 * time.Second
 
 // Client acquires and renews leases. It is safe for concurrent use, and a program needs only one for each cluster.
 // The garbage collector closes a client that is unreachable and holds no lease.
@@ -24,7 +20,6 @@ type Client struct {
 	open, connected context.Context
 	refuseCalls     context.CancelCauseFunc
 	disconnect      context.CancelCauseFunc
-	cleanUps        chan struct{}
 	closeOnce       sync.Once
 
 	// mu orders the start of calls and Close, so that pending never rises from 0 while Close waits for it.
@@ -45,9 +40,8 @@ func NewClient(config Config) (*Client, error) {
 
 func newClient(s settings, now clock) *Client {
 	s.inBubble = inBubble()
-	t := &transport{settings: s, now: now, endpoints: newEndpoints(s), minTimeout: 400 * time.Millisecond}
-	t.surveying = make(chan struct{}, 1)
-	c := &Client{transport: t, renewer: newRenewer(t), cleanUps: make(chan struct{}, maxCleanUps)}
+	t := newTransport(s, now)
+	c := &Client{transport: t, renewer: newRenewer(t)}
 	c.open, c.refuseCalls = context.WithCancelCause(context.Background())
 	c.connected, c.disconnect = context.WithCancelCause(context.Background())
 	go c.renewer.run(c.open)
@@ -79,6 +73,7 @@ func (c *Client) Close() error {
 		c.disconnect(ErrClosed)
 		for _, each := range c.transport.endpoints.all {
 			each.pool.Load().CloseIdleConnections()
+			each.pipeline.retire()
 		}
 	})
 	return nil
@@ -117,12 +112,5 @@ func (c *Client) begin(parent context.Context) (ctx context.Context, finish func
 // cleanUp makes a Release or Withdraw call. It outlives the caller's context, because the next holder is blocked
 // until it succeeds.
 func cleanUp[R response](c *Client, method string, request any, limits timing) (reply[R], error) {
-	queuedAt := time.Now()
-	c.cleanUps <- struct{}{}
-	defer func() { <-c.cleanUps }()
-	// An attempt without time to succeed would mark a healthy endpoint as silent.
-	if limits.total -= time.Since(queuedAt); limits.total < minAttempt {
-		return reply[R]{}, &Error{Code: CodeUnreachable, Message: method + " timed out behind earlier calls", Retryable: true}
-	}
-	return call[R](c.connected, c.transport, method, request, limits)
+	return call[R](c.connected, c.transport, rpc{method: method, request: request, lane: changes}, limits)
 }

@@ -4,13 +4,23 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io"
 	"iter"
+	"log"
+	"net"
 	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"os"
 	"path/filepath"
+	"sync/atomic"
 	"testing"
 	"time"
+
+	pb "fencepost.invalid/fencepost/internal/generated"
 )
 
 // realNodes describes the nodes that test/process/go/client.test.ts starts.
@@ -18,6 +28,8 @@ type realNodes struct {
 	// Plain, TLS and Mutual are the API addresses of three clusters. The second requires a bearer token,
 	// and the third a client certificate.
 	Plain, TLS, Mutual string
+	// Old is true if Plain is a node of release 0.2.0, which has no streams.
+	Old bool
 	// PlainGRPC and TLSGRPC are gRPC addresses.
 	PlainGRPC, TLSGRPC string
 	// The certificate's subject is CN=alice. The bearer token has the role holder for "billing/".
@@ -111,6 +123,81 @@ func TestClusterRenewsALeaseUntilItIsForceReleased(t *testing.T) {
 	equal(t, lost.Note, "stuck")
 }
 
+// proxyTo starts an HTTP/1.1 proxy. It returns its address, and the number of its open connections.
+func proxyTo(t *testing.T, address string, upgrades bool) (string, *atomic.Int64) {
+	proxy := &httputil.ReverseProxy{
+		Transport: &http.Transport{MaxIdleConnsPerHost: maxIdle},
+		ErrorLog:  log.New(io.Discard, "", 0),
+		Rewrite: func(r *httputil.ProxyRequest) {
+			r.SetURL(&url.URL{Scheme: "http", Host: address})
+			if !upgrades {
+				r.Out.Header.Del("Upgrade")
+			}
+		},
+	}
+	server := httptest.NewUnstartedServer(proxy)
+	var open atomic.Int64
+	server.Config.ConnState = func(_ net.Conn, state http.ConnState) {
+		switch state {
+		case http.StateNew:
+			open.Add(1)
+		case http.StateClosed:
+			open.Add(-1)
+		}
+	}
+	// The server stops tracking an upgraded connection, which ends when its handler returns.
+	proxy.ModifyResponse = func(got *http.Response) error {
+		if got.StatusCode == http.StatusSwitchingProtocols {
+			context.AfterFunc(got.Request.Context(), func() { open.Add(-1) })
+		}
+		return nil
+	}
+	server.Start()
+	t.Cleanup(server.Close)
+	return server.URL, &open
+}
+
+func TestClusterQueuesManyWaitersThroughAProxy(t *testing.T) {
+	nodes := cluster(t)
+	const domains = 10
+	for name, upgrades := range map[string]bool{"upgraded": true, "not-upgraded": false} {
+		t.Run(name, func(t *testing.T) {
+			waiters, most := 950, maxUnary[probes]+2*maxSpread
+			if !upgrades || nodes.Old {
+				waiters, most = 250, maxUnary[joins]+maxUnary[polls]+20
+			}
+			address, open := proxyTo(t, nodes.Plain, upgrades)
+			client, holder := realClient(t, address, Config{}), realClient(t, nodes.Plain, Config{})
+			domain := func(at int) string { return fmt.Sprint(name, at%domains) }
+			queued := func() (count int) {
+				time.Sleep(100 * time.Millisecond)
+				for at := range domains {
+					state, err := holder.Get(testContext(t), domain(at))
+					must(t, err)
+					count += state.QueueLength
+				}
+				return count
+			}
+			ctx, cancel := context.WithCancel(context.Background())
+			defer cancel()
+			for at := range domains {
+				_, err := holder.Acquire(ctx, domain(at), Options{TTL: time.Hour})
+				must(t, err)
+			}
+			wait := concurrently(t, waiters, func(at int) error {
+				if _, err := client.Acquire(ctx, domain(at), Options{Wait: Forever}); !errors.Is(err, context.Canceled) {
+					return fmt.Errorf("the wait ended with %v", err)
+				}
+				return nil
+			})
+			until(t, "all waiters on few connections", func() bool { return queued() == waiters && int(open.Load()) <= most })
+			cancel()
+			wait()
+			until(t, "the withdrawals", func() bool { return queued() == 0 })
+		})
+	}
+}
+
 func TestClusterGrantsSlots(t *testing.T) {
 	client, ctx := realClient(t, cluster(t).Plain, Config{}), testContext(t)
 	for _, slot := range []string{"gpu#0", "gpu#1"} {
@@ -170,7 +257,7 @@ func TestClusterChecksBearerTokensOverTLS(t *testing.T) {
 	_, err = realClient(t, nodes.TLS, Config{CAFile: nodes.CAFile, BearerToken: testToken}).Get(ctx, "billing/run")
 	fails(t, err, "UNAUTHENTICATED")
 	// A stream reports its error in its last envelope.
-	failure := client.transport.watch(ctx, watchRequest{Prefix: "orders/"}, func(watchResponse) bool { return false })
+	failure := client.transport.watch(ctx, pb.WatchRequest{Prefix: "orders/"}, func(*pb.WatchResponse) bool { return false })
 	fails(t, failure, "PERMISSION_DENIED")
 }
 

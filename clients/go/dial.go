@@ -16,7 +16,8 @@ const (
 	dialTimeout = 10 * time.Second
 	// idleTimeout is below the 30 s after which a node closes an idle connection.
 	idleTimeout = 20 * time.Second
-	maxIdle     = 64
+	// maxIdle lets the calls that take turns within [maxUnary] reuse their connections.
+	maxIdle = 256
 )
 
 // A mismatch means that the endpoint speaks another protocol than the client.

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	pb "fencepost.invalid/fencepost/internal/generated"
 )
 
 const (
@@ -21,8 +23,10 @@ const (
 )
 
 type endpoint struct {
-	address string
-	pool    atomic.Pointer[http.Transport]
+	address  string
+	pool     atomic.Pointer[http.Transport]
+	pipeline pipeline
+	unary    [laneCount]*limiter
 
 	// The mutex of [endpoints] guards the other fields.
 	node       string
@@ -44,12 +48,15 @@ type endpoints struct {
 	revision    int64
 }
 
-func newEndpoints(s settings) *endpoints {
+func newEndpoints(t *transport) *endpoints {
 	// A random start spreads the clients over the nodes.
-	set := &endpoints{preferred: rand.IntN(len(s.addresses))}
-	for _, address := range s.addresses {
-		each := &endpoint{address: address}
-		each.pool.Store(newPool(s))
+	set := &endpoints{preferred: rand.IntN(len(t.addresses))}
+	for _, address := range t.addresses {
+		each := &endpoint{address: address, pipeline: pipeline{transport: t, address: address}}
+		each.pool.Store(newPool(t.settings))
+		for l, limit := range maxUnary {
+			each.unary[l] = newLimiter(limit)
+		}
 		set.all = append(set.all, each)
 	}
 	return set
@@ -93,7 +100,7 @@ func (s *endpoints) seenRevision() int64 {
 
 // succeeded records the header of a response. A header with another incarnation and a lower revision comes from a
 // superseded cluster, whose tokens are stale. The result is then an error, and the response must be ignored.
-func (s *endpoints) succeeded(at *endpoint, h header) *Error {
+func (s *endpoints) succeeded(at *endpoint, h pb.ResponseHeader) *Error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	at.cluster, s.cluster = h.Cluster, cmp.Or(s.cluster, h.Cluster)

@@ -35,6 +35,7 @@ const (
 const (
 	codeRequestTooOld    = "REQUEST_TOO_OLD"
 	codePermissionDenied = "PERMISSION_DENIED"
+	codeUnauthenticated  = "UNAUTHENTICATED"
 	codeTimedOut         = "TIMED_OUT"
 )
 

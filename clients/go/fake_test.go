@@ -14,6 +14,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	pb "fencepost.invalid/fencepost/internal/generated"
 )
 
 // patience limits every wait. Even on a very busy machine, only a broken run reaches it.
@@ -26,10 +28,10 @@ type object = map[string]any
 
 // received is a call that reached a [fakeNode].
 type received struct {
-	acquireRequest
-	Leases        []leaseRef `json:"leases"`
-	Lease         leaseRef   `json:"lease"`
-	StartRevision int64      `json:"-"`
+	pb.AcquireRequest
+	Leases        []pb.LeaseRef `json:"leases"`
+	Lease         pb.LeaseRef   `json:"lease"`
+	StartRevision int64         `json:"-"`
 
 	method  string
 	request *http.Request
@@ -42,6 +44,8 @@ type script func(call *received) object
 // fakeNode grants, renews and releases everything, unless a script replaces a method.
 type fakeNode struct {
 	*httptest.Server
+	// streams counts the open streams.
+	streams atomic.Int64
 
 	mu      sync.Mutex
 	scripts map[string]script
@@ -50,6 +54,7 @@ type fakeNode struct {
 
 func newFakeNode(t *testing.T) *fakeNode {
 	node := &fakeNode{scripts: map[string]script{"Acquire": grant, "Renew": renewAll}}
+	node.on("Pipeline", node.pipeline)
 	node.Server = httptest.NewServer(node)
 	t.Cleanup(node.Close)
 	return node
@@ -58,10 +63,10 @@ func newFakeNode(t *testing.T) *fakeNode {
 func (n *fakeNode) ServeHTTP(writer http.ResponseWriter, request *http.Request) {
 	call := &received{method: path.Base(request.URL.Path), request: request, writer: writer}
 	data, _ := io.ReadAll(request.Body)
-	var watch watchRequest
+	var watch pb.WatchRequest
 	if call.method == "Watch" && len(data) > 5 && json.Unmarshal(data[5:], &watch) == nil {
 		call.StartRevision = watch.StartRevision
-	} else if json.Unmarshal(data, call) != nil {
+	} else if call.method != "Pipeline" && json.Unmarshal(data, call) != nil {
 		return
 	}
 	n.mu.Lock()
@@ -79,7 +84,7 @@ func (n *fakeNode) ServeHTTP(writer http.ResponseWriter, request *http.Request) 
 
 func withDefaultHeader(body object) object {
 	if body["header"] == nil {
-		body["header"] = header{Cluster: "test", Incarnation: "first", Revision: 100, NodeID: "n1", LeaderID: "n1"}
+		body["header"] = pb.ResponseHeader{Cluster: "test", Incarnation: "first", Revision: 100, NodeID: "n1", LeaderID: "n1"}
 	}
 	return body
 }
@@ -105,8 +110,8 @@ func (n *fakeNode) await(t *testing.T, method string) *received {
 	return n.received(method)[0]
 }
 
-func leaseOf(domain string, token int64) *wireLease {
-	return &wireLease{leaseRef: leaseRef{domain, token}, TTL: toMillis(testTTL)}
+func leaseOf(domain string, token int64) *pb.Lease {
+	return &pb.Lease{Domain: domain, Token: token, TTLMs: toMillis(testTTL)}
 }
 
 func grant(call *received) object {
@@ -223,6 +228,20 @@ func until(t *testing.T, what string, condition func() bool) {
 	for deadline := time.Now().Add(patience); !condition(); time.Sleep(2 * time.Millisecond) {
 		if time.Now().After(deadline) {
 			t.Fatalf("timed out waiting for %s", what)
+		}
+	}
+}
+
+// concurrently starts the calls. Its result waits for them, and fails the test if one has failed.
+func concurrently(t *testing.T, count int, call func(at int) error) (wait func()) {
+	results := make(chan error, count)
+	for at := range count {
+		go func() { results <- call(at) }()
+	}
+	return func() {
+		t.Helper()
+		for range count {
+			must(t, receive(t, results))
 		}
 	}
 }

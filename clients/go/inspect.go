@@ -3,6 +3,8 @@ package fencepost
 import (
 	"context"
 	"time"
+
+	pb "fencepost.invalid/fencepost/internal/generated"
 )
 
 // DomainInfo is the state of one domain.
@@ -32,18 +34,18 @@ type Waiter struct {
 // Get returns the state of a domain, a semaphore or a slot. The read is linearizable. An unused domain has the zero
 // state, which is not an error.
 func (c *Client) Get(ctx context.Context, domain string) (DomainInfo, error) {
-	got, err := read[getResponse](ctx, c, "Get", getRequest{Domain: domain})
+	got, err := read[pb.GetResponse](ctx, c, "Get", pb.GetRequest{Domain: domain})
 	if err != nil {
 		return DomainInfo{}, err
 	}
 	info := DomainInfo{
-		Lease:        got.Domain.Lease.info(got.Header),
-		Left:         got.Domain.Left.duration(),
-		CoolDownLeft: got.Domain.CoolDownLeft.duration(),
-		QueueLength:  got.Domain.QueueLength,
+		Lease:        infoOf(got.Domain.Lease, got.Header),
+		Left:         fromMillis(got.Domain.LeftMs),
+		CoolDownLeft: fromMillis(got.Domain.CoolDownLeftMs),
+		QueueLength:  int(got.Domain.QueueLength),
 	}
 	for _, each := range got.Domain.Waiters {
-		info.Waiters = append(info.Waiters, Waiter{each.Holder, each.Metadata, time.UnixMilli(each.QueuedAt)})
+		info.Waiters = append(info.Waiters, Waiter{each.Holder, each.Metadata, time.UnixMilli(each.QueuedAtUnixMs)})
 	}
 	return info, nil
 }
@@ -51,16 +53,17 @@ func (c *Client) Get(ctx context.Context, domain string) (DomainInfo, error) {
 // Verify reports whether token belongs to the domain's current lease. The read is linearizable, but it does not replace
 // a guard, because the result may be out of date by the time the caller acts on it.
 func (c *Client) Verify(ctx context.Context, domain string, token int64) (bool, error) {
-	got, err := read[verifyResponse](ctx, c, "Verify", leaseRequest{leaseRef{domain, token}})
+	got, err := read[pb.VerifyResponse](ctx, c, "Verify", pb.VerifyRequest{Lease: pb.LeaseRef{Domain: domain, Token: token}})
 	return err == nil && got.Current != nil, err
 }
 
-func read[R response](ctx context.Context, c *Client, method string, request any) (body R, err error) {
+func read[R response](ctx context.Context, c *Client, method string, request any) (*R, error) {
 	ctx, finish, err := c.begin(ctx)
 	if err != nil {
-		return body, err
+		return nil, err
 	}
 	defer finish()
-	got, err := call[R](ctx, c.transport, method, request, timing{total: c.transport.callTimeout, attempt: firstAttempt})
+	r := rpc{method: method, request: request, lane: reads}
+	got, err := call[R](ctx, c.transport, r, timing{total: c.transport.callTimeout, attempt: firstAttempt})
 	return got.body, err
 }

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"sync"
 	"time"
+
+	pb "fencepost.invalid/fencepost/internal/generated"
 )
 
 // LeaseInfo describes a lease as the cluster granted it.
@@ -43,7 +45,7 @@ type Lease struct {
 
 	client *Client
 	// ref and ttl are copies, because a caller can change the exported fields.
-	ref         leaseRef
+	ref         pb.LeaseRef
 	ttl         time.Duration
 	hasCoolDown bool
 	ctx         *leaseContext
@@ -71,7 +73,7 @@ func (c *Client) hold(info LeaseInfo, sentAt time.Duration, hasCoolDown bool) (*
 	lease := &Lease{
 		LeaseInfo:   info,
 		client:      c,
-		ref:         leaseRef{info.Domain, info.Token},
+		ref:         pb.LeaseRef{Domain: info.Domain, Token: info.Token},
 		ttl:         info.TTL,
 		hasCoolDown: hasCoolDown,
 		settled:     make(chan struct{}),
@@ -171,20 +173,20 @@ func (l *Lease) renewalFailed(err error) {
 func (l *Lease) settle(cause error) {
 	defer l.client.pending.Done()
 	defer close(l.settled)
-	l.client.renewer.ended()
+	l.client.renewer.ended(l)
 	// After the safe deadline the cluster may still have the lease, and a release spares the next holder the wait. A
 	// lease with a cool-down must expire instead, because only an expiry starts the cool-down.
 	if lost, ok := cause.(*LostError); ok && (lost.Reason != "deadline" || l.hasCoolDown) {
 		return
 	}
 	limits := timing{total: l.ttl, attempt: l.client.transport.attemptTimeout(l.ttl)}
-	got, err := cleanUp[releaseResponse](l.client, "Release", leaseRequest{l.ref}, limits)
+	got, err := cleanUp[pb.ReleaseResponse](l.client, "Release", &pb.ReleaseRequest{Lease: l.ref}, limits)
 	l.releaseErr = err
-	if err != nil || got.body.Ended == nil {
+	if err != nil || got.body.Released {
 		return
 	}
 	// The holder stopped before its safe deadline, so an expiry came after the work and is no loss.
-	if lost := got.body.Ended.loss(l.ref); lost.Reason != "expired" && lost.Reason != "unspecified" {
+	if lost := lossOf(l.ref, &got.body.Ended); lost.Reason != "expired" && lost.Reason != "unspecified" {
 		l.releaseErr = lost
 	}
 }

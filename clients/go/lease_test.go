@@ -5,9 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
+
+	pb "fencepost.invalid/fencepost/internal/generated"
 )
 
 func TestEveryCheckReadsTheClock(t *testing.T) {
@@ -96,7 +99,8 @@ func TestAFailedRenewalIsRetriedAtAnotherEndpoint(t *testing.T) {
 			lease := client.mustAcquire(t, "a", Options{})
 			client.advance(testTTL / 3)
 			until(t, "the renewal", func() bool { return lease.Remaining() == safeTime(testTTL) })
-			equal(t, second.await(t, "Renew").request.Header.Get("Connect-Timeout-Ms"), "2000")
+			timeoutMs, _ := strconv.Atoi(second.await(t, "Renew").request.Header.Get("Connect-Timeout-Ms"))
+			equal(t, 0 < timeoutMs && timeoutMs <= 2000, true)
 			equal(t, client.transport.attemptTimeout(3*time.Second), 500*time.Millisecond)
 		})
 	}
@@ -105,7 +109,7 @@ func TestAFailedRenewalIsRetriedAtAnotherEndpoint(t *testing.T) {
 func TestRenewalsAreBatchedAndADeniedLeaseIsLostAlone(t *testing.T) {
 	node := newFakeNode(t)
 	node.on("Renew", func(call *received) object {
-		if slices.ContainsFunc(call.Leases, func(ref leaseRef) bool { return ref.Domain == "d/7" }) {
+		if slices.ContainsFunc(call.Leases, func(ref pb.LeaseRef) bool { return ref.Domain == "d/7" }) {
 			return failWith("PERMISSION_DENIED", "not-done")(call)
 		}
 		return renewAll(call)
@@ -173,7 +177,7 @@ func TestReleaseOutlivesItsContext(t *testing.T) {
 	lease.Release(ctx)
 	equal(t, context.Cause(lease.Context()), ErrReleased)
 	must(t, lease.Release(testContext(t)))
-	equal(t, node.received("Release")[1].Lease, leaseRef{"a", 101})
+	equal(t, node.received("Release")[1].Lease, pb.LeaseRef{Domain: "a", Token: 101})
 }
 
 func TestWithLeaseReportsTheWorkAndTheLoss(t *testing.T) {

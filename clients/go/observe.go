@@ -3,11 +3,11 @@ package fencepost
 import (
 	"context"
 	"encoding/binary"
-	"encoding/json"
 	"io"
 	"iter"
-	"net/http"
 	"time"
+
+	pb "fencepost.invalid/fencepost/internal/generated"
 )
 
 const (
@@ -64,30 +64,33 @@ func (o *observer) report(lease *LeaseInfo) {
 
 // follow reads the domain and watches it from that revision on. It returns nil if a new start may succeed.
 func (o *observer) follow(ctx context.Context, c *Client) error {
-	state, err := read[getResponse](ctx, c, "Get", getRequest{Domain: o.domain})
+	state, err := read[pb.GetResponse](ctx, c, "Get", pb.GetRequest{Domain: o.domain})
 	if err != nil {
 		return err
 	}
 	current := state.Domain.Lease
-	if o.report(current.info(state.Header)); o.stopped {
+	if o.report(infoOf(current, state.Header)); o.stopped {
 		return nil
 	}
-	request := watchRequest{Prefix: o.domain, StartRevision: state.Header.Revision + 1}
-	failure := c.transport.watch(ctx, request, func(message watchResponse) bool {
+	request := pb.WatchRequest{Prefix: o.domain, StartRevision: state.Header.Revision + 1}
+	failure := c.transport.watch(ctx, request, func(message *pb.WatchResponse) bool {
 		if message.Compacted != nil || message.Header.Incarnation != state.Header.Incarnation {
 			return false
+		}
+		if message.Events == nil {
+			return true
 		}
 		events := message.Events.Events
 		for at, event := range events {
 			// The prefix also matches longer names.
 			if event.Granted != nil && event.Granted.Domain == o.domain {
-				current = event.Granted
-			} else if event.Ended != nil && current != nil && event.Ended.Lease == current.leaseRef {
-				current = nil
+				current = *event.Granted
+			} else if event.Ended != nil && event.Ended.Lease == refOf(current) {
+				current = pb.Lease{}
 			}
 			// A handoff ends one lease and grants the next in one revision, so the domain is never free.
 			if at == len(events)-1 || events[at+1].Revision != event.Revision {
-				o.report(current.info(message.Header))
+				o.report(infoOf(current, message.Header))
 			}
 		}
 		return !o.stopped
@@ -102,7 +105,7 @@ func (o *observer) follow(ctx context.Context, c *Client) error {
 }
 
 // watch passes the messages of one Watch stream to handle, until handle returns false or the stream ends.
-func (t *transport) watch(ctx context.Context, request watchRequest, handle func(watchResponse) bool) *Error {
+func (t *transport) watch(ctx context.Context, request pb.WatchRequest, handle func(*pb.WatchResponse) bool) *Error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	limit := func(d time.Duration) *time.Timer { return time.AfterFunc(d, func() { cancel(silence(d)) }) }
@@ -121,9 +124,9 @@ func (t *transport) watch(ctx context.Context, request watchRequest, handle func
 		data, failure := x.readEnvelope(stream)
 		// The time that the consumer takes is not a silence of the node.
 		timer.Stop()
-		var message watchResponse
+		var message *pb.WatchResponse
 		if failure == nil {
-			failure = decode(x, data, &message)
+			message, failure = decode[pb.WatchResponse](x, data)
 		}
 		if failure != nil || !handle(message) {
 			return failure
@@ -149,14 +152,7 @@ func (x *exchange) readEnvelope(stream io.Reader) ([]byte, *Error) {
 	if prefix[0]&endOfStreamFlag == 0 {
 		return data, nil
 	}
-	var end endOfStream
-	metadata := http.Header{}
-	if json.Unmarshal(data, &end) == nil {
-		for name, values := range end.Metadata {
-			metadata[http.CanonicalHeaderKey(name)] = values
-		}
-	}
-	if failure := nodeError(end.Error, metadata); failure != nil {
+	if failure := endOfStreamError(data); failure != nil {
 		return nil, x.fail(failure)
 	}
 	return nil, x.broken(io.EOF)

@@ -60,7 +60,7 @@ func (o Options) validate(domain string) error {
 	size := 0
 	for key, value := range o.Metadata {
 		size += len(key) + len(value)
-		// Package encoding/json would silently replace invalid bytes.
+		// The strings of a message are UTF-8, and package encoding/json would silently replace other bytes.
 		if !utf8.ValidString(key) || !utf8.ValidString(value) {
 			problems = append(problems, fmt.Sprintf("the entry %.50q of Metadata must be valid UTF-8", key))
 		}

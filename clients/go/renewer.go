@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	pb "fencepost.invalid/fencepost/internal/generated"
 )
 
 const (
@@ -74,11 +76,11 @@ func (r *renewer) stop() (leases []*Lease) {
 }
 
 // ended drops the only lease at once, so that it does not keep a client of one request from being collected.
-func (r *renewer) ended() {
+func (r *renewer) ended(lease *Lease) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if len(r.renewals) == 1 {
-		r.wakeBy(0)
+	if len(r.renewals) == 1 && r.renewals[0].lease == lease {
+		r.renewals = slices.Delete(r.renewals, 0, 1)
 	}
 }
 
@@ -146,14 +148,16 @@ func (r *renewer) step(ctx context.Context) time.Duration {
 
 // renew makes one attempt for the batch. The next step retries a failure, usually at another endpoint.
 func (r *renewer) renew(ctx context.Context, batch []*renewal) {
-	var request renewRequest
+	var leases []pb.LeaseRef
 	shortest := day
 	for _, each := range batch {
-		request.Leases = append(request.Leases, each.lease.ref)
+		leases = append(leases, each.lease.ref)
 		shortest = min(shortest, each.lease.ttl)
 	}
-	t := r.transport
-	got, failure := attempt[renewResponse](ctx, t, t.endpoints.choose(), "Renew", request, t.attemptTimeout(shortest))
+	t, request := r.transport, renewalOf(leases...)
+	request.timeout = t.attemptTimeout(shortest)
+	request.deadline = time.Now().Add(max(shortest, request.timeout))
+	got, _, failure := attempt[pb.RenewResponse](ctx, t, &request)
 	if failure == nil && len(got.body.Results) != len(batch) {
 		failure = unexpected("the renewal of %d leases has %d results", len(batch), len(got.body.Results))
 	}
@@ -176,12 +180,16 @@ func (r *renewer) renew(ctx context.Context, batch []*renewal) {
 			each.lease.renewed(got.sentAt)
 			each.confirmed(got.sentAt)
 		case got.body.Results[at].Ended != nil:
-			each.lease.end(got.body.Results[at].Ended.loss(each.lease.ref))
+			each.lease.end(lossOf(each.lease.ref, got.body.Results[at].Ended))
 		default:
 			each.failed(unexpected("the renewal has a result that this client does not know"), now)
 		}
 		r.wakeBy(each.due)
 	}
+}
+
+func renewalOf(leases ...pb.LeaseRef) rpc {
+	return rpc{method: "Renew", request: &pb.RenewRequest{Leases: leases}, lane: renewals}
 }
 
 func isWorthSplitting(batch []*renewal) bool {

@@ -29,17 +29,18 @@ type timing struct {
 	longPoll time.Duration
 }
 
-// call sends a request until it succeeds, a retry cannot help, or the time is up. Every attempt sends the same bytes,
-// so the request must be safe to repeat. The error is an [Error], unless ctx has ended.
-func call[R response](ctx context.Context, t *transport, method string, request any, limits timing) (reply[R], error) {
-	deadline := time.Now().Add(limits.total)
+// call sends a request until it succeeds, a retry cannot help, or the time is up. Every attempt sends the same
+// request, so it must be safe to repeat. The error is an [Error], unless ctx has ended.
+func call[R response](ctx context.Context, t *transport, r rpc, limits timing) (reply[R], error) {
+	r.deadline = time.Now().Add(limits.total)
 	failures := failedAttempts{latest: map[*endpoint]*Error{}}
 	for count := 1; ctx.Err() == nil; count++ {
-		to, timeout, started := t.endpoints.choose(), max(limits.attempt, t.minTimeout), time.Now()
+		timeout, started := max(limits.attempt, t.minTimeout), time.Now()
 		if count == 1 {
 			timeout = cmp.Or(limits.longPoll, timeout)
 		}
-		result, failure := attempt[R](ctx, t, to, method, request, max(min(timeout, time.Until(deadline)), time.Millisecond))
+		r.timeout = timeout
+		result, to, failure := attempt[R](ctx, t, &r)
 		if failure == nil {
 			result.earlierUnknown = failures.unknown
 			return result, nil
@@ -60,7 +61,7 @@ func call[R response](ctx context.Context, t *transport, method string, request 
 		if count >= len(t.endpoints.all) {
 			delay = max(failure.retryDelay, roundPause)
 		}
-		if failures.wrongEndpoints() == len(t.endpoints.all) || time.Until(deadline) < delay+minAttempt {
+		if failures.wrongEndpoints() == len(t.endpoints.all) || time.Until(r.deadline) < delay+minAttempt {
 			return result, t.withNextStep(failures.summary())
 		}
 		sleep(ctx, delay*3/4+jitter(delay/2))

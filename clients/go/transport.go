@@ -1,19 +1,16 @@
 package fencepost
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
-	"net/http/httptrace"
-	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	pb "fencepost.invalid/fencepost/internal/generated"
 )
 
 // maxMessageBytes is the limit of gRPC, which the nodes' responses stay well below.
@@ -22,16 +19,31 @@ const maxMessageBytes = 4 << 20
 // surveyTimeout is how long the first acquire waits for the cluster names behind all endpoints.
 const surveyTimeout = 500 * time.Millisecond
 
-// transport sends single attempts in the JSON form of the Connect protocol.
+// transport sends single attempts, on a stream if it can, and otherwise as unary calls.
 type transport struct {
 	settings
 	now       clock
 	endpoints *endpoints
+	// changes and joins limit the attempts of those lanes at all endpoints.
+	changes, joins *limiter
 	// minTimeout is the shortest timeout of an attempt. Tests raise it, so that a slow machine causes no retry.
 	minTimeout time.Duration
-	// surveying is a lock whose wait a context can end. It guards agreed.
+	// surveying is a lock whose wait a context can end.
 	surveying chan struct{}
-	agreed    bool
+	agreed    atomic.Bool
+}
+
+func newTransport(s settings, now clock) *transport {
+	t := &transport{
+		settings:   s,
+		now:        now,
+		changes:    newLimiter(maxWrites),
+		joins:      newLimiter(maxWrites),
+		minTimeout: 400 * time.Millisecond,
+		surveying:  make(chan struct{}, 1),
+	}
+	t.endpoints = newEndpoints(t)
+	return t
 }
 
 // attemptTimeout leaves time to try other nodes before a lease with this TTL is lost.
@@ -39,60 +51,149 @@ func (t *transport) attemptTimeout(ttl time.Duration) time.Duration {
 	return max(min(ttl/6, 2*time.Second), t.minTimeout)
 }
 
+// rpc is a request with the limits of its next attempt.
+type rpc struct {
+	method  string
+	request any
+	lane    lane
+	// timeout counts from the send. The deadline also limits the wait for a turn.
+	timeout  time.Duration
+	deadline time.Time
+}
+
+// timeLeft returns the timeout of an attempt that is sent now.
+func (r *rpc) timeLeft() time.Duration {
+	return max(min(r.timeout, time.Until(r.deadline)), time.Millisecond)
+}
+
+// probe returns a read that a holder of the domain may make, and that needs no leader. Its reply may have no body.
+func probe(domain string) rpc {
+	return rpc{method: "Get", request: &pb.GetRequest{Domain: domain, Freshness: "FRESHNESS_LOCAL"}, lane: probes}
+}
+
 // reply is a valid response.
 type reply[R response] struct {
-	body R
+	body *R
 	// sentAt was read just before the attempt that got this response was sent.
 	sentAt time.Duration
 	// earlierUnknown reports whether an earlier attempt of the call may have taken effect.
 	earlierUnknown bool
 }
 
-// attempt sends one unary request. If ctx has ended, the error says nothing about the endpoint.
-func attempt[R response](
-	ctx context.Context, t *transport, to *endpoint, method string, request any, timeout time.Duration,
-) (reply[R], *Error) {
-	limited, cancel := context.WithTimeoutCause(ctx, timeout, silence(timeout))
-	defer cancel()
+// errChooseAgain means that a better way appeared while a request waited for its turn. The request was not sent.
+var errChooseAgain = &Error{}
+
+// attempt sends a request once, to the best endpoint. If ctx has ended, the error says nothing about that endpoint.
+func attempt[R response](ctx context.Context, t *transport, r *rpc) (reply[R], *endpoint, *Error) {
+	switch r.lane {
+	case changes:
+		if _, failure := t.changes.enter(ctx, r); failure != nil {
+			return reply[R]{}, nil, failure
+		}
+		defer t.changes.leave()
+	case joins:
+		if _, failure := t.joins.enter(ctx, r); failure != nil {
+			return reply[R]{}, nil, failure
+		}
+		defer t.joins.leaveWithin(joinTime)()
+	}
+	for {
+		to := t.endpoints.choose()
+		if result, failure := attemptAt[R](ctx, t, to, r); failure != errChooseAgain {
+			return result, to, failure
+		}
+	}
+}
+
+func attemptAt[R response](ctx context.Context, t *transport, to *endpoint, r *rpc) (reply[R], *Error) {
 	// Another cluster would grant the request, or take its seen revision for a rollback.
-	if acquire, ok := request.(acquireRequest); ok && !t.endpoints.isOwn(to) {
-		started := time.Now()
-		if failure := t.identify(limited, to, acquire.Domain, timeout); failure != nil {
-			failure.OutcomeUnknown = false
+	if acquire, ok := r.request.(*pb.AcquireRequest); ok && !t.endpoints.isOwn(to) {
+		if failure := t.identify(ctx, to, acquire.Domain, r.timeLeft()); failure != nil {
 			return reply[R]{}, failure
 		}
-		timeout = max(timeout-time.Since(started), time.Millisecond)
 	}
+	if !t.mayStream(r) {
+		return unary[R](ctx, t, to, r)
+	}
+	x := t.newExchange(ctx, to)
 	result := reply[R]{sentAt: t.now()}
-	x := t.newExchange(limited, to)
-	body, failure := x.post(method, "application/json", encode(request), timeout)
-	if failure == nil {
-		defer body.Close()
-		data, err := io.ReadAll(io.LimitReader(body, maxMessageBytes))
-		if err != nil {
-			return result, x.broken(err)
-		}
-		failure = decode(x, data, &result.body)
+	got := to.pipeline.roundTrip(ctx, r)
+	x.connected.Store(got.connected)
+	switch got.err {
+	case nil:
+		result.body, _ = got.body.(*R)
+		return result, checkHeader(x, result.body)
+	case errNoStream:
+		return unary[R](ctx, t, to, r)
 	}
+	return result, x.operationFailed(got.err, r.lane)
+}
+
+// mayStream is false in a bubble, because the reader of a stream would keep the bubble's time from advancing.
+func (t *transport) mayStream(r *rpc) bool { return r.lane.isPipelined() && !t.inBubble }
+
+// unary sends a request on a connection of its own, once its lane has one to spare.
+func unary[R response](ctx context.Context, t *transport, to *endpoint, r *rpc) (result reply[R], failure *Error) {
+	turns := to.unary[r.lane]
+	waited, failure := turns.enter(ctx, r)
+	if failure != nil {
+		return result, failure
+	}
+	defer turns.leave()
+	switch {
+	case !waited:
+	case r.lane == probes && t.endpoints.seenRevision() > 0 && t.endpoints.isOwn(to):
+		// An earlier probe has got the header.
+		return result, nil
+	case t.endpoints.choose() != to, t.mayStream(r) && !to.pipeline.hasFallenBack():
+		return result, errChooseAgain
+	}
+	timeout := r.timeLeft()
+	ctx, cancel := context.WithTimeoutCause(ctx, timeout, silence(timeout))
+	defer cancel()
+	if r.lane.mayWait() {
+		// The node ends a long poll within the timeout that it is told.
+		timeout = min(timeout, turns.pollTime())
+	}
+	x := t.newExchange(ctx, to)
+	result.sentAt = t.now()
+	body, failure := x.post(r.method, "application/json", encode(r.request), timeout)
+	if failure != nil {
+		return result, failure
+	}
+	defer body.Close()
+	data, err := io.ReadAll(io.LimitReader(body, maxMessageBytes))
+	if err != nil {
+		return result, x.broken(err)
+	}
+	result.body, failure = decode[R](x, data)
 	return result, failure
 }
 
-// identify learns the cluster of an endpoint, with a read that a holder of the domain may make.
+// identify learns the cluster of an endpoint.
 func (t *transport) identify(ctx context.Context, at *endpoint, domain string, timeout time.Duration) *Error {
-	_, failure := attempt[getResponse](ctx, t, at, "Get", getRequest{domain, "FRESHNESS_LOCAL"}, timeout)
+	r := probe(domain)
+	r.timeout, r.deadline = timeout, time.Now().Add(timeout)
+	_, failure := unary[pb.GetResponse](ctx, t, at, &r)
+	if failure != nil && failure != errChooseAgain {
+		failure.OutcomeUnknown = false
+	}
 	return failure
 }
 
 // requireOneCluster compares the endpoints until they have agreed once. Clients that each picked one of two clusters
 // would not exclude each other.
 func (t *transport) requireOneCluster(ctx context.Context, domain string) error {
+	if t.agreed.Load() {
+		return nil
+	}
 	select {
 	case t.surveying <- struct{}{}:
 		defer func() { <-t.surveying }()
 	case <-ctx.Done():
 		return contextError(ctx)
 	}
-	if t.agreed {
+	if t.agreed.Load() {
 		return nil
 	}
 	var probes sync.WaitGroup
@@ -107,24 +208,18 @@ func (t *transport) requireOneCluster(ctx context.Context, domain string) error 
 	}
 	probes.Wait()
 	err := t.endpoints.conflict()
-	t.agreed = err == nil && ctx.Err() == nil
+	t.agreed.Store(err == nil && ctx.Err() == nil)
 	return err
 }
 
-func encode(request any) []byte {
-	// The requests have only strings, numbers and collections of them, so encoding cannot fail.
-	data, _ := json.Marshal(request)
-	return data
-}
-
-// silence is the cause of a context whose request got no response in this time.
+// silence is the error of a request that got no response in this time.
 type silence time.Duration
 
 func (s silence) Error() string {
 	return fmt.Sprintf("no response within %v", time.Duration(s).Round(time.Millisecond))
 }
 
-// exchange is one HTTP request with its response. It reports each result to [endpoints].
+// exchange is one request with its response. It reports each result to [endpoints].
 type exchange struct {
 	*transport
 	ctx       context.Context
@@ -137,60 +232,41 @@ func (t *transport) newExchange(ctx context.Context, to *endpoint) *exchange {
 	return &exchange{transport: t, ctx: ctx, to: to, pool: to.pool.Load()}
 }
 
-// post returns the body of a response with status 200. A timeout of 0 tells the node that there is none.
-func (x *exchange) post(method, contentType string, payload []byte, timeout time.Duration) (io.ReadCloser, *Error) {
-	url := "http://"
-	if x.tls != nil {
-		url = "https://"
-	}
-	url += x.to.address + "/fencepost.v1.LeaseService/" + method
-	ctx := httptrace.WithClientTrace(x.ctx, &httptrace.ClientTrace{
-		GotConn: func(httptrace.GotConnInfo) { x.connected.Store(true) },
-	})
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, url, bytes.NewReader(payload))
-	if err != nil {
-		return nil, x.fail(unexpected("%v", err))
-	}
-	request.Header.Set("Content-Type", contentType)
-	request.Header.Set("Connect-Protocol-Version", "1")
-	if timeout > 0 {
-		request.Header.Set("Connect-Timeout-Ms", fmt.Sprint(toMillis(timeout)))
-	}
-	if x.bearer != nil {
-		request.Header.Set("Authorization", "Bearer "+x.bearer.current())
-	}
-	// Unlike http.Client, RoundTrip follows no redirect, which could take the bearer token to another host.
-	got, err := x.pool.RoundTrip(request)
-	if err != nil {
-		return nil, x.broken(err)
-	}
-	if got.StatusCode == http.StatusOK {
-		return got.Body, nil
-	}
-	defer got.Body.Close()
-	return nil, x.fail(statusError(got))
-}
-
-// decode parses a response message and checks its header.
-func decode[R response](x *exchange, data []byte, into *R) *Error {
-	if json.Unmarshal(data, into) != nil || (*into).responseHeader().NodeID == "" {
+// checkHeader validates and records the source of a response. The body is nil if it could not be decoded.
+func checkHeader[R response](x *exchange, body *R) *Error {
+	if body == nil || (*body).GetHeader().NodeID == "" {
 		return x.fail(unexpected("the response is not one of a Fencepost node"))
 	}
-	return x.endpoints.succeeded(x.to, (*into).responseHeader())
+	return x.endpoints.succeeded(x.to, (*body).GetHeader())
 }
 
 func (x *exchange) fail(failure *Error) *Error {
 	failure.Message = x.to.address + ": " + failure.Message
 	x.endpoints.failed(x.to, failure.Code)
-	// Behind a load balancer, the idle connections may lead to the same silent or isolated node. Only a new connection
+	// Behind a load balancer, the open connections may lead to the same silent or isolated node. Only a new connection
 	// can reach another one.
 	switch failure.Code {
 	case CodeUnreachable, codeTimedOut, "NO_LEADER", "SHUTTING_DOWN", "TOO_MANY_HELD_CALLS", "NOT_FORMED", "NODE_BEHIND":
 		if x.connected.Load() && x.to.pool.CompareAndSwap(x.pool, newPool(x.settings)) {
 			x.pool.CloseIdleConnections()
+			x.to.pipeline.retire()
 		}
 	}
 	return failure
+}
+
+// operationFailed reports the error of a pipelined operation.
+func (x *exchange) operationFailed(err error, l lane) *Error {
+	shared, ok := err.(*Error)
+	if !ok {
+		return x.broken(err)
+	}
+	failure := *shared
+	// The operations on one name can time out behind each other at a healthy node. A renewal does not take that chance.
+	if l != renewals && failure.Code == codeTimedOut && !failure.OutcomeUnknown {
+		return &failure
+	}
+	return x.fail(&failure)
 }
 
 // broken reports an error of the network, a timeout or a cancellation.
@@ -212,43 +288,4 @@ func (x *exchange) broken(err error) *Error {
 	}
 	failure.Message = failure.cause.Error()
 	return x.fail(failure)
-}
-
-func statusError(got *http.Response) *Error {
-	data, _ := io.ReadAll(io.LimitReader(got.Body, maxMessageBytes))
-	var body wireError
-	if json.Unmarshal(data, &body) != nil {
-		body.Message = string(data)
-	}
-	if failure := nodeError(body, got.Header); failure != nil {
-		return failure
-	}
-	failure := unexpected("HTTP status %d, %.200q", got.StatusCode, strings.TrimSpace(body.Message))
-	switch got.StatusCode {
-	case http.StatusRequestTimeout, http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable,
-		http.StatusGatewayTimeout:
-		// A proxy responds in this way while its node is down.
-		failure.Code, failure.Retryable = CodeUnreachable, true
-	default:
-		failure.Message += ": check that this is a node's apiAddress (port 7401 by default)"
-	}
-	return failure
-}
-
-// nodeError returns the error that a node describes in headers or in the end of a stream, or nil if they have none.
-func nodeError(body wireError, metadata http.Header) *Error {
-	reason := metadata.Get("fencepost-reason")
-	if reason == "" {
-		return nil
-	}
-	delay, err := strconv.ParseUint(metadata.Get("retry-delay-ms"), 10, 32)
-	revision, _ := strconv.ParseInt(metadata.Get("fencepost-revision"), 10, 64)
-	return &Error{
-		Code:           reason,
-		Message:        body.Message,
-		Retryable:      err == nil,
-		OutcomeUnknown: metadata.Get("fencepost-outcome") != "not-done",
-		retryDelay:     millis(delay).duration(),
-		revision:       revision,
-	}
 }

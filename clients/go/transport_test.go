@@ -15,13 +15,15 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	pb "fencepost.invalid/fencepost/internal/generated"
 )
 
 func TestTheClientMovesToTheLeader(t *testing.T) {
 	nodes := []*fakeNode{newFakeNode(t), newFakeNode(t), newFakeNode(t)}
 	for at, node := range nodes {
 		node.on("Get", func(*received) object {
-			return object{"header": header{Incarnation: "first", NodeID: "abc"[at : at+1], LeaderID: "c"}}
+			return object{"header": pb.ResponseHeader{Incarnation: "first", NodeID: "abc"[at : at+1], LeaderID: "c"}}
 		})
 	}
 	client := connect(t, Config{}, nodes...)
@@ -68,7 +70,7 @@ func TestAnOlderIncarnationIsIgnored(t *testing.T) {
 	node := newFakeNode(t)
 	node.on("Acquire", func(call *received) object {
 		body := grant(call)
-		body["header"] = header{Incarnation: "older", Revision: 99, NodeID: "n1"}
+		body["header"] = pb.ResponseHeader{Incarnation: "older", Revision: 99, NodeID: "n1"}
 		return body
 	})
 	_, err := connect(t, Config{}, node).Acquire(testContext(t), "a", Options{})
@@ -76,7 +78,7 @@ func TestAnOlderIncarnationIsIgnored(t *testing.T) {
 }
 
 func fromOtherCluster(*received) object {
-	return object{"header": header{Cluster: "other", Incarnation: "other", Revision: 900, NodeID: "n1"}}
+	return object{"header": pb.ResponseHeader{Cluster: "other", Incarnation: "other", Revision: 900, NodeID: "n1"}}
 }
 
 func TestEndpointsOfTwoClustersGetNoAcquire(t *testing.T) {
@@ -95,7 +97,7 @@ func TestARunningClientIgnoresAnotherClusterAndFollowsARestore(t *testing.T) {
 			return noLeader(call)
 		}
 		body := grant(call)
-		body["header"] = header{Cluster: "test", Incarnation: "restored", Revision: 200, NodeID: "n1"}
+		body["header"] = pb.ResponseHeader{Cluster: "test", Incarnation: "restored", Revision: 200, NodeID: "n1"}
 		return body
 	})
 	equal(t, connect(t, Config{}, own, foreign).mustAcquire(t, "a", Options{}).Incarnation, "restored")
@@ -189,8 +191,8 @@ func TestABearerTokenFileIsRotated(t *testing.T) {
 	}
 }
 
-// stream sends the messages of a watch, and then its last envelope.
-func stream(end string, messages ...string) script {
+// watchStream sends the messages of a watch, and then its last envelope.
+func watchStream(end string, messages ...string) script {
 	return func(call *received) object {
 		write := func(flags byte, data []byte) {
 			call.writer.Write(append(binary.BigEndian.AppendUint32([]byte{flags}, uint32(len(data))), data...))
@@ -207,7 +209,7 @@ func TestObserveLeaderFollowsHandoffsAndBrokenStreams(t *testing.T) {
 	node := newFakeNode(t)
 	node.on("Get", respondWith(`{}`), respondWith(`{}`), respondWith(`{"domain": {"lease": {"domain": "a", "token": "9"}}}`))
 	node.on("Watch",
-		stream(`{"error": {}, "metadata": {"fencepost-reason": ["NO_LEADER"], "retry-delay-ms": ["1"]}}`,
+		watchStream(`{"error": {}, "metadata": {"fencepost-reason": ["NO_LEADER"], "retry-delay-ms": ["1"]}}`,
 			`{"progress": {}}`,
 			`{"events": {"events": [
 				{"revision": "1", "granted": {"domain": "a", "token": "1"}},
@@ -216,8 +218,8 @@ func TestObserveLeaderFollowsHandoffsAndBrokenStreams(t *testing.T) {
 				{"revision": "4", "ended": {"lease": {"domain": "a", "token": "1"}}},
 				{"revision": "4", "granted": {"domain": "a", "token": "4"}},
 				{"revision": "5", "ended": {"lease": {"domain": "a", "token": "4"}, "reason": 99}}]}}`),
-		stream(`{}`, `{"compacted": {}}`),
-		stream(`{"error": {"message": "no role"}, "metadata": {"fencepost-reason": ["PERMISSION_DENIED"]}}`))
+		watchStream(`{}`, `{"compacted": {}}`),
+		watchStream(`{"error": {"message": "no role"}, "metadata": {"fencepost-reason": ["PERMISSION_DENIED"]}}`))
 	var tokens []int64
 	var last error
 	for leader, err := range connect(t, Config{}, node).ObserveLeader(testContext(t), "a") {

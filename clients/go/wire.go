@@ -1,202 +1,89 @@
 package fencepost
 
 import (
-	"encoding/json"
 	"strings"
 	"time"
+
+	pb "fencepost.invalid/fencepost/internal/generated"
+	"fencepost.invalid/fencepost/internal/protobuf"
 )
 
-// This file has the messages of proto/fencepost/v1/lease.proto in their JSON form, with the fields that the client uses.
+// This file converts between the generated messages and the client's types.
 
-type header struct {
-	Cluster     string `json:"cluster"`
-	Incarnation string `json:"incarnation"`
-	Revision    int64  `json:"revision,string"`
-	NodeID      string `json:"nodeId"`
-	LeaderID    string `json:"leaderId"`
-}
+type response interface{ GetHeader() pb.ResponseHeader }
 
-type response interface{ responseHeader() header }
-
-type withHeader struct {
-	Header header `json:"header"`
-}
-
-func (r withHeader) responseHeader() header { return r.Header }
-
-// enum is the name of an enum value. A node writes a value that it does not know as a number, which becomes "".
-type enum string
-
-func (e *enum) UnmarshalJSON(data []byte) error {
-	var value any
-	err := json.Unmarshal(data, &value)
-	name, _ := value.(string)
-	*e = enum(name)
-	return err
-}
-
-// reason turns END_REASON_FORCE_RELEASED into force_released.
-func (e enum) reason() string {
-	if _, name, found := strings.Cut(string(e), "_REASON_"); found {
+// reasonOf turns END_REASON_FORCE_RELEASED into force_released.
+func reasonOf(value protobuf.Enum) string {
+	if _, name, found := strings.Cut(string(value), "_REASON_"); found {
 		return strings.ToLower(name)
 	}
 	return "unspecified"
 }
 
-type millis uint32
-
 // toMillis rounds up, so that a short time does not become 0, which has its own meaning.
-func toMillis(d time.Duration) millis { return millis((d + time.Millisecond - 1) / time.Millisecond) }
+func toMillis(d time.Duration) uint32 { return uint32((d + time.Millisecond - 1) / time.Millisecond) }
 
-func (m millis) duration() time.Duration { return time.Duration(m) * time.Millisecond }
+func fromMillis(ms uint32) time.Duration { return time.Duration(ms) * time.Millisecond }
 
-type leaseRef struct {
-	Domain string `json:"domain"`
-	Token  int64  `json:"token,string"`
-}
+func refOf(lease pb.Lease) pb.LeaseRef { return pb.LeaseRef{Domain: lease.Domain, Token: lease.Token} }
 
-type wireLease struct {
-	leaseRef
-	Holder    string            `json:"holder"`
-	Metadata  map[string]string `json:"metadata"`
-	TTL       millis            `json:"ttlMs"`
-	GrantedAt int64             `json:"grantedAtUnixMs,string"`
-	MinHold   millis            `json:"minHoldMs"`
-}
-
-// info returns nil for an unset lease.
-func (l *wireLease) info(from header) *LeaseInfo {
-	if l == nil {
+// infoOf returns nil for an unset lease.
+func infoOf(lease pb.Lease, from pb.ResponseHeader) *LeaseInfo {
+	if lease.Token == 0 {
 		return nil
 	}
 	return &LeaseInfo{
-		Domain:      l.Domain,
-		Token:       l.Token,
+		Domain:      lease.Domain,
+		Token:       lease.Token,
 		Issuer:      "fencepost:" + from.Cluster,
 		Incarnation: from.Incarnation,
-		Holder:      l.Holder,
-		Metadata:    l.Metadata,
-		TTL:         l.TTL.duration(),
-		GrantedAt:   time.UnixMilli(l.GrantedAt),
+		Holder:      lease.Holder,
+		Metadata:    lease.Metadata,
+		TTL:         fromMillis(lease.TTLMs),
+		GrantedAt:   time.UnixMilli(lease.GrantedAtUnixMs),
 	}
 }
 
-type ended struct {
-	Lease  leaseRef `json:"lease"`
-	Reason enum     `json:"reason"`
-	By     string   `json:"by"`
-	Note   string   `json:"note"`
+func lossOf(lease pb.LeaseRef, end *pb.Ended) *LostError {
+	return &LostError{Domain: lease.Domain, Token: lease.Token, Reason: reasonOf(end.Reason), By: end.By, Note: end.Note}
 }
 
-func (e *ended) loss(of leaseRef) *LostError {
-	return &LostError{Domain: of.Domain, Token: of.Token, Reason: e.Reason.reason(), By: e.By, Note: e.Note}
+// operationOf returns a request as a pipelined operation, and the name by which a node orders it.
+func operationOf(request any) (operation pb.Operation, name string) {
+	switch request := request.(type) {
+	case *pb.AcquireRequest:
+		operation.Acquire, name = request, request.Domain
+	case *pb.RenewRequest:
+		operation.Renew, name = request, request.Leases[0].Domain
+	case *pb.ReleaseRequest:
+		operation.Release, name = request, request.Lease.Domain
+	case *pb.WithdrawRequest:
+		operation.Withdraw, name = request, request.Domain
+	}
+	name, _, _ = strings.Cut(name, "#")
+	return operation, name
 }
 
-type acquireRequest struct {
-	Domain       string            `json:"domain"`
-	RequestID    string            `json:"requestId"`
-	Holder       string            `json:"holder"`
-	TTL          millis            `json:"ttlMs,omitempty"`
-	Wait         millis            `json:"waitMs,omitempty"`
-	Metadata     map[string]string `json:"metadata,omitempty"`
-	CoolDown     millis            `json:"coolDownMs,omitempty"`
-	Slots        int               `json:"slots,omitempty"`
-	SeenRevision int64             `json:"seenRevision,string"`
-	MinHold      millis            `json:"minHoldMs,omitempty"`
-}
-
-type acquireResponse struct {
-	withHeader
-	RequestID string     `json:"requestId"`
-	Granted   *wireLease `json:"granted"`
-	Queued    *struct {
-		Current *wireLease `json:"current"`
-	} `json:"queued"`
-	NotGranted *struct {
-		Reason       enum       `json:"reason"`
-		Current      *wireLease `json:"current"`
-		CoolDownLeft millis     `json:"coolDownLeftMs"`
-	} `json:"notGranted"`
-	Ended *ended `json:"ended"`
-}
-
-type withdrawRequest struct {
-	Domain    string `json:"domain"`
-	RequestID string `json:"requestId"`
-}
-
-type renewRequest struct {
-	Leases []leaseRef `json:"leases"`
-}
-
-type renewResponse struct {
-	withHeader
-	Results []struct {
-		Live  *struct{} `json:"live"`
-		Ended *ended    `json:"ended"`
-	} `json:"results"`
-}
-
-// leaseRequest is the request of Release and of Verify.
-type leaseRequest struct {
-	Lease leaseRef `json:"lease"`
-}
-
-type releaseResponse struct {
-	withHeader
-	Ended *ended `json:"ended"`
-}
-
-type verifyResponse struct {
-	withHeader
-	Current *struct{} `json:"current"`
-}
-
-type getRequest struct {
-	Domain    string `json:"domain"`
-	Freshness string `json:"freshness,omitempty"`
-}
-
-type getResponse struct {
-	withHeader
-	Domain struct {
-		Lease       *wireLease `json:"lease"`
-		Left        millis     `json:"leftMs"`
-		QueueLength int        `json:"queueLength"`
-		Waiters     []struct {
-			Holder   string            `json:"holder"`
-			Metadata map[string]string `json:"metadata"`
-			QueuedAt int64             `json:"queuedAtUnixMs,string"`
-		} `json:"waiters"`
-		CoolDownLeft millis `json:"coolDownLeftMs"`
-	} `json:"domain"`
-}
-
-type watchRequest struct {
-	Prefix        string `json:"prefix"`
-	StartRevision int64  `json:"startRevision,string"`
-}
-
-type watchResponse struct {
-	withHeader
-	Events struct {
-		Events []struct {
-			Revision int64      `json:"revision,string"`
-			Granted  *wireLease `json:"granted"`
-			Ended    *ended     `json:"ended"`
-		} `json:"events"`
-	} `json:"events"`
-	Compacted *struct{} `json:"compacted"`
-}
-
-// wireError is an error of the Connect protocol.
-type wireError struct {
-	Code    string `json:"code"`
-	Message string `json:"message"`
-}
-
-// endOfStream is the last message of a Connect stream.
-type endOfStream struct {
-	Error    wireError           `json:"error"`
-	Metadata map[string][]string `json:"metadata"`
+// responseOf returns what the unary call would have returned. Both results are nil for an unknown kind of result.
+func responseOf(result *pb.OperationResult, header pb.ResponseHeader) (body any, err error) {
+	switch {
+	case result.Error != nil:
+		err = &Error{
+			Code:           result.Error.Reason,
+			Message:        result.Error.Message,
+			Retryable:      result.Error.RetryDelayMs > 0,
+			OutcomeUnknown: result.Error.OutcomeUnknown,
+			retryDelay:     fromMillis(result.Error.RetryDelayMs),
+			revision:       result.Error.Revision,
+		}
+	case result.Acquire != nil:
+		body, result.Acquire.Header = result.Acquire, header
+	case result.Renew != nil:
+		body, result.Renew.Header = result.Renew, header
+	case result.Release != nil:
+		body, result.Release.Header = result.Release, header
+	case result.Withdraw != nil:
+		body, result.Withdraw.Header = result.Withdraw, header
+	}
+	return body, err
 }

@@ -3,11 +3,13 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, type TestContext } from 'vitest';
+import { buildRelease } from '../../compat/history.js';
+import { RELEASES } from '../../compat/releases.js';
 import { MARIADB, type MariadbKind, MariadbServer, MYSQL } from '../../servers/mariadb.js';
 import { POSTGRES, type PostgresKind, PostgresServer } from '../../servers/postgres.js';
 import { until } from '../../support/until.js';
 import { ProcessCluster, type ProcessNode } from '../harness/cluster.js';
-import { commandOf } from '../harness/package.js';
+import { commandOf, ROOT } from '../harness/package.js';
 import { buildProgram, DRIVER_TESTS, goMissing, goTest, manualBlocks, MODULE, run } from './toolchain.js';
 
 const FENCEPOST = [process.execPath, commandOf()];
@@ -20,11 +22,11 @@ const started: AsyncDisposable[] = [];
 const fencepost = (line: string): Promise<string> => run([...FENCEPOST, ...line.split(' ')], home);
 
 /** Starts a cluster of one node. */
-async function startNode(config: Record<string, unknown> = {}): Promise<ProcessNode> {
-  const cluster = await ProcessCluster.create({ nodes: 1, config });
+async function startNode(config: Record<string, unknown> = {}, root = ROOT): Promise<ProcessNode> {
+  const cluster = await ProcessCluster.create({ nodes: 1, config, package: root });
   started.push(cluster);
   const node = cluster.node();
-  cluster.start(node);
+  cluster.start(node, '--api-address', node.apiAddress);
   await until('the node to serve', () => node.log.includes('"serving"'), { more: () => cluster.logs() });
   return node;
 }
@@ -109,6 +111,13 @@ describe('the Go client', () => {
     };
     const passed = await goTest(MODULE, { FENCEPOST_TEST_NODES: JSON.stringify(nodes) });
     expect(passed).toContain('TestClusterChecksBearerTokensOverTLS');
+  });
+
+  it('works with a node of release 0.2.0', { tags: ['full'] }, async (context) => {
+    const old = await startNode({}, (await buildRelease(RELEASES[1], context)).root);
+    const variables = { FENCEPOST_TEST_NODES: JSON.stringify({ plain: old.apiAddress, old: true }) };
+    const passed = await goTest(MODULE, variables, '-run=^TestCluster', '-skip=TLS|Certificate|WrongPort');
+    expect(passed).toContain('TestClusterQueuesManyWaitersThroughAProxy');
   });
 
   it('passes gofmt and go vet, and requires no other module', async () => {

@@ -46,9 +46,9 @@ interface TestEvent {
 }
 
 /** Runs `go test -race` on a module, and returns the names of the tests. Throws if one fails or is skipped. */
-export async function goTest(folder: string, variables: Variables): Promise<string[]> {
+export async function goTest(folder: string, variables: Variables, ...flags: string[]): Promise<string[]> {
   // The tests mostly wait, so more of them run at once than there are cores.
-  const command = ['go', 'test', '-race', '-json', '-count=1', '-parallel=8', '-timeout=240s', './...'];
+  const command = ['go', 'test', '-race', '-json', '-count=1', '-parallel=8', '-timeout=240s', ...flags, './...'];
   const { code, stdout, stderr } = await start(command, folder, variables).result();
   const events = stdout.split('\n').flatMap((line) => (line.startsWith('{') ? [JSON.parse(line) as TestEvent] : []));
   const passed = events.flatMap(({ Action, Test }) => (Action === 'pass' && Test !== undefined ? [Test] : []));

@@ -1,0 +1,133 @@
+package fencepost
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+)
+
+const (
+	// maxStreamOperations is a node's limit on the waiting acquires of one stream.
+	maxStreamOperations = 10_000
+	// A node runs the operations that a stream has for one name one after another. So a lane takes another stream when
+	// each of its own has spreadAt operations for the name, until it has maxSpread streams.
+	spreadAt  = 8
+	maxSpread = 4
+	// upgradePause is the time between a failed upgrade and the next. It doubles until a stream has worked.
+	upgradePause    = time.Second
+	maxUpgradePause = 30 * time.Second
+)
+
+// errNoStream means that an operation was not sent, and needs a unary call.
+var errNoStream = errors.New("the endpoint has no stream")
+
+// pipeline assigns the operations for one endpoint to streams. A stream serves one lane at a time, and any lane may take
+// an empty one. A program that makes one call at a time therefore has one stream.
+type pipeline struct {
+	transport *transport
+	address   string
+
+	// mu also guards the streams.
+	mu sync.Mutex
+	// streams has those that take new operations.
+	streams []*stream
+	// proven is true if a stream has delivered a result since the last failed upgrade.
+	proven bool
+	// fallback is true if the last upgrade failed or is slow. No operation then waits for a handshake.
+	fallback  bool
+	upgradeAt time.Time
+	pause     time.Duration
+}
+
+// roundTrip sends an operation and waits for its outcome.
+func (p *pipeline) roundTrip(ctx context.Context, r *rpc) outcome {
+	timeout, bearer := r.timeLeft(), p.transport.bearerToken()
+	op := &operation{deadline: time.Now().Add(timeout), done: make(chan outcome, 1)}
+	op.message, op.name = operationOf(r.request)
+	p.mu.Lock()
+	s := p.choose(r.lane, op.name, bearer)
+	if s == nil {
+		p.mu.Unlock()
+		return outcome{err: errNoStream}
+	}
+	s.add(op, r.lane)
+	p.mu.Unlock()
+
+	timer := time.NewTimer(timeout)
+	defer timer.Stop()
+	select {
+	case got := <-op.done:
+		return got
+	case <-timer.C:
+		s.abandon(op, silence(timeout))
+	case <-ctx.Done():
+		s.abandon(op, ctx.Err())
+	}
+	return <-op.done
+}
+
+// choose returns the stream for an operation, or nil for a unary call. It needs the mutex.
+func (p *pipeline) choose(l lane, name, bearer string) *stream {
+	// A stream keeps the identity of its handshake.
+	if len(p.streams) > 0 && p.streams[0].bearer != bearer {
+		p.retireStreams()
+	}
+	var best, empty *stream
+	own, upgrading := 0, false
+	for _, each := range p.streams {
+		switch {
+		case p.fallback && !each.upgraded:
+			upgrading = true
+		case each.lane == l && len(each.open) < maxStreamOperations:
+			if each.names[name] < spreadAt {
+				return each
+			}
+			if own++; best == nil || each.names[name] < best.names[name] {
+				best = each
+			}
+		case len(each.open) == 0:
+			empty = each
+		}
+	}
+	switch {
+	case own >= maxSpread:
+	case empty != nil:
+		return empty
+	case !p.fallback:
+		return p.openStream(bearer)
+	case !upgrading && time.Now().After(p.upgradeAt):
+		p.openStream(bearer)
+	}
+	return best
+}
+
+// upgradeFailed needs the mutex.
+func (p *pipeline) upgradeFailed() {
+	p.proven, p.fallback = false, true
+	// Streams that fail together count once.
+	if now := time.Now(); now.After(p.upgradeAt) {
+		p.pause = min(max(2*p.pause, upgradePause), maxUpgradePause)
+		p.upgradeAt = now.Add(p.pause)
+	}
+}
+
+func (p *pipeline) hasFallenBack() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.fallback
+}
+
+// retire makes further operations use new connections. Each current stream closes when no caller waits for it.
+func (p *pipeline) retire() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.retireStreams()
+}
+
+func (p *pipeline) retireStreams() {
+	for _, each := range slices.Clone(p.streams) {
+		each.retire()
+	}
+}
