@@ -34,6 +34,10 @@ process.on('exit', () => {
 let base = chosenBase;
 if (base === undefined && process.platform === 'linux') {
   base = LOCAL_BASE;
+  if (parseInt(process.versions.node) < 24) {
+    console.log(`The image gets this Node.js, ${process.version}. Node 24 is faster: run this command with it,`);
+    console.log('or add: -- --base-image node:24-slim');
+  }
   await writeBaseContext(join(home, 'base'));
   buildImage(base, join(home, 'base'), []);
 }
@@ -71,7 +75,7 @@ function buildImage(name, folder, flags) {
   if (status !== 0) {
     console.error(`${stdout}${stderr}docker build of ${name} failed.`);
     if (base === LOCAL_BASE)
-      console.error('If the local Node.js does not run in the image, try: npm run image -- --base-image node:22-slim');
+      console.error('If the local Node.js does not run in the image, try: npm run image -- --base-image node:24-slim');
     process.exit(1);
   }
   const bytes = execFileSync('docker', ['image', 'inspect', '--format', '{{.Size}}', name], { encoding: 'utf8' });

@@ -3,7 +3,7 @@
  * argument. It runs in the base image, so it sees the image's architecture and Node.js, not those of the build host.
  */
 import { execFileSync } from 'node:child_process';
-import { chmodSync, cpSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { chmodSync, cpSync, existsSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { copyProgram } from './program.js';
 
@@ -31,7 +31,9 @@ for (const name of ['.', ...readdirSync(program, { recursive: true, encoding: 'u
 
 mkdirSync(join(out, 'data'));
 mkdirSync(join(out, 'bin'));
+// The local base image links this path to that of the host, which may have spaces. A shebang cannot have any.
+const node = existsSync('/usr/local/bin/node') ? '/usr/local/bin/node' : process.execPath;
 for (const [name, file] of Object.entries(COMMANDS)) {
   // A symlink would not work: the shebang of main.js needs /usr/bin/env, which the base image may lack.
-  writeFileSync(join(out, 'bin', name), `#!${process.execPath}\nimport('/opt/fencepost/${file}');\n`, { mode: 0o755 });
+  writeFileSync(join(out, 'bin', name), `#!${node}\nimport('/opt/fencepost/${file}');\n`, { mode: 0o755 });
 }

@@ -1,7 +1,8 @@
 /** A base image that needs no registry: the running Node.js and its shared libraries, on `scratch`. Linux only. */
-import { chmodSync, cpSync, existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { chmodSync, cpSync, existsSync, mkdirSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 
+const NODE = '/usr/local/bin/node';
 /** Before version 2.34, glibc loads these libraries lazily, at the first name lookup. */
 const RESOLVERS = ['libnss_files.so.2', 'libnss_dns.so.2', 'libresolv.so.2'];
 
@@ -11,9 +12,14 @@ const RESOLVERS = ['libnss_files.so.2', 'libnss_dns.so.2', 'libresolv.so.2'];
  */
 export async function writeBaseContext(context) {
   const files = join(context, 'files');
-  cpSync(process.execPath, join(files, 'usr/local/bin/node'));
-  chmodSync(join(files, 'usr/local/bin/node'), 0o755);
-  for (const library of await sharedLibraries()) cpSync(library, join(files, library), { dereference: true });
+  // Node.js keeps its path, because some builds find their libraries relative to it.
+  for (const path of [process.execPath, ...(await sharedLibraries())]) {
+    // On Node 24, the option `dereference` mistakes a link to a file for a directory.
+    cpSync(realpathSync(path), join(files, path));
+  }
+  chmodSync(join(files, process.execPath), 0o755);
+  mkdirSync(join(files, dirname(NODE)), { recursive: true });
+  if (process.execPath !== NODE) symlinkSync(process.execPath, join(files, NODE));
   mkdirSync(join(files, 'etc'));
   writeFileSync(join(files, 'etc/nsswitch.conf'), 'hosts: files dns\n');
   writeFileSync(join(context, 'Dockerfile'), 'FROM scratch\nCOPY files /\n');

@@ -75,6 +75,18 @@ it('the image requires TLS or --insecure, and a node without a majority is healt
   await expect(docker('exec', PROJECT, 'fencepost-probe', '/readyz')).rejects.toMatchObject({ code: 1, stderr: '' });
 });
 
+it('the image builds and runs with Node 24', async (context) => {
+  const bin =
+    process.env['FENCEPOST_NODE_24_BIN'] ?? context.skip('set FENCEPOST_NODE_24_BIN to the folder of Node 24');
+  const image = `${RUN}:node-24`;
+  await output(`${bin}/node`, ['scripts/image.js', '--tag', image]);
+  context.onTestFinished(async () => {
+    await docker('image', 'rm', image);
+  });
+  expect(await docker('run', '--rm', '--network=none', '--entrypoint=node', image, '--version')).toMatch(/^v24\./);
+  expect(await docker('run', '--rm', '--network=none', image, '--version')).toMatch(/\d+\.\d+\.\d+/);
+});
+
 it('compose.yaml runs three non-root nodes that stop on SIGTERM and keep a lease across down and up', async (context) => {
   const { compose, up, clients, http, api } = await project(COMPOSE ?? context.skip(COMPOSE_MISSING));
   const containers = await up();
