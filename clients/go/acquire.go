@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"fmt"
+	"encoding/hex"
 	"maps"
 	"strings"
 	"time"
@@ -215,14 +215,14 @@ func (a *acquisition) accept(ctx context.Context, request *pb.AcquireRequest, go
 	return lease, false, err
 }
 
-// confirm returns the time from which the grant's safe deadline counts. If the granting call took more than a third of
+// confirm returns the time from which the grant's safe deadline counts. If the granting call took at least a third of
 // the TTL, as a long poll may, confirm renews the lease first.
 func (a *acquisition) confirm(
 	ctx context.Context, grant *pb.Lease, sentAt time.Duration,
 ) (confirmedAt time.Duration, hasEnded bool, err error) {
 	ttl := fromMillis(grant.TTLMs)
 	safeLeft := func() time.Duration { return safeTime(ttl) - (a.transport.now() - sentAt) }
-	for a.transport.now()-sentAt > ttl/3 || safeLeft() <= 0 {
+	for a.transport.now()-sentAt >= min(ttl/3, safeTime(ttl)) {
 		limits := timing{total: min(a.timeLeft(), safeLeft()), attempt: a.transport.attemptTimeout(ttl)}
 		if limits.total <= 0 {
 			return 0, false, a.timedOut("the grant arrived too late to be used, and was withdrawn")
@@ -268,5 +268,6 @@ func newRequestID() string {
 	}
 	id[6] = id[6]&0x0f | 0x40
 	id[8] = id[8]&0x3f | 0x80
-	return fmt.Sprintf("%x-%x-%x-%x-%x", id[:4], id[4:6], id[6:8], id[8:10], id[10:])
+	text := hex.EncodeToString(id[:])
+	return text[:8] + "-" + text[8:12] + "-" + text[12:16] + "-" + text[16:20] + "-" + text[20:]
 }

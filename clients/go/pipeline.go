@@ -44,7 +44,7 @@ type pipeline struct {
 // roundTrip sends an operation and waits for its outcome.
 func (p *pipeline) roundTrip(ctx context.Context, r *rpc) outcome {
 	timeout, bearer := r.timeLeft(), p.transport.bearerToken()
-	op := &operation{deadline: time.Now().Add(timeout), done: make(chan outcome, 1)}
+	op := &operation{timeout: timeout, deadline: time.Now().Add(timeout), done: make(chan struct{})}
 	op.message, op.name = operationOf(r.request)
 	p.mu.Lock()
 	s := p.choose(r.lane, op.name, bearer)
@@ -55,17 +55,12 @@ func (p *pipeline) roundTrip(ctx context.Context, r *rpc) outcome {
 	s.add(op, r.lane)
 	p.mu.Unlock()
 
-	timer := time.NewTimer(timeout)
-	defer timer.Stop()
 	select {
-	case got := <-op.done:
-		return got
-	case <-timer.C:
-		s.abandon(op, silence(timeout))
+	case <-op.done:
 	case <-ctx.Done():
-		s.abandon(op, ctx.Err())
+		s.locked(func() { s.abandon(op, ctx.Err()) })
 	}
-	return <-op.done
+	return op.outcome
 }
 
 // choose returns the stream for an operation, or nil for a unary call. It needs the mutex.

@@ -152,7 +152,7 @@ func TestANewBearerTokenReplacesTheStream(t *testing.T) {
 
 // offlineStream returns a stream without a connection.
 func offlineStream(p *pipeline) *stream {
-	s := &stream{owner: p, open: map[uint32]*operation{}, names: map[string]int{}}
+	s := &stream{owner: p, expiry: time.NewTimer(0), open: map[uint32]*operation{}, names: map[string]int{}}
 	p.streams = append(p.streams, s)
 	return s
 }
@@ -162,7 +162,7 @@ func TestBatchesAreFullButWithinTheLimitsOfANode(t *testing.T) {
 	for renew, sizes := range map[*pb.RenewRequest][]int{{}: {1000, 1000, 1}, largest: {2, 2, 1}} {
 		s := offlineStream(&pipeline{})
 		for range 1 + sizes[0] + sizes[1] + sizes[2] {
-			s.add(&operation{message: pb.Operation{Renew: renew}, done: make(chan outcome, 1)}, renewals)
+			s.add(&operation{message: pb.Operation{Renew: renew}, done: make(chan struct{})}, renewals)
 		}
 		s.abandon(s.unsent[0], context.Canceled)
 		var batch protobuf.Writer
@@ -174,6 +174,23 @@ func TestBatchesAreFullButWithinTheLimitsOfANode(t *testing.T) {
 		}
 		equal(t, s.nextBatch(&batch), false)
 	}
+}
+
+func TestEachOperationOfAStreamTimesOutByItself(t *testing.T) {
+	s := offlineStream(&pipeline{})
+	var ops []*operation
+	s.locked(func() {
+		s.expiry = s.after(Forever, s.expire)
+		for _, timeout := range []time.Duration{time.Hour, time.Millisecond, 50 * time.Millisecond} {
+			ops = append(ops, &operation{timeout: timeout, deadline: time.Now().Add(timeout), done: make(chan struct{})})
+			s.add(ops[len(ops)-1], changes)
+		}
+	})
+	for _, op := range ops[1:] {
+		receive(t, op.done)
+		is(t, op.outcome.err, silence(op.timeout))
+	}
+	s.locked(func() { equal(t, ops[0].finished, false) })
 }
 
 func TestALaneTakesMoreStreamsForABusyNameOrAFullStream(t *testing.T) {

@@ -60,7 +60,11 @@ func (r *renewer) add(lease *Lease, sentAt time.Duration) bool {
 	added := &renewal{lease: lease}
 	added.confirmed(sentAt)
 	r.renewals = append(r.renewals, added)
-	r.wakeBy(min(added.due, r.transport.now()+maxCheckInterval))
+	if r.wakeAt == Forever {
+		// The loop sleeps for longer than maxCheckInterval only while it has no lease.
+		r.wakeBy(0)
+	}
+	r.wakeBy(added.due)
 	return true
 }
 

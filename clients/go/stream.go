@@ -19,15 +19,19 @@ const (
 	maxBatchOperations = 1000
 	// fullBatchBytes leaves room for the largest operation within a node's limit of 1 MiB.
 	fullBatchBytes = 512 << 10
+	// minExpiryPause limits the visits to all operations when many time out one after another.
+	minExpiryPause = 5 * time.Millisecond
 )
 
 // operation is one attempt on a stream.
 type operation struct {
 	message  pb.Operation
 	name     string
+	timeout  time.Duration
 	deadline time.Time
-	// done gets exactly one outcome, when finished becomes true.
-	done           chan outcome
+	// done is closed when the operation is finished, which means that it has its outcome.
+	done           chan struct{}
+	outcome        outcome
 	sent, finished bool
 }
 
@@ -40,7 +44,7 @@ type outcome struct {
 }
 
 // stream is one WebSocket of the Pipeline method. The mutex of its [pipeline] guards it. The methods add, finish,
-// forget, failAll and retire need that mutex, and the others take it.
+// forget, failAll, retire, abandon, expireBy and expire need that mutex. The others take it.
 type stream struct {
 	owner  *pipeline
 	bearer string
@@ -48,6 +52,9 @@ type stream struct {
 	// wakeUp tells the writer of unsent operations.
 	wakeUp chan struct{}
 	idle   *time.Timer
+	// expiry is the timer of all operations. It runs at expiresAt, unless that is zero.
+	expiry    *time.Timer
+	expiresAt time.Time
 
 	lane   lane
 	lastID uint32
@@ -78,6 +85,7 @@ func (p *pipeline) openStream(bearer string) *stream {
 			s.retire()
 		}
 	})
+	s.expiry = s.after(Forever, s.expire)
 	p.streams = append(p.streams, s)
 	go s.run(ctx)
 	return s
@@ -100,6 +108,7 @@ func (s *stream) add(op *operation, l lane) {
 	s.open[s.lastID] = op
 	s.names[op.name]++
 	s.callers++
+	s.expireBy(op.deadline)
 	s.unsent = append(s.unsent, op)
 	select {
 	case s.wakeUp <- struct{}{}:
@@ -112,8 +121,8 @@ func (s *stream) finish(op *operation, body any, err error) {
 	if op.finished {
 		return
 	}
-	op.finished = true
-	op.done <- outcome{body: body, err: err, connected: s.upgraded}
+	op.finished, op.outcome = true, outcome{body: body, err: err, connected: s.upgraded}
+	close(op.done)
 	if s.callers--; s.callers == 0 && s.retired {
 		s.close()
 	} else if s.callers == 0 {
@@ -146,16 +155,36 @@ func (s *stream) retire() {
 
 // abandon ends the caller's wait. An operation that is still unsent is never sent.
 func (s *stream) abandon(op *operation, err error) {
-	s.locked(func() {
-		if !op.finished && !op.sent {
-			s.forget(op)
+	if !op.finished && !op.sent {
+		s.forget(op)
+	}
+	s.finish(op, nil, err)
+}
+
+func (s *stream) expireBy(deadline time.Time) {
+	if s.expiresAt.IsZero() || deadline.Before(s.expiresAt) {
+		s.expiresAt = deadline
+		s.expiry.Reset(max(time.Until(deadline), minExpiryPause))
+	}
+}
+
+// expire times out the overdue operations.
+func (s *stream) expire() {
+	now := time.Now()
+	s.expiresAt = time.Time{}
+	for _, op := range s.open {
+		switch {
+		case op.finished:
+		case op.deadline.After(now):
+			s.expireBy(op.deadline)
+		default:
+			// A proxy may accept the upgrade and then forward nothing.
+			if s.lastResults == 0 {
+				s.owner.upgradeFailed()
+			}
+			s.abandon(op, silence(op.timeout))
 		}
-		// A proxy may accept the upgrade and then forward nothing.
-		if _, silent := err.(silence); silent && s.lastResults == 0 {
-			s.owner.upgradeFailed()
-		}
-		s.finish(op, nil, err)
-	})
+	}
 }
 
 // run is the life of the stream.
@@ -181,6 +210,7 @@ func (s *stream) run(ctx context.Context) {
 		}
 		s.retire()
 		s.failAll(err)
+		s.expiry.Stop()
 	})
 }
 
