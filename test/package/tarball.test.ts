@@ -103,6 +103,12 @@ describe('npm run release', () => {
     expect(report.trim().split('\n')).toHaveLength(3);
   });
 
+  it('includes the internal packages that the Go client imports', async () => {
+    expect(await output('ls', 'node_modules/fencepost/clients/go/internal')).toMatch(
+      /^generated\nprotobuf\nwebsocket\n?$/,
+    );
+  });
+
   it('gives every artefact the version of package.json', async () => {
     expect(await output('node_modules/.bin/fencepost', '--version')).toContain(VERSION);
     expect(await output('cat', 'node_modules/fencepost/clients/go/version.go')).toContain(`Version = "${VERSION}"`);
