@@ -13,6 +13,7 @@ import { commandOf, ROOT } from '../harness/package.js';
 import { buildProgram, DRIVER_TESTS, goMissing, goTest, manualBlocks, MODULE, run } from './toolchain.js';
 
 const FENCEPOST = [process.execPath, commandOf()];
+const MANY_WAITERS = 'TestClusterQueuesManyWaitersThroughAProxy';
 const LEDGER = 'create table ledger (domain varchar(255), entry varchar(255))';
 
 let home: string;
@@ -109,15 +110,20 @@ describe('the Go client', () => {
       keyFile: pem('alice/client-key'),
       bearerTokenFile: join(home, 'billing.token'),
     };
-    const passed = await goTest(MODULE, { FENCEPOST_TEST_NODES: JSON.stringify(nodes) });
+    const passed = await goTest(MODULE, { FENCEPOST_TEST_NODES: JSON.stringify(nodes) }, `-skip=${MANY_WAITERS}`);
     expect(passed).toContain('TestClusterChecksBearerTokensOverTLS');
+  });
+
+  it('queues many waiters through proxies with and without upgrades', { tags: ['full'] }, async () => {
+    const variables = { FENCEPOST_TEST_NODES: JSON.stringify({ plain: plain.apiAddress }) };
+    expect(await goTest(MODULE, variables, `-run=${MANY_WAITERS}`)).toContain(MANY_WAITERS);
   });
 
   it('works with a node of release 0.2.0', { tags: ['full'] }, async (context) => {
     const old = await startNode({}, (await buildRelease(RELEASES[1], context)).root);
     const variables = { FENCEPOST_TEST_NODES: JSON.stringify({ plain: old.apiAddress, old: true }) };
     const passed = await goTest(MODULE, variables, '-run=^TestCluster', '-skip=TLS|Certificate|WrongPort');
-    expect(passed).toContain('TestClusterQueuesManyWaitersThroughAProxy');
+    expect(passed).toContain(MANY_WAITERS);
   });
 
   it('passes gofmt and go vet, and requires no other module', async () => {
