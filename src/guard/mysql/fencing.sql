@@ -24,7 +24,12 @@
 -- MySQL. No server runs those marked !999999. Their quotes make a client take the statement for a string, because the
 -- client of MySQL 8.0 would otherwise remove MariaDB's comments. Such a statement must contain no other double quote.
 --
--- MariaDB replaces existing procedures. MySQL keeps them: it can only drop one, which would revoke its grants.
+-- MariaDB replaces existing procedures. MySQL keeps them: it can only drop one, which would revoke its grants. Each
+-- procedure must therefore work beside the earlier forms of the others.
+--
+-- A procedure runs each declared variable and each assignment of a SET as a statement of its own, and the number of
+-- statements decides the cost of a guarded transaction. So rare paths declare their own variables, and MariaDB assigns
+-- session variables with one DO. MySQL has deprecated that form.
 
 set @fencing_mode = @@session.sql_mode;
 -- A procedure always runs in the SQL mode in which it was created, regardless of its caller. On an unsupported server
@@ -290,14 +295,13 @@ begin
     set session completion_type = cast(@fencing_completion as char),
       net_read_timeout = cast(@fencing_net_read as unsigned), net_write_timeout = cast(@fencing_net_write as unsigned);
   end if;
-  set @fencing_autocommit = null, @fencing_completion = null,
-    @fencing_claims = null, @fencing_claimed_in = null, @fencing_judged = null;
   -- The library still treats its transaction as open, and failed work may have statements in flight. Without a new
   -- transaction for the library to roll back, those statements would commit outside the fence.
   if @fencing_joined and not p_commit then
     start transaction;
   end if;
-  set @fencing_joined = null;
+  /*M! do */ /*!80029 set */ @fencing_autocommit := null, @fencing_completion := null, @fencing_joined := null,
+    @fencing_claims := null, @fencing_claimed_in := null, @fencing_judged := null;
 end /*!999999 " */ //
 
 -- Saves the settings that fencing_leave restores, and prepares the connection to wait up to `p_ms` for a fence.
@@ -305,18 +309,19 @@ create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
 fencing_prepare(p_ms integer)
 begin
   /*M!
-  set @fencing_idle = @@session.idle_transaction_timeout, @fencing_idle_write = @@session.idle_write_transaction_timeout,
-    @fencing_idle_readonly = @@session.idle_readonly_transaction_timeout, @fencing_statement = @@session.max_statement_time;
+  do @fencing_idle := @@session.idle_transaction_timeout, @fencing_idle_write := @@session.idle_write_transaction_timeout,
+    @fencing_idle_readonly := @@session.idle_readonly_transaction_timeout, @fencing_statement := @@session.max_statement_time;
   */
   /*!80029
   set @fencing_idle = @@session.wait_timeout, @fencing_statement = @@session.max_execution_time,
     @fencing_table_wait = @@session.lock_wait_timeout;
   */
-  set @fencing_lock_wait = @@session.innodb_lock_wait_timeout, @fencing_autocommit = @@session.autocommit,
-    @fencing_net_read = @@session.net_read_timeout, @fencing_net_write = @@session.net_write_timeout,
-    @fencing_completion = @@session.completion_type,
+  /*M! do */ /*!80029 set */
+    @fencing_lock_wait := @@session.innodb_lock_wait_timeout, @fencing_autocommit := @@session.autocommit,
+    @fencing_net_read := @@session.net_read_timeout, @fencing_net_write := @@session.net_write_timeout,
+    @fencing_completion := @@session.completion_type,
     -- These claims are valid until fencing_leave.
-    @fencing_claims = '{}', @fencing_claimed_in = 'fencing_enter', @fencing_judged = null;
+    @fencing_claims := '{}', @fencing_claimed_in := 'fencing_enter', @fencing_judged := null;
   -- A deadlock or DDL ends the transaction. With autocommit on, later statements would commit without a fence. With it
   -- off they stay uncommitted, and fencing_leave rolls them back.
   set session autocommit = 0;
@@ -357,44 +362,56 @@ fencing_lock(
   out o_incarnation varbinary(512), out o_earlier varbinary(512), out o_work_ms integer
 )
 begin
-  declare v_count integer default json_length(p_leases);
-  declare v_domain varchar(255) character set utf8mb4;
-  declare v_token bigint;
-  declare v_issuer, v_incarnation varchar(512) character set utf8mb4;
-  declare v_same boolean;
   declare v_left integer default p_ms;
-  declare v_stood datetime(6);
-  set o_status = 'applied', o_at = -1;
-  while o_at < v_count - 1 and o_status = 'applied' do
-    set o_at = o_at + 1, v_same = false;
-    call fencing_lease_at(p_leases, o_at, v_domain, v_token, v_issuer, v_incarnation);
-    if p_raised and v_count = 1 and @fencing_local then
-      select f.token, f.issuer, f.incarnation into o_fence, o_issuer, o_incarnation
-        from fencing_fence f where f.domain = v_domain lock in share mode;
-      call fencing_same_issuer(o_issuer, v_issuer, v_same);
-      set v_same = coalesce(v_same, o_issuer <=> v_issuer);
-    end if;
-    if v_same and o_fence > v_token then
-      set o_status = 'stale';
-    elseif not (v_same and o_fence <=> v_token and o_incarnation <=> v_incarnation) then
-      call fencing_try_advance(v_domain, v_token, v_issuer, v_incarnation, o_status, o_fence, o_issuer, o_incarnation);
-    end if;
-    if o_status = 'applied' then
-      call fencing_claim(v_domain, v_token);
-      if o_earlier is null and o_incarnation <> v_incarnation then
-        set o_earlier = o_incarnation;
+  -- The usual case is a single lease that equals its fence byte for byte. The loop below decides every other case.
+  if p_raised and json_length(p_leases) = 1 and @fencing_local then
+    select if(cast(f.token as binary) = json_unquote(json_extract(p_leases, '$[0].token'))
+        and f.issuer = json_unquote(json_extract(p_leases, '$[0].issuer'))
+        and f.incarnation = json_unquote(json_extract(p_leases, '$[0].incarnation')), 'applied', null),
+      0, f.token, f.issuer, f.incarnation into o_status, o_at, o_fence, o_issuer, o_incarnation
+    from fencing_fence f where f.domain = cast(json_unquote(json_extract(p_leases, '$[0].domain')) as binary)
+    lock in share mode;
+  end if;
+  if o_status = 'applied' then
+    call fencing_claim(json_unquote(json_extract(p_leases, '$[0].domain')), o_fence);
+  else begin
+    declare v_count integer default json_length(p_leases);
+    declare v_domain varchar(255) character set utf8mb4;
+    declare v_token bigint;
+    declare v_issuer, v_incarnation varchar(512) character set utf8mb4;
+    declare v_same boolean;
+    declare v_stood datetime(6);
+    set o_status = 'applied', o_at = -1;
+    while o_at < v_count - 1 and o_status = 'applied' do
+      set o_at = o_at + 1, v_same = false;
+      call fencing_lease_at(p_leases, o_at, v_domain, v_token, v_issuer, v_incarnation);
+      if p_raised and v_count = 1 and @fencing_local then
+        -- The statement above has read and locked this fence.
+        call fencing_same_issuer(o_issuer, v_issuer, v_same);
+        set v_same = coalesce(v_same, o_issuer <=> v_issuer);
       end if;
-      if v_count > 1 and p_ms is not null then
-        set v_stood = coalesce(v_stood, sysdate(6)),
-          v_left = least(p_ms, p_ms - timestampdiff(microsecond, v_stood, sysdate(6)) div 1000);
-        if v_left < 1500 then
-          signal sqlstate 'HY000' set mysql_errno = 1205, message_text = 'fencing_enter: timed out waiting for the fences';
+      if v_same and o_fence > v_token then
+        set o_status = 'stale';
+      elseif not (v_same and o_fence <=> v_token and o_incarnation <=> v_incarnation) then
+        call fencing_try_advance(v_domain, v_token, v_issuer, v_incarnation, o_status, o_fence, o_issuer, o_incarnation);
+      end if;
+      if o_status = 'applied' then
+        call fencing_claim(v_domain, v_token);
+        if o_earlier is null and o_incarnation <> v_incarnation then
+          set o_earlier = o_incarnation;
         end if;
-        set session innodb_lock_wait_timeout =
-          cast(least(@@session.innodb_lock_wait_timeout, greatest((v_left - 1500) div 1000, 1)) as unsigned);
+        if v_count > 1 and p_ms is not null then
+          set v_stood = coalesce(v_stood, sysdate(6)),
+            v_left = least(p_ms, p_ms - timestampdiff(microsecond, v_stood, sysdate(6)) div 1000);
+          if v_left < 1500 then
+            signal sqlstate 'HY000' set mysql_errno = 1205, message_text = 'fencing_enter: timed out waiting for the fences';
+          end if;
+          set session innodb_lock_wait_timeout =
+            cast(least(@@session.innodb_lock_wait_timeout, greatest((v_left - 1500) div 1000, 1)) as unsigned);
+        end if;
       end if;
-    end if;
-  end while;
+    end while;
+  end; end if;
   if o_status = 'applied' and p_ms is not null then
     call fencing_limit_transaction(v_left, o_work_ms);
     -- A client that pauses in the middle of a statement or a result is not idle, so it needs these limits.
@@ -416,43 +433,21 @@ fencing_enter(
   p_ms integer, p_isolation varchar(20), p_leases longtext character set utf8mb4
 )
 begin
-  declare v_at integer default -1;
-  declare v_domain varchar(255) character set utf8mb4;
-  declare v_token, v_fence bigint;
-  declare v_issuer, v_incarnation varchar(512) character set utf8mb4;
-  declare v_fence_issuer, v_fence_incarnation, v_earlier varbinary(512);
-  declare v_status varchar(16);
-  declare v_same boolean;
+  declare v_token bigint default cast(json_unquote(json_extract(p_leases, '$[0].token')) as signed);
+  declare v_fence bigint;
+  declare v_fence_issuer, v_fence_incarnation varbinary(512);
   declare v_work integer;
   -- After an error, a client that pauses would keep the fences locked so far without a limit.
   declare exit handler for sqlexception begin call fencing_leave(false); resignal; end;
 
+  call fencing_prepare(p_ms);
   -- Do not commit a transaction that a previous user left open on this connection.
   rollback and no chain no release;
-  call fencing_prepare(p_ms);
 
-  -- A separate transaction chooses the lock mode, rejects stale tokens without waiting, and creates missing rows. Two
-  -- transactions that both lock a missing row would deadlock on inserting it. The isolation level is set explicitly,
-  -- because at read uncommitted this check could see a raise that is later rolled back.
-  commit and no chain no release;
-  set transaction isolation level read committed;
-  while v_at < json_length(p_leases) - 1 and v_status is null do
-    set v_at = v_at + 1, v_fence = null, v_fence_issuer = null, v_fence_incarnation = null;
-    call fencing_lease_at(p_leases, v_at, v_domain, v_token, v_issuer, v_incarnation);
-    select f.token, f.issuer, f.incarnation into v_fence, v_fence_issuer, v_fence_incarnation
-      from fencing_fence f where f.domain = v_domain;
-    call fencing_same_issuer(v_fence_issuer, v_issuer, v_same);
-    if v_fence is null then
-      insert ignore into fencing_fence (domain, token) values (v_domain, 0);
-      commit and no chain no release;
-      set transaction isolation level read committed;
-    elseif v_fence > v_token and (v_same or v_fence_issuer is null) then
-      set v_status = 'stale';
-    end if;
-  end while;
-  commit and no chain no release;
-
-  if v_status is null then
+  -- The usual case is a single lease that equals its fence byte for byte. It needs only one read under a shared lock, as
+  -- in fencing_lock. The read skips a fence that a raise has locked or waits for, so a stale token does not wait here.
+  -- With a lock timeout of 0, MariaDB would fail with error 1180 instead of skipping it.
+  if json_length(p_leases) = 1 and @fencing_local and @@session.innodb_lock_wait_timeout > 0 then
     if p_isolation = 'serializable' then set transaction isolation level serializable;
     elseif p_isolation = 'read committed' then set transaction isolation level read committed;
     else set transaction isolation level repeatable read;
@@ -460,15 +455,69 @@ begin
     start transaction;
     -- The savepoint disappears if the transaction ends early, which fencing_leave detects.
     savepoint fencing_guard;
-    call fencing_lock(p_ms,
-      v_fence <=> v_token and coalesce(v_same, v_fence_issuer <=> v_issuer) and v_fence_incarnation <=> v_incarnation,
-      p_leases, v_status, v_at, v_fence, v_fence_issuer, v_fence_incarnation, v_earlier, v_work);
+    select f.token, f.issuer, f.incarnation into v_fence, v_fence_issuer, v_fence_incarnation
+    from fencing_fence f where f.domain = cast(json_unquote(json_extract(p_leases, '$[0].domain')) as binary)
+    /*M! lock in share mode */ /*!80029 for share */ skip locked;
   end if;
-  if v_status <> 'applied' then
-    call fencing_leave(false);
-  end if;
-  select v_status as status, v_at as at, cast(v_fence as char) as fence, hex(v_fence_issuer) as issuer,
-    hex(v_fence_incarnation) as incarnation, hex(v_earlier) as earlier, v_work as work_ms;
+
+  if v_fence = v_token and v_fence_issuer = json_unquote(json_extract(p_leases, '$[0].issuer'))
+    and v_fence_incarnation = json_unquote(json_extract(p_leases, '$[0].incarnation')) then
+    call fencing_claim(json_unquote(json_extract(p_leases, '$[0].domain')), v_fence);
+    call fencing_limit_transaction(p_ms, v_work);
+    set session net_read_timeout = cast(least(@@session.net_read_timeout, greatest(p_ms div 3000, 1)) as unsigned),
+      net_write_timeout = cast(least(@@session.net_write_timeout, greatest(p_ms div 3000, 1)) as unsigned);
+    select 'applied' as status, 0 as at, cast(v_fence as char) as fence, hex(v_fence_issuer) as issuer,
+      hex(v_fence_incarnation) as incarnation, hex(null) as earlier, v_work as work_ms;
+  else begin
+    declare v_at integer default -1;
+    declare v_domain varchar(255) character set utf8mb4;
+    declare v_issuer, v_incarnation varchar(512) character set utf8mb4;
+    declare v_earlier varbinary(512);
+    declare v_status varchar(16);
+    declare v_same boolean;
+    -- Two raises that kept their shared locks would deadlock.
+    rollback and no chain no release;
+
+    -- A separate transaction chooses the lock mode, rejects stale tokens without waiting, and creates missing rows. Two
+    -- transactions that both lock a missing row would deadlock on inserting it. The isolation level is set explicitly,
+    -- because at read uncommitted this check could see a raise that is later rolled back.
+    -- A fence that the read above found below the token needs none of this.
+    if v_fence is null or v_fence >= v_token then
+      set transaction isolation level read committed;
+      while v_at < json_length(p_leases) - 1 and v_status is null do
+        set v_at = v_at + 1, v_fence = null, v_fence_issuer = null, v_fence_incarnation = null;
+        call fencing_lease_at(p_leases, v_at, v_domain, v_token, v_issuer, v_incarnation);
+        select f.token, f.issuer, f.incarnation into v_fence, v_fence_issuer, v_fence_incarnation
+          from fencing_fence f where f.domain = v_domain;
+        call fencing_same_issuer(v_fence_issuer, v_issuer, v_same);
+        if v_fence is null then
+          insert ignore into fencing_fence (domain, token) values (v_domain, 0);
+          commit and no chain no release;
+          set transaction isolation level read committed;
+        elseif v_fence > v_token and (v_same or v_fence_issuer is null) then
+          set v_status = 'stale';
+        end if;
+      end while;
+      commit and no chain no release;
+    end if;
+
+    if v_status is null then
+      if p_isolation = 'serializable' then set transaction isolation level serializable;
+      elseif p_isolation = 'read committed' then set transaction isolation level read committed;
+      else set transaction isolation level repeatable read;
+      end if;
+      start transaction;
+      savepoint fencing_guard;
+      call fencing_lock(p_ms,
+        v_fence <=> v_token and coalesce(v_same, v_fence_issuer <=> v_issuer) and v_fence_incarnation <=> v_incarnation,
+        p_leases, v_status, v_at, v_fence, v_fence_issuer, v_fence_incarnation, v_earlier, v_work);
+    end if;
+    if v_status <> 'applied' then
+      call fencing_leave(false);
+    end if;
+    select v_status as status, v_at as at, cast(v_fence as char) as fence, hex(v_fence_issuer) as issuer,
+      hex(v_fence_incarnation) as incarnation, hex(v_earlier) as earlier, v_work as work_ms;
+  end; end if;
 end /*!999999 " */ //
 
 -- Like fencing_enter, for a transaction that a library such as an ORM has begun. Not every library can read the rows of

@@ -111,6 +111,15 @@ describe.each(MARIADB_AND_MYSQL)('on $name', (kind) => {
       await expect(guard.reset(lease(4), 'no')).rejects.toMatchObject({ code: 'NOT_GRANTED' });
       await expect(guard.allowIssuer(D, 'other', 'no')).rejects.toMatchObject({ code: 'NOT_GRANTED' });
       expect(await guard.open(lease(4))).toEqual({ status: 'stale', fence: 5n });
+
+      // The manual's steps for faster procedures on MySQL. Each step leaves another mix of old and new ones.
+      for (const [step, name] of ['enter', 'leave', 'lock', 'prepare'].entries()) {
+        server.apply(`drop procedure fencing_${name}`, 'wide');
+        await migrate('wide', 'wide');
+        const statuses = [];
+        for (const token of [4, 5, 6]) statuses.push((await guard.open(lease(token + step))).status);
+        expect(statuses).toEqual(['stale', 'applied', 'applied']);
+      }
     });
 
     it('works for an owner who has privileges only on the database', async () => {

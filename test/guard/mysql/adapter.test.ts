@@ -75,6 +75,53 @@ describe.each(MARIADB_AND_MYSQL)('$name', (kind) => {
       expect(await qty()).toBe(10);
     });
 
+    describe('under a token that equals the fence', () => {
+      /** Returns both guards on one connection, with the fence raised. */
+      const opened = async () => {
+        const one = db.server.pool({ connectionLimit: 1 });
+        const outcome = await guardOf(adapterOf(one)).open(lease(5, { incarnation: 'a' }));
+        if (outcome.status !== 'applied') throw new Error(outcome.status);
+        const pooled = mysqlFence(one, { limitMs: 60_000 });
+        return {
+          one,
+          adapted: () => outcome.value.run(put(5)),
+          pooled: () => pooled.run(lease(5, { incarnation: 'a' }), (tx) => tx.query(set(5))),
+        };
+      };
+
+      it('takes six round trips for one write, where mysqlFence takes three, and few statements', async () => {
+        const { one, adapted, pooled } = await opened();
+        const costOf = async (counter: string, run: () => Promise<unknown>) => {
+          const read = async () =>
+            Number(((await one.query('show status like ?', [counter]))[0] as { Value: string }[])[0]?.Value);
+          const before = await read();
+          await run();
+          // The second read counts itself.
+          return (await read()) - before - 1;
+        };
+        expect([await costOf('Questions', adapted), await costOf('Questions', pooled)]).toEqual([6, 3]);
+        // This counter includes the statements of procedures.
+        expect(await costOf('Queries', adapted)).toBeLessThan(80);
+        expect(await costOf('Queries', pooled)).toBeLessThan(70);
+      });
+
+      it('may write to a protected table', async () => {
+        await db.protect('fencing_protect', ['stock', D]);
+        expect(await (await opened()).adapted()).toEqual(applied);
+      });
+
+      it.each([
+        ['issuer', 'fencepost:PROD'],
+        ['issuer', 'fencepost:prod '],
+        ['incarnation', 'A'],
+        ['incarnation', 'a '],
+      ])('is rejected if the %s of the fence is "%s"', async (reason, stored) => {
+        const { adapted, pooled } = await opened();
+        await db.pool.query('update fencing_fence set ?? = ?', [reason, stored]);
+        expect([await adapted(), await pooled()]).toMatchObject([{ reason }, { reason }]);
+      });
+    });
+
     it('raises all fences or none, and none if the work throws', async () => {
       const us = (token: number) => lease(token, { domain: 'orders/us' });
       await fence.open(us(9));

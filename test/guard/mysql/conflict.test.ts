@@ -112,6 +112,17 @@ describe.each(MARIADB_AND_MYSQL)('$name', (kind) => {
       holder.release();
     });
 
+    it.each([0, 50])(
+      'rejects a stale token while a raise locks the fence, with a lock timeout of %i',
+      async (seconds) => {
+        await fence.open(lease(5));
+        const one = db.server.pool({ connectionLimit: 1 });
+        await one.query(`set innodb_lock_wait_timeout = ${seconds}`);
+        const outcome = await fence.run(lease(6), () => mysqlFence(one).open(lease(4)));
+        expect(outcome).toMatchObject({ value: { status: 'stale', fence: 5n } });
+      },
+    );
+
     it('counts the wait for a second fence against the time limit of the first', async () => {
       const us = lease(6, { domain: 'orders/us' });
       await fence.open({ ...us, token: 5n });

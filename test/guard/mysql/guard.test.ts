@@ -324,19 +324,21 @@ describe.each(MARIADB_AND_MYSQL)('$name', (kind) => {
         const own = isMysql
           ? '@@wait_timeout i, @@max_execution_time / 1e3 s, @@lock_wait_timeout t'
           : '@@idle_transaction_timeout i, @@idle_write_transaction_timeout w, @@idle_readonly_transaction_timeout r, @@max_statement_time s';
-        const shown = `select ${own}, @@innodb_lock_wait_timeout l, @@net_write_timeout n`;
+        const shown = `select ${own}, @@innodb_lock_wait_timeout l, greatest(@@net_read_timeout, @@net_write_timeout) n`;
         const inside = async (settings: string) => {
           const one = db.server.pool({ connectionLimit: 1 });
           await one.query(`set ${settings}`);
           const done = await mysqlFence(one, { limitMs: 30_000 }).run(lease(5), (tx) => tx.query(shown));
           return done.status === 'applied' ? done.value.rows[0] : done;
         };
-        expect(await inside('wait_timeout = 1000')).toEqual({
-          i: 10,
-          s: 10,
-          n: 10,
-          ...(isMysql ? { t: 10, l: 10 } : { w: 10, r: 10, l: 30 }),
-        });
+        // A raise and an equal token take different paths through fencing_enter.
+        for (const path of ['raise', 'equal'])
+          expect(await inside('wait_timeout = 1000'), path).toEqual({
+            i: 10,
+            s: 10,
+            n: 10,
+            ...(isMysql ? { t: 10, l: 10 } : { w: 10, r: 10, l: 30 }),
+          });
         expect(await inside(`wait_timeout = 9, ${statementLimit(5)}, innodb_lock_wait_timeout = 1`)).toMatchObject({
           i: 9,
           s: 5,

@@ -111,6 +111,16 @@ describe.each(MARIADB_AND_MYSQL)('$name', (kind) => {
       expect(await highest('a')).toBe(9);
     });
 
+    it('enters and claims a domain outside ASCII, also under an equal token', async () => {
+      const domain = 'é鎖😀';
+      const leases = JSON.stringify([{ domain, token: '5', issuer: 'etcd:prod', incarnation: domain }]);
+      for (let times = 0; times < 2; times++) {
+        await connection.query("call fencing_enter(60000, 'repeatable read', ?)", [leases]);
+        expect(await stateOf(connection.query("call fencing_judge('stock', ?)", [domain]))).toBe('passed');
+        await connection.query('call fencing_leave(true)');
+      }
+    });
+
     it('raises no fence without its settings row, because jumps would be uncapped', async () => {
       await advanced(5);
       await pool.query('delete from fencing_settings');
