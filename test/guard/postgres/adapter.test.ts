@@ -1,11 +1,12 @@
 /** Tests `postgresTransactions` with an adapter for `pg`. `orms.test.ts` runs it with each documented library. */
-import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import {
   type FencedLease,
   FenceError,
   type GuardEvent,
   isStale,
   type PostgresConnection,
+  postgresFence,
   postgresTransactions,
   type TransactionFence,
 } from '../../../src/guard/postgres/index.js';
@@ -51,6 +52,21 @@ describe.each(POSTGRES)('$name', (kind) => {
       await earlier.query('commit');
       earlier.release();
       expect(await read).toMatchObject({ status: 'applied', value: [{ qty: 5 }] });
+    });
+
+    it('takes five round trips for one write, where postgresFence takes three', async () => {
+      const one = db.server.pool({ max: 1 });
+      const connection = await one.connect();
+      const query = vi.spyOn(connection, 'query');
+      connection.release();
+      const adapted = postgresTransactions(pgAdapter(one), { limitMs });
+      await adapted.open(lease(5));
+      query.mockClear();
+      await adapted.run(lease(5), put(5));
+      expect(query).toHaveBeenCalledTimes(5);
+      query.mockClear();
+      await postgresFence(one, { limitMs }).run(lease(5), (tx) => tx.query('update stock set qty = 6'));
+      expect(query).toHaveBeenCalledTimes(3);
     });
 
     it('advance at a stricter level needs an opened lease', async () => {
