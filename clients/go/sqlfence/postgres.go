@@ -51,8 +51,8 @@ func (postgres) enter(ctx context.Context, db *sql.DB, r request, isolation sql.
 	}
 	var report []byte
 	// One statement locks the fence and sets the limits, so a client that pauses cannot hold the fence without a limit.
-	err = tx.QueryRowContext(ctx, "select fencing.enter($1, $2, $3, $4, $5)::text",
-		r.limit.Milliseconds(), r.lease.Domain, r.lease.Token, r.lease.Issuer, r.lease.Incarnation).Scan(&report)
+	statement, arguments := enterStatement(db, r)
+	err = tx.QueryRowContext(ctx, statement, arguments...).Scan(&report)
 	if err == nil {
 		err = json.Unmarshal(report, &entered)
 	}
@@ -68,6 +68,18 @@ func (postgres) enter(ctx context.Context, db *sql.DB, r request, isolation sql.
 		return nil, err
 	}
 	return &transaction{tx, time.Duration(entered.WorkMs) * time.Millisecond, tx.Commit, release}, nil
+}
+
+// enterStatement returns the call of fencing.enter in the form that takes one round trip. lib/pq prepares a statement
+// with parameters anew each time. pgx caches statements by their text, so literals would fill its cache.
+func enterStatement(db *sql.DB, r request) (statement string, arguments []any) {
+	arguments = []any{r.limit.Milliseconds(), r.lease.Domain, r.lease.Token, r.lease.Issuer, r.lease.Incarnation}
+	if fmt.Sprintf("%T", db.Driver()) != "*pq.Driver" {
+		return "select fencing.enter($1, $2, $3, $4, $5)::text", arguments
+	}
+	// Hexadecimal digits are safe under every setting and client encoding.
+	const text = "pg_catalog.convert_from(pg_catalog.decode('%x', 'hex'), 'UTF8')"
+	return fmt.Sprintf("select fencing.enter(%d, "+text+", %d, "+text+", "+text+")::text", arguments...), nil
 }
 
 func sqlState(err error) string {
