@@ -168,6 +168,27 @@ def test_autocommit_is_rejected(client, domain, writer):
     assert ledger.tokens(domain) == [lease.token]
 
 
+@pytest.mark.parametrize("writer", [name for name in WRITERS if not name.startswith("MariaDB")])
+def test_a_fence_takes_one_statement(client, domain, writer, monkeypatch):
+    steps, sent = fencepost._sql._postgres_steps, []
+
+    def recorded(*arguments):
+        for step in steps(*arguments):
+            sent.append(step)
+            yield step
+
+    monkeypatch.setattr(fencepost._sql, "_postgres_steps", recorded)
+    Ledger(writer).write(client.acquire(domain))
+    assert len(sent) == 1
+
+
+def test_a_commit_that_the_driver_missed_is_rejected(client, domain):
+    with contextlib.closing(psycopg2.connect(DSN)) as db:
+        db.cursor().execute("commit")
+        with pytest.raises(fencepost.NoTransactionError):
+            fencepost.fence(db, client.acquire(domain))
+
+
 @pytest.mark.parametrize("writer", ["psycopg", "MariaDB PyMySQL"])
 @pytest.mark.parametrize(
     ("change", "reason"),

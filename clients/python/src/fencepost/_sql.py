@@ -2,7 +2,7 @@
 
 import contextlib
 import sys
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
 from ._errors import (
@@ -22,10 +22,13 @@ _MARK = "select set_config('fencepost.in_transaction', 'on', true)"
 _IS_MARKED = "select 1 where current_setting('fencepost.in_transaction', true) = 'on'"
 # One statement locks the fence and sets the limit, so that a paused holder never has the lock without a limit.
 _ADVANCE = (
-    "select fencing.advance(cast(%(domain)s as text), cast(%(token)s as bigint), cast(%(issuer)s as text),"
+    "fencing.advance(cast(%(domain)s as text), cast(%(token)s as bigint), cast(%(issuer)s as text),"
     " cast(%(incarnation)s as text)), fencing.limit_transaction(cast(%(limit)s as integer))"
-    " where current_setting('fencepost.in_transaction', true) = 'on'"
 )
+_ADVANCE_IF_MARKED = f"select {_ADVANCE} where current_setting('fencepost.in_transaction', true) = 'on'"
+_MARK_AND_ADVANCE = f"{_MARK}, {_ADVANCE}"
+# libpq's PQTRANS_INTRANS: the server's last response said that a transaction is open.
+_IN_TRANSACTION = 2
 # This procedure rejects autocommit itself.
 _MYSQL_ADVANCE = "call fencing_advance(%(domain)s, %(token)s, %(issuer)s, %(incarnation)s)"
 
@@ -87,10 +90,9 @@ async def fence_async(connection: Any, lease: BaseLease, *, limit: float | None 
             await connection.run_sync(_fence_sqlalchemy, values, nested)
         elif _is(connection, "psycopg", "AsyncConnection"):
             async with connection.cursor() as cursor:
-                await cursor.execute(_IS_MARKED if nested else _MARK)
-                _require_mark(await cursor.fetchone())
-                await cursor.execute(_ADVANCE, values)
-                _require_row(await cursor.fetchone())
+                for statement, require in _postgres_steps(connection, nested):
+                    await cursor.execute(statement, values)
+                    require(await cursor.fetchone())
         else:
             raise InvalidOptionsError(
                 "fence_async needs an AsyncConnection of psycopg 3 or SQLAlchemy, or an AsyncSession, "
@@ -161,10 +163,9 @@ def _fence_cursor(connection: Any, vendor: str, values: Mapping[str, object], ne
         if mysql:
             cursor.execute(_MYSQL_ADVANCE, values)
             return
-        cursor.execute(_IS_MARKED if nested else _MARK)
-        _require_mark(cursor.fetchone())
-        cursor.execute(_ADVANCE, values)
-        _require_row(cursor.fetchone())
+        for statement, require in _postgres_steps(getattr(cursor, "connection", None), nested):
+            cursor.execute(statement, values)
+            require(cursor.fetchone())
 
 
 def _fence_sqlalchemy(connection: Any, values: Mapping[str, object], nested: bool) -> None:
@@ -175,8 +176,26 @@ def _fence_sqlalchemy(connection: Any, values: Mapping[str, object], nested: boo
     if _is_mysql(connection.dialect.name):
         execute(_MYSQL_ADVANCE).close()
         return
-    _require_mark(execute(_IS_MARKED if nested else _MARK).first())
-    _require_row(execute(_ADVANCE).first())
+    for statement, require in _postgres_steps(getattr(connection.connection, "driver_connection", None), nested):
+        require(execute(statement).first())
+
+
+def _postgres_steps(driver: Any, nested: bool) -> Iterator[tuple[str, Callable[[object], None]]]:
+    """Yields each statement with the check of its row. `driver` is the driver's own connection."""
+    if nested or not _expects_transaction(driver):
+        yield _IS_MARKED if nested else _MARK, _require_mark
+        yield _ADVANCE_IF_MARKED, _require_row
+        return
+    yield _MARK_AND_ADVANCE, _require_row
+    # The server still decides. For example, psycopg2 does not notice a COMMIT that was sent as a statement.
+    if driver.info.transaction_status != _IN_TRANSACTION:
+        yield _IS_MARKED, _require_row
+
+
+def _expects_transaction(driver: Any) -> bool:
+    """Whether the driver reports the server's transaction status, and has begun a transaction or will begin one."""
+    known = _is(driver, "psycopg", "Connection", "AsyncConnection") or _is(driver, "psycopg2.extensions", "connection")
+    return known and (not driver.autocommit or driver.info.transaction_status == _IN_TRANSACTION)
 
 
 def _require_mark(row: object) -> None:
