@@ -20,10 +20,28 @@ const LEASE = { domain: 'bench', token: 1_796_000_000_000_041n, cluster: 'bench'
 
 /** @typedef {{ readonly subjects: readonly Subject[], readonly close: () => Promise<unknown> }} Opened */
 
-/** @returns {Promise<object[]>} */
+const RESOURCES = new Map([
+  ['postgres', openPostgres],
+  ['redis', openRedis],
+  ['mariadb', openMariadb],
+  ['sqlite', openSqlite],
+  ['dynamodb', openDynamo],
+  ['s3', openS3],
+]);
+
+/**
+ * Measures every resource, or those that the variable `BENCH_GUARDS` lists with commas.
+ * @returns {Promise<object[]>}
+ */
 export async function benchGuards() {
+  const known = [...RESOURCES.keys()];
+  const chosen = (process.env['BENCH_GUARDS']?.split(',') ?? known).map((name) => {
+    const open = RESOURCES.get(name);
+    if (open === undefined) throw new Error(`BENCH_GUARDS lists "${name}": choose from ${known.join(', ')}`);
+    return open;
+  });
   const table = [];
-  for (const open of [openPostgres, openRedis, openMariadb, openSqlite, openDynamo, openS3]) {
+  for (const open of chosen) {
     const { subjects, close } = await open(LEASE);
     try {
       for (const subject of subjects) table.push(...(await compared(subject)));
