@@ -73,6 +73,7 @@ func (c *Client) Close() error {
 		c.disconnect(ErrClosed)
 		for _, each := range c.transport.endpoints.all {
 			each.pool.Load().CloseIdleConnections()
+			each.renewalPool.Load().CloseIdleConnections()
 			each.pipeline.retire()
 		}
 	})

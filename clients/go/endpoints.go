@@ -23,16 +23,24 @@ const (
 )
 
 type endpoint struct {
-	address  string
-	pool     atomic.Pointer[http.Transport]
-	pipeline pipeline
-	unary    [laneCount]*limiter
+	address string
+	// Renewals have their own connections, because a busy node is slow to accept a new one.
+	pool, renewalPool atomic.Pointer[http.Transport]
+	pipeline          pipeline
+	unary             [laneCount]*limiter
 
 	// The mutex of [endpoints] guards the other fields.
 	node       string
 	cluster    string
 	avoidUntil time.Time
 	failures   int
+}
+
+func (e *endpoint) poolOf(l lane) *atomic.Pointer[http.Transport] {
+	if l == renewals {
+		return &e.renewalPool
+	}
+	return &e.pool
 }
 
 // endpoints chooses the endpoint for each attempt, from what the responses have revealed about the cluster.
@@ -54,6 +62,7 @@ func newEndpoints(t *transport) *endpoints {
 	for _, address := range t.addresses {
 		each := &endpoint{address: address, pipeline: pipeline{transport: t, address: address}}
 		each.pool.Store(newPool(t.settings))
+		each.renewalPool.Store(newPool(t.settings))
 		for l, limit := range maxUnary {
 			each.unary[l] = newLimiter(limit)
 		}

@@ -112,7 +112,7 @@ func (t *transport) watch(ctx context.Context, request pb.WatchRequest, handle f
 	timer := limit(firstMessageTimeout)
 	defer func() { timer.Stop() }()
 
-	x := t.newExchange(ctx, t.endpoints.choose())
+	x := t.newExchange(ctx, t.endpoints.choose(), reads)
 	payload := encode(request)
 	envelope := append(binary.BigEndian.AppendUint32([]byte{0}, uint32(len(payload))), payload...)
 	stream, failure := x.post("Watch", "application/connect+json", envelope, 0)

@@ -13,12 +13,14 @@ const (
 	maxStreamOperations = 10_000
 	// A node runs the operations that a stream has for one name one after another. So a lane takes another stream when
 	// each of its own has spreadAt operations for the name, until it has maxSpread streams.
-	spreadAt  = 8
-	maxSpread = 4
+	spreadAt = 8
 	// upgradePause is the time between a failed upgrade and the next. It doubles until a stream has worked.
 	upgradePause    = time.Second
 	maxUpgradePause = 30 * time.Second
 )
+
+// maxSpread is higher for the lanes in which each operation takes a commit.
+var maxSpread = [laneCount]int{renewals: 4, changes: 16, joins: 16, polls: 4}
 
 // errNoStream means that an operation was not sent, and needs a unary call.
 var errNoStream = errors.New("the endpoint has no stream")
@@ -87,7 +89,7 @@ func (p *pipeline) choose(l lane, name, bearer string) *stream {
 		}
 	}
 	switch {
-	case own >= maxSpread:
+	case own >= maxSpread[l]:
 	case empty != nil:
 		return empty
 	case !p.fallback:

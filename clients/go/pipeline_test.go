@@ -237,7 +237,7 @@ func TestBurstsUseFewConnectionsAndNeverDelayARenewal(t *testing.T) {
 		renewal, busy := node.await(t, "Renew"), connectionsOf(calls)
 		equal(t, busy[renewal.request.RemoteAddr], false)
 		if isPipelined(renewal) {
-			equal(t, len(busy), 1+maxSpread+maxUnary[reads])
+			equal(t, len(busy), 1+(burst+spreadAt-1)/spreadAt+maxUnary[reads])
 		} else {
 			equal(t, len(busy), maxUnary[changes]+maxUnary[joins]+maxUnary[reads])
 		}
@@ -255,6 +255,21 @@ func TestABurstOfChangesWaitsInTheClientButWaitersDoNotBlockEachOther(t *testing
 	until(t, "all calls but one", func() bool {
 		return len(node.received("Acquire")) == 2*maxWrites+1 && client.transport.changes.waiting.Load() == 1
 	})
+}
+
+func TestOtherCallsNeitherTakeNorCloseTheConnectionOfUnaryRenewals(t *testing.T) {
+	node := newFakeNode(t)
+	node.on("Pipeline", status(http.StatusNotFound, ""))
+	node.on("Verify", noLeader, respondWith(`{}`))
+	client := connect(t, Config{}, node)
+	lease := client.mustAcquire(t, "a", Options{})
+	for range 2 {
+		client.advance(testTTL / 3)
+		until(t, "the renewal", func() bool { return lease.Remaining() == safeTime(testTTL) })
+		_, err := client.Verify(testContext(t), "a", 1)
+		must(t, err)
+	}
+	equal(t, len(connectionsOf(node.received("Renew"))), 1)
 }
 
 func TestUnaryPollsGetShorterWhenWaitersTakeTurns(t *testing.T) {

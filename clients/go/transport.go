@@ -115,7 +115,7 @@ func attemptAt[R response](ctx context.Context, t *transport, to *endpoint, r *r
 	if !t.mayStream(r) {
 		return unary[R](ctx, t, to, r)
 	}
-	x := t.newExchange(ctx, to)
+	x := t.newExchange(ctx, to, r.lane)
 	result := reply[R]{sentAt: t.now()}
 	got := to.pipeline.roundTrip(ctx, r)
 	x.connected.Store(got.connected)
@@ -126,7 +126,7 @@ func attemptAt[R response](ctx context.Context, t *transport, to *endpoint, r *r
 	case errNoStream:
 		return unary[R](ctx, t, to, r)
 	}
-	return result, x.operationFailed(got.err, r.lane)
+	return result, x.operationFailed(got.err)
 }
 
 // mayStream is false in a bubble, because the reader of a stream would keep the bubble's time from advancing.
@@ -155,7 +155,7 @@ func unary[R response](ctx context.Context, t *transport, to *endpoint, r *rpc) 
 		// The node ends a long poll within the timeout that it is told.
 		timeout = min(timeout, turns.pollTime())
 	}
-	x := t.newExchange(ctx, to)
+	x := t.newExchange(ctx, to, r.lane)
 	result.sentAt = t.now()
 	body, failure := x.post(r.method, "application/json", encode(r.request), timeout)
 	if failure != nil {
@@ -224,12 +224,13 @@ type exchange struct {
 	*transport
 	ctx       context.Context
 	to        *endpoint
+	lane      lane
 	pool      *http.Transport
 	connected atomic.Bool
 }
 
-func (t *transport) newExchange(ctx context.Context, to *endpoint) *exchange {
-	return &exchange{transport: t, ctx: ctx, to: to, pool: to.pool.Load()}
+func (t *transport) newExchange(ctx context.Context, to *endpoint, l lane) *exchange {
+	return &exchange{transport: t, ctx: ctx, to: to, lane: l, pool: to.poolOf(l).Load()}
 }
 
 // checkHeader validates and records the source of a response. The body is nil if it could not be decoded.
@@ -247,7 +248,7 @@ func (x *exchange) fail(failure *Error) *Error {
 	// can reach another one.
 	switch failure.Code {
 	case CodeUnreachable, codeTimedOut, "NO_LEADER", "SHUTTING_DOWN", "TOO_MANY_HELD_CALLS", "NOT_FORMED", "NODE_BEHIND":
-		if x.connected.Load() && x.to.pool.CompareAndSwap(x.pool, newPool(x.settings)) {
+		if x.connected.Load() && x.to.poolOf(x.lane).CompareAndSwap(x.pool, newPool(x.settings)) {
 			x.pool.CloseIdleConnections()
 			x.to.pipeline.retire()
 		}
@@ -256,14 +257,14 @@ func (x *exchange) fail(failure *Error) *Error {
 }
 
 // operationFailed reports the error of a pipelined operation.
-func (x *exchange) operationFailed(err error, l lane) *Error {
+func (x *exchange) operationFailed(err error) *Error {
 	shared, ok := err.(*Error)
 	if !ok {
 		return x.broken(err)
 	}
 	failure := *shared
 	// The operations on one name can time out behind each other at a healthy node. A renewal does not take that chance.
-	if l != renewals && failure.Code == codeTimedOut && !failure.OutcomeUnknown {
+	if x.lane != renewals && failure.Code == codeTimedOut && !failure.OutcomeUnknown {
 		return &failure
 	}
 	return x.fail(&failure)
