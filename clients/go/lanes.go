@@ -39,7 +39,7 @@ const (
 	// joinTime is the longest time for which a join counts as a write. A node does not report when it queues a request.
 	joinTime = 250 * time.Millisecond
 	// pollRound is the time in which all unary long polls get a turn. A waiter without a poll for 5 s leaves its queue.
-	pollRound = 2 * time.Second
+	pollRound = 3 * time.Second
 	// minPoll is the shortest timeout of such a poll. It leaves the node time to commit the request.
 	minPoll = 400 * time.Millisecond
 )

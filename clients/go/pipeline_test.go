@@ -275,14 +275,17 @@ func TestOtherCallsNeitherTakeNorCloseTheConnectionOfUnaryRenewals(t *testing.T)
 func TestUnaryPollsGetShorterWhenWaitersTakeTurns(t *testing.T) {
 	node := newFakeNode(t)
 	node.on("Pipeline", status(http.StatusNotFound, ""))
-	node.on("Acquire", queued, grant, queued, grant)
+	node.on("Acquire", queued, grant, queued, noLeader, noLeader, grant)
 	client := connect(t, Config{}, node)
 	client.cycle(t)
 	client.transport.endpoints.all[0].unary[polls].waiting.Add(511)
 	client.cycle(t)
-	for at, want := range map[int]string{1: "4000", 3: "500"} {
+	for at, want := range map[int]string{1: "4000", 3: "750"} {
 		equal(t, node.received("Acquire")[at].request.Header.Get("Connect-Timeout-Ms"), want)
 	}
+	// Only the second failure of a short poll counts against the node.
+	equal(t, len(connectionsOf(node.received("Acquire")[3:5])), 1)
+	equal(t, len(connectionsOf(node.received("Acquire")[3:])), 2)
 }
 
 func TestTheFirstAcquiresShareTheirProbes(t *testing.T) {

@@ -59,6 +59,8 @@ type rpc struct {
 	// timeout counts from the send. The deadline also limits the wait for a turn.
 	timeout  time.Duration
 	deadline time.Time
+	// wasHurried is true once an attempt of the call has had a shortened long poll.
+	wasHurried bool
 }
 
 // timeLeft returns the timeout of an attempt that is sent now.
@@ -151,11 +153,12 @@ func unary[R response](ctx context.Context, t *transport, to *endpoint, r *rpc) 
 	timeout := r.timeLeft()
 	ctx, cancel := context.WithTimeoutCause(ctx, timeout, silence(timeout))
 	defer cancel()
-	if r.lane.mayWait() {
-		// The node ends a long poll within the timeout that it is told.
-		timeout = min(timeout, turns.pollTime())
-	}
 	x := t.newExchange(ctx, to, r.lane)
+	// The node ends a long poll within the timeout that it is told.
+	if share := turns.pollTime(); r.lane.mayWait() && share < timeout {
+		timeout = share
+		x.hurried, r.wasHurried = !r.wasHurried, true
+	}
 	result.sentAt = t.now()
 	body, failure := x.post(r.method, "application/json", encode(r.request), timeout)
 	if failure != nil {
@@ -227,6 +230,8 @@ type exchange struct {
 	lane      lane
 	pool      *http.Transport
 	connected atomic.Bool
+	// hurried is true for the first shortened long poll of a call.
+	hurried bool
 }
 
 func (t *transport) newExchange(ctx context.Context, to *endpoint, l lane) *exchange {
@@ -243,6 +248,10 @@ func checkHeader[R response](x *exchange, body *R) *Error {
 
 func (x *exchange) fail(failure *Error) *Error {
 	failure.Message = x.to.address + ": " + failure.Message
+	// A healthy node can miss a short timeout. If all waiters then reconnected, many would lose their queue positions.
+	if x.hurried && (failure.Code == "NO_LEADER" || failure.Code == codeTimedOut) {
+		return failure
+	}
 	x.endpoints.failed(x.to, failure.Code)
 	// Behind a load balancer, the open connections may lead to the same silent or isolated node. Only a new connection
 	// can reach another one.
