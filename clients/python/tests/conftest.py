@@ -7,13 +7,19 @@ from scripted import ScriptedNode
 from support import ENDPOINTS
 
 import fencepost
-from fencepost import _clock
+from fencepost import _clock, _pipeline_channel
 
 
 @pytest.fixture(autouse=True)
 def _no_variables(monkeypatch):
     for name in [name for name in os.environ if name.startswith("FENCEPOST_")]:
         monkeypatch.delenv(name)
+
+
+@pytest.fixture(autouse=True)
+def _no_lone_calls(monkeypatch):
+    """Most tests make too few calls to open a stream. Those that start a program cover the default."""
+    monkeypatch.setattr(_pipeline_channel, "_LONE_CALLS", 0)
 
 
 @pytest.fixture

@@ -16,8 +16,10 @@ import pytest
 from support import ENDPOINTS, LIMIT, SERVERS, await_renewal, until
 
 import fencepost
-from fencepost import _fork
+from fencepost import _fork, _pipeline_channel
 
+# Each fork then meets an open stream, and each child sends one through its helper.
+_pipeline_channel._LONE_CALLS = 0
 DOMAIN = sys.argv[2]
 client = fencepost.Client(ENDPOINTS)
 

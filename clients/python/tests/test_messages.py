@@ -31,12 +31,12 @@ def test_warnings_reach_stderr_by_default():
 
 
 def test_a_wait_repeats_a_warning_only_after_a_minute(node, scripted, suspend, caplog):
-    def failing(request, context):
+    def failing(request, _):
         count = len(node.received["Acquire"])
         if count == 4:
             suspend(3600)
         if count < 7:
-            fail(context, "NO_LEADER", "not-done", retry_delay_ms="3600000")
+            fail("NO_LEADER", "not-done", retry_delay_ms=3600000)
         return granted(request)
 
     node.script["Acquire"] = failing

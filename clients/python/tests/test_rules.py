@@ -76,12 +76,12 @@ def test_a_grant_past_its_deadline_is_withdrawn_and_requested_again(node, script
 
 
 def test_a_retry_repeats_the_request(node, scripted):
-    def flaky(request, context):
+    def flaky(request, _):
         node.header["revision"] += 1
         if len(node.received["Acquire"]) == 1:
             return pb.AcquireResponse(queued={})
         if len(node.received["Acquire"]) == 2:
-            fail(context, "LEADER_CHANGED", "unknown", retry_delay_ms="1")
+            fail("LEADER_CHANGED", "unknown", retry_delay_ms=1)
         return granted(request)
 
     node.script["Acquire"] = flaky
@@ -93,9 +93,9 @@ def test_a_retry_repeats_the_request(node, scripted):
 
 
 def test_a_request_that_is_too_old_is_withdrawn_and_replaced(node, scripted):
-    def forgetful(request, context):
+    def forgetful(request, _):
         if request.seen_revision < 500:
-            fail(context, "REQUEST_TOO_OLD", "unknown", fencepost_revision="500")
+            fail("REQUEST_TOO_OLD", "unknown", revision=500)
         return granted(request)
 
     node.script["Acquire"] = forgetful
@@ -110,7 +110,7 @@ def test_a_request_that_is_too_old_is_withdrawn_and_replaced(node, scripted):
         (lambda request, _: granted(request), "ignored min_hold"),
         (lambda request, _: granted(request, domain="b", min_hold_ms=5000), "another call"),
         (lambda *_: pb.AcquireResponse(), "unknown outcome"),
-        (lambda _, context: fail(context, "INTERNAL", "unknown"), "INTERNAL"),
+        (lambda *_: fail("INTERNAL", "unknown"), "INTERNAL"),
     ],
 )
 def test_an_unusable_response_is_withdrawn(node, scripted, respond, message):
@@ -121,9 +121,9 @@ def test_an_unusable_response_is_withdrawn(node, scripted, respond, message):
 
 
 def test_a_rejection_after_an_unknown_outcome_is_withdrawn(node, scripted):
-    def rejecting(_, context):
+    def rejecting(*_):
         if len(node.received["Acquire"]) == 1:
-            fail(context, "TIMED_OUT", "unknown", retry_delay_ms="1")
+            fail("TIMED_OUT", "unknown", retry_delay_ms=1)
         return pb.AcquireResponse(not_granted={"reason": pb.NOT_GRANTED_REASON_HELD})
 
     node.script["Acquire"] = rejecting
@@ -132,9 +132,9 @@ def test_a_rejection_after_an_unknown_outcome_is_withdrawn(node, scripted):
 
 
 def test_renewals_are_batched_and_a_denied_lease_does_not_lose_the_others(node, scripted, suspend):
-    def picky(request, context):
+    def picky(request, _):
         if any(lease.domain == "d7" for lease in request.leases):
-            fail(context, "PERMISSION_DENIED", "not-done")
+            fail("PERMISSION_DENIED", "not-done")
         return live(request)
 
     node.script["Renew"] = picky
@@ -155,10 +155,10 @@ def test_a_renewal_moves_to_another_node(node, suspend):
         lease = client.acquire("a", ttl=600)
         failed = []
 
-        def fail_at_first_node(request, context, at):
+        def fail_at_first_node(request, _, at):
             failed[:] = failed or [at]
             if at is failed[0]:
-                fail(context, "NO_LEADER", "not-done", retry_delay_ms="1")
+                fail("NO_LEADER", "not-done", retry_delay_ms=1)
             return live(request)
 
         node.script["Renew"] = lambda *call: fail_at_first_node(*call, node)
@@ -173,7 +173,7 @@ def test_a_single_address_gets_a_new_connection_when_its_node_has_no_leader(node
     def leaderless_on_first_connection(request, context):
         peers.append(context.peer())
         if context.peer() == peers[0]:
-            fail(context, "NO_LEADER", "not-done", retry_delay_ms="1")
+            fail("NO_LEADER", "not-done", retry_delay_ms=1)
         return granted(request)
 
     node.script["Acquire"] = leaderless_on_first_connection
@@ -189,13 +189,13 @@ def test_a_node_of_an_older_incarnation_is_ignored(node, scripted):
 
 @pytest.mark.parametrize("earlier", ["unknown", "queued", "granted", "granted too late"])
 def test_a_failure_after_a_possible_effect_has_an_unknown_outcome(node, scripted, suspend, earlier):
-    def deny(_, context):
-        fail(context, "PERMISSION_DENIED", "not-done")
+    def deny(*_):
+        fail("PERMISSION_DENIED", "not-done")
 
-    def respond(request, context):
+    def respond(request, _):
         node.script["Acquire"] = node.script["Renew"] = deny
         if earlier == "unknown":
-            fail(context, "TIMED_OUT", "unknown", retry_delay_ms="3600000")
+            fail("TIMED_OUT", "unknown", retry_delay_ms=3600000)
         if earlier == "queued":
             return pb.AcquireResponse(queued={})
         suspend(300 if earlier == "granted" else 3600)
@@ -217,8 +217,8 @@ def test_endpoints_of_two_clusters_get_no_acquire(node, monkeypatch):
 
 
 def test_a_running_client_ignores_another_cluster_and_follows_a_restore(node):
-    def unavailable(_, context):
-        fail(context, "NO_LEADER", "not-done", retry_delay_ms="1")
+    def unavailable(*_):
+        fail("NO_LEADER", "not-done", retry_delay_ms=1)
 
     with ScriptedNode() as foreign, fencepost.Client([node.address, foreign.address]) as client:
         foreign.header.update(cluster="other", incarnation="b", revision=900)

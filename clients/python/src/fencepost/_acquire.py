@@ -57,7 +57,12 @@ class Acquisition:
             raise
 
     async def _acquire(self) -> Reply[pb.AcquireResponse]:
-        await self._read_revision()
+        if not (self._transport.agreed and self._transport.seen_revision):
+            ticket = await self._transport.first_reads.enter(self._call_timeout / 4)
+            try:
+                await self._read_revision()
+            finally:
+                self._transport.first_reads.leave(ticket)
         while True:
             request = self._new_request()
             self._recorded = False
@@ -116,7 +121,9 @@ class Acquisition:
             earlier, self._recorded = self._recorded, True
             first_attempt = _LONG_POLL if queued else _clock.attempt_timeout(self._wanted.ttl)
             try:
-                reply = await self._transport.call(request, pb.AcquireResponse, self._time_for_call(), first_attempt)
+                reply = await self._transport.call(
+                    request, pb.AcquireResponse, self._time_for_call(), first_attempt, queued
+                )
             except FencepostError as error:
                 self._recorded = earlier or error.outcome == "unknown"
                 queued = False

@@ -85,7 +85,8 @@ class AsyncClient(BaseClient):
     async def close(self) -> None:
         """Works like `Client.close`."""
         if engine := self._mark_closed():
-            await engine.closed.wait_async(engine.close())
+            for duration in engine.close():
+                await engine.closed.wait_async(duration)
 
     async def __aenter__(self) -> AsyncClient:
         return self

@@ -1,5 +1,7 @@
 """One gRPC connection. No other module calls gRPC."""
 
+import contextlib
+import queue
 import threading
 from collections.abc import Callable
 from dataclasses import dataclass, field
@@ -8,8 +10,10 @@ from typing import Any, Protocol
 import grpc
 
 from . import _clock
+from ._errors import Outcome
 from .v1 import lease_pb2 as pb
 
+_SERVICE = "/fencepost.v1.LeaseService"
 _OPTIONS = (
     ("grpc.enable_retries", 0),
     ("grpc.service_config_disable_resolution", 1),
@@ -43,10 +47,18 @@ class Failure:
     status: str
     """The name of the gRPC status code."""
     details: str
-    trailers: dict[str, Any] = field(default_factory=dict)
+    reason: str = ""
+    """A node's stable name for the error, or empty if the error comes from gRPC. See `ClusterError` for the rest."""
+    outcome: Outcome = "unknown"
+    retry_delay: float | None = None
+    revision: int = 0
 
+
+TIMED_OUT = Failure("DEADLINE_EXCEEDED", "no response in time")
+DENIED = {"UNAUTHENTICATED", "PERMISSION_DENIED"}
 
 Done = Callable[[bytes | Failure], None]
+Write = Callable[[bytes | None], object]
 
 
 class Channel(Protocol):
@@ -54,6 +66,12 @@ class Channel(Protocol):
         """Starts a call and returns a function that cancels it. `done` runs at most once, on any thread.
 
         The result of a Watch is its first message that may concern the lease whose domain is the watched prefix.
+        """
+
+    def open_pipeline(self, token: str | None, receive: Done) -> Write:
+        """Starts a Pipeline stream, and returns a function that writes a message without blocking. None half-closes.
+
+        `receive` runs on any thread, with each message and then with one `Failure`.
         """
 
     def close(self) -> None:
@@ -71,6 +89,8 @@ class GrpcChannel:
     """A `Channel` in this process."""
 
     def __init__(self, target: Target) -> None:
+        self._streams: set[object] = set()
+        """A fork drops the reading threads. These references keep gRPC's finalizers from running in the child."""
         name = f"dns:///{target.address}"
         if target.pems is None:
             self._channel = grpc.insecure_channel(name, _OPTIONS)
@@ -78,8 +98,7 @@ class GrpcChannel:
             self._channel = grpc.secure_channel(name, grpc.ssl_channel_credentials(*target.pems), _OPTIONS)
 
     def start(self, call: Call, done: Done) -> Callable[[], object]:
-        path = f"/fencepost.v1.LeaseService/{call.method}"
-        metadata = () if call.token is None else (("authorization", f"Bearer {call.token}"),)
+        path, metadata = f"{_SERVICE}/{call.method}", _metadata(call.token)
         if call.method == "Watch":
             rpc = self._channel.unary_stream(path)(call.request, _Timeout(call.timeout), metadata)
             domain = pb.WatchRequest.FromString(call.request).prefix
@@ -91,8 +110,31 @@ class GrpcChannel:
             rpc.add_done_callback(lambda _: done(rpc.result() if rpc.code() == grpc.StatusCode.OK else _failure(rpc)))
         return lambda: rpc.cancel()
 
+    def open_pipeline(self, token: str | None, receive: Done) -> Write:
+        outbox: queue.SimpleQueue[bytes | None] = queue.SimpleQueue()
+        rpc = self._channel.stream_stream(f"{_SERVICE}/Pipeline")(iter(outbox.get, None), None, _metadata(token))
+
+        def read() -> None:
+            # gRPC raises ValueError for a read on a closed channel.
+            with contextlib.suppress(grpc.RpcError, ValueError):
+                for data in rpc:
+                    receive(data)
+            # A thread of gRPC waits for the next message to write.
+            outbox.put(None)
+            ended = rpc.code() == grpc.StatusCode.OK
+            receive(Failure("UNAVAILABLE", "the node ended the stream") if ended else _failure(rpc))
+            self._streams.discard(rpc)
+
+        self._streams.add(rpc)
+        threading.Thread(target=read, name="fencepost-pipeline", daemon=True).start()
+        return outbox.put
+
     def close(self) -> None:
         self._channel.close()
+
+
+def _metadata(token: str | None) -> tuple[tuple[str, str], ...]:
+    return () if token is None else (("authorization", f"Bearer {token}"),)
 
 
 def _first_change(stream: Any, domain: str) -> bytes | Failure:
@@ -113,4 +155,13 @@ def _first_change(stream: Any, domain: str) -> bytes | Failure:
 def _failure(rpc: Any) -> Failure:
     if rpc.cancelled():
         return Failure("CANCELLED", "the call was cancelled")
-    return Failure(rpc.code().name, rpc.details() or "", dict(rpc.trailing_metadata() or ()))
+    trailers = dict(rpc.trailing_metadata() or ())
+    delay = trailers.get("retry-delay-ms")
+    return Failure(
+        rpc.code().name,
+        rpc.details() or "",
+        trailers.get("fencepost-reason", ""),
+        "not-done" if trailers.get("fencepost-outcome") == "not-done" else "unknown",
+        None if delay is None else int(delay) / 1000,
+        int(trailers.get("fencepost-revision", 0)),
+    )

@@ -111,9 +111,13 @@ class Client(BaseClient):
         return engine.run(engine.verify(domain, token))
 
     def close(self) -> None:
-        """Ends open calls with `ClosedError`, releases all leases, and waits up to two seconds for the releases."""
+        """Ends open calls with `ClosedError`, and releases all leases.
+
+        It waits for the releases in steps of two seconds, and gives up after a step in which none has succeeded.
+        """
         if engine := self._mark_closed():
-            engine.closed.wait(engine.close())
+            for duration in engine.close():
+                engine.closed.wait(duration)
 
     def __enter__(self) -> Client:
         return self

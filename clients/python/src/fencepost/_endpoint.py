@@ -1,17 +1,18 @@
 """One address: its current connection, its health, and single attempts."""
 
-import asyncio
 import math
 import re
 from collections import Counter
 from pathlib import Path
 
+from google.protobuf.message import Message
+
 from . import _clock
-from ._channel import Call, Channel, Failure, Target
+from ._channel import DENIED, Failure, Target
 from ._errors import ClusterError, FencepostError, UnexpectedResponseError, UnreachableError
 from ._fork import open_channel
+from ._pipeline_channel import M, PipelineChannel
 from ._settings import Settings
-from ._threads import on_this_loop
 
 # An unresponsive endpoint is avoided for this many seconds. Each further failure doubles the time.
 _AVOID = 0.5
@@ -21,17 +22,13 @@ _AVOID_UNAVAILABLE = 0.1
 # doubles with each replacement, so that a slow link gets the time to complete its handshake.
 _SILENCE = 0.3
 _MAX_SILENCE = 8.0
-# The channel enforces each timeout. If it fails to, the attempt ends this many seconds later.
-_BACKSTOP = 1.0
 # gRPC prints a line for each failed handshake. A channel with an untrusted node is kept for this many seconds, during
 # which gRPC's own backoff applies.
 _UNTRUSTED_PAUSE = 10.0
 _UNTRUSTED = re.compile(r"certificate.verify.failed|handshake failed$", re.IGNORECASE)
 _CLOSED_BY_PEER = re.compile(r"socket closed|connection reset|broken pipe|end of tcp stream", re.IGNORECASE)
 _SET_CA = "pass tls=Tls(ca_file=...), or set FENCEPOST_CA_FILE and pass no endpoints."
-_TIMED_OUT = Failure("DEADLINE_EXCEEDED", "no response in time")
 _CANNOT_SERVE = {"NO_LEADER", "LEADER_CHANGED", "SHUTTING_DOWN", "TOO_MANY_HELD_CALLS", "NOT_FORMED", "NODE_BEHIND"}
-_DENIED = {"UNAUTHENTICATED", "PERMISSION_DENIED"}
 
 
 class Endpoint:
@@ -45,8 +42,8 @@ class Endpoint:
         """The cluster name in the last response."""
         self.avoid_until = -math.inf
         self._settings = settings
-        self._channel: Channel | None = None
-        self._calls: Counter[Channel] = Counter()
+        self._channel: PipelineChannel | None = None
+        self._calls: Counter[PipelineChannel] = Counter()
         """The number of calls in flight on each open channel, including replaced ones."""
         self._failures = 0
         self._connected_at = -math.inf
@@ -54,28 +51,16 @@ class Endpoint:
         self._silent_since: float | None = None
         self._silence_limit = _SILENCE
 
-    async def send(self, method: str, request: bytes, timeout: float) -> bytes:
+    async def send(self, request: Message, kind: type[M], timeout: float, unary: bool = False) -> M:
         """Makes one attempt."""
-        loop = asyncio.get_running_loop()
-        reply: asyncio.Future[bytes | Failure] = loop.create_future()
-
-        def deliver(result: bytes | Failure) -> None:
-            if not reply.done():
-                reply.set_result(result)
-
         channel, sent_at, bearer = self._channel or self._connect(), _clock.now(), self._settings.bearer
-        cancel = channel.start(
-            Call(method, request, timeout, bearer.current() if bearer else None), on_this_loop(deliver)
-        )
-        backstop = loop.call_later(timeout + _BACKSTOP, deliver, _TIMED_OUT)
         self._calls[channel] += 1
         try:
-            result = await reply
+            result = await channel.send(request, kind, timeout, bearer.current() if bearer else None, unary)
         finally:
-            backstop.cancel()
-            cancel()
             self._calls[channel] -= 1
-            self._close_replaced()
+            if channel is not self._channel:
+                self._close_replaced()
         if isinstance(result, Failure):
             raise self._on_failure(result, channel, sent_at)
         self._on_response(channel)
@@ -90,7 +75,7 @@ class Endpoint:
         for channel in self._calls:
             channel.close()
 
-    def _connect(self) -> Channel:
+    def _connect(self) -> PipelineChannel:
         pems = None
         if tls := self._settings.tls:
             paths = (tls.ca_file, tls.key_file, tls.cert_file)
@@ -99,12 +84,12 @@ class Endpoint:
             except OSError as error:
                 self.avoid(_AVOID)
                 raise UnreachableError(f"{self.address}: a TLS file cannot be read: {error}") from None
-        self._channel = open_channel(Target(self.address, pems))
+        self._channel = PipelineChannel(open_channel(Target(self.address, pems)))
         self._connected_at = _clock.now()
         return self._channel
 
-    def _on_failure(self, failure: Failure, channel: Channel, sent_at: float) -> FencepostError:
-        if "fencepost-reason" in failure.trailers:
+    def _on_failure(self, failure: Failure, channel: PipelineChannel, sent_at: float) -> FencepostError:
+        if failure.reason:
             return self._on_cluster_error(failure, channel)
         self._avoid_unresponsive()
         if channel is self._channel and self._needs_new_connection(failure, sent_at):
@@ -135,13 +120,12 @@ class Endpoint:
             return ". Start a cluster with `npx fencepost dev`, or set FENCEPOST_ENDPOINTS."
         return ""
 
-    def _on_cluster_error(self, failure: Failure, channel: Channel) -> ClusterError:
+    def _on_cluster_error(self, failure: Failure, channel: PipelineChannel) -> ClusterError:
         self._on_response(channel)
-        trailers = failure.trailers
-        code, delay = trailers["fencepost-reason"], trailers.get("retry-delay-ms")
+        code = failure.reason
         if code == "TIMED_OUT":
             self._avoid_unresponsive()
-        elif code in _CANNOT_SERVE or code in _DENIED:
+        elif code in _CANNOT_SERVE or code in DENIED:
             self.avoid(_AVOID_UNAVAILABLE)
         # A single address may be a load balancer, where only a new connection can reach a node that has a leader.
         stuck = code == "TIMED_OUT" or code in _CANNOT_SERVE
@@ -149,15 +133,10 @@ class Endpoint:
             self._reconnect()
         about_ttl = code == "INVALID_REQUEST" and "ttl_ms" in failure.details
         unit = ". The ttl argument is in seconds, not milliseconds." if about_ttl else ""
-        return ClusterError(
-            f"{self.address}: {failure.details} ({code}){unit}",
-            code,
-            "not-done" if trailers.get("fencepost-outcome") == "not-done" else "unknown",
-            None if delay is None else int(delay) / 1000,
-            int(trailers.get("fencepost-revision", 0)),
-        )
+        message = f"{self.address}: {failure.details} ({code}){unit}"
+        return ClusterError(message, code, failure.outcome, failure.retry_delay, failure.revision)
 
-    def _on_response(self, channel: Channel) -> None:
+    def _on_response(self, channel: PipelineChannel) -> None:
         if channel is self._channel:
             self._responded_at = _clock.now()
             self._silent_since = None

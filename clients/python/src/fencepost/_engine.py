@@ -17,7 +17,7 @@ from ._holding import Holding
 from ._options import LeaseRequest, valid_domain
 from ._renewer import Renewer
 from ._settings import Settings
-from ._threads import Latch, Loop, native, start_thread
+from ._threads import Latch, Loop, native, resolve, start_thread
 from ._transport import Transport, pause
 from ._views import DomainInfo, LeaseInfo, domain_info, optional_lease_info
 from ._warnings import WaitWarnings
@@ -25,13 +25,14 @@ from .v1 import lease_pb2 as pb
 
 T = TypeVar("T")
 
-# A close, an interrupt or the exit waits this many seconds for releases and withdrawals.
+# An interrupt or the exit waits this many seconds for releases and withdrawals. A close waits again after progress.
 _CLEANUP_WAIT = 2.0
 _WITHDRAW_TIMEOUT = 30.0
 _CAMPAIGN_PAUSE = 1.0
 # A blocked caller wakes this often, in seconds. An event has no callbacks, and a signal may reach another thread.
 _POLL_INTERVAL = 0.1
-_ASYNC_POLL_INTERVAL = 1.0
+# A task wakes only to notice a stall, this many times within its limit. Thousands of tasks may wait.
+_STALL_CHECKS = 4
 
 
 class Job(Generic[T]):
@@ -63,6 +64,10 @@ class Engine:
         self._transport = Transport(settings)
         self._tasks: set[asyncio.Task[Any]] = set()
         self._cleanups: set[asyncio.Task[Any]] = set()
+        self._flushes: set[asyncio.Future[None]] = set()
+        """These futures are resolved when no cleanup is left."""
+        self._cleaned = 0
+        """Counts the releases and withdrawals that the cluster has confirmed."""
         self._renewer = Renewer(self._transport, lambda work: self._spawn(work, self._tasks))
         self._loop = Loop()
         self._lock = native("_thread", "RLock")()
@@ -97,7 +102,7 @@ class Engine:
         job.done.listen(lambda: self._abandon(job) if loop.is_closed() else None)
         self._post(self._start, job)
         try:
-            for duration in self._while_running(_ASYNC_POLL_INTERVAL):
+            for duration in self._while_running(self._stall_limit() / _STALL_CHECKS):
                 if await job.done.wait_async(duration):
                     break
         except BaseException:
@@ -112,7 +117,7 @@ class Engine:
         # The garbage collector may end a generator's `with` block on the engine's thread, which cannot wait for itself.
         if asyncio._get_running_loop() is self._loop:
             return None
-        return job.result() if job.done.wait(self._call_timeout + 2 * _CLEANUP_WAIT) else None
+        return job.result() if job.done.wait(self._stall_limit()) else None
 
     def flush(self) -> None:
         """Waits briefly for the releases and withdrawals in flight."""
@@ -123,19 +128,18 @@ class Engine:
             return
         job.done.wait(_CLEANUP_WAIT)
 
-    def close(self) -> float:
-        """Ends all operations, releases all leases, and stops the thread. Returns how long to wait for `closed`."""
+    def close(self) -> Iterator[float]:
+        """Ends all operations, releases all leases, and stops the thread. Returns the steps of a wait for `closed`."""
         with self._lock:
             if not self._closing:
                 self._closing = True
-                self._loop.call_soon_threadsafe(self._loop.stop)
-        return 2 * _CLEANUP_WAIT
+                self._loop.post(self._loop.stop)
+        return self._while_cleaning(2 * _CLEANUP_WAIT)
 
     def close_when_idle(self) -> None:
         """Closes after the last lease has ended. A finalizer may call this method, because it takes no lock."""
         self._dropped = True
-        with contextlib.suppress(RuntimeError):
-            self._loop.call_soon_threadsafe(self._close_if_unused)
+        self._loop.post(self._close_if_unused)
 
     def acquire(self, wanted: LeaseRequest) -> Job[Holding]:
         return Job(lambda: self._acquire(wanted), lambda holding: self._give_back(wanted, holding))
@@ -232,6 +236,7 @@ class Engine:
             request = pb.WithdrawRequest(domain=domain, request_id=request_id)
             with contextlib.suppress(FencepostError):
                 await self._transport.call(request, pb.WithdrawResponse, _WITHDRAW_TIMEOUT)
+                self._cleaned += 1
 
         self._spawn(withdraw(), self._cleanups)
 
@@ -241,6 +246,7 @@ class Engine:
             # After one TTL the lease has expired anyway.
             with contextlib.suppress(FencepostError):
                 reply = await self._transport.call(pb.ReleaseRequest(lease=holding.ref), pb.ReleaseResponse, info.ttl)
+                self._cleaned += 1
                 # An expiry is no loss here, because the work ended before the safe deadline.
                 if reply.response.ended.reason == pb.END_REASON_FORCE_RELEASED:
                     return LeaseLostError(info.domain, info.token, "force_released", reply.response.ended.note)
@@ -249,9 +255,12 @@ class Engine:
         self._renewer.remove(holding)
         return self._spawn(release(), self._cleanups)
 
+    def _stall_limit(self) -> float:
+        return self._call_timeout + 2 * _CLEANUP_WAIT
+
     def _while_running(self, interval: float) -> Iterator[float]:
         """Yields the steps of a wait. It counts steps instead of time, so a pause of the whole process is no stall."""
-        stalled, limit = 0.0, self._call_timeout + 2 * _CLEANUP_WAIT
+        stalled, limit = 0.0, self._stall_limit()
         while stalled < limit:
             turns, started_at = self._loop.turns, self._loop.time()
             self._loop.wake()
@@ -263,7 +272,7 @@ class Engine:
             f"The client's thread has not run for {limit:g} s. Check that no handler of the logger `fencepost` blocks."
         )
 
-    def _close_if_unused(self, _: object = None) -> None:
+    def _close_if_unused(self) -> None:
         if self._dropped and not self._tasks and not self._cleanups and self._renewer.is_empty():
             self.close()
 
@@ -273,27 +282,34 @@ class Engine:
         with self._lock:
             if self._closing:
                 raise ClosedError
-            try:
-                self._loop.call_soon_threadsafe(action, *arguments)
-            except RuntimeError:
-                # A signal handler on this thread has closed the client since the check.
-                raise ClosedError from None
+            self._loop.post(action, *arguments)
+            # A signal handler on this thread may have closed the client since the check.
+            if self._loop.is_closed():
+                raise ClosedError
 
     def _spawn(self, work: Coroutine[Any, Any, T], group: set[asyncio.Task[Any]]) -> asyncio.Task[T]:
         task = self._loop.create_task(work)
         group.add(task)
-        task.add_done_callback(group.discard)
-        task.add_done_callback(self._close_if_unused)
+        task.add_done_callback(self._forget)
         return task
+
+    def _forget(self, task: asyncio.Task[Any]) -> None:
+        self._tasks.discard(task)
+        self._cleanups.discard(task)
+        while self._flushes and not self._cleanups:
+            resolve(self._flushes.pop(), None)
+        self._close_if_unused()
 
     def _start(self, job: Job[T]) -> None:
         def report(task: asyncio.Task[T]) -> None:
+            self._forget(task)
             # asyncio would log the error of an abandoned job as never retrieved.
             if not task.cancelled():
                 task.exception()
             job.done.set()
 
-        job.task = self._spawn(job.work(), self._tasks)
+        job.task = self._loop.create_task(job.work())
+        self._tasks.add(job.task)
         job.task.add_done_callback(report)
 
     def _abandon(self, job: Job[T]) -> None:
@@ -304,8 +320,6 @@ class Engine:
             if task.cancel():
                 # The task starts its withdrawal when it handles the cancellation, so `flush` must wait for that too.
                 self._cleanups.add(task)
-                task.add_done_callback(self._cleanups.discard)
-                task.add_done_callback(self._close_if_unused)
             elif job.undo is not None and not task.cancelled() and task.exception() is None:
                 job.undo(task.result())
 
@@ -314,9 +328,18 @@ class Engine:
             self._post(abandon)
 
     async def _await_cleanups(self) -> None:
-        ends_at = self._loop.time() + _CLEANUP_WAIT
-        while self._cleanups and self._loop.time() < ends_at:
-            await asyncio.wait(self._cleanups, timeout=ends_at - self._loop.time())
+        if self._cleanups:
+            flushed = self._loop.create_future()
+            self._flushes.add(flushed)
+            await asyncio.wait([flushed], timeout=_CLEANUP_WAIT)
+            self._flushes.discard(flushed)
+
+    def _while_cleaning(self, interval: float) -> Iterator[float]:
+        """Yields the steps of a close's wait, until the cluster has confirmed no cleanup during a whole step."""
+        cleaned = -1
+        while cleaned != self._cleaned and not self.closed.is_set:
+            cleaned = self._cleaned
+            yield interval
 
     def _serve(self) -> None:
         self._loop.run_forever()
@@ -333,7 +356,8 @@ class Engine:
             holding.mark_closed()
             if holding.state() == "released":
                 self._start_release(holding)
-        await self._await_cleanups()
+        for _ in self._while_cleaning(_CLEANUP_WAIT):
+            await self._await_cleanups()
         await _cancel_all(asyncio.all_tasks() - {asyncio.current_task()})
 
 

@@ -70,8 +70,7 @@ class Holding:
         return 0
 
     def state(self) -> State:
-        error = self.error()
-        if error is None:
+        if self.remaining() > 0:
             return "held"
         return "released" if (self._end is _RELEASED or self.closed) and not self.inherited else "lost"
 

@@ -19,7 +19,7 @@ from multiprocessing.connection import Connection
 from pathlib import Path
 from typing import Any, NoReturn
 
-from ._channel import Call, Channel, Done, Failure, GrpcChannel, Target
+from ._channel import Call, Channel, Done, Failure, GrpcChannel, Target, Write
 from ._errors import ForkError
 from ._threads import native, start_thread
 
@@ -67,6 +67,7 @@ class Relay:
         self.exited = False
         self._ids = itertools.count()
         self._waiting: dict[int, Done] = {}
+        self._streams: dict[int, Done] = {}
         self._outbox: _queue.SimpleQueue[tuple[object, ...] | None] = _queue.SimpleQueue()
         for work in (self._write, self._read):
             start_thread("fencepost-relay", work)
@@ -81,7 +82,7 @@ class Relay:
     def _send(self, action: str, *arguments: object, done: Done | None = None) -> int:
         number = next(self._ids)
         if done is not None:
-            self._waiting[number] = done
+            (self._streams if action == "pipeline" else self._waiting)[number] = done
         if self.exited:
             self._finish(number, _EXITED)
         else:
@@ -89,7 +90,8 @@ class Relay:
         return number
 
     def _finish(self, number: int, result: bytes | Failure) -> None:
-        if done := self._waiting.pop(number, None):
+        receive = self._streams.pop(number, None) if isinstance(result, Failure) else self._streams.get(number)
+        if done := receive or self._waiting.pop(number, None):
             done(result)
 
     def _write(self) -> None:
@@ -103,7 +105,7 @@ class Relay:
                 self._finish(*self._connection.recv())
         self.exited = True
         self._outbox.put(None)
-        for number in list(self._waiting):
+        for number in [*self._waiting, *self._streams]:
             self._finish(number, _EXITED)
         # The program may collect all its children itself.
         with contextlib.suppress(ChildProcessError):
@@ -129,6 +131,10 @@ class _RelayedChannel:
         number = self._relay._send("start", self._number, call, done=done)
         return lambda: self._relay._send("cancel", number)
 
+    def open_pipeline(self, token: str | None, receive: Done) -> Write:
+        number = self._relay._send("pipeline", self._number, token, done=receive)
+        return lambda data: self._relay._send("write", self._number, number, data)
+
     def close(self) -> None:
         self._relay._send("close", self._number)
 
@@ -141,6 +147,7 @@ def serve() -> NoReturn:
     lock = threading.Lock()
     channels: dict[int, GrpcChannel] = {}
     cancels: dict[int, Callable[[], object]] = {}
+    writers: dict[int, dict[int, Write]] = {}
 
     def respond_to(number: int) -> Done:
         def done(result: bytes | Failure) -> None:
@@ -154,11 +161,18 @@ def serve() -> NoReturn:
         while True:
             match connection.recv():
                 case ("open", number, target):
-                    channels[number] = GrpcChannel(target)
+                    channels[number], writers[number] = GrpcChannel(target), {}
                 case ("start", number, channel, call):
                     cancels[number] = channels[channel].start(call, respond_to(number))
                 case ("cancel", _, call):
                     cancels.pop(call)()
+                case ("pipeline", number, channel, token):
+                    writers[channel][number] = channels[channel].open_pipeline(token, respond_to(number))
+                case ("write", _, channel, stream, data) if channel in writers:
+                    writers[channel][stream](data)
+                    if data is None:
+                        del writers[channel][stream]
                 case ("close", _, channel):
+                    del writers[channel]
                     channels.pop(channel).close()
     os._exit(0)

@@ -10,6 +10,7 @@ from typing import Any
 from . import _clock
 from ._errors import ClusterError, FencepostError, UnexpectedResponseError
 from ._holding import Holding
+from ._threads import urgent_context
 from ._transport import Transport
 from .v1 import lease_pb2 as pb
 
@@ -82,7 +83,7 @@ class Renewer:
         request = pb.RenewRequest(leases=[entry.holding.ref for entry in batch])
         timeout = _clock.attempt_timeout(min(entry.holding.info.ttl for entry in batch))
         try:
-            reply = await self._transport.once(request, pb.RenewResponse, timeout)
+            reply = await self._transport.renew(request, timeout)
         except FencepostError as error:
             self._on_error(batch, error)
             return
@@ -126,7 +127,7 @@ class Renewer:
         if due_at < self._timer_due_at:
             if self._timer is not None:
                 self._timer.cancel()
-            self._timer = asyncio.get_running_loop().call_later(due_at - now, self._wake)
+            self._timer = asyncio.get_running_loop().call_later(due_at - now, self._wake, context=urgent_context())
             self._timer_due_at = due_at
 
 

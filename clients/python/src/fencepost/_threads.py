@@ -7,10 +7,12 @@ seem to be running in every other greenlet. So that thread uses nothing that gev
 import _queue
 import asyncio
 import contextlib
+import contextvars
 import importlib
 import logging
 import sys
 import threading
+from collections import deque
 from collections.abc import Callable, Iterator
 from typing import Any
 
@@ -18,6 +20,10 @@ from . import _clock
 from ._errors import InvalidOptionsError
 
 _log = logging.getLogger("fencepost")
+
+_STEPS_PER_TURN = 16
+_MIN_POSTS = 128
+_URGENT = contextvars.ContextVar("urgent", default=False)
 
 
 def under_gevent() -> bool:
@@ -60,7 +66,13 @@ def start_thread(name: str, work: Callable[[], object]) -> None:
 
 
 class Loop(asyncio.BaseEventLoop):
-    """An event loop with only callbacks and timers. It has no descriptor that gevent could patch or a fork share."""
+    """An event loop with only callbacks and timers. It has no descriptor that gevent could patch or a fork share.
+
+    A burst of calls must not delay a renewal. So a turn runs all due timers and urgent tasks, but only a few steps of
+    the other tasks.
+    """
+
+    _ready: deque[asyncio.Handle]
 
     def __init__(self) -> None:
         super().__init__()
@@ -68,24 +80,72 @@ class Loop(asyncio.BaseEventLoop):
         self.turns = 0
         """Counts the iterations, so that other threads can tell whether the loop runs."""
         self._wake_ups: _queue.SimpleQueue[None] = _queue.SimpleQueue()
+        self._posts: deque[asyncio.Handle] = deque()
+        self._posts_scheduled = False
+        self._backlog: deque[asyncio.Handle] = deque()
+        self._outgoing: dict[asyncio.AbstractEventLoop, list[asyncio.Future[None]]] = {}
         self._selector = self
 
     def time(self) -> float:
         return _clock.monotonic()
 
+    def call_soon(
+        self, callback: Callable[..., object], *arguments: object, context: contextvars.Context | None = None
+    ) -> asyncio.Handle:
+        handle = asyncio.Handle(callback, arguments, self, context)
+        (self._ready if context and context.get(_URGENT) else self._backlog).append(handle)
+        return handle
+
+    def post(self, action: Callable[..., object], *arguments: object) -> None:
+        """Works like `call_soon_threadsafe`, but a burst takes turns with the tasks that have already started."""
+        context = contextvars.copy_context()
+        if _URGENT.get():
+            context.run(_URGENT.set, False)
+        self._posts.append(asyncio.Handle(action, arguments, self, context))
+        self.wake()
+
+    def wake_task(self, woken: asyncio.Future[None]) -> None:
+        """Resolves a future of another loop. Those that end together share one switch of threads."""
+        loop = woken.get_loop()
+        if loop not in self._outgoing:
+            self._outgoing[loop] = []
+            self.call_soon(lambda: _wake_tasks(self._outgoing.pop(loop)))
+        self._outgoing[loop].append(woken)
+
     def wake(self) -> None:
         if self._wake_ups.empty():
             self._wake_ups.put(None)
+
+    def _posts_done(self) -> None:
+        self._posts_scheduled = False
 
     # The base class calls the remaining members.
     _write_to_self = wake
 
     def select(self, timeout: float | None) -> None:
-        with contextlib.suppress(_queue.Empty):
-            self._wake_ups.get(timeout=timeout)
+        if timeout != 0 and not self._posts and not self._backlog:
+            with contextlib.suppress(_queue.Empty):
+                self._wake_ups.get(timeout=timeout)
 
     def _process_events(self, _: None) -> None:
         self.turns += 1
+        if self._posts and not self._posts_scheduled:
+            self._posts_scheduled = True
+            _move(self._posts, self._backlog, max(len(self._backlog), _MIN_POSTS))
+            self.call_soon(self._posts_done)
+        _move(self._backlog, self._ready, _STEPS_PER_TURN)
+
+
+def _move(source: deque[asyncio.Handle], target: deque[asyncio.Handle], limit: int) -> None:
+    for _ in range(min(len(source), limit)):
+        target.append(source.popleft())
+
+
+def urgent_context() -> contextvars.Context:
+    """Returns a context whose tasks overtake the others on a `Loop`."""
+    context = contextvars.copy_context()
+    context.run(_URGENT.set, True)
+    return context
 
 
 class Latch:
@@ -125,9 +185,22 @@ class Latch:
 
     async def wait_async(self, timeout: float) -> bool:
         """Works like `wait`, on the caller's event loop."""
-        woken = asyncio.get_running_loop().create_future()
-        with self._listening(on_this_loop(lambda: woken.set_result(None))):
-            await asyncio.wait([woken], timeout=timeout)
+        loop = asyncio.get_running_loop()
+        woken = loop.create_future()
+
+        def wake() -> None:
+            if isinstance(current := asyncio._get_running_loop(), Loop):
+                current.wake_task(woken)
+            else:
+                _wake_tasks([woken])
+
+        timer = loop.call_later(timeout, resolve, woken, None)
+        try:
+            self.listen(wake)
+            await woken
+        finally:
+            timer.cancel()
+            self._listeners.pop(wake, False)
         return self.is_set
 
     @contextlib.contextmanager
@@ -141,6 +214,23 @@ class Latch:
     def _notify(self, listener: Callable[[], object]) -> None:
         if self._listeners.pop(listener, False):
             listener()
+
+
+def resolve(future: asyncio.Future[Any], result: object) -> None:
+    """Sets the result, unless the future has one or is cancelled."""
+    if not future.done():
+        future.set_result(result)
+
+
+def _wake_tasks(futures: list[asyncio.Future[None]]) -> None:
+    """Resolves futures of one loop from any thread, unless that loop is closed."""
+
+    def resolve_all() -> None:
+        for future in futures:
+            resolve(future, None)
+
+    with contextlib.suppress(RuntimeError):
+        futures[0].get_loop().call_soon_threadsafe(resolve_all)
 
 
 def on_this_loop(action: Callable[..., object]) -> Callable[..., None]:

@@ -3,15 +3,17 @@
 import asyncio
 import contextlib
 import random
+from collections import defaultdict
 from dataclasses import dataclass
 from typing import Generic, TypeVar
 
-from google.protobuf.message import DecodeError, Message
+from google.protobuf.message import Message
 
 from . import _clock
 from ._endpoint import Endpoint
 from ._errors import ClusterError, FencepostError, UnexpectedResponseError
 from ._settings import Settings
+from ._window import Window
 from .v1 import lease_pb2 as pb
 
 Response = TypeVar(
@@ -35,9 +37,17 @@ _AVOID_WRONG = 60.0
 _WATCH = 5.0
 # The first acquire waits at most this long for the cluster names behind all endpoints.
 _SURVEY = 0.5
+# This many attempts of each method are in flight at a time. A larger burst would spend its timeouts in the node's
+# queue and delay the renewals. Four such windows fit into the 2 048 operations at which a node stops reading a stream.
+_WINDOW = 500
+# The withdrawals from one long queue are unary calls, which cost a node several times as much.
+_WITHDRAW_WINDOW = 100
+# A node does not report that it has queued an acquire. One that may wait leaves the window after this time.
+_PRESUME_QUEUED = 0.25
+_FIRST_READS = 8
 
 
-@dataclass(frozen=True)
+@dataclass
 class Reply(Generic[Response]):
     response: Response
     sent_at: float
@@ -57,6 +67,12 @@ class Transport:
     def __init__(self, settings: Settings) -> None:
         self.seen_revision = 0
         """The highest revision in any response so far."""
+        self.agreed = False
+        """Whether `require_one_cluster` has passed."""
+        self.first_reads = Window(_FIRST_READS)
+        """Lets a few acquires of a new client read the revision and the cluster names for all."""
+        self._windows: defaultdict[type[Message], Window] = defaultdict(lambda: Window(_WINDOW))
+        self._windows[pb.WithdrawResponse] = Window(_WITHDRAW_WINDOW)
         self._endpoints = [Endpoint(address, settings) for address in settings.addresses]
         self._preferred = random.choice(self._endpoints)
         self._leader = ""
@@ -64,7 +80,6 @@ class Transport:
         self._cluster: str | None = None
         """The name in the first response. A restore keeps it."""
         self._survey: asyncio.Future[list[None]] | None = None
-        self._agreed = False
 
     async def require_one_cluster(self, probe: pb.GetRequest, timeout: float) -> None:
         """Compares the endpoints once. Clients that each picked one of two clusters would not exclude each other."""
@@ -73,7 +88,7 @@ class Transport:
             with contextlib.suppress(FencepostError):
                 await self._attempt(endpoint, probe, pb.GetResponse, min(timeout, _SURVEY))
 
-        if self._agreed:
+        if self.agreed:
             return
         if self._survey is None or self._survey.done():
             self._survey = asyncio.gather(
@@ -83,24 +98,42 @@ class Transport:
         await asyncio.shield(self._survey)
         for endpoint in self._endpoints:
             self._reject_foreign(endpoint)
-        self._agreed = True
+        self.agreed = True
 
     async def call(
-        self, request: Message, kind: type[Response], timeout: float, first_attempt: float = _FIRST_ATTEMPT
+        self,
+        request: Message,
+        kind: type[Response],
+        timeout: float,
+        first_attempt: float = _FIRST_ATTEMPT,
+        queued: bool = False,
     ) -> Reply[Response]:
-        """Retries for up to `timeout` seconds, unless an error shows that a retry cannot help."""
+        """Retries for up to `timeout` seconds, unless an error shows that a retry cannot help.
+
+        The poll of a `queued` acquire does not wait for the window, because the delay could cost it its position.
+        """
         ends_at = _clock.now() + timeout
         limit, attempts, unknown = first_attempt, 0, False
         wrong: set[Endpoint] = set()
         reported: FencepostError | None = None
+        window, loop = self._windows[kind], asyncio.get_running_loop()
+        may_wait = isinstance(request, pb.AcquireRequest) and request.wait_ms > 0
         while True:
+            left = ends_at - _clock.now()
+            ticket = None if queued else await window.enter(max(left - limit, left / 2))
+            timer = loop.call_later(_PRESUME_QUEUED, window.leave, ticket) if ticket and may_wait else None
             endpoint, started_at = self._choose(), _clock.now()
             attempts += 1
             try:
-                reply = await self._attempt(endpoint, request, kind, min(limit, ends_at - started_at))
-                return Reply(reply.response, reply.sent_at, unknown)
+                reply = await self._attempt(endpoint, request, kind, max(min(limit, ends_at - started_at), 0.001))
+                reply.earlier_unknown = unknown
+                return reply
             except FencepostError as caught:
                 error = caught
+            finally:
+                window.leave(ticket)
+                if timer:
+                    timer.cancel()
             unknown = unknown or error.outcome == "unknown"
             hopeless = not error.retryable
             if isinstance(error, UnexpectedResponseError):
@@ -121,14 +154,14 @@ class Transport:
             reported.outcome = "unknown" if unknown else "not-done"
             raise reported
 
-    async def once(self, request: Message, kind: type[Response], timeout: float) -> Reply[Response]:
-        """Makes a single attempt."""
-        return await self._attempt(self._choose(), request, kind, timeout)
+    async def renew(self, request: pb.RenewRequest, timeout: float) -> Reply[pb.RenewResponse]:
+        """Makes a single attempt. The request is a batch already, and a unary call waits behind no other operation."""
+        return await self._attempt(self._choose(), request, pb.RenewResponse, timeout, unary=True)
 
     async def await_change(self, domain: str, revision: int) -> None:
         """Returns when the domain's lease may have changed after `revision`, and at the latest after a few seconds."""
-        request = pb.WatchRequest(prefix=domain, start_revision=revision + 1).SerializeToString()
-        watch = asyncio.ensure_future(self._choose().send("Watch", request, 2 * _WATCH))
+        request = pb.WatchRequest(prefix=domain, start_revision=revision + 1)
+        watch = asyncio.ensure_future(self._choose().send(request, pb.WatchResponse, 2 * _WATCH))
         try:
             await asyncio.wait([watch], timeout=_WATCH)
         finally:
@@ -143,18 +176,15 @@ class Transport:
             endpoint.close()
 
     async def _attempt(
-        self, endpoint: Endpoint, request: Message, kind: type[Response], timeout: float
+        self, endpoint: Endpoint, request: Message, kind: type[Response], timeout: float, unary: bool = False
     ) -> Reply[Response]:
         if isinstance(request, pb.AcquireRequest) and endpoint.cluster != self._cluster:
             # Another cluster would grant the request, or take its `seen_revision` for a rollback.
             probe, started_at = pb.GetRequest(domain=request.domain, freshness=pb.FRESHNESS_LOCAL), _clock.now()
             await self._attempt(endpoint, probe, pb.GetResponse, timeout)
             timeout = max(timeout - (_clock.now() - started_at), 0.001)
-        method, data = kind.__name__.removesuffix("Response"), request.SerializeToString()
         sent_at = _clock.now()
-        response = kind()
-        with contextlib.suppress(DecodeError):
-            response = kind.FromString(await endpoint.send(method, data, timeout))
+        response = await endpoint.send(request, kind, timeout, unary)
         self._learn(endpoint, response.header)
         return Reply(response, sent_at)
 
@@ -188,6 +218,8 @@ class Transport:
     def _choose(self) -> Endpoint:
         """Prefers the leader, then an endpoint that may be the leader, then the one that was used last."""
         now = _clock.now()
+        if self._preferred.node == self._leader and self._preferred.avoid_until <= now:
+            return self._preferred
         start = self._endpoints.index(self._preferred)
         usable = [each for each in self._endpoints[start:] + self._endpoints[:start] if each.avoid_until <= now]
         if not usable:

@@ -1,0 +1,93 @@
+"""Sends each call of one connection on a Pipeline stream, or as a unary call."""
+
+import asyncio
+from typing import Any, TypeVar
+
+from google.protobuf.message import DecodeError, Message
+
+from ._channel import TIMED_OUT, Call, Channel, Failure
+from ._pipeline_stream import FIELDS, PipelineStream
+from ._threads import on_this_loop, resolve
+from .v1 import lease_pb2 as pb
+
+M = TypeVar("M", bound=Message)
+
+# A stream takes longer to open than a unary call. While none is open, this many operations a second are unary.
+_LONE_CALLS = 2
+# A node runs a stream's operations on one name one after another, each with its own disk write. Those beyond this
+# number become unary calls, which run concurrently.
+_MAX_PER_NAME = 8
+# They stay on the stream while this many unary calls are open. A node limits the calls of a connection, and a renewal
+# must never wait for one of them to end.
+_MAX_UNARY = 2_048
+# The channel enforces the timeout of a unary call. If it fails to, the call ends this many seconds later.
+_BACKSTOP = 1.0
+# Every release has Pipeline, but a proxy may forward only the methods on its list.
+_NOT_FORWARDED = {"UNIMPLEMENTED", "PERMISSION_DENIED"}
+
+
+class PipelineChannel:
+    """Only the engine's thread uses this class."""
+
+    def __init__(self, channel: Channel) -> None:
+        self._channel = channel
+        self._streams: list[PipelineStream] = []
+        self._has_pipeline = True
+        self._unary_calls = 0
+        self._lone_calls_at: list[float] = []
+
+    async def send(
+        self, request: Message, kind: type[M], timeout: float, token: str | None, unary: bool
+    ) -> M | Failure:
+        if not unary and self._has_pipeline and type(request) in FIELDS and not self._take_lone_call():
+            stream, name = self._stream_for(token), _name_of(request)
+            if stream.names.get(name, 0) < _MAX_PER_NAME or self._unary_calls >= _MAX_UNARY:
+                result: M | Failure = await stream.send(request, name, timeout)
+                if not isinstance(result, Failure) or result.reason or result.status not in _NOT_FORWARDED:
+                    return result
+                self._has_pipeline = False
+        return await self._send_unary(request, kind, timeout, token)
+
+    def close(self) -> None:
+        self._channel.close()
+
+    def _take_lone_call(self) -> bool:
+        if self._streams:
+            return False
+        now = asyncio.get_running_loop().time()
+        self._lone_calls_at = [*(at for at in self._lone_calls_at if now - at < 1), now]
+        return len(self._lone_calls_at) <= _LONE_CALLS
+
+    def _stream_for(self, token: str | None) -> PipelineStream:
+        for stream in self._streams:
+            if stream.accepts(token):
+                return stream
+        self._streams.append(PipelineStream(self._channel, token, self._streams.remove))
+        return self._streams[-1]
+
+    async def _send_unary(self, request: Message, kind: type[M], timeout: float, token: str | None) -> M | Failure:
+        loop = asyncio.get_running_loop()
+        reply: asyncio.Future[bytes | Failure] = loop.create_future()
+        call = Call(kind.__name__.removesuffix("Response"), request.SerializeToString(), timeout, token)
+        cancel = self._channel.start(call, on_this_loop(lambda result: resolve(reply, result)))
+        backstop = loop.call_later(timeout + _BACKSTOP, resolve, reply, TIMED_OUT)
+        self._unary_calls += 1
+        try:
+            result = await reply
+            return result if isinstance(result, Failure) else kind.FromString(result)
+        except DecodeError:
+            # The transport rejects a response without a header.
+            return kind()
+        finally:
+            self._unary_calls -= 1
+            backstop.cancel()
+            cancel()
+
+
+def _name_of(request: Any) -> str:
+    """Returns the domain or semaphore by which a node orders the operation."""
+    if isinstance(request, pb.ReleaseRequest):
+        request = request.lease
+    elif isinstance(request, pb.RenewRequest):
+        request = request.leases[0]
+    return str(request.domain).partition("#")[0]
