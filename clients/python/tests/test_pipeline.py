@@ -163,12 +163,15 @@ def test_only_the_denial_of_a_new_stream_is_not_done(node, scripted, reason, out
     assert (caught.value.code, caught.value.outcome) == (reason, outcome)
 
 
-@pytest.mark.parametrize("results", [[], [{"id": 1, "release": {}}]], ids=["no result", "a wrong result"])
-def test_an_operation_is_repeated_after_a_stream_with(node, scripted, results):
+@pytest.mark.parametrize("problem", ["ends", "hangs", "mixes up results"])
+def test_an_operation_is_repeated_after_a_stream_that(node, scripted, problem):
     def broken(batches, _):
         node.pipeline = working
         node.received["Acquire"].append(next(batches).operations[0].acquire)
-        yield pb.PipelineResponse(header=node.header, results=results)
+        if problem == "hangs":
+            list(batches)
+        if problem == "mixes up results":
+            yield pb.PipelineResponse(header=node.header, results=[{"id": 1, "release": {}}])
 
     working, node.pipeline = node.pipeline, broken
     assert scripted.acquire("a").is_held()
