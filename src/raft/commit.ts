@@ -1,5 +1,6 @@
 import { assert } from '../base/assert.js';
 import { currentConfiguration } from './configuration.js';
+import { deferSlowFollowers } from './deferral.js';
 import { entriesIn, lastIndexOf, payloadBytes, termAt } from './log.js';
 import { quorumValue } from './quorum.js';
 import { emit, type LeaderState, type Raft } from './state.js';
@@ -31,4 +32,5 @@ export function advanceCommit(raft: Raft, leader: LeaderState): void {
     voter === raft.key ? raft.persistence.stable : (leader.peers.get(voter)?.match ?? 0),
   );
   if (index > raft.commit && termAt(raft.log, index) === raft.hard.term) raiseCommit(raft, index);
+  deferSlowFollowers(raft, leader);
 }

@@ -12,7 +12,7 @@ export function idleTicks(raft: Raft): number {
     return raft.early.dueAt === undefined ? Math.max(0, timer.timeout - timer.elapsed - 1) : 0;
   }
   if (role.transfer !== undefined) return 0;
-  for (const peer of role.peers.values()) if (lacksOnlyCommit(raft, peer)) return 0;
+  for (const peer of role.peers.values()) if (peer.deferred || lacksOnlyCommit(raft, peer)) return 0;
   const untilHeartbeat = options.heartbeatTicks - role.heartbeatElapsed;
   const untilStepDown = quorumHeardAt(raft, role) + options.electionMinTicks - raft.ticks;
   return Math.max(0, Math.min(untilHeartbeat, untilStepDown) - 1);

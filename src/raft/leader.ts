@@ -1,5 +1,6 @@
 import { assert } from '../base/assert.js';
 import { adopt, currentConfiguration } from './configuration.js';
+import { endDeferrals } from './deferral.js';
 import { appendEntry, entriesIn, lastIndexOf, payloadBytes } from './log.js';
 import { sameMember } from './member.js';
 import { createPeer } from './progress.js';
@@ -27,6 +28,7 @@ export function becomeLeader(raft: Raft): void {
     peers: new Map(others.map((listed) => [listed.key, createPeer(listed, next, raft.ticks)])),
     termStart: next,
     uncommittedBytes: payloadBytes(entriesIn(log, raft.commit, next - 1)),
+    lastIndexAtTick: next,
     heartbeatElapsed: 0,
     rounds: { issued: 0, confirmed: 0, wanted: false },
     transfer: undefined,
@@ -48,6 +50,7 @@ export function tickLeader(raft: Raft, leader: LeaderState): void {
     becomeFollower(raft, raft.hard.term, undefined);
     return;
   }
+  endDeferrals(raft, leader);
   tickTransfer(raft, leader);
   leader.heartbeatElapsed++;
   if (leader.heartbeatElapsed >= heartbeatTicks) sendHeartbeats(raft, leader);

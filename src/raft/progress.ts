@@ -44,6 +44,8 @@ export interface Peer {
   sentCommit: number;
   /** The tick of the latest append. */
   sentAt: number;
+  /** Whether new entries wait for the next tick; see `deferral.ts`. */
+  deferred: boolean;
   /** The tick of the latest reply in this term. It starts as the tick at which this record was created. */
   heardAt: number;
   /** The latest ReadIndex round that the member has acknowledged. */
@@ -65,6 +67,7 @@ export function createPeer(listed: ConfiguredMember, next: number, tick: number)
     since: 1,
     sentCommit: 0,
     sentAt: tick,
+    deferred: false,
     heardAt: tick,
     round: 0,
     diskLow: false,

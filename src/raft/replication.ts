@@ -22,6 +22,7 @@ function replicateTo(raft: Raft, peer: Peer): void {
       if (!flow.waiting) sendAppend(raft, peer, raft.options.maxAppendBytes);
       return;
     case 'replicate':
+      if (peer.deferred) return;
       for (let left = windowLeft(flow, raft.options); left > 0 && peer.next <= last;) {
         // An append always carries at least one entry. An entry that exceeds the window waits until it is empty.
         const bytes = entryAt(raft.log, peer.next)?.payload.length ?? 0;

@@ -47,6 +47,8 @@ export interface LeaderState {
   readonly termStart: number;
   /** The payload size of all entries after the commit index. */
   uncommittedBytes: number;
+  /** The end of the log at the latest tick; see `deferral.ts`. */
+  lastIndexAtTick: number;
   heartbeatElapsed: number;
   readonly rounds: Rounds;
   transfer: LeadershipTransfer | undefined;

@@ -204,7 +204,7 @@ export interface RaftOptions {
   readonly maxUncommittedBytes: number;
   /** Proposals that are not exempt are rejected above this many committed but unapplied entries. */
   readonly maxUnappliedEntries: number;
-  /** Sends a new commit index without waiting for a tick. Scenarios set it, because they tick only on command. */
+  /** Makes no entry and no commit index wait for a tick. Scenarios set it, because they tick only on command. */
   readonly immediateCommit?: boolean | undefined;
   /** The seed of the core's random number generator. */
   readonly seed: number;

@@ -42,6 +42,16 @@ function uncommitted(core: Core): number {
 }
 
 describe('a replicating leader', () => {
+  it('defers the slower follower until the next tick, and never the faster one as well', () => {
+    const core = leader();
+    core.feed(proposal());
+    core.feed(proposal());
+    core.flush();
+    core.receive(core.ack(B, 2, 2), core.ack(C, 3, 3));
+    expect(core.feed(proposal())).toMatchObject([{ to: B }]);
+    expect(to(core.tick(1), 'C')).toMatchObject([{ entries: [{ index: 4 }] }]);
+  });
+
   it('starts its term with a no-op, and commits by counting replicas only entries of that term', () => {
     const held = { hard: { term: 2, vote: undefined }, entries: entries(1, 1, 2) };
     const core = new Core(A, fresh(VOTERS, held));
@@ -224,7 +234,7 @@ describe('a replicating leader', () => {
     core.flush();
     core.receive(core.ack(B, peerOf(core).request, 2));
     expect(to(core.feed(proposal()), 'B')).toMatchObject([{ entries: [{ index: 3 }], commit: 2 }]);
-    expect(core.tick(1)).toEqual([]);
+    expect(to(core.tick(1), 'B')).toEqual([]);
   });
 
   it('reports the progress of its followers', () => {

@@ -8,6 +8,7 @@ export const EXPECTED_COVERAGE: readonly string[] = [
   'all members killed',
   'stopped in order',
   'idle tick',
+  'append withheld',
   'process paused',
   'leader paused',
   'machine suspended',

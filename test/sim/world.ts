@@ -5,6 +5,7 @@ import type { Entry, Member } from '../../src/raft/types.js';
 import { lastIndex } from '../../src/raft/view.js';
 import { revisionOf } from '../../src/replica/revisions/mapping.js';
 import { CallChecker } from './checkers/calls.js';
+import { DeferralChecker } from './checkers/deferral.js';
 import { IdleChecker } from './checkers/idle.js';
 import { LeaderTimingChecker } from './checkers/leader-timing.js';
 import { QueueChecker } from './checkers/queues.js';
@@ -308,6 +309,7 @@ export class World {
         this.#queues,
         this.#patience,
         new IdleChecker(this.report, this.coverage),
+        new DeferralChecker(this.report, this.coverage),
         this.#paths,
         this.#memberPaths,
         this.clients.observer,

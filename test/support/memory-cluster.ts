@@ -34,6 +34,8 @@ export class MemoryCluster {
   readonly genesis: Genesis;
   /** The directed links that drop all messages, as `from>to`. */
   readonly blockedLinks = new Set<string>();
+  /** The additional delay of directed links, in milliseconds. */
+  readonly delayedLinks = new Map<string, number>();
   /** The shortest and longest delay of a message, in milliseconds. */
   latency: readonly [number, number] = [0.1, 0.4];
   /** How many of 1 000 Raft messages are lost, on average. */
@@ -293,7 +295,8 @@ export class MemoryCluster {
   }
 
   #deliver(from: ClusterNode, to: ClusterNode, event: Event): void {
-    this.#transmit(from, to, this.#between(this.latency), () => {
+    const delayMs = this.delayedLinks.get(`${from.member.node}>${to.member.node}`) ?? 0;
+    this.#transmit(from, to, this.#between(this.latency) + delayMs, () => {
       this.dispatchTo(to, event);
     });
   }

@@ -33,6 +33,7 @@ export interface Mutant extends Patch {
     | 'MEMBER'
     | 'FORM'
     | 'IDLE'
+    | 'DEFER'
     | 'ROLLBACK'
     | 'LOWER'
     | 'ADVANCE'
