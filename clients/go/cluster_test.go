@@ -162,7 +162,7 @@ func TestClusterQueuesManyWaitersThroughAProxy(t *testing.T) {
 	const domains = 10
 	for name, upgrades := range map[string]bool{"upgraded": true, "not-upgraded": false} {
 		t.Run(name, func(t *testing.T) {
-			waiters, most := 950, maxUnary[probes]+maxSpread[joins]+maxSpread[polls]
+			waiters, most := 950, maxUnary[probes]+int(laneCount)
 			if !upgrades || nodes.Old {
 				waiters, most = 250, maxUnary[joins]+maxUnary[polls]+20
 			}

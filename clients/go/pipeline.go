@@ -11,16 +11,10 @@ import (
 const (
 	// maxStreamOperations is a node's limit on the waiting acquires of one stream.
 	maxStreamOperations = 10_000
-	// A node runs the operations that a stream has for one name one after another. So a lane takes another stream when
-	// each of its own has spreadAt operations for the name, until it has maxSpread streams.
-	spreadAt = 8
 	// upgradePause is the time between a failed upgrade and the next. It doubles until a stream has worked.
 	upgradePause    = time.Second
 	maxUpgradePause = 30 * time.Second
 )
-
-// maxSpread is higher for the lanes in which each operation takes a commit.
-var maxSpread = [laneCount]int{renewals: 4, changes: 16, joins: 16, polls: 4}
 
 // errNoStream means that an operation was not sent, and needs a unary call.
 var errNoStream = errors.New("the endpoint has no stream")
@@ -47,9 +41,9 @@ type pipeline struct {
 func (p *pipeline) roundTrip(ctx context.Context, r *rpc) outcome {
 	timeout, bearer := r.timeLeft(), p.transport.bearerToken()
 	op := &operation{timeout: timeout, deadline: time.Now().Add(timeout), done: make(chan struct{})}
-	op.message, op.name = operationOf(r.request)
+	op.message = operationOf(r.request)
 	p.mu.Lock()
-	s := p.choose(r.lane, op.name, bearer)
+	s := p.choose(r.lane, bearer)
 	if s == nil {
 		p.mu.Unlock()
 		return outcome{err: errNoStream}
@@ -66,30 +60,24 @@ func (p *pipeline) roundTrip(ctx context.Context, r *rpc) outcome {
 }
 
 // choose returns the stream for an operation, or nil for a unary call. It needs the mutex.
-func (p *pipeline) choose(l lane, name, bearer string) *stream {
+func (p *pipeline) choose(l lane, bearer string) *stream {
 	// A stream keeps the identity of its handshake.
 	if len(p.streams) > 0 && p.streams[0].bearer != bearer {
 		p.retireStreams()
 	}
-	var best, empty *stream
-	own, upgrading := 0, false
+	var empty *stream
+	upgrading := false
 	for _, each := range p.streams {
 		switch {
 		case p.fallback && !each.upgraded:
 			upgrading = true
 		case each.lane == l && len(each.open) < maxStreamOperations:
-			if each.names[name] < spreadAt {
-				return each
-			}
-			if own++; best == nil || each.names[name] < best.names[name] {
-				best = each
-			}
+			return each
 		case len(each.open) == 0:
 			empty = each
 		}
 	}
 	switch {
-	case own >= maxSpread[l]:
 	case empty != nil:
 		return empty
 	case !p.fallback:
@@ -97,7 +85,7 @@ func (p *pipeline) choose(l lane, name, bearer string) *stream {
 	case !upgrading && time.Now().After(p.upgradeAt):
 		p.openStream(bearer)
 	}
-	return best
+	return nil
 }
 
 // upgradeFailed needs the mutex.

@@ -152,7 +152,7 @@ func TestANewBearerTokenReplacesTheStream(t *testing.T) {
 
 // offlineStream returns a stream without a connection.
 func offlineStream(p *pipeline) *stream {
-	s := &stream{owner: p, expiry: time.NewTimer(0), open: map[uint32]*operation{}, names: map[string]int{}}
+	s := &stream{owner: p, expiry: time.NewTimer(0), open: map[uint32]*operation{}}
 	p.streams = append(p.streams, s)
 	return s
 }
@@ -193,22 +193,19 @@ func TestEachOperationOfAStreamTimesOutByItself(t *testing.T) {
 	s.locked(func() { equal(t, ops[0].finished, false) })
 }
 
-func TestALaneTakesMoreStreamsForABusyNameOrAFullStream(t *testing.T) {
-	for names, want := range map[int]string{1: "[3000 3000 3000 3000 0]", 12_000: "[10000 2000 0 0 0]"} {
-		p := &pipeline{}
-		for range 5 {
-			offlineStream(p)
-		}
-		for at := range 12_000 {
-			name := fmt.Sprint(at % names)
-			p.choose(polls, name, "").add(&operation{name: name}, polls)
-		}
-		var sizes []int
-		for _, each := range slices.Backward(p.streams) {
-			sizes = append(sizes, len(each.open))
-		}
-		equal(t, fmt.Sprint(sizes), want)
+func TestALaneTakesAnotherStreamOnlyWhenItsOwnIsFull(t *testing.T) {
+	p := &pipeline{}
+	for range 3 {
+		offlineStream(p)
 	}
+	for range 12_000 {
+		p.choose(polls, "").add(&operation{}, polls)
+	}
+	var sizes []int
+	for _, each := range slices.Backward(p.streams) {
+		sizes = append(sizes, len(each.open))
+	}
+	equal(t, fmt.Sprint(sizes), "[10000 2000 0]")
 }
 
 func TestBurstsUseFewConnectionsAndNeverDelayARenewal(t *testing.T) {
@@ -237,7 +234,7 @@ func TestBurstsUseFewConnectionsAndNeverDelayARenewal(t *testing.T) {
 		renewal, busy := node.await(t, "Renew"), connectionsOf(calls)
 		equal(t, busy[renewal.request.RemoteAddr], false)
 		if isPipelined(renewal) {
-			equal(t, len(busy), 1+(burst+spreadAt-1)/spreadAt+maxUnary[reads])
+			equal(t, len(busy), 2+maxUnary[reads])
 		} else {
 			equal(t, len(busy), maxUnary[changes]+maxUnary[joins]+maxUnary[reads])
 		}

@@ -26,7 +26,6 @@ const (
 // operation is one attempt on a stream.
 type operation struct {
 	message  pb.Operation
-	name     string
 	timeout  time.Duration
 	deadline time.Time
 	// done is closed when the operation is finished, which means that it has its outcome.
@@ -44,7 +43,7 @@ type outcome struct {
 }
 
 // stream is one WebSocket of the Pipeline method. The mutex of its [pipeline] guards it. The methods add, finish,
-// forget, failAll, retire, abandon, expireBy and expire need that mutex. The others take it.
+// failAll, retire, abandon, expireBy and expire need that mutex. The others take it.
 type stream struct {
 	owner  *pipeline
 	bearer string
@@ -61,8 +60,7 @@ type stream struct {
 	unsent []*operation
 	// open has the operations without a result. The node cannot cancel one, so it stays even if its caller has left.
 	open map[uint32]*operation
-	// names counts the open operations of each name, and callers those that are not finished.
-	names   map[string]int
+	// callers counts the operations that are not finished.
 	callers int
 	// lastResults is the number of results in the last message, or 0 before the first.
 	lastResults       int
@@ -78,7 +76,6 @@ func (p *pipeline) openStream(bearer string) *stream {
 		close:  cancel,
 		wakeUp: make(chan struct{}, 1),
 		open:   map[uint32]*operation{},
-		names:  map[string]int{},
 	}
 	s.idle = s.after(idleTimeout, func() {
 		if s.callers == 0 {
@@ -106,7 +103,6 @@ func (s *stream) add(op *operation, l lane) {
 	s.lastID++
 	s.lane, op.message.ID = l, s.lastID
 	s.open[s.lastID] = op
-	s.names[op.name]++
 	s.callers++
 	s.expireBy(op.deadline)
 	s.unsent = append(s.unsent, op)
@@ -130,16 +126,9 @@ func (s *stream) finish(op *operation, body any, err error) {
 	}
 }
 
-func (s *stream) forget(op *operation) {
-	delete(s.open, op.message.ID)
-	if s.names[op.name]--; s.names[op.name] == 0 {
-		delete(s.names, op.name)
-	}
-}
-
 func (s *stream) failAll(err error) {
 	for _, op := range s.open {
-		s.forget(op)
+		delete(s.open, op.message.ID)
 		s.finish(op, nil, err)
 	}
 }
@@ -156,7 +145,7 @@ func (s *stream) retire() {
 // abandon ends the caller's wait. An operation that is still unsent is never sent.
 func (s *stream) abandon(op *operation, err error) {
 	if !op.finished && !op.sent {
-		s.forget(op)
+		delete(s.open, op.message.ID)
 	}
 	s.finish(op, nil, err)
 }
@@ -314,7 +303,7 @@ func (s *stream) deliver(message *pb.PipelineResponse) {
 	for _, result := range message.Results {
 		if op := s.open[result.ID]; op != nil {
 			body, err := responseOf(&result, message.Header)
-			s.forget(op)
+			delete(s.open, op.message.ID)
 			s.finish(op, body, err)
 		}
 	}

@@ -48,20 +48,21 @@ func lossOf(lease pb.LeaseRef, end *pb.Ended) *LostError {
 	return &LostError{Domain: lease.Domain, Token: lease.Token, Reason: reasonOf(end.Reason), By: end.By, Note: end.Note}
 }
 
-// operationOf returns a request as a pipelined operation, and the name by which a node orders it.
-func operationOf(request any) (operation pb.Operation, name string) {
+// operationOf returns a request as a pipelined operation.
+func operationOf(request any) pb.Operation {
+	// Request ids and tokens make the calls safe in any order. In order, a busy domain would get one call per commit.
+	operation := pb.Operation{Unordered: true}
 	switch request := request.(type) {
 	case *pb.AcquireRequest:
-		operation.Acquire, name = request, request.Domain
+		operation.Acquire = request
 	case *pb.RenewRequest:
-		operation.Renew, name = request, request.Leases[0].Domain
+		operation.Renew = request
 	case *pb.ReleaseRequest:
-		operation.Release, name = request, request.Lease.Domain
+		operation.Release = request
 	case *pb.WithdrawRequest:
-		operation.Withdraw, name = request, request.Domain
+		operation.Withdraw = request
 	}
-	name, _, _ = strings.Cut(name, "#")
-	return operation, name
+	return operation
 }
 
 // responseOf returns what the unary call would have returned. Both results are nil for an unknown kind of result.

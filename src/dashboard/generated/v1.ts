@@ -412,6 +412,7 @@ export interface Operation {
   readonly renew?: RenewRequest;
   readonly release?: ReleaseRequest;
   readonly withdraw?: WithdrawRequest;
+  readonly unordered?: boolean;
 }
 
 export interface PipelineResponse {

@@ -2,7 +2,7 @@ import type { Header } from '../../base/api.js';
 import { nameOf } from '../../base/domain.js';
 import { contentFootprint } from '../../replica/memory/quota.js';
 import type { CallId, CallResult } from '../../replica/types.js';
-import type { PipelineCall } from '../../wire/public/pipeline.js';
+import type { PipelineCall, PipelineOperation } from '../../wire/public/pipeline.js';
 import type { ResultReceiver } from '../admission/call.js';
 import type { Ordered } from './ordering.js';
 
@@ -34,7 +34,13 @@ export class Operation implements Ordered, ResultReceiver {
   callId: CallId | undefined = undefined;
   readonly #handler: ResultHandler;
 
-  constructor(id: number, call: PipelineCall, receivedAt: number, timeoutMs: number, handler: ResultHandler) {
+  constructor(
+    { id, unordered }: PipelineOperation,
+    call: PipelineCall,
+    receivedAt: number,
+    timeoutMs: number,
+    handler: ResultHandler,
+  ) {
     this.id = id;
     this.call = call;
     this.receivedAt = receivedAt;
@@ -42,7 +48,7 @@ export class Operation implements Ordered, ResultReceiver {
     this.footprint = OPERATION_BYTES + contentFootprint(call);
     this.waitable = call.type === 'acquire' && call.waitMs > 0;
     this.weight = weightOf(call);
-    this.names = namesOf(call);
+    this.names = unordered ? [] : namesOf(call);
     this.#handler = handler;
   }
 

@@ -240,7 +240,7 @@ export class PipelineStream implements ScheduledStream {
       return;
     }
     const timeoutMs = Math.min(incoming.timeoutMs === 0 ? DEFAULT_OPERATION_MS : incoming.timeoutMs, MAX_CALL_MS);
-    const operation = new Operation(incoming.id, call, now, timeoutMs, this.#onResult);
+    const operation = new Operation(incoming, call, now, timeoutMs, this.#onResult);
     const { waitable, weight } = operation;
     if (waitable && this.#waitable >= MAX_STREAM_WAITING) {
       const text = `this stream already has ${MAX_STREAM_WAITING} acquires that may wait; let some finish, or open another stream`;

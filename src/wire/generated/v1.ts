@@ -3337,6 +3337,7 @@ export interface Operation {
   readonly renew: RenewRequest | undefined;
   readonly release: ReleaseRequest | undefined;
   readonly withdraw: WithdrawRequest | undefined;
+  readonly unordered: boolean;
 }
 
 export const Operation: runtime.MessageType<Operation> = {
@@ -3355,6 +3356,7 @@ export const Operation: runtime.MessageType<Operation> = {
       type: () => WithdrawRequest,
       oneof: 'operation',
     },
+    { id: 7, name: 'unordered', protoName: 'unordered', kind: 'bool' },
   ],
   read: readOperation,
   write: writeOperation,
@@ -3367,6 +3369,7 @@ function readOperation(from: FieldReader, outer: number): Operation {
   let $renew: RenewRequest | undefined;
   let $release: ReleaseRequest | undefined;
   let $withdraw: WithdrawRequest | undefined;
+  let $unordered: boolean = false;
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
@@ -3388,12 +3391,23 @@ function readOperation(from: FieldReader, outer: number): Operation {
       case 6:
         $withdraw = readWithdrawRequest(from, from.enter());
         break;
+      case 7:
+        $unordered = from.bool();
+        break;
       default:
         from.skipType(tag & 7);
     }
   }
   from.leave(outer);
-  return { id: $id, timeoutMs: $timeoutMs, acquire: $acquire, renew: $renew, release: $release, withdraw: $withdraw };
+  return {
+    id: $id,
+    timeoutMs: $timeoutMs,
+    acquire: $acquire,
+    renew: $renew,
+    release: $release,
+    withdraw: $withdraw,
+    unordered: $unordered,
+  };
 }
 
 function writeOperation(to: FieldWriter, message: runtime.Init<Operation>): void {
@@ -3419,6 +3433,7 @@ function writeOperation(to: FieldWriter, message: runtime.Init<Operation>): void
     writeWithdrawRequest(to, message.withdraw);
     to.end(begun);
   }
+  if (message.unordered !== undefined && message.unordered !== false) to.bool(7, message.unordered);
 }
 
 export interface PipelineResponse {

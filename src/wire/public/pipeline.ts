@@ -55,6 +55,7 @@ export interface PipelineOperation {
   readonly id: number;
   /** 0 when the client set none. */
   readonly timeoutMs: number;
+  readonly unordered: boolean;
   /** Undefined if the operation sets no request, several requests, or a kind that this version does not know. */
   readonly request: PipelineRequest | undefined;
   /** Set when the request was not decoded because it has too many elements. */
@@ -113,10 +114,11 @@ export function readOperations(bytes: Uint8Array): readonly PipelineOperation[] 
     const from = new FieldReader(bytes);
     return problems.map((problem) => {
       seek(from, OPERATIONS_FIELD);
-      if (problem !== undefined) return { id: idOf(from.bytes()), timeoutMs: 0, request: undefined, problem };
+      if (problem !== undefined)
+        return { id: idOf(from.bytes()), timeoutMs: 0, unordered: false, request: undefined, problem };
       const operation = v1.Operation.read(from, from.enter());
       const request = kindsOf(operation) === 1 ? (taggedOf(operation) as PipelineRequest) : undefined;
-      return { id: operation.id, timeoutMs: operation.timeoutMs, request };
+      return { id: operation.id, timeoutMs: operation.timeoutMs, unordered: operation.unordered, request };
     });
   } catch (error) {
     if (error instanceof UnreadablePipeline) throw error;

@@ -4,6 +4,8 @@ import { afterEach, describe, expect, it } from 'vitest';
 import type { Call } from '../../../src/base/api.js';
 import type { Event } from '../../../src/replica/types.js';
 import { MAX_STREAM_RUNNING, MAX_STREAM_WAITING } from '../../../src/server/pipeline/stream.js';
+import { encode } from '../../../src/wire/codec/message.js';
+import { PipelineRequest } from '../../../src/wire/generated/v1.js';
 import { RequestBatch } from '../../../src/wire/public/pipeline.js';
 import { until } from '../../support/until.js';
 import { ANSWERING, answerTo, type CallEvent, endAll, HEADER, serve, type Served, SILENT } from '../kit.js';
@@ -209,6 +211,15 @@ describe('operations on one domain', () => {
     answer(served, callsOf(served)[3]);
     await until('the last', () => callsOf(served).length === 5);
     expect(domainOf(callsOf(served)[4]?.call ?? renewOf())).toBe('b');
+  });
+
+  it('neither wait nor hold others back if they are unordered', async () => {
+    const served = await serve(SILENT);
+    const release = { lease: { domain: 'a', token: 1 } };
+    const operations = [true, false, false, true].map((unordered, id) => ({ id, unordered, release }));
+    new StockStream(served.address).raw.write(encode(PipelineRequest, { operations }));
+    await until('the calls', () => callsOf(served).length > 0);
+    expect(callsOf(served)).toHaveLength(3);
   });
 
   it('include those on a semaphore and on its slots', async () => {

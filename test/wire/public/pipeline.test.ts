@@ -66,8 +66,8 @@ describe('operations', () => {
   ])('%s have no request, and do not affect other operations', (_, bytes) => {
     const good = encodeRequest('pipeline', { operations: [{ id: 8, release: {} }] });
     expect(readOperations(Buffer.concat([bytes, good]))).toEqual([
-      { id: 7, timeoutMs: 0, request: undefined },
-      { id: 8, timeoutMs: 0, request: { type: 'release', message: { lease: undefined } } },
+      { id: 7, timeoutMs: 0, unordered: false, request: undefined },
+      { id: 8, timeoutMs: 0, unordered: false, request: { type: 'release', message: { lease: undefined } } },
     ]);
   });
 

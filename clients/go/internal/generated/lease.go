@@ -651,6 +651,7 @@ type Operation struct {
 	Renew     *RenewRequest    `json:"renew,omitempty"`
 	Release   *ReleaseRequest  `json:"release,omitempty"`
 	Withdraw  *WithdrawRequest `json:"withdraw,omitempty"`
+	Unordered bool             `json:"unordered,omitempty"`
 }
 
 func (m *Operation) Encode(to *protobuf.Writer) {
@@ -668,6 +669,7 @@ func (m *Operation) Encode(to *protobuf.Writer) {
 	if m.Withdraw != nil {
 		to.Message(6, m.Withdraw.Encode)
 	}
+	to.Bool(7, m.Unordered)
 }
 
 func (m *Operation) Decode(from *protobuf.Reader, end int) {
@@ -689,6 +691,8 @@ func (m *Operation) Decode(from *protobuf.Reader, end int) {
 		case 6<<3 | protobuf.Delimited:
 			m.Withdraw = new(WithdrawRequest)
 			m.Withdraw.Decode(from, from.End())
+		case 7<<3 | protobuf.Varint:
+			m.Unordered = from.Bool()
 		default:
 			from.Skip(tag)
 		}

@@ -205,20 +205,22 @@ class NotGranted(_message.Message):
     def __init__(self, reason: _Optional[_Union[NotGrantedReason, str]] = ..., current: _Optional[_Union[Lease, _Mapping]] = ..., queue_length: _Optional[int] = ..., cool_down_left_ms: _Optional[int] = ...) -> None: ...
 
 class Operation(_message.Message):
-    __slots__ = ["acquire", "id", "release", "renew", "timeout_ms", "withdraw"]
+    __slots__ = ["acquire", "id", "release", "renew", "timeout_ms", "unordered", "withdraw"]
     ACQUIRE_FIELD_NUMBER: _ClassVar[int]
     ID_FIELD_NUMBER: _ClassVar[int]
     RELEASE_FIELD_NUMBER: _ClassVar[int]
     RENEW_FIELD_NUMBER: _ClassVar[int]
     TIMEOUT_MS_FIELD_NUMBER: _ClassVar[int]
+    UNORDERED_FIELD_NUMBER: _ClassVar[int]
     WITHDRAW_FIELD_NUMBER: _ClassVar[int]
     acquire: AcquireRequest
     id: int
     release: ReleaseRequest
     renew: RenewRequest
     timeout_ms: int
+    unordered: bool
     withdraw: WithdrawRequest
-    def __init__(self, id: _Optional[int] = ..., timeout_ms: _Optional[int] = ..., acquire: _Optional[_Union[AcquireRequest, _Mapping]] = ..., renew: _Optional[_Union[RenewRequest, _Mapping]] = ..., release: _Optional[_Union[ReleaseRequest, _Mapping]] = ..., withdraw: _Optional[_Union[WithdrawRequest, _Mapping]] = ...) -> None: ...
+    def __init__(self, id: _Optional[int] = ..., timeout_ms: _Optional[int] = ..., acquire: _Optional[_Union[AcquireRequest, _Mapping]] = ..., renew: _Optional[_Union[RenewRequest, _Mapping]] = ..., release: _Optional[_Union[ReleaseRequest, _Mapping]] = ..., withdraw: _Optional[_Union[WithdrawRequest, _Mapping]] = ..., unordered: bool = ...) -> None: ...
 
 class OperationError(_message.Message):
     __slots__ = ["code", "message", "outcome_unknown", "reason", "retry_delay_ms", "revision"]
