@@ -16,6 +16,7 @@ import { nameOf } from '../../src/base/domain.js';
 import type { Failure } from '../../src/base/errors.js';
 import type { Domain, RequestId } from '../../src/base/ids.js';
 import { ZERO_REVISION } from '../../src/base/revision.js';
+import { lastIndex } from '../../src/raft/view.js';
 import type { CallResult } from '../../src/replica/types.js';
 import { PLAIN } from '../support/answers.js';
 import type { MemoryCluster } from '../support/memory-cluster.js';
@@ -142,6 +143,11 @@ export async function expectEqualStates(cluster: MemoryCluster): Promise<void> {
     return found;
   };
   await cluster.run(1_000);
+  // A timer may just have appended an entry, which the followers apply up to a tick later.
+  const running = [...cluster.nodes].filter(([, node]) => node.running !== undefined);
+  const positions = (): number[] =>
+    running.map(([name]) => cluster.replica(name).context).flatMap(({ applied, raft }) => [applied, lastIndex(raft)]);
+  await cluster.until('every entry to be applied', () => new Set(positions()).size === 1, 100);
   const all = await hashes();
   expect(new Set(all).size, all.join(', ')).toBe(1);
 }

@@ -21,13 +21,13 @@ function recordReplication(cluster: MemoryCluster): string[] {
   return sent;
 }
 
-it('an operation of a lone client takes one append and one reply per follower', async () => {
+it('the first operation of a tick takes an append and a reply for each follower, and the next only for one', async () => {
   const { cluster, leader } = await scene();
   await cluster.run(2 * TICK_MS - (cluster.now % TICK_MS));
   const sent = recordReplication(cluster);
   await release(cluster, leader, await granted(cluster, leader, acquireOf('d')));
   await cluster.run(3);
-  expect(sent).toHaveLength(2 * 4);
+  expect(sent).toHaveLength(4 + 2);
 });
 
 it('the commit index costs at most one more append and reply per follower and tick', async () => {

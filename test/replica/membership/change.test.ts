@@ -249,7 +249,9 @@ describe('a membership change', () => {
     const [moved = '', other = ''] = others(cluster, leader);
     const move = { type: 'setAddress', node: N(moved), peerAddress: 'elsewhere:7201' } as const;
     cluster.call(leader, { type: 'changeMembers', change: move, force: true });
-    await cluster.until('another to know of it', () => !membershipOf(cluster.replica(other).context.raft).settled);
+    await cluster.until('another to know of it', () =>
+      [moved, other].some((name) => !membershipOf(cluster.replica(name).context.raft).settled),
+    );
     cluster.kill(leader);
     await cluster.until('another leader', () => cluster.leader() !== undefined && cluster.leader() !== leader);
     const next = cluster.leader() ?? '';
