@@ -105,7 +105,7 @@ it('ends a long poll to make room for a renewal when waiters fill the port', asy
   const pool = poolOf('client', 2, () => 0);
   const { url, calls, events } = await withApi(await serve(SILENT, undefined, undefined, undefined, { pool }));
   const send = (path: string, body: object) => post(url + path, body).catch(() => 'closed');
-  void send(ACQUIRE, { domain: 'free', holder: 'h' });
+  post(url + ACQUIRE, { domain: 'free', holder: 'h' }).catch(() => undefined);
   await until('the first call', () => calls.size === 1);
   const poll = send(ACQUIRE, { domain: 'hot', holder: 'h', waitMs: 60_000 });
   await until('the long poll', () => calls.size === 2);
