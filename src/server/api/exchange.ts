@@ -1,7 +1,6 @@
 /** One HTTP request with its response. */
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http';
 import { type PeerCertificate, TLSSocket } from 'node:tls';
-import type { Caller } from '../access/identity.js';
 import type { CallAccount, Connection } from '../admission/account.js';
 import { type Rejection, statusOf } from '../admission/call.js';
 import { type ConnectError, connectError } from './errors.js';
@@ -21,7 +20,7 @@ export interface ApiConnection extends Connection {
 }
 
 /** The sender of a request. */
-export class HttpCaller implements Caller {
+export class HttpCaller {
   readonly request: IncomingMessage;
   readonly peer: string;
 
