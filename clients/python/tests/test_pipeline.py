@@ -6,7 +6,7 @@ import threading
 
 import grpc
 import pytest
-from scripted import abort, granted
+from scripted import abort, fail, granted
 from support import ENDPOINTS, LIMIT, await_renewal, until
 
 import fencepost
@@ -183,3 +183,30 @@ def test_calls_are_unary_behind_a_proxy_without_pipeline(node, scripted, status)
     node.pipeline = lambda _, context: context.abort(grpc.StatusCode[status], "no route")
     scripted.acquire("a").release()
     assert node.received["Release"]
+
+
+def test_an_operation_is_unknown_after_a_proxy_denied_a_stream_that_had_worked(node, scripted):
+    def denied(batches, context):
+        node.pipeline = working
+        next(batches)
+        yield pb.PipelineResponse(header=node.header)
+        context.abort(grpc.StatusCode.PERMISSION_DENIED, "no route")
+
+    working, node.pipeline = node.pipeline, denied
+    node.script["Acquire"] = lambda *_: fail("INVALID_REQUEST", "not-done")
+    with pytest.raises(fencepost.ClusterError) as caught:
+        scripted.acquire("a")
+    assert caught.value.outcome == "unknown"
+
+
+def test_a_stream_ends_even_if_its_node_ignores_the_end_of_the_requests(node, scripted):
+    ended = threading.Event()
+
+    def lingering(batches, context):
+        context.add_callback(ended.set)
+        yield from working(batches, context)
+        ended.wait()
+
+    working, node.pipeline = node.pipeline, lingering
+    scripted.acquire("a")
+    assert ended.wait(LIMIT)

@@ -69,7 +69,7 @@ class Channel(Protocol):
         """
 
     def open_pipeline(self, token: str | None, receive: Done) -> Write:
-        """Starts a Pipeline stream, and returns a function that writes a message without blocking. None half-closes.
+        """Starts a Pipeline stream, and returns a function that writes a message without blocking. None cancels it.
 
         `receive` runs on any thread, with each message and then with one `Failure`.
         """
@@ -125,9 +125,15 @@ class GrpcChannel:
             receive(Failure("UNAVAILABLE", "the node ended the stream") if ended else _failure(rpc))
             self._streams.discard(rpc)
 
+        def write(data: bytes | None) -> None:
+            outbox.put(data)
+            # A node that hangs would never end the stream, and its threads would stay.
+            if data is None:
+                rpc.cancel()
+
         self._streams.add(rpc)
         threading.Thread(target=read, name="fencepost-pipeline", daemon=True).start()
-        return outbox.put
+        return write
 
     def close(self) -> None:
         self._channel.close()

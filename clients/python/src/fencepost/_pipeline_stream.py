@@ -125,6 +125,9 @@ class PipelineStream:
         # A status describes the stream. Only the denial of a new stream shows that none of its operations has run.
         if self._responded or failure.reason not in DENIED:
             failure = replace(failure, outcome="unknown")
+        # A proxy has forwarded this stream, so its status must not pass for a rejection of the method.
+        if self._responded and not failure.reason:
+            failure = replace(failure, status="UNAVAILABLE")
         for number in list(self._open):
             self._finish(number, failure)
 
