@@ -272,7 +272,7 @@ func (x *exchange) operationFailed(err error) *Error {
 		return x.broken(err)
 	}
 	failure := *shared
-	// The operations on one name can time out behind each other at a healthy node. A renewal does not take that chance.
+	// The operations of a burst can time out before they start at a healthy node. A renewal does not take that chance.
 	if x.lane != renewals && failure.Code == codeTimedOut && !failure.OutcomeUnknown {
 		return &failure
 	}

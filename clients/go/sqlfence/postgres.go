@@ -71,7 +71,7 @@ func (postgres) enter(ctx context.Context, db *sql.DB, r request, isolation sql.
 }
 
 // enterStatement returns the call of fencing.enter in the form that takes one round trip. lib/pq prepares a statement
-// with parameters anew each time. pgx caches statements by their text, so literals would fill its cache.
+// with parameters on every call. pgx caches statements by their text, so literals would fill its cache.
 func enterStatement(db *sql.DB, r request) (statement string, arguments []any) {
 	arguments = []any{r.limit.Milliseconds(), r.lease.Domain, r.lease.Token, r.lease.Issuer, r.lease.Incarnation}
 	if fmt.Sprintf("%T", db.Driver()) != "*pq.Driver" {
