@@ -125,8 +125,8 @@ module.exports = {
     only(
       'cli',
       '^src/cli/',
-      '^src/(cli|node|client|guard|base)/',
-      'The command line uses the node, the client and the guards.',
+      '^src/(cli|node|client|guard|testing|base)/',
+      'The command line uses the node, the client, the guards and the test cluster.',
     ),
     {
       name: 'outside-knows-types-of-the-core',

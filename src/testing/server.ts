@@ -1,14 +1,10 @@
 /** A Fencepost server for the tests of programs that use Fencepost. */
 import type { Domain } from '../base/ids.js';
-import { type Client, connect, type Lease } from '../client/index.js';
+import { connect, type Lease } from '../client/index.js';
 import { RealTimeScope, requireRealTimers } from '../client/real-time.js';
 import { type EmbeddedNode, startEmbeddedNode } from '../node/embedded.js';
 import { createMemoryDisk, openMemoryStore } from './memory-store.js';
-
-/** The cluster name of every test server. Guards store it with their fences as the issuer. */
-const CLUSTER = 'testing';
-/** The holder name of the leases that {@link TestServer.supersede} acquires. */
-const HOLDER = 'fencepost/testing';
+import { SUCCESSOR, supersede, TEST_CLUSTER } from './supersede.js';
 
 /**
  * A single-node cluster that runs in this process. It runs the production code over an in-memory store, and serves the
@@ -48,7 +44,7 @@ export async function startTestServer(): Promise<TestServer> {
   const scope = new RealTimeScope();
   const node = await scope.run(() =>
     startEmbeddedNode({
-      cluster: CLUSTER,
+      cluster: TEST_CLUSTER,
       createStore: (genesis) => openMemoryStore(createMemoryDisk(genesis)),
       failed: (error) => {
         queueMicrotask(() => {
@@ -58,7 +54,7 @@ export async function startTestServer(): Promise<TestServer> {
     }),
   );
   const endpoints = [`127.0.0.1:${node.port}`];
-  const client = connect({ endpoints, holder: HOLDER });
+  const client = connect({ endpoints, holder: SUCCESSOR });
   let stopping: Promise<void> | undefined;
   const stop = (): Promise<void> => {
     stopping ??= scope.run(async () => {
@@ -79,13 +75,4 @@ export async function startTestServer(): Promise<TestServer> {
 
 async function expire(node: EmbeddedNode, domain: string): Promise<void> {
   if (!(await node.expire(domain as Domain))) throw new Error(`expire: ${domain} is not held.`);
-}
-
-async function supersede(client: Client, domain: string): Promise<Lease> {
-  const { lease, queueLength } = await client.get(domain);
-  if (lease === undefined) throw new Error(`supersede: ${domain} is not held.`);
-  if (domain.includes('#')) throw new Error(`supersede: ${domain} is a slot; a specific slot cannot be acquired.`);
-  if (queueLength > 0) throw new Error(`supersede: ${domain} has waiters; use expire to hand it to the next one.`);
-  await client.forceRelease(domain, lease.token, 'superseded by a test');
-  return client.acquire(domain, { ttlMs: lease.ttlMs });
 }

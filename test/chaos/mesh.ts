@@ -1,4 +1,4 @@
-import type { ProcessNode } from '../process/harness/cluster.js';
+import type { ProcessNode } from '../../src/testing/processes/nodes.js';
 import { TcpProxy } from '../support/tcp-proxy.js';
 
 /** The proxy through which the process `from` connects to the node `to`. */

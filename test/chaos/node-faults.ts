@@ -1,6 +1,6 @@
 /** Faults of node processes. They run one at a time, so a fault that hits a minority leaves a majority running. */
 import { nextInt } from '../../src/base/random.js';
-import type { ProcessNode } from '../process/harness/cluster.js';
+import type { ProcessNode } from '../../src/testing/processes/nodes.js';
 import { until } from '../support/until.js';
 import { flipBytes } from './byte-flip.js';
 import { type Fault, type FaultPorts, LONGEST_TTL_MS, pick, pickSome } from './fault.js';

@@ -1,8 +1,10 @@
 /** Controls the node processes of a chaos run. */
+import type { ChildProcess } from 'node:child_process';
 import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Child, ExitStatus } from '../process/harness/child.js';
-import { ProcessCluster, type ProcessNode } from '../process/harness/cluster.js';
+import type { ProcessNode } from '../../src/testing/processes/nodes.js';
+import type { ExitStatus } from '../process/harness/child.js';
+import { ProcessCluster } from '../process/harness/cluster.js';
 import { until } from '../support/until.js';
 import { now } from './clock.js';
 import type { Mesh } from './mesh.js';
@@ -14,7 +16,7 @@ export class Nodes {
   readonly violations: string[] = [];
   readonly #home: string;
   /** The expected exit codes or signals of each process. */
-  readonly #expectedExits = new WeakMap<Child, readonly ExitStatus[]>();
+  readonly #expectedExits = new WeakMap<ChildProcess, readonly ExitStatus[]>();
   readonly #paused = new Set<ProcessNode>();
   /** The first state hash that any node reported at each revision. */
   readonly #hashes = new Map<number, { readonly hash: string; readonly node: string }>();
@@ -42,13 +44,13 @@ export class Nodes {
 
   start(node: ProcessNode): void {
     const child = this.cluster.start(node);
-    child.process.stderr?.on('data', (text: string) => {
+    child.stderr?.on('data', (text: string) => {
       appendFileSync(join(this.#home, `${node.name}.log`), text);
       // A run never rolls a disk back, so an acknowledged entry that is missing was never durable.
       const alarm = /"([^"]*although it acknowledged[^"]*)"/.exec(text)?.[1];
       if (alarm !== undefined) this.violations.push(`${node.name} logged: ${alarm}`);
     });
-    child.process.once('exit', (code, signal) => {
+    child.once('exit', (code, signal) => {
       const end = code ?? String(signal);
       if (this.#expectedExits.get(child)?.includes(end) === true) return;
       this.violations.push(

@@ -4,8 +4,8 @@ import { appendFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createRandom, nextUint32 } from '../../src/base/random.js';
+import { freePort } from '../../src/testing/processes/ports.js';
 import { ProcessCluster } from '../process/harness/cluster.js';
-import { freePort } from '../support/ports.js';
 import type { ResourceConfig, WorkerConfig } from './child-config.js';
 import { Program } from './children.js';
 import { now } from './clock.js';
@@ -52,7 +52,7 @@ export class Testbed {
     this.disk = parts.disk;
     // No child process may outlive this process, even if it exits without calling `close`.
     this.#killNow = (): void => {
-      for (const { child } of this.nodes.all) child?.signal('SIGKILL');
+      for (const { child } of this.nodes.all) child?.kill('SIGKILL');
       for (const program of [...this.workers, this.resource]) program.signal('SIGKILL');
       if (typeof this.disk !== 'string') this.disk.unmount();
     };

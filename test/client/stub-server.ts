@@ -24,7 +24,7 @@ import {
 import type { PublicResponse } from '../../src/wire/public/response-encode.js';
 import { failureToStatus } from '../../src/wire/public/status.js';
 import type { WireRequest } from '../../src/wire/public/messages.js';
-import { freePort } from '../support/ports.js';
+import { freePort } from '../../src/testing/processes/ports.js';
 import { BASE, grantEverything, header, requestId } from './world.js';
 
 /** The clean-up steps of the current test. Call {@link endAll} in `afterEach` to run them. */

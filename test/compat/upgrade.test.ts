@@ -1,7 +1,8 @@
 /** A cluster of each release is upgraded to the current build, one node at a time, under load. */
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
-import { ProcessCluster, type ProcessNode } from '../process/harness/cluster.js';
+import type { ProcessNode } from '../../src/testing/processes/nodes.js';
+import { ProcessCluster } from '../process/harness/cluster.js';
 import { until } from '../support/until.js';
 import { type Build, CURRENT } from './build.js';
 import { buildRelease } from './history.js';

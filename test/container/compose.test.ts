@@ -2,9 +2,9 @@
 import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
+import { freePorts } from '../../src/testing/processes/ports.js';
 import { post } from '../server/api/kit.js';
 import { temporaryFolder } from '../support/cleanup.js';
-import { freePorts } from '../support/ports.js';
 import { until } from '../support/until.js';
 import { buildImage, docker, ENGINE_MISSING, IMAGE, inspect, output, RUN, works } from './engine.js';
 import { sweep } from './sweep.js';

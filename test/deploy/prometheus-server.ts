@@ -1,8 +1,8 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { freeAddress } from '../../src/testing/processes/ports.js';
 import { Child } from '../process/harness/child.js';
-import { freeAddress } from '../support/ports.js';
 
 /** A Prometheus server on a free port. Use with `await using`. */
 export interface Prometheus extends AsyncDisposable {

@@ -5,9 +5,9 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { connectionLimits, Connections } from '../../src/node/connections.js';
 import { addConnectionMetrics } from '../../src/node/metrics/connections.js';
 import { createHttpServer, type Page } from '../../src/node/monitor/http-server.js';
+import { freePort } from '../../src/testing/processes/ports.js';
 import { probe } from '../process/harness/http.js';
 import { poolOf } from '../support/pools.js';
-import { freePort } from '../support/ports.js';
 import { samplesOf } from '../support/samples.js';
 import { until } from '../support/until.js';
 

@@ -11,7 +11,7 @@ import { Node } from '../../src/node/node.js';
 import { systemPorts } from '../../src/node/ports.js';
 import type { Replica } from '../../src/replica/replica.js';
 import type { Event } from '../../src/replica/types.js';
-import { freeAddress } from '../support/ports.js';
+import { freeAddress } from '../../src/testing/processes/ports.js';
 import { until } from '../support/until.js';
 import { configOf } from './config/kit.js';
 

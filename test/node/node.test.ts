@@ -7,7 +7,7 @@ import type { NodeConfig } from '../../src/node/config/types.js';
 import { createLog } from '../../src/node/log/log.js';
 import { type Ending, Node } from '../../src/node/node.js';
 import { nodeFiles } from '../../src/storage/files.js';
-import { freeAddress } from '../support/ports.js';
+import { freeAddress } from '../../src/testing/processes/ports.js';
 import { configOf } from './config/kit.js';
 
 const directories: string[] = [];

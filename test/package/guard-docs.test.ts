@@ -4,6 +4,7 @@ import { mkdir, symlink, writeFile } from 'node:fs/promises';
 import { basename, join, relative, resolve } from 'node:path';
 import { startTestServer, type TestServer } from 'fencepost/testing';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { freePorts } from '../../src/testing/processes/ports.js';
 import { releasedFiles } from '../compat/history.js';
 import { RELEASES } from '../compat/releases.js';
 import { createTable, DYNAMODB, DynamoServer, openDynamo } from '../servers/dynamodb.js';
@@ -15,7 +16,6 @@ import { MINIO } from '../servers/s3.js';
 import { SQLITE } from '../servers/sqlite.js';
 import { type Need, type ExampleSetup, EXAMPLE_SETUPS } from '../support/guard-examples.js';
 import { MailServer } from '../support/mail-server.js';
-import { freePorts } from '../support/ports.js';
 import { blocksIn, snippetsIn, UserProject } from '../support/snippets.js';
 
 /** These pages have tests of their own, which pause a holder: see `test/guard/postgres` and `test/guard/mysql`. */

@@ -7,8 +7,8 @@ import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join, resolve } from 'node:path';
 import type * as sdk from '@aws-sdk/client-dynamodb';
+import { freePort } from '../../src/testing/processes/ports.js';
 import type { Child } from '../process/harness/child.js';
-import { freePort } from '../support/ports.js';
 import { confined, startDaemon } from './daemon.js';
 
 export type { DynamoDB, TransactWriteItem } from '@aws-sdk/client-dynamodb';

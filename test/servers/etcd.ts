@@ -3,8 +3,8 @@ import { spawnSync } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { freePort } from '../../src/testing/processes/ports.js';
 import type { Child } from '../process/harness/child.js';
-import { freePort } from '../support/ports.js';
 import { confined, startDaemon } from './daemon.js';
 
 /** The name for test titles, and whether the program is installed. */

@@ -9,9 +9,9 @@ import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import type * as mysql2 from 'mysql2/promise';
+import { freePort } from '../../src/testing/processes/ports.js';
 import type { Child } from '../process/harness/child.js';
 import { inFullRun } from '../support/gate.js';
-import { freePort } from '../support/ports.js';
 import { confined, IS_ROOT, NOBODY, startDaemon } from './daemon.js';
 
 export type { Pool, PoolConnection, PoolOptions } from 'mysql2/promise';

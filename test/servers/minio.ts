@@ -6,8 +6,8 @@ import { existsSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { freePort } from '../../src/testing/processes/ports.js';
 import type { Child } from '../process/harness/child.js';
-import { freePort } from '../support/ports.js';
 import { confined, startDaemon } from './daemon.js';
 
 const BIN = process.env['FENCEPOST_MINIO_BIN'];

@@ -3,8 +3,8 @@ import { existsSync } from 'node:fs';
 import { chmod, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { freePort } from '../../src/testing/processes/ports.js';
 import type { Child } from '../process/harness/child.js';
-import { freePort } from '../support/ports.js';
 import { confined, startDaemon } from './daemon.js';
 import { newPool, type Pool, type PostgresServer } from './postgres.js';
 

@@ -10,9 +10,9 @@ import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import type * as pg from 'pg';
+import { freePort } from '../../src/testing/processes/ports.js';
 import type { Child } from '../process/harness/child.js';
 import { inFullRun } from '../support/gate.js';
-import { freePort } from '../support/ports.js';
 import { confined, IS_ROOT, NOBODY, startDaemon } from './daemon.js';
 
 export type { Pool, PoolClient } from 'pg';

@@ -2,8 +2,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Redis } from 'ioredis';
 import { Mutex } from '../../src/guard/core/mutex.js';
+import { freePort } from '../../src/testing/processes/ports.js';
 import { execute } from '../process/harness/child.js';
-import { freePort } from '../support/ports.js';
 import { until } from '../support/until.js';
 import { newIoredis, type RedisKind, RedisServer } from './redis.js';
 

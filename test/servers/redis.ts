@@ -8,8 +8,8 @@ import { join, resolve } from 'node:path';
 import type * as ioredis from 'ioredis';
 import type * as nodeRedis from 'redis';
 import type { RedisClient } from '../../src/guard/redis/index.js';
+import { freePort } from '../../src/testing/processes/ports.js';
 import type { Child } from '../process/harness/child.js';
-import { freePort } from '../support/ports.js';
 import { confined, startDaemon } from './daemon.js';
 
 const NPM = resolve('test/servers/node_modules');

@@ -7,8 +7,8 @@ import type { Event, FormRequest, FormResponse, Hello } from '../../src/replica/
 import type { MemberReporter } from '../../src/transport/monitor.js';
 import type { PeerTls } from '../../src/transport/peer-tls.js';
 import { createTransport, type Transport } from '../../src/transport/transport.js';
+import { freePort } from '../../src/testing/processes/ports.js';
 import { poolOf } from '../support/pools.js';
-import { freePort } from '../support/ports.js';
 import { until } from '../support/until.js';
 
 export const INCARNATION = 'a'.repeat(32) as Incarnation;

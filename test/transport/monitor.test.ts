@@ -4,9 +4,9 @@ import type { GetStatusAnswer } from '../../src/base/api.js';
 import type { Incarnation, NodeId } from '../../src/base/ids.js';
 import { issue } from '../../src/cli/cert/authority.js';
 import { type MemberReporter, UnsupportedByPeer } from '../../src/transport/monitor.js';
+import { freePort } from '../../src/testing/processes/ports.js';
 import { answerTo, TOKEN } from '../server/kit.js';
 import { asMember, TEST_CA, tlsOf, writeCertificateFiles } from '../support/certificates.js';
-import { freePort } from '../support/ports.js';
 import { closeAll, cluster, type TestNode, type TestNodeOptions } from './harness.js';
 
 afterEach(closeAll);

@@ -1,6 +1,6 @@
 /** Three members of etcd, with its default timeouts. */
 import { join } from 'node:path';
-import { freePorts } from '../../nodes.js';
+import { freePorts } from '../../../dist/testing/processes/ports.js';
 import { makeDirectory, versionOf } from '../processes.js';
 import { Cluster, Server } from './cluster.js';
 

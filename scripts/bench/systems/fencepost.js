@@ -1,7 +1,8 @@
 /** Runs a build of Fencepost through its command and its public client only, so that any commit can be measured. */
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { configureNodes, freePorts } from '../../nodes.js';
+import { configText, placeNodes } from '../../../dist/testing/processes/config.js';
 import { importClient } from '../builds.js';
 import { nodeDriver } from '../load/drivers.js';
 import { makeDirectory, until } from '../processes.js';
@@ -10,7 +11,8 @@ import { Cluster, Server } from './cluster.js';
 /** @typedef {import('../../../dist/client/index.js').Client} Client */
 /** @typedef {{ members?: number, settings?: object, nodeFlags?: readonly string[], api?: boolean }} Setup */
 
-const SETTINGS = { cluster: 'bench', logLevel: 'error' };
+/** Release 0.1.0 has no `apiAddress`. */
+const SETTINGS = { cluster: 'bench', logLevel: 'error', httpAddress: 'none', apiAddress: undefined };
 /** An election that a pause provokes starts within this time after the nodes continue. */
 const AFTER_PAUSE_MS = 200;
 
@@ -29,11 +31,13 @@ export class Fencepost {
   /** @param {Setup} setup */
   async start({ members = 3, settings = {}, nodeFlags = [], api = false } = {}) {
     const home = makeDirectory();
-    const names = Array.from({ length: members }, (_, at) => `n${at + 1}`);
-    const nodes = await configureNodes(home, names, { ...SETTINGS, ...settings, form: true });
+    const nodes = await placeNodes(home, members);
     const { connect } = await importClient(this.root);
-    const apiAddresses = (await freePorts(api ? members : 0)).map((port) => `127.0.0.1:${port}`);
-    const servers = nodes.map((node, at) => this.#startNode(node, nodeFlags, apiAddresses[at]));
+    const servers = nodes.map((node) => {
+      const apiAddress = api ? node.apiAddress : undefined;
+      const config = configText(node, nodes, { ...SETTINGS, ...settings, apiAddress });
+      return Object.assign(this.#startNode(node, config, nodeFlags), { apiAddress });
+    });
     await Promise.all(servers.map((server) => server.untilListening()));
     const cluster = new FencepostCluster(home, servers, connect);
     await cluster.leader();
@@ -46,23 +50,25 @@ export class Fencepost {
    * @param {string} name
    */
   async startNonMember({ home }, name) {
-    const [node] = await configureNodes(home, [name], { ...SETTINGS, form: false });
-    if (node === undefined) throw new Error(`${name} was not configured`);
-    const server = this.#startNode(node, []);
+    const [place] = await placeNodes(home, 1);
+    if (place === undefined) throw new Error(`${name} was not placed`);
+    const node = { ...place, name, dataDir: join(home, name) };
+    const server = this.#startNode(node, configText(node, [node], { ...SETTINGS, form: false }), []);
     await server.untilListening();
     return { server, peerAddress: node.peerAddress };
   }
 
   /**
    * The IPC channel serves `memory-report.js`.
-   * @param {import('../../nodes.js').ConfiguredNode} node
+   * @param {import('../../../dist/testing/processes/config.js').NodePlace} node
+   * @param {string} config
    * @param {readonly string[]} nodeFlags
-   * @param {string} [apiAddress]
    */
-  #startNode({ clientAddress, file }, nodeFlags, apiAddress) {
+  #startNode({ clientAddress, dataDir }, config, nodeFlags) {
+    const file = `${dataDir}.json`;
+    writeFileSync(file, config);
     const command = [process.execPath, ...nodeFlags, this.command, 'start', '--config', file];
-    if (apiAddress !== undefined) command.push('--api-address', apiAddress);
-    return Object.assign(new Server(clientAddress, command, ['ignore', 'ignore', 'ignore', 'ipc']), { apiAddress });
+    return new Server(clientAddress, command, ['ignore', 'ignore', 'ignore', 'ipc']);
   }
 }
 

@@ -1,5 +1,5 @@
 /** One Redis that syncs every write. It has no replica, so it shows what a lock costs without consensus. */
-import { freePorts } from '../../nodes.js';
+import { freePorts } from '../../../dist/testing/processes/ports.js';
 import { makeDirectory, versionOf } from '../processes.js';
 import { Cluster, Server } from './cluster.js';
 

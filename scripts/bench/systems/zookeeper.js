@@ -2,7 +2,7 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { freePorts } from '../../nodes.js';
+import { freePorts } from '../../../dist/testing/processes/ports.js';
 import { makeDirectory, versionOf } from '../processes.js';
 import { Cluster, Server } from './cluster.js';
 

@@ -11,6 +11,7 @@ import { parseAddress } from '../../base/address.js';
 import { DEFAULT_ENDPOINTS, ENDPOINTS_VARIABLE } from '../../base/endpoints.js';
 import { NO_HTTP, type NodeConfig } from '../../node/config/types.js';
 import { UsageError } from '../../node/config/usage-error.js';
+import { withoutSettings } from '../../testing/processes/config.js';
 import { leaderOf, type NodeStatus, queryEndpoints } from '../cluster/survey.js';
 import type { Io } from '../io.js';
 import { type Cell, pairs, toned } from '../output/table.js';
@@ -116,7 +117,7 @@ function start(node: LocalNode, io: Io, log: StartupLog, stop: AbortSignal): Nod
     detached: true,
     windowsHide: true,
     stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
-    env: environmentWithoutSettings(io),
+    env: withoutSettings(io.environment),
   });
   const name = node.config.nodeId;
   for (const stream of [child.stdout, child.stderr].filter((each) => each !== null))
@@ -137,11 +138,6 @@ function start(node: LocalNode, io: Io, log: StartupLog, stop: AbortSignal): Nod
     });
   });
   return { node, process: child, ended };
-}
-
-/** Removes the `FENCEPOST_*` variables, which would override the configuration file of every node. */
-function environmentWithoutSettings(io: Io): NodeJS.ProcessEnv {
-  return Object.fromEntries(Object.entries(io.environment).filter(([name]) => !name.startsWith('FENCEPOST_')));
 }
 
 /** Waits until every node knows a leader, then prints the next steps. Returns early when `cancelled` aborts. */

@@ -3,9 +3,9 @@ import { execFileSync } from 'node:child_process';
 import { expect, it, onTestFinished } from 'vitest';
 import { connect } from '../../../src/client/index.js';
 import { startTestServer } from '../../../src/testing/index.js';
+import { freeAddress } from '../../../src/testing/processes/ports.js';
 import { fencepost } from '../../process/harness/package.js';
 import { endWithTest } from '../../support/cleanup.js';
-import { freeAddress } from '../../support/ports.js';
 import { until } from '../../support/until.js';
 import { run } from '../kit.js';
 

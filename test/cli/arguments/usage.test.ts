@@ -108,7 +108,8 @@ describe('usage', () => {
         '--note is missing',
       ],
     ],
-    ['dev --nodes 2 --config-dir x', ['--nodes must be 1 or 3', '--config-dir cannot be combined']],
+    ['dev --nodes 2 --config-dir x', ['--nodes must be 1, 3 or 5', '--config-dir cannot be combined']],
+    ['dev --control --data-dir x', ['--control cannot be combined']],
     [
       'start --bogus --tick-ms --cluster a/b',
       [

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { redisFence, type RedisFence } from '../../../src/guard/redis/index.js';
 import { fenceKey } from '../../../src/guard/redis/script.js';
+import { freePort } from '../../../src/testing/processes/ports.js';
 import {
   IOVALKEY,
   NODE_REDIS_4,
@@ -14,7 +15,6 @@ import {
   type RedisConnection,
   RedisServer,
 } from '../../servers/redis.js';
-import { freePort } from '../../support/ports.js';
 import { until } from '../../support/until.js';
 import { HEADER } from '../kit.js';
 import { doctor as doctorIn, fence as fenceIn, FOLDER } from './support.js';

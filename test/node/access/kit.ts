@@ -10,6 +10,7 @@ import { newBearerToken } from '../../../src/node/access/new-token.js';
 import type { NodeConfig } from '../../../src/node/config/types.js';
 import { createLog, type LogFields } from '../../../src/node/log/log.js';
 import { Node } from '../../../src/node/node.js';
+import { freeAddress } from '../../../src/testing/processes/ports.js';
 import {
   asClient,
   asMember,
@@ -19,7 +20,6 @@ import {
   TEST_CA,
   writeCertificateFiles,
 } from '../../support/certificates.js';
-import { freeAddress } from '../../support/ports.js';
 import { until } from '../../support/until.js';
 import { configOf } from '../config/kit.js';
 

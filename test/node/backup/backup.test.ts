@@ -15,9 +15,9 @@ import { Node } from '../../../src/node/node.js';
 import { systemPorts } from '../../../src/node/ports.js';
 import type { Context } from '../../../src/replica/state.js';
 import { readMember } from '../../../src/storage/open.js';
+import { freeAddress, freePort } from '../../../src/testing/processes/ports.js';
 import { run } from '../../cli/kit.js';
 import { hashState } from '../../support/hash-state.js';
-import { freeAddress, freePort } from '../../support/ports.js';
 import { until } from '../../support/until.js';
 import { configOf } from '../config/kit.js';
 

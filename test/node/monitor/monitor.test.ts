@@ -5,12 +5,12 @@ import type { NodeId } from '../../../src/base/ids.js';
 import { createHttpServer } from '../../../src/node/monitor/http-server.js';
 import { createLog } from '../../../src/node/log/log.js';
 import { Monitor } from '../../../src/node/monitor/monitor.js';
+import { freePorts } from '../../../src/testing/processes/ports.js';
 import { probe } from '../../process/harness/http.js';
 import { acquireOf } from '../../replica/helpers.js';
 import { scene } from '../../replica/waiters/kit.js';
 import type { MemoryCluster } from '../../support/memory-cluster.js';
 import { poolOf } from '../../support/pools.js';
-import { freePorts } from '../../support/ports.js';
 import { samplesOf } from '../../support/samples.js';
 
 const freeAddress = async () => `127.0.0.1:${(await freePorts(1)).join()}`;

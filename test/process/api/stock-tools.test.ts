@@ -1,9 +1,10 @@
 /** Tests a real node with a stock tool that has no proto files and discovers the service by gRPC reflection. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import type { ProcessNode } from '../../../src/testing/processes/nodes.js';
 import { clientOf, endAll, watchHealth } from '../../server/kit.js';
 import { curl, curlCall } from '../../server/stock-client.js';
 import { until } from '../../support/until.js';
-import { ProcessCluster, type ProcessNode } from '../harness/cluster.js';
+import { ProcessCluster } from '../harness/cluster.js';
 
 const REQUEST_ID = '123e4567-e89b-42d3-a456-426614174000';
 

@@ -1,10 +1,11 @@
 /** Tests `fencepost elect` and `fencepost lock` with the built command, a real node and the library's client. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type Client, connect, encodeDomain } from '../../../src/client/index.js';
+import type { ProcessNode } from '../../../src/testing/processes/nodes.js';
 import { endWithTest } from '../../support/cleanup.js';
 import { until } from '../../support/until.js';
 import type { Child } from '../harness/child.js';
-import { ProcessCluster, type ProcessNode } from '../harness/cluster.js';
+import { ProcessCluster } from '../harness/cluster.js';
 import { fencepost } from '../harness/package.js';
 
 /** The client detects a loss within a third of this TTL. */

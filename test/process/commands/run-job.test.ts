@@ -5,9 +5,10 @@ import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import type { Domain } from '../../../src/base/ids.js';
 import { readProcess, readProcesses } from '../../../src/cli/supervise/process-table.js';
+import type { ProcessNode } from '../../../src/testing/processes/nodes.js';
 import { until } from '../../support/until.js';
 import { Child } from '../harness/child.js';
-import { ProcessCluster, type ProcessNode } from '../harness/cluster.js';
+import { ProcessCluster } from '../harness/cluster.js';
 import { commandOf } from '../harness/package.js';
 
 const IDLES = 'echo $PPID > wrapper; echo $$ > pid; while :; do sleep 0.05; done';

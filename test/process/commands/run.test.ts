@@ -4,12 +4,13 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import type { LeaseView } from '../../../src/base/api.js';
 import type { Domain } from '../../../src/base/ids.js';
+import { freePort } from '../../../src/testing/processes/ports.js';
+import type { ProcessNode } from '../../../src/testing/processes/nodes.js';
 import { endWithTest, temporaryFolder } from '../../support/cleanup.js';
-import { freePort } from '../../support/ports.js';
 import { until } from '../../support/until.js';
 import { acquireOf } from '../harness/calls.js';
 import type { Child } from '../harness/child.js';
-import { ProcessCluster, type ProcessNode } from '../harness/cluster.js';
+import { ProcessCluster } from '../harness/cluster.js';
 import { fencepost } from '../harness/package.js';
 
 /** The client detects a loss within a third of this TTL. The node allows three election timeouts as the lowest TTL. */

@@ -2,8 +2,9 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import type { LeaseRef } from '../../../src/base/api.js';
 import { type Client, connect } from '../../../src/client/index.js';
+import type { ProcessNode } from '../../../src/testing/processes/nodes.js';
 import { until } from '../../support/until.js';
-import { ProcessCluster, type ProcessNode } from '../harness/cluster.js';
+import { ProcessCluster } from '../harness/cluster.js';
 import { chromiumMissing, openTab, type Tab } from './browser.js';
 import { acquireCall, callsOf, expectNoOverflow, grant, LONG_TTL_MS, untilDomains } from './kit.js';
 

@@ -1,9 +1,10 @@
 /** Helpers for the dashboard's tests. */
 import { expect } from 'vitest';
 import type { AcquireCall, LeaseRef } from '../../../src/base/api.js';
+import type { ProcessNode } from '../../../src/testing/processes/nodes.js';
 import { until } from '../../support/until.js';
 import { acquireOf } from '../harness/calls.js';
-import type { ProcessCluster, ProcessNode } from '../harness/cluster.js';
+import type { ProcessCluster } from '../harness/cluster.js';
 import type { Tab } from './browser.js';
 
 /** No lease with this TTL expires during a test. */

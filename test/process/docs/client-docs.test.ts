@@ -29,6 +29,12 @@ describe('docs/client.md', () => {
   });
 });
 
+it('the test cluster of docs/test-your-application.md runs unchanged', async () => {
+  const [code = ''] = blocksIn(readFileSync(join(ROOT, 'docs/test-your-application.md'), 'utf8'), 'js');
+  await using project = await UserProject.create();
+  expect(await project.run({ language: 'js', code })).toBe('true\ntrue\n');
+});
+
 /** The output of each block of a released manual. */
 const PRINTS = [
   /^applied\n$/,

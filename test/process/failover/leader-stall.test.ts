@@ -9,9 +9,10 @@ import type { Domain } from '../../../src/base/ids.js';
 import { ELECTION_MAX_MS, TICK_MS } from '../../../src/base/limits.js';
 import type { Revision } from '../../../src/base/revision.js';
 import { connect, type Lease } from '../../../src/client/index.js';
+import type { ProcessNode } from '../../../src/testing/processes/nodes.js';
 import { now } from '../../chaos/clock.js';
 import { until } from '../../support/until.js';
-import { ProcessCluster, type ProcessNode } from '../harness/cluster.js';
+import { ProcessCluster } from '../harness/cluster.js';
 import { patchedPackage } from '../harness/package.js';
 
 /**

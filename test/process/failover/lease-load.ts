@@ -7,8 +7,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { AcquireAnswer, LeaseRef } from '../../../src/base/api.js';
 import type { Domain } from '../../../src/base/ids.js';
 import { type Revision, ZERO_REVISION } from '../../../src/base/revision.js';
+import type { ProcessNode } from '../../../src/testing/processes/nodes.js';
 import { acquireOf } from '../harness/calls.js';
-import type { ProcessCluster, ProcessNode } from '../harness/cluster.js';
+import type { ProcessCluster } from '../harness/cluster.js';
 
 /** The TTL is longer than the test, so a lost lease is a bug and not an expiry. */
 const TTL_MS = 600_000;

@@ -4,8 +4,9 @@ import type { LeaseRef } from '../../../src/base/api.js';
 import type { Domain } from '../../../src/base/ids.js';
 import type { Revision } from '../../../src/base/revision.js';
 import { type Client, connect, type Lease } from '../../../src/client/index.js';
+import type { ProcessNode } from '../../../src/testing/processes/nodes.js';
 import { until } from '../../support/until.js';
-import { ProcessCluster, type ProcessNode } from '../harness/cluster.js';
+import { ProcessCluster } from '../harness/cluster.js';
 import { WatchedClient } from '../harness/watched-client.js';
 import { Work } from '../harness/work.js';
 

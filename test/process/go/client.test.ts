@@ -3,12 +3,13 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, type TestContext } from 'vitest';
+import type { ProcessNode } from '../../../src/testing/processes/nodes.js';
 import { buildRelease } from '../../compat/history.js';
 import { RELEASES } from '../../compat/releases.js';
 import { MARIADB, type MariadbKind, MariadbServer, MYSQL } from '../../servers/mariadb.js';
 import { POSTGRES, type PostgresKind, PostgresServer } from '../../servers/postgres.js';
 import { until } from '../../support/until.js';
-import { ProcessCluster, type ProcessNode } from '../harness/cluster.js';
+import { ProcessCluster } from '../harness/cluster.js';
 import { commandOf, ROOT } from '../harness/package.js';
 import { buildProgram, DRIVER_TESTS, goMissing, goTest, manualBlocks, MODULE, run } from './toolchain.js';
 

@@ -1,7 +1,7 @@
 /** Runs `fencepost dev` or `npm start` as a child process, and writes node configurations for them. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { freeAddress } from '../../support/ports.js';
+import { configText, placeNodes } from '../../../src/testing/processes/config.js';
 import { Child, type ChildOptions, type Result } from './child.js';
 
 /** A stall is a real problem that a busy test machine can cause at any time, so a node is right to report it. */
@@ -19,23 +19,10 @@ export function warningsIn(output: string): string[] {
 
 /** Writes `node1.json` and so on into `configDir`, for a cluster on free ports with its data under `dataDir`. */
 export async function writeNodeConfigs(configDir: string, dataDir: string, count: number): Promise<void> {
-  const members: { nodeId: string; peerAddress: string }[] = [];
-  for (let number = 1; number <= count; number++)
-    members.push({ nodeId: `n${number}`, peerAddress: await freeAddress() });
+  const places = await placeNodes(dataDir, count);
   mkdirSync(configDir, { recursive: true });
-  for (const [index, member] of members.entries()) {
-    const config = {
-      cluster: 'dev',
-      ...member,
-      dataDir: join(dataDir, member.nodeId),
-      clientAddress: await freeAddress(),
-      httpAddress: await freeAddress(),
-      apiAddress: await freeAddress(),
-      members,
-      form: true,
-    };
-    writeFileSync(join(configDir, `node${index + 1}.json`), JSON.stringify(config));
-  }
+  for (const [index, place] of places.entries())
+    writeFileSync(join(configDir, `node${index + 1}.json`), configText(place, places, { cluster: 'dev' }));
 }
 
 /** A running local cluster, as a user at a terminal sees it. Use with `await using`. */

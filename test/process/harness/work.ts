@@ -1,8 +1,8 @@
 /** A client load that must see no error while nodes fail, stop or are replaced. */
 import { expect } from 'vitest';
 import { type Client, connect, type Lease } from '../../../src/client/index.js';
+import type { ProcessNode } from '../../../src/testing/processes/nodes.js';
 import { until } from '../../support/until.js';
-import type { ProcessNode } from './cluster.js';
 
 /** A client that holds 20 leases while it continuously acquires and releases 8 other domains. */
 export class Work implements AsyncDisposable {

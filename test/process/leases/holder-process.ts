@@ -2,9 +2,9 @@
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { freePort } from '../../../src/testing/processes/ports.js';
 import type { ResourceConfig } from '../../chaos/child-config.js';
 import { Program } from '../../chaos/children.js';
-import { freePort } from '../../support/ports.js';
 import { bundle, IpcChild } from '../harness/ipc-child.js';
 import { ROOT } from '../harness/package.js';
 

@@ -4,9 +4,10 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { AcquireCall, LeaseRef } from '../../../src/base/api.js';
 import { createRandom, nextInt, type Random } from '../../../src/base/random.js';
 import { type Client, connect } from '../../../src/client/index.js';
+import type { ProcessNode } from '../../../src/testing/processes/nodes.js';
 import { until } from '../../support/until.js';
 import { acquireOf } from '../harness/calls.js';
-import { ProcessCluster, type ProcessNode } from '../harness/cluster.js';
+import { ProcessCluster } from '../harness/cluster.js';
 import { HolderTestbed } from './holder-process.js';
 import { WatchedClient } from '../harness/watched-client.js';
 

@@ -10,11 +10,12 @@ import {
 import { loadSync } from '@grpc/proto-loader';
 import { describe, expect, it } from 'vitest';
 import { type Client, connect, type DomainChange, type Observation } from '../../../src/client/index.js';
+import type { ProcessNode } from '../../../src/testing/processes/nodes.js';
 import { ObserverChecker } from '../../chaos/observer-checker.js';
 import { toObservedFields } from '../../chaos/observer.js';
 import { endWithTest } from '../../support/cleanup.js';
 import { until } from '../../support/until.js';
-import { ProcessCluster, type ProcessNode } from '../harness/cluster.js';
+import { ProcessCluster } from '../harness/cluster.js';
 import { fencepost, ROOT } from '../harness/package.js';
 
 /** Continuously acquires and releases leases, and records the acknowledged operations. */

@@ -7,11 +7,12 @@ import type { NodeId } from '../../../src/base/ids.js';
 import * as limits from '../../../src/base/limits.js';
 import { type Client, connect, type ConnectOptions } from '../../../src/client/index.js';
 import { openPipelineChannel } from '../../../src/client/rpc/pipeline-channel.js';
+import { freePort } from '../../../src/testing/processes/ports.js';
+import type { ProcessNode } from '../../../src/testing/processes/nodes.js';
 import { acquireOf } from '../../replica/helpers.js';
 import { MANY_PAIRS, ONE_PAIR } from '../../support/largest.js';
-import { freePort } from '../../support/ports.js';
 import { until } from '../../support/until.js';
-import { ProcessCluster, type ProcessNode } from '../harness/cluster.js';
+import { ProcessCluster } from '../harness/cluster.js';
 
 const HEAP = { NODE_OPTIONS: '--max-old-space-size=256' };
 /** Large messages on a busy machine must not cause elections, which would mix up leader and follower. */

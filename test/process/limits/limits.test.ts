@@ -2,9 +2,10 @@
 import { expect, it } from 'vitest';
 import type { ChangeLimitsAnswer } from '../../../src/base/api.js';
 import type { LimitsChange, SharedLimits } from '../../../src/base/shared-limits.js';
+import type { ProcessNode } from '../../../src/testing/processes/nodes.js';
 import { until } from '../../support/until.js';
 import { acquireOf } from '../harness/calls.js';
-import { ProcessCluster, type ProcessNode } from '../harness/cluster.js';
+import { ProcessCluster } from '../harness/cluster.js';
 
 const FIRST = { queueLimit: 2, leasesPerPrincipal: 2, waitersPerPrincipal: 9 };
 const NONE: SharedLimits = { ...FIRST, prefixQuotas: [] };

@@ -3,11 +3,12 @@ import { resolve } from 'node:path';
 import { expect, it } from 'vitest';
 import type { LeaseRef, Metadata } from '../../../src/base/api.js';
 import { MAX_TTL_MS, MIN_MEMORY_QUOTA_BYTES } from '../../../src/base/limits.js';
+import type { ProcessNode } from '../../../src/testing/processes/nodes.js';
 import { acquireOf } from '../../replica/helpers.js';
 import { MANY_PAIRS } from '../../support/largest.js';
 import { samplesOf } from '../../support/samples.js';
 import { until } from '../../support/until.js';
-import { ProcessCluster, type ProcessNode } from '../harness/cluster.js';
+import { ProcessCluster } from '../harness/cluster.js';
 
 const COLLECTOR = resolve(import.meta.dirname, '../../support/collect-garbage.mjs');
 /** Large messages on a busy machine must not cause elections. */

@@ -1,5 +1,5 @@
+import type { ProcessNode } from '../../../src/testing/processes/nodes.js';
 import type { Child } from '../harness/child.js';
-import type { ProcessNode } from '../harness/cluster.js';
 import { fencepost } from '../harness/package.js';
 
 /** Starts `fencepost member …` with these nodes as endpoints. */

@@ -5,8 +5,9 @@
  */
 import { expect, it } from 'vitest';
 import type { MemberView } from '../../../src/base/api.js';
+import type { ProcessNode } from '../../../src/testing/processes/nodes.js';
 import { until } from '../../support/until.js';
-import { ProcessCluster, type ProcessNode } from '../harness/cluster.js';
+import { ProcessCluster } from '../harness/cluster.js';
 import { Work } from '../harness/work.js';
 import { patchedPackage, SLOW_DISK } from '../harness/package.js';
 import { member, startMemberCommand } from './command.js';

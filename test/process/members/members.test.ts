@@ -1,7 +1,8 @@
 /** Tests membership changes on real processes with `fencepost member`, while clients hold and acquire leases. */
 import { expect, it } from 'vitest';
+import type { ProcessNode } from '../../../src/testing/processes/nodes.js';
 import { until } from '../../support/until.js';
-import { ProcessCluster, type ProcessNode } from '../harness/cluster.js';
+import { ProcessCluster } from '../harness/cluster.js';
 import { Work } from '../harness/work.js';
 import { member } from './command.js';
 

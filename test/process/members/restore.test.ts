@@ -1,11 +1,12 @@
 /** A version without restores would ignore a restored state and diverge, so it must be unable to take part. */
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
+import type { ProcessNode } from '../../../src/testing/processes/nodes.js';
 import { CURRENT } from '../../compat/build.js';
 import { buildRelease } from '../../compat/history.js';
 import { RELEASES } from '../../compat/releases.js';
 import { until } from '../../support/until.js';
-import { ProcessCluster, type ProcessNode } from '../harness/cluster.js';
+import { ProcessCluster } from '../harness/cluster.js';
 
 test('release 0.1.0 neither opens, creates nor joins a restored cluster', async (context) => {
   const old = await buildRelease(RELEASES[0], context);

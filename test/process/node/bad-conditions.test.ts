@@ -7,11 +7,12 @@ import type { ServiceError } from '@grpc/grpc-js';
 import { describe, expect, it } from 'vitest';
 import type { Call } from '../../../src/base/api.js';
 import type { Domain } from '../../../src/base/ids.js';
-import { freePorts } from '../../support/ports.js';
+import { freePorts } from '../../../src/testing/processes/ports.js';
+import type { ProcessNode } from '../../../src/testing/processes/nodes.js';
 import { until } from '../../support/until.js';
 import { acquireOf } from '../harness/calls.js';
 import { execute } from '../harness/child.js';
-import { ProcessCluster, type ProcessNode } from '../harness/cluster.js';
+import { ProcessCluster } from '../harness/cluster.js';
 import { fencepost } from '../harness/package.js';
 
 const UNAVAILABLE = 14;

@@ -2,11 +2,12 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { connect as connectCli } from '../../../src/cli/connection/connect.js';
 import { connect } from '../../../src/client/index.js';
+import type { ProcessNode } from '../../../src/testing/processes/nodes.js';
 import { run } from '../../cli/kit.js';
 import { acquireOf } from '../../replica/helpers.js';
 import { samplesOf } from '../../support/samples.js';
 import { until } from '../../support/until.js';
-import { ProcessCluster, type ProcessNode } from '../harness/cluster.js';
+import { ProcessCluster } from '../harness/cluster.js';
 import { probe } from '../harness/http.js';
 import { patchedPackage } from '../harness/package.js';
 

@@ -15,10 +15,11 @@ import type { Reply } from '../../../src/client/rpc/channel.js';
 import { openPipelineChannel } from '../../../src/client/rpc/pipeline-channel.js';
 import { securityOf } from '../../../src/client/rpc/tls.js';
 import { openGrpcChannel } from '../../../src/client/rpc/unary-channel.js';
+import type { ProcessNode } from '../../../src/testing/processes/nodes.js';
 import { run } from '../../cli/kit.js';
 import { acquireOf } from '../../replica/helpers.js';
 import { until } from '../../support/until.js';
-import { ProcessCluster, type ProcessNode } from '../harness/cluster.js';
+import { ProcessCluster } from '../harness/cluster.js';
 import { fencepost } from '../harness/package.js';
 
 const EVERYBODY = '--node n1=127.0.0.1 --node n2=127.0.0.1 --node n3=127.0.0.1 --client alice --client bob';

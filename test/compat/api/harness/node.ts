@@ -1,7 +1,7 @@
 /** Configures and starts real nodes through public settings only. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { freeAddress } from '../../../support/ports.js';
+import { freeAddress } from '../../../../src/testing/processes/ports.js';
 import { LIMIT_MS, type Run, type Workspace } from './workspace.js';
 
 /** The settings of a one-node cluster, as they stand in a configuration file. */

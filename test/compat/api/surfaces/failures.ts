@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { freeAddress } from '../../../support/ports.js';
+import { freeAddress } from '../../../../src/testing/processes/ports.js';
 import { nodeSettings, startNode } from '../harness/node.js';
 import { Rpc } from '../harness/rpc.js';
 import { Transcript, words } from '../harness/transcript.js';

@@ -1,5 +1,5 @@
 /** `fencepost fence` against a real PostgreSQL server. */
-import { freeAddress } from '../../../support/ports.js';
+import { freeAddress } from '../../../../src/testing/processes/ports.js';
 import { makeCertificates, nodeSettings, startNode, tlsFlags } from '../harness/node.js';
 import { Transcript, words } from '../harness/transcript.js';
 import { LIMIT_MS, Workspace } from '../harness/workspace.js';

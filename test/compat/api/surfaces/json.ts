@@ -1,6 +1,6 @@
 /** The JSON routes of the API port: paths, request and response fields, statuses, error headers and Watch's framing. */
 import { randomUUID } from 'node:crypto';
-import { freeAddress } from '../../../support/ports.js';
+import { freeAddress } from '../../../../src/testing/processes/ports.js';
 import { jsonFacts } from '../facts.js';
 import { nodeSettings, startNode } from '../harness/node.js';
 import { LIMIT_MS, Workspace } from '../harness/workspace.js';
