@@ -122,6 +122,7 @@ module.exports = {
       '^src/(testing/memory-|replica|raft|lease|base|wire/record)',
       'The in-memory store depends only on the core and the record codecs.',
     ),
+    only('testcontainers', '^src/testcontainers/', '^src/(testcontainers|base)/', 'The nodes run in the image.'),
     only(
       'cli',
       '^src/cli/',
@@ -152,7 +153,14 @@ module.exports = {
       comment: 'Users do not install development packages.',
       severity: 'error',
       from: { path: '^src/' },
-      to: { dependencyTypes: ['npm-dev', 'npm-no-pkg', 'npm-unknown'], dependencyTypesNot: ['type-only'] },
+      to: { dependencyTypes: ['npm-dev', 'npm-no-pkg', 'npm-unknown'], dependencyTypesNot: ['type-only', 'npm-peer'] },
+    },
+    {
+      name: 'testcontainers-is-optional',
+      comment: 'Every other export must work without this peer dependency.',
+      severity: 'error',
+      from: { path: '^src/(?!testcontainers/)' },
+      to: { path: '(^src|node_modules)/testcontainers/' },
     },
     { name: 'no-cycles', severity: 'error', from: {}, to: { circular: true } },
     { name: 'no-unresolved', severity: 'error', from: {}, to: { couldNotResolve: true } },

@@ -12,7 +12,7 @@ import { now } from '../chaos/clock.js';
 import { IN_GATE } from '../support/gate.js';
 import { until } from '../support/until.js';
 import { ContainerCluster, FLOOR_BYTES, NODES, others, SMALL } from './cluster.js';
-import { buildImage, docker } from './engine.js';
+import { buildImage, docker, inspect } from './engine.js';
 import { Load } from './load.js';
 import { Network, NETWORK_MISSING } from './network.js';
 import { delay, drop, PACKETS_MISSING } from './packets.js';
@@ -56,7 +56,7 @@ afterAll(async () => {
 });
 
 /** Waits until one of the other two nodes is the leader and has granted a lease to both workers. */
-async function untilReplaced(old: GetStatusAnswer): Promise<void> {
+async function untilReplaced(old: { readonly node: string; readonly term: number }): Promise<void> {
   const next = await cluster.untilLeader(others(old.node));
   expect(next.term).toBeGreaterThan(old.term);
   await load.untilGrantedAbove(next.lastRevision);
@@ -81,7 +81,7 @@ async function lead(node: string): Promise<void> {
 
 /** Acquires a lease with the command line in a container. The lease is not renewed. */
 async function acquire(words: string): Promise<{ readonly token: string }> {
-  const line = `fencepost acquire ${words} --json --endpoints ${cluster.inside.join(',')}`;
+  const line = `fencepost acquire ${words} --json --endpoints ${cluster.started.getNetworkEndpoints().join(',')}`;
   return (JSON.parse(await cluster.exec('inside', line)) as { lease: { token: string } }).lease;
 }
 
@@ -97,6 +97,10 @@ async function expectRecovery({ task }: TestContext): Promise<void> {
   expect(load.violations()).toEqual([]);
 }
 
+it('the internal network publishes no ports', () => {
+  expect(() => cluster.started.getEndpoints()).toThrow('Use getNetworkEndpoints()');
+});
+
 describe('a cluster under load', () => {
   afterEach(expectRecovery);
 
@@ -104,17 +108,17 @@ describe('a cluster under load', () => {
     expect(KILLS, 'FENCEPOST_LEADER_KILLS').toBeGreaterThan(0);
     const gaps: number[] = [];
     while (gaps.length < KILLS) {
-      const leader = await cluster.untilLeader();
+      const { term } = await cluster.untilLeader();
+      const node = await cluster.started.killLeader();
       const from = now();
-      await cluster.dockerCommand('kill', leader.node);
-      expect(await cluster.exitCode(leader.node)).toBe(KILLED);
-      await untilReplaced(leader);
+      expect(await inspect(network.fullName(node), '.State.ExitCode')).toBe(String(KILLED));
+      await untilReplaced({ node, term });
       gaps.push(Math.round(now() - from));
-      await cluster.dockerCommand('start', leader.node);
+      await cluster.dockerCommand('start', node);
     }
     gaps.sort((a, b) => a - b);
     console.log(
-      `from docker kill to new grants for both workers: median ${gaps[KILLS >> 1] ?? 0} ms, most ${Math.max(...gaps)} ms`,
+      `from the leader's death to new grants for both workers: median ${gaps[KILLS >> 1] ?? 0} ms, most ${Math.max(...gaps)} ms`,
     );
   });
 });
@@ -233,7 +237,7 @@ describe('the same cluster', { tags: ['full'] }, () => {
     await lead('n2');
     const seat = ({ members }: GetStatusAnswer) => members.find(({ node, voter }) => node === 'n2' && voter)?.directory;
     const lost = seat(await cluster.untilLeader());
-    await cluster.recreateEmpty('n2');
+    await cluster.restartEmpty('n2');
     const printed = (): string => /run \\"(fencepost member replace [^\\]+)/.exec(cluster.log('n2'))?.[1] ?? '';
     await cluster.untilStatus('n2', 'to print a command', ({ alarms }) => alarms.length > 0 && printed() !== '');
     expect(seat(await cluster.untilLeader(others('n2')))).toBe(lost);

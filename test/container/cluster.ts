@@ -1,8 +1,9 @@
 import { spawnSync } from 'node:child_process';
+import { FencepostContainer, type StartedFencepostContainer } from 'fencepost/testcontainers';
 import type { Answer, Call, GetStatusAnswer } from '../../src/base/api.js';
 import { PlainGrpcChannels } from '../chaos/plain-grpc.js';
 import { until } from '../support/until.js';
-import { docker, inspect } from './engine.js';
+import { docker, IMAGE, inspect } from './engine.js';
 import type { Network } from './network.js';
 
 /** The node ids. */
@@ -18,21 +19,30 @@ export function others(node: string): string[] {
   return NODES.filter((each) => each !== node);
 }
 
-/**
- * Three nodes in containers. Each node has its own volume and finds its peers by host name. Disposing of the network
- * removes the containers.
- */
+/** Mounts a volume at the data directory of {@link SMALL}. The volume has the name of that node's container. */
+class WithSmallVolume extends FencepostContainer {
+  protected override beforeContainerCreated(): Promise<void> {
+    const { name } = this.createOpts;
+    if (name?.endsWith(SMALL)) this.withBindMounts([{ source: name, target: DATA }]);
+    return Promise.resolve();
+  }
+}
+
+/** Three nodes of `fencepost/testcontainers`, with further faults. Disposing of the network removes the containers. */
 export class ContainerCluster {
-  /** Client addresses for programs in containers. */
-  readonly inside: readonly string[];
   /** Client addresses for programs on the host. Empty until {@link start} has run. */
   readonly outside: string[] = [];
   readonly #network: Network;
   readonly #channels = new PlainGrpcChannels(this.outside);
+  #started: StartedFencepostContainer | undefined;
 
   constructor(network: Network) {
     this.#network = network;
-    this.inside = NODES.map((node) => `${network.fullName(node)}:7101`);
+  }
+
+  get started(): StartedFencepostContainer {
+    if (this.#started === undefined) throw new Error('the cluster has not started');
+    return this.#started;
   }
 
   /** Starts the containers and waits until the cluster has bootstrapped and elected a leader. */
@@ -46,9 +56,14 @@ export class ContainerCluster {
       .withEntrypoint(['node', '--eval', 'setTimeout(() => {}, 3_600_000)'])
       .withBindMounts([{ source: volume, target: DATA }])
       .start();
-    await Promise.all(NODES.map((node) => this.#create(node)));
+    this.#started = await new WithSmallVolume(IMAGE)
+      .withNodes(NODES.length)
+      .withName(this.#network.name)
+      .withNetworkMode(this.#network.name)
+      .withEnvironment({ FENCEPOST_CLUSTER: 'attacked', FENCEPOST_DISK_FLOOR_BYTES: String(FLOOR_BYTES) })
+      .withDroppedCapabilities('ALL')
+      .start();
     for (const node of NODES) this.outside.push(await this.#network.proxyTo(node, 7101));
-    await this.untilLeader();
   }
 
   /** Runs a `docker` command on the containers of these nodes. */
@@ -64,12 +79,13 @@ export class ContainerCluster {
     return Number(await inspect(container, '.State.ExitCode'));
   }
 
-  /** Deletes a node's container and volume, and starts a new one with the same settings. */
-  async recreateEmpty(node: string): Promise<void> {
-    await docker('rm', '--force', this.#network.fullName(node));
-    await docker('volume', 'rm', this.#network.fullName(node));
-    await this.#create(node);
-    await this.#network.locate(node);
+  /** Kills a node, empties its volume, and starts it again. */
+  async restartEmpty(node: string): Promise<void> {
+    await this.dockerCommand('kill', node);
+    const script = `for (const name of fs.readdirSync('.')) fs.rmSync(name, { recursive: true })`;
+    const volume = ['--volumes-from', this.#network.fullName(node), '--workdir', DATA];
+    await docker('run', '--rm', '--network=none', ...volume, '--entrypoint=node', IMAGE, '--eval', script);
+    await this.dockerCommand('start', node);
   }
 
   /** Fills the volume of {@link SMALL} from another container, until only `leftBytes` are free. */
@@ -135,23 +151,6 @@ export class ContainerCluster {
     const diagnostics = (): string =>
       [JSON.stringify(seen), ...NODES.map((node) => this.log(node).slice(-2_000))].join('\n---\n');
     return until(what, poll, { more: diagnostics });
-  }
-
-  async #create(node: string): Promise<void> {
-    const container = this.#network.container(node);
-    await container
-      .withEnvironment({
-        FENCEPOST_CLUSTER: 'attacked',
-        FENCEPOST_NODE_ID: node,
-        FENCEPOST_MEMBERS: NODES.map((each) => `${each}=${this.#network.fullName(each)}:7201`).join(','),
-        FENCEPOST_FORM: 'true',
-        FENCEPOST_INSECURE: 'true',
-        FENCEPOST_DISK_FLOOR_BYTES: String(FLOOR_BYTES),
-        FENCEPOST_ENDPOINTS: this.inside.join(','),
-      })
-      .withBindMounts([{ source: this.#network.fullName(node), target: DATA }])
-      .withDroppedCapabilities('ALL')
-      .start();
   }
 
   async #asNeighbour(script: string): Promise<void> {

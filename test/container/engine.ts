@@ -4,6 +4,11 @@ import { inject } from 'vitest';
 import { execute } from '../process/harness/child.js';
 import { ROOT } from '../process/harness/package.js';
 
+// The reaper's image would have to be pulled, so support/containers.setup.ts does its job.
+process.env['TESTCONTAINERS_RYUK_DISABLED'] = 'true';
+// The engine is local even if the tests run in a container, where testcontainers would use the bridge's gateway.
+process.env['TESTCONTAINERS_HOST_OVERRIDE'] = 'localhost';
+
 /** The name prefix of every container, network and volume of this test run. */
 export const RUN = inject('containerRun');
 

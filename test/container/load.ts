@@ -70,7 +70,7 @@ export class Load {
     });
     await this.#runInside('inside', programs, 'worker.mjs', {
       ...common('inside'),
-      endpoints: cluster.inside,
+      endpoints: cluster.started.getNetworkEndpoints(),
       resource: `http://${this.#network.fullName('resource')}:${RESOURCE_PORT}`,
       package: PACKAGE,
     });

@@ -1,7 +1,7 @@
 import { isIPv4 } from 'node:net';
 import { release } from 'node:os';
+import { GenericContainer, Wait } from 'testcontainers';
 import { TcpProxy } from '../support/tcp-proxy.js';
-import { containerOn } from './containers.js';
 import { docker, ENGINE_MISSING, IMAGE, inspect, RUN } from './engine.js';
 import { sweep } from './sweep.js';
 
@@ -13,6 +13,17 @@ export const NETWORK_MISSING =
   ))
     ? undefined
     : "the engine is rootless or in a virtual machine, but containers must share the host's clock and bridges");
+
+/** A container of the image under test that runs another program than a node. */
+class ProgramContainer extends GenericContainer {
+  constructor() {
+    super(IMAGE);
+    // Otherwise the engine would ask the host's resolver for the name of a stopped container.
+    this.hostConfig.Dns = ['127.0.0.1'];
+    this.createOpts.Healthcheck = { Test: ['NONE'] };
+    this.withWaitStrategy(Wait.forAll([]));
+  }
+}
 
 /**
  * An internal Docker network, from which no packet leaves the machine, with TCP proxies for clients on the host.
@@ -36,9 +47,10 @@ export class Network implements AsyncDisposable {
     return `${this.name}-${name}`;
   }
 
-  /** Prepares a container of the image under test, without starting it. */
-  container(name: string): ReturnType<typeof containerOn> {
-    return containerOn(this.name, IMAGE, this.fullName(name));
+  /** Prepares a container for another program than a node, without starting it. */
+  container(name: string): GenericContainer {
+    // No alias is set. With an alias, testcontainers also joins the default bridge, which has a route to the outside.
+    return new ProgramContainer().withName(this.fullName(name)).withNetworkMode(this.name);
   }
 
   /** Looks up a container's address and points its proxies there. Every start or reconnect may change the address. */

@@ -13,8 +13,9 @@ const TOOLS = resolve('test/servers/node_modules');
 const NAMED = Object.entries(process.env).filter(([name]) => /^FENCEPOST_NODE_\d+_BIN$/.test(name));
 const NODES = NAMED.length === 0 ? [process.execPath] : NAMED.map(([, folder = '']) => join(folder, 'node'));
 
+/** The modules that need no optional peer dependency. */
 const MODULES = Object.entries((JSON.parse(readFileSync('package.json', 'utf8')) as { exports: object }).exports)
-  .filter(([, target]) => typeof target === 'object')
+  .filter(([path, target]) => typeof target === 'object' && path !== './testcontainers')
   .map(([path]) => join('fencepost', path));
 const IMPORTS = `${MODULES.map((name, at) => `import * as m${at} from '${name}';`).join('\n')}
   const imported = { ${MODULES.map((name, at) => `'${name}': m${at}`).join()} };`;

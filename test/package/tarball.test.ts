@@ -2,7 +2,16 @@
  * Runs `npm run release` once, and installs its tarball into an empty project. Tests the artefacts, the command, the
  * exports and the code blocks of `docs/client.md`, which must type-check as TypeScript and run unchanged as JavaScript.
  */
-import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join, resolve } from 'node:path';
 import { startTestServer, type TestServer } from 'fencepost/testing';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
@@ -162,13 +171,27 @@ describe('the package', () => {
     expect(await output(program, ...args)).toContain(says);
   });
 
-  it('resolves every export with `import` and `require`, without any database driver', async () => {
+  it('resolves every export with `import` and `require`, without any database driver or testcontainers', async () => {
+    const modules = MODULES.filter((path) => path !== './testcontainers');
     const names = (paths: string[]): string => JSON.stringify(paths.map((path) => join('fencepost', path)));
     const code = `import { createRequire } from 'node:module';
       const require = createRequire(import.meta.url);
-      for (const name of ${names(MODULES)}) console.log(require(name) === (await import(name)));
+      for (const name of ${names(modules)}) console.log(require(name) === (await import(name)));
       for (const name of ${names(FILES)}) require.resolve(name);`;
-    expect(await project.run({ language: 'js', code })).toBe('true\n'.repeat(MODULES.length));
+    expect(await project.run({ language: 'js', code })).toBe('true\n'.repeat(modules.length));
+  });
+
+  it('does not install testcontainers, and loads its module in both forms once the user has', async () => {
+    const code = `import('fencepost/testcontainers').then((imported) => {
+      for (const { FencepostContainer } of [imported, require('fencepost/testcontainers')])
+        console.log(new FencepostContainer('fencepost') instanceof require('testcontainers').GenericContainer);
+    });`;
+    const load = (): Promise<string> => output(process.execPath, '--no-experimental-require-module', '--eval', code);
+    await expect(load()).rejects.toThrow("Cannot find package 'testcontainers'");
+    const link = join(project.home, 'node_modules/testcontainers');
+    symlinkSync(resolve('node_modules/testcontainers'), link);
+    expect(await load()).toBe('true\ntrue\n');
+    rmSync(link);
   });
 
   it('has a command that creates certificates', async () => {
