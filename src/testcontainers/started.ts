@@ -20,11 +20,11 @@ export const API_PORT = 7401;
 export interface StartedFencepostContainer extends StartedTestContainer {
   /** Returns the gRPC endpoints for `connect` on the host, as `host:port`. Throws on an internal network. */
   getEndpoints(): string[];
-  /** Returns the JSON API's endpoints for the host, as `http://host:port`. Throws on an internal network. */
+  /** Returns the JSON API's endpoints for the host, as `host:port`. Throws on an internal network. */
   getApiEndpoints(): string[];
   /** Returns the gRPC endpoints for other containers on the network of `withNetwork`, as `name:port`. */
   getNetworkEndpoints(): string[];
-  /** Returns the JSON API's endpoints for other containers on the network of `withNetwork`, as `http://name:port`. */
+  /** Returns the JSON API's endpoints for other containers on the network of `withNetwork`, as `name:port`. */
   getNetworkApiEndpoints(): string[];
   /**
    * Returns the container of a node, such as `n1`. Its `restart` brings a killed node back with its data, but with new
@@ -57,7 +57,7 @@ export class StartedCluster extends AbstractStartedContainer implements StartedF
   }
 
   getApiEndpoints(): string[] {
-    return this.#hostAddresses(API_PORT).map((address) => `http://${address}`);
+    return this.#hostAddresses(API_PORT);
   }
 
   getNetworkEndpoints(): string[] {
@@ -65,7 +65,7 @@ export class StartedCluster extends AbstractStartedContainer implements StartedF
   }
 
   getNetworkApiEndpoints(): string[] {
-    return this.#networkAddresses(API_PORT).map((address) => `http://${address}`);
+    return this.#networkAddresses(API_PORT);
   }
 
   getContainer(id: string): StartedTestContainer {

@@ -4,8 +4,8 @@ import { connect } from 'fencepost';
 import { FencepostContainer } from 'fencepost/testcontainers';
 import { Network } from 'testcontainers';
 import { beforeEach, describe, expect, it } from 'vitest';
+import { freePorts } from '../../src/testing/processes/ports.js';
 import { post } from '../server/api/kit.js';
-import { freePorts } from '../support/ports.js';
 import { blocksIn, UserProject } from '../support/snippets.js';
 import { buildImage, docker, ENGINE_MISSING, IMAGE, RUN } from './engine.js';
 
@@ -24,8 +24,8 @@ async function resources(): Promise<string[]> {
 }
 
 it('rejects bad arguments before it needs an engine', async () => {
-  for (const image of ['', undefined])
-    expect(() => new FencepostContainer(image as string)).toThrow('name of an image');
+  for (const image of ['', undefined] as string[])
+    expect(() => new FencepostContainer(image)).toThrow('name of an image');
   for (const count of [0, 2, 5, NaN]) expect(() => container().withNodes(count)).toThrow(`1 or 3, not ${count}`);
   await expect(container().withReuse().start()).rejects.toThrow('Remove withReuse()');
   await expect(container().withNetworkMode('none').start()).rejects.toThrow('Use withNetwork()');
@@ -45,7 +45,7 @@ describe('leaving nothing behind, the module', () => {
     await using cluster = await container().start();
     await using client = connect({ endpoints: cluster.getEndpoints() });
     const lease = await client.acquire('orders');
-    const { json } = await post(`${cluster.getApiEndpoints().join()}${GET}`, { domain: 'orders' });
+    const { json } = await post(`http://${cluster.getApiEndpoints().join()}${GET}`, { domain: 'orders' });
     expect(json).toHaveProperty('domain.lease.token', String(lease.token));
     await lease.release();
     expect(await docker('port', cluster.getId())).toMatch(/^(\S+ -> 127\.0\.0\.1:\d+\n?){2}$/);
@@ -64,10 +64,10 @@ describe('leaving nothing behind, the module', () => {
     const endpoints = cluster.getNetworkEndpoints().join();
     await docker(...application, IMAGE, 'acquire', 'orders', '--ttl-ms', '300000', '--endpoints', endpoints);
     const request = { method: 'POST', headers: { 'content-type': 'application/json' }, body: '{"domain":"orders"}' };
-    const script = `for (const url of process.argv.slice(1))
-      fetch(url + '${GET}', ${JSON.stringify(request)}).then(({ status }) => console.log(status));`;
-    const urls = [...cluster.getNetworkApiEndpoints(), 'http://locks:7401'];
-    expect(await docker(...application, '--entrypoint=node', IMAGE, '-e', script, ...urls)).toBe('200\n200\n200\n200');
+    const script = `for (const address of process.argv.slice(1))
+      fetch('http://' + address + '${GET}', ${JSON.stringify(request)}).then(({ status }) => console.log(status));`;
+    const apis = [...cluster.getNetworkApiEndpoints(), 'locks:7401'];
+    expect(await docker(...application, '--entrypoint=node', IMAGE, '-e', script, ...apis)).toBe('200\n200\n200\n200');
 
     const killed = await cluster.killLeader();
     const leader = await cluster.leader();
