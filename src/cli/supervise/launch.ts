@@ -40,16 +40,21 @@ export function launch(options: LaunchOptions, announce: (scope: Scope) => void)
   const { command, environment, descriptors = [], sharesGroup = false } = options;
   const [file = '', ...rest] = command;
   const mark = randomUUID();
-  const outer = environment[MARK_VARIABLE];
   announce({ type: 'tree', mark, known: [] });
   const child = spawn(file, rest, {
     detached: !sharesGroup,
     stdio: Array.from({ length: Math.max(2, ...descriptors) + 1 }, (_, fd) =>
       fd <= 2 || descriptors.includes(fd) ? fd : 'ignore',
     ),
-    env: { ...environment, [MARK_VARIABLE]: outer === undefined ? mark : `${outer},${mark}` },
+    env: withMark(environment, mark),
   });
   return { ended: endOf(child), members: new Members(scopeOf(child.pid, mark, sharesGroup)) };
+}
+
+/** Adds a mark to those of the enclosing runs. */
+export function withMark(environment: NodeJS.ProcessEnv, mark: string): NodeJS.ProcessEnv {
+  const outer = environment[MARK_VARIABLE];
+  return { ...environment, [MARK_VARIABLE]: outer === undefined ? mark : `${outer},${mark}` };
 }
 
 function scopeOf(pid: number | undefined, mark: string, sharesGroup: boolean): Scope | undefined {
@@ -66,7 +71,8 @@ function scopeOf(pid: number | undefined, mark: string, sharesGroup: boolean): S
   };
 }
 
-function endOf(child: ChildProcess): Promise<CommandEnd> {
+/** Resolves when a child has exited or has failed to start. */
+export function endOf(child: ChildProcess): Promise<CommandEnd> {
   return new Promise((resolve) => {
     // `error` also reports a failed `child.kill`, but that is never called, so the spawn has failed.
     child.once('error', (error) => {

@@ -11,13 +11,18 @@ interface GroupScope {
   readonly id: number;
 }
 
-/** A command that shares its process group with others, such as the rest of a pipeline. This needs Linux. */
+/**
+ * A command that no single process group delimits. It shares its group with the rest of a pipeline, for example, or has
+ * several groups. Only `groups` works on other systems than Linux.
+ */
 interface TreeScope {
   readonly type: 'tree';
   /** The id of this run in {@link MARK_VARIABLE}. */
   readonly mark: string;
   /** The processes that were found so far. They remain members when their parent exits. */
   readonly known: readonly Pick<ProcessEntry, 'pid' | 'started'>[];
+  /** The process groups that contain only members. */
+  readonly groups?: readonly number[];
   /** If set, a process outside this session is not a member, so a daemon that calls setsid leaves the command. */
   readonly session?: number | undefined;
   /**
@@ -53,8 +58,14 @@ export class Members {
   signal(signal: NodeJS.Signals): void {
     if (this.#scope?.type === 'group') send(-this.#scope.id, signal);
     if (this.#scope?.type !== 'tree') return;
-    if (signal === 'SIGKILL') this.#freeze();
-    for (const pid of this.#scan(this.#scope)) send(pid, signal);
+    const { groups = [] } = this.#scope;
+    if (signal === 'SIGKILL' || signal === 'SIGSTOP') {
+      // The groups come first, because a scan takes milliseconds.
+      for (const id of groups) send(-id, 'SIGSTOP');
+      this.#freeze();
+    }
+    for (const { pid, group } of this.#scan(this.#scope)) if (!groups.includes(group)) send(pid, signal);
+    for (const id of groups) send(-id, signal);
   }
 
   /** Whether all members have exited. */
@@ -62,7 +73,10 @@ export class Members {
     const scope = this.#scope;
     if (scope === undefined) return true;
     // A scan is not atomic. It misses a process that forks and exits meanwhile, and the second scan finds the child.
-    const runs = scope.type === 'group' ? groupRuns(scope.id) : this.#scan(scope).length + this.#scan(scope).length > 0;
+    const runs =
+      scope.type === 'group'
+        ? groupRuns(scope.id)
+        : scope.groups?.some(groupRuns) === true || this.#scan(scope).length + this.#scan(scope).length > 0;
     if (!runs) this.#scope = undefined;
     return !runs;
   }
@@ -77,21 +91,22 @@ export class Members {
     const frozen = new Set<number>();
     for (let before = -1; frozen.size > before && this.#scope?.type === 'tree';) {
       before = frozen.size;
-      for (const pid of this.#scan(this.#scope)) if (!frozen.has(pid) && send(pid, 'SIGSTOP')) frozen.add(pid);
+      for (const { pid } of this.#scan(this.#scope)) if (!frozen.has(pid) && send(pid, 'SIGSTOP')) frozen.add(pid);
     }
   }
 
-  /** Returns the ids of the running members, and remembers them. */
-  #scan(scope: TreeScope): number[] {
+  /** Returns the running members, and remembers them. */
+  #scan(scope: TreeScope): ProcessEntry[] {
     const members = findTree(scope);
     this.#scope = { ...scope, known: members.map(({ pid, started }) => ({ pid, started })) };
-    return members.map(({ pid }) => pid);
+    return members;
   }
 }
 
-function findTree({ mark, known, session, ownGroup }: TreeScope): ProcessEntry[] {
+function findTree({ mark, known, groups = [], session, ownGroup }: TreeScope): ProcessEntry[] {
   const candidates = readProcesses().filter((one) => !one.zombie && (session ?? one.session) === one.session);
   const isRoot = ({ pid, started, group, parent }: ProcessEntry): boolean => {
+    if (groups.includes(group)) return true;
     if (known.some((one) => one.pid === pid && one.started === started)) return true;
     const marks = readVariable(pid, MARK_VARIABLE);
     if (marks !== undefined) return marks.split(',').includes(mark);

@@ -5,8 +5,8 @@ import type { Scope } from './members.js';
 export interface Orders {
   /** The processes to stop. Undefined if all have exited. */
   readonly scope: Scope | undefined;
-  /** The lease's safe deadline, on the clock of {@link machineMs}. */
-  readonly deadlineMs: number;
+  /** The lease's safe deadline, on the clock of {@link machineMs}. The processes of a drill have none. */
+  readonly deadlineMs?: number;
   readonly stopSignal: NodeJS.Signals;
   /** The delay between `stopSignal` and SIGKILL, in milliseconds. */
   readonly killAfterMs: number;

@@ -23,7 +23,7 @@ function kill(): void {
 /** Kills the command, unless a later deadline is waiting in the pipe because this process was itself delayed. */
 function expire(): void {
   setImmediate(() => {
-    if (orders === undefined) return;
+    if (orders?.deadlineMs === undefined) return;
     if (machineMs() >= orders.deadlineMs) kill();
     else arm(orders);
   });
@@ -31,7 +31,7 @@ function expire(): void {
 
 function arm({ deadlineMs }: Orders): void {
   clearTimeout(deadline);
-  deadline = setTimeout(expire, Math.max(0, deadlineMs - machineMs()));
+  if (deadlineMs !== undefined) deadline = setTimeout(expire, Math.max(0, deadlineMs - machineMs()));
 }
 
 try {
@@ -49,7 +49,7 @@ if (orders !== undefined && !members.isGone()) {
   const grace = setTimeout(kill, orders.killAfterMs);
   const [, , name = ''] = process.argv;
   const text = `fencepost ${name}: The lease is no longer renewed, because ${name} has died. The command gets ${orders.stopSignal}.\n`;
-  write(3, text, () => undefined);
+  if (orders.deadlineMs !== undefined) write(3, text, () => undefined);
   await members.untilGone();
   clearTimeout(grace);
 }

@@ -23,7 +23,7 @@ export class Watchdog {
 
   /** Whether a deadline passed before the next one was sent. If so, the watchdog may have killed the command. */
   hasExpired(): boolean {
-    this.#expired ||= this.#orders !== undefined && machineMs() >= this.#orders.deadlineMs;
+    this.#expired ||= this.#orders?.deadlineMs !== undefined && machineMs() >= this.#orders.deadlineMs;
     return this.#expired;
   }
 
