@@ -23,6 +23,7 @@ interface Entry {
 /** All commands, in the order of `--help`. */
 export const COMMANDS: readonly Entry[] = [
   { name: 'dev', about: 'run a local cluster for development', load: () => import('./dev/dev.js') },
+  { name: 'drill', about: 'test a worker with pauses, kills and partitions', load: () => import('./drill/drill.js') },
   { name: 'start', about: 'run one node', load: () => import('./node/start.js') },
   { name: 'config', about: "check a node's configuration", load: () => import('./node/config.js') },
   { name: 'status', about: 'show the leader, members and alarms', load: () => import('./cluster/status.js') },
@@ -173,7 +174,7 @@ async function parse(args: readonly string[], io: Io): Promise<number> {
     .version(ownVersion(), '-V, --version', 'print the version')
     .addHelpText(
       'after',
-      `\n${EXIT_CODES}\nSome commands, such as run and start, have other exit codes.\n\nSee fencepost <command> --help for details. In scripts, add --json: the result is JSON, with tokens as strings.\nlist, watch and elect print one JSON document per line. run has no --json, because its command owns the output.`,
+      `\n${EXIT_CODES}\nSome commands, such as run and start, have other exit codes.\n\nSee fencepost <command> --help for details. In scripts, add --json: the result is JSON, with tokens as strings.\nlist, watch and elect print one JSON document per line. run and drill have no --json.`,
     );
   let run: (() => Promise<number>) | undefined;
   for (const entry of COMMANDS) {
