@@ -1,59 +1,72 @@
 /**
- * A small HTTP store that keeps account balances in LevelDB and runs in its own process. `/guarded/…` checks fencing
- * tokens. `/plain/…` ignores them, as most services do.
+ * A small HTTP store with two accounts in LevelDB. `guarded` checks fencing tokens. `plain` ignores them, as most
+ * services do.
  *
- *     POST /guarded/open    {lease}                  raises the fence; call it before reading
- *     POST /guarded/write   {lease, key, value}
- *     POST /plain/write     {key, value}
- *     GET  /KEY
+ *     POST /ACCOUNT/read    {lease}             returns the balance
+ *     POST /ACCOUNT/pay     {lease, balance}    records a payment of 10, and the new balance
+ *     GET  /ACCOUNT/audit                       fails unless the balance matches the payments
  */
+import { once } from 'node:events';
 import { createServer } from 'node:http';
+import { json } from 'node:stream/consumers';
 import { Level } from 'level';
 import { levelFence } from 'fencepost/guard/leveldb';
 
-const [directory = ''] = process.argv.slice(2);
-/** @type {Level<string, string>} */
-const db = new Level(directory);
-await db.open();
-const fence = levelFence(db);
+const OPENING_BALANCE = 1_000;
 
 /**
- * @param {string} method
- * @param {string} path
- * @param {any} body
+ * @param {string} directory
+ * @returns {Promise<string>} the store's URL
  */
-async function handle(method, path, body) {
-  if (method === 'GET') return { value: (await db.get(path.slice(1))) ?? null };
-  // Tokens are strings in JSON, because some parsers would round such large numbers.
-  const lease = body.lease === undefined ? undefined : { ...body.lease, token: BigInt(body.lease.token) };
-  switch (path) {
-    case '/guarded/open':
-      return fence.open(lease);
-    case '/guarded/write':
-      return fence.run(lease, (data) => {
-        data.put(body.key, body.value);
-      });
-    case '/plain/write':
-      await db.put(body.key, body.value, { sync: true });
-      return { status: 'applied' };
-    default:
-      return { status: 'unknown path' };
-  }
-}
+export async function startStore(directory) {
+  /** @type {Level<string, string>} */
+  const db = new Level(directory);
+  await db.open();
+  const fence = levelFence(db);
+  const payments = { guarded: 0, plain: 0 };
 
-const server = createServer((request, response) => {
-  void (async () => {
-    let text = '';
-    for await (const chunk of request) text += chunk;
-    const said = await handle(request.method ?? '', request.url ?? '', text === '' ? {} : JSON.parse(text));
-    const json = JSON.stringify(said, (_, value) => (typeof value === 'bigint' ? value.toString() : value));
-    response.setHeader('content-type', 'application/json').end(json);
-  })().catch((error) => {
-    response.writeHead(500).end(JSON.stringify({ status: 'failed', message: String(error) }));
+  /** @param {string} account */
+  const balanceOf = async (account) => Number((await db.get(account)) ?? OPENING_BALANCE);
+
+  /** @param {'guarded' | 'plain'} account */
+  async function audit(account) {
+    const expected = OPENING_BALANCE - 10 * payments[account];
+    const balance = await balanceOf(account);
+    const report = `after ${payments[account]} payments of 10, the balance should be ${expected} and is ${balance}`;
+    if (balance !== expected) throw new Error(report);
+    return report;
+  }
+
+  /** @param {import('node:http').IncomingMessage} request */
+  async function handle(request) {
+    const [, name, action] = (request.url ?? '').split('/');
+    const account = name === 'guarded' ? name : 'plain';
+    if (action === 'audit') return audit(account);
+    const body = /** @type {any} */ (await json(request));
+    const lease = { ...body.lease, token: BigInt(body.lease.token) };
+    if (action === 'read') {
+      // The fence is raised before the read, so that an earlier holder cannot write after it.
+      if (account === 'guarded') await fence.open(lease);
+      return String(await balanceOf(account));
+    }
+    if (account === 'guarded') {
+      const { status } = await fence.run(lease, (data) => {
+        data.put(account, String(body.balance));
+      });
+      if (status !== 'applied') return `REJECTED as ${status}`;
+    } else await db.put(account, String(body.balance));
+    payments[account]++;
+    return 'applied';
+  }
+
+  const server = createServer((request, response) => {
+    // A paused worker would otherwise wake with a connection that has timed out.
+    response.setHeader('connection', 'close');
+    handle(request).then(
+      (text) => response.end(text),
+      (error) => response.writeHead(500).end(error.message),
+    );
   });
-});
-server.listen(0, '127.0.0.1', () => {
-  const address = server.address();
-  process.send?.({ type: 'listening', port: typeof address === 'object' ? address?.port : undefined });
-});
-process.on('disconnect', () => process.exit());
+  await once(server.listen(0, '127.0.0.1').unref(), 'listening');
+  return `http://127.0.0.1:${/** @type {import('node:net').AddressInfo} */ (server.address()).port}`;
+}
