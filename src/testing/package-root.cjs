@@ -1,3 +1,4 @@
+/* global __dirname */
 const { existsSync } = require('node:fs');
 const { dirname, join } = require('node:path');
 
