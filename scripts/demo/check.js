@@ -1,4 +1,4 @@
 /** The check of the demo's drills. The argument is the URL of the account at the demo's store. */
 const response = await fetch(`${process.argv[2]}/audit`);
 console.log(await response.text());
-process.exitCode = response.ok ? 0 : 1;
+if (!response.ok) process.exitCode = 1;

@@ -40,4 +40,4 @@ console.log(
     ? '\nBoth drills ended as expected. A lease keeps running workers apart; only the guard stops a paused one.'
     : `\nThe drills should exit with 0 and 1, but exited with ${guarded} and ${plain}.`,
 );
-process.exitCode = asExpected ? 0 : 1;
+if (!asExpected) process.exitCode = 1;
