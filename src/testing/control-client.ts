@@ -2,6 +2,7 @@ import { spawn, type ChildProcessWithoutNullStreams } from 'node:child_process';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { packageRoot } from './package-root.cjs';
+import { withoutPreloads } from './processes/config.js';
 
 /** A line that `fencepost dev --control` writes. */
 type Line = Readonly<Record<string, unknown>>;
@@ -18,15 +19,18 @@ export class ControlClient {
   constructor(nodes: number) {
     const words = [join(packageRoot(), 'dist/cli/main.js'), 'dev', '--control', '--nodes', String(nodes)];
     // The end of its input stops the cluster. Ctrl-C must not, because the caller's teardown may still need it.
-    const child = spawn(process.execPath, words, { detached: true, windowsHide: true });
+    const child = spawn(process.execPath, words, {
+      detached: true,
+      windowsHide: true,
+      env: withoutPreloads(process.env),
+    });
     let errors = '';
     child.stderr.setEncoding('utf8').on('data', (text: string) => (errors += text));
     child.on('error', ({ message }) => (errors += message));
     // A write fails only after the exit, which rejects the command.
     child.stdin.on('error', () => undefined);
     createInterface({ input: child.stdout }).on('line', (text) => {
-      // A module that NODE_OPTIONS preloads may print lines of its own.
-      if (/^\{"(event|ok)":/.test(text)) this.#pending.shift()?.(JSON.parse(text) as Line);
+      this.#pending.shift()?.(JSON.parse(text) as Line);
     });
     this.#exited = new Promise((done) => {
       child.once('close', (code, signal) => {

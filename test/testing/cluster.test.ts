@@ -66,8 +66,9 @@ it('five nodes outlive two leaders', { tags: ['full'] }, async () => {
   await expect(cluster.leader()).rejects.toThrow('needs 3 of 5');
 });
 
-it('ignores fake timers and the settings of another cluster, and rejects calls after the stop', async () => {
+it('ignores fake timers, preloads and the settings of another cluster, and rejects calls after the stop', async () => {
   vi.useFakeTimers().stubEnv('FENCEPOST_DATA_DIR', '/dev/null/data');
+  vi.stubEnv('NODE_OPTIONS', '--require /dev/null/preload');
   onTestFinished(() => {
     vi.useRealTimers().unstubAllEnvs();
   });

@@ -24,6 +24,8 @@ it('responds to each line in order, survives bad ones, and stops at the end of i
   await fencepost(['acquire', 'orders', '--ttl', '5m', '--endpoints', child.endpoint]).success();
   const failure = (text: string): object => ({ ok: false, error: expect.stringContaining(text) as unknown });
   const token: unknown = expect.stringMatching(/^\d+$/);
+  const incarnation: unknown = expect.stringMatching(/^[0-9a-f]{32}$/);
+  const lease = { domain: 'orders', token, issuer: 'fencepost:testing', cluster: 'testing', incarnation };
   const exchanges = [
     ['\uFEFF{"op":"leader","id":"a"}\r\n', { ok: true, id: 'a', node: 'n1' }],
     ['killLeader', failure('"op" is one of leader, killLeader')],
@@ -34,7 +36,7 @@ it('responds to each line in order, survives bad ones, and stops at the end of i
     ['{"op":"partition","nodes":"n1"}', failure('must be a list')],
     ['{"op":"partition","nodes":["n1"]}', failure('both sides need a node')],
     ['{"op":"release","domain":"orders"}', failure('orders was not superseded')],
-    ['{"op":"supersede","domain":"orders"}', { ok: true, lease: { domain: 'orders', token, issuer: 'fencepost:testing' } }],
+    ['{"op":"supersede","domain":"orders"}', { ok: true, lease }],
     ['{"op":"release","domain":"orders"}', { ok: true }],
     ['{"op":"supersede","domain":"orders"}', failure('supersede: orders is not held.')],
   ] as const;

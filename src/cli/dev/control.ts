@@ -127,7 +127,8 @@ class Session {
     this.#client ??= connect({ endpoints: this.#cluster.endpoints, holder: SUCCESSOR });
     const lease = await supersede(this.#client, domain);
     this.#successors.set(domain, lease);
-    return { domain, token: String(lease.token), issuer: lease.issuer };
+    const { token, issuer, cluster, incarnation } = lease;
+    return { domain, token: String(token), issuer, cluster, incarnation };
   }
 
   async #release(domain: string): Promise<void> {

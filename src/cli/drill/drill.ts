@@ -15,7 +15,7 @@ export const spec: CommandSpec = {
     {
       flag: 'duration-ms',
       value: 'MS',
-      about: `how long faults are started, from the first grant; allow four TTLs (default ${DEFAULT_DURATION_MS})`,
+      about: `how long faults are started, from the first grant; allow six TTLs (default ${DEFAULT_DURATION_MS})`,
     },
     { flag: 'seed', value: 'N', about: 'chooses the order and the lengths of the faults (default: random)' },
     { flag: 'workers', value: 'N', about: `copies of the worker, 2 to ${MAX_WORKERS} (default ${DEFAULT_WORKERS})` },

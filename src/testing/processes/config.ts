@@ -51,6 +51,11 @@ export function configText(node: NodePlace, members: readonly NodePlace[], setti
   return `${JSON.stringify(config, undefined, 2)}\n`;
 }
 
+/** Removes `NODE_OPTIONS`. A preloaded module could load real settings, as dotenv does, or keep a process from exiting. */
+export function withoutPreloads(environment: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
+  return { ...environment, NODE_OPTIONS: undefined };
+}
+
 /** Removes the `FENCEPOST_*` variables, which would override the configuration file of every node. */
 export function withoutSettings(environment: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   return Object.fromEntries(Object.entries(environment).filter(([name]) => !name.startsWith('FENCEPOST_')));

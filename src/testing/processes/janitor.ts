@@ -4,6 +4,7 @@ import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { packageRoot } from '../package-root.cjs';
+import { withoutPreloads } from './config.js';
 
 /**
  * Owns a temporary folder, and a process that cleans up when this one ends, even by SIGKILL. The nodes cannot do that
@@ -15,7 +16,7 @@ export class Janitor {
     process.execPath,
     [join(packageRoot(), 'dist/testing/processes/janitor-main.js'), this.folder],
     // A signal to the owner's process group must not reach the janitor.
-    { detached: true, windowsHide: true, stdio: ['pipe', 'ignore', 'ignore'] },
+    { detached: true, windowsHide: true, stdio: ['pipe', 'ignore', 'ignore'], env: withoutPreloads(process.env) },
   );
   readonly #exited = new Promise((done) => this.#process.once('close', done));
 

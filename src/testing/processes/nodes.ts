@@ -3,7 +3,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { packageRoot } from '../package-root.cjs';
-import { configText, type NodePlace, placeNodes, type Settings, withoutSettings } from './config.js';
+import { configText, type NodePlace, placeNodes, type Settings, withoutPreloads, withoutSettings } from './config.js';
 import { Janitor } from './janitor.js';
 
 /** One node of {@link NodeProcesses}. */
@@ -76,7 +76,7 @@ export abstract class NodeProcesses implements AsyncDisposable {
   /** Runs the `fencepost` command of a node's package. */
   protected spawn(node: ProcessNode, words: readonly string[]): ChildProcess {
     return spawn(process.execPath, [join(node.package, 'dist/cli/main.js'), ...words], {
-      env: withoutSettings(process.env),
+      env: withoutPreloads(withoutSettings(process.env)),
       stdio: ['ignore', 'ignore', 'pipe'],
       windowsHide: true,
     });
