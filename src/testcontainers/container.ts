@@ -10,6 +10,7 @@ import {
   type StartedTestContainer,
   Wait,
 } from 'testcontainers';
+import { errorMessage } from '../base/error-message.js';
 import { DEFAULT_TIMEOUT_MS, untilReady } from './probes.js';
 import { API_PORT, CLIENT_PORT, StartedCluster, type StartedFencepostContainer } from './started.js';
 
@@ -78,7 +79,7 @@ export class FencepostContainer extends GenericContainer {
       const problem = await describeExit(runtime, label).catch(() => undefined);
       await removeContainers(runtime, label);
       await ownNetwork?.stop();
-      throw new Error(`The image ${this.imageName.string} did not start: ${problem ?? messageOf(cause)}`, { cause });
+      throw new Error(`The image ${this.imageName.string} did not start: ${problem ?? errorMessage(cause)}`, { cause });
     }
   }
 
@@ -94,7 +95,7 @@ export class FencepostContainer extends GenericContainer {
     } catch (cause) {
       throw new Error(
         `The image ${this.imageName.string} is missing and cannot be pulled. Check its name, or build it with ` +
-          `"npm run image" in Fencepost's repository. The engine reports: ${messageOf(cause)}`,
+          `"npm run image" in Fencepost's repository. The engine reports: ${errorMessage(cause)}`,
         { cause },
       );
     }
@@ -157,8 +158,4 @@ async function describeExit({ container }: ContainerRuntimeClient, label: string
 async function removeContainers({ container }: ContainerRuntimeClient, label: string): Promise<void> {
   const found = await container.dockerode.listContainers({ all: true, filters: { label: [`${LABEL}=${label}`] } });
   await Promise.all(found.map(({ Id }) => container.getById(Id).remove({ force: true, v: true })));
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

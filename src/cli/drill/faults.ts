@@ -61,7 +61,7 @@ export class Faults {
     this.#aim = createRandom(~seed);
   }
 
-  /** Starts faults until the duration is over, and completes the last one. */
+  /** Starts faults until the duration has passed, and completes the last one. */
   async run(): Promise<void> {
     for (;;) {
       const round = [this.#killHolder];

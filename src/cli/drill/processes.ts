@@ -3,6 +3,7 @@ import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { withoutSettings } from '../../testing/processes/config.js';
 import type { Io } from '../io.js';
 import { printable } from '../output/printable.js';
 import { type CommandEnd, endOf, type Launched, withMark } from '../supervise/launch.js';
@@ -82,9 +83,9 @@ export class Processes {
 
   #environment({ endpoints, apiEndpoints }: Addresses): NodeJS.ProcessEnv {
     // Inherited endpoints and credentials belong to a real cluster.
-    const inherited = Object.entries(this.#io.environment).filter(([name]) => !name.startsWith('FENCEPOST_'));
+    const inherited = withoutSettings(this.#io.environment);
     return {
-      ...withMark(Object.fromEntries(inherited), this.#mark),
+      ...withMark(inherited, this.#mark),
       FENCEPOST_ENDPOINTS: endpoints.join(),
       FENCEPOST_API_ENDPOINTS: apiEndpoints.join(),
     };
