@@ -8,7 +8,7 @@ import type { Worker } from './worker.js';
 
 /** The time for a release that was sent just before a pause to take effect. */
 const IN_FLIGHT_MS = 100;
-/** A successor and a woken holder each get one TTL for their writes, within these bounds. */
+/** A successor and a woken holder each get at least one TTL for their writes, within these bounds. */
 const MIN_WORK_MS = 1_000;
 const MAX_WORK_MS = 5_000;
 /** The drill waits for a successor for a third of its duration, but at least this long. */
@@ -43,6 +43,8 @@ export class Faults {
   pauses = 0;
   /** How many of them woke after a successor's grant. */
   staleWakeUps = 0;
+  /** The kinds of fault that have not been injected. */
+  readonly omitted = new Set(['a killed holder', 'a killed leader', 'a partition']);
   readonly #stage: Stage;
   readonly #durationMs: number;
   readonly #endMs: number;
@@ -68,13 +70,17 @@ export class Faults {
       for (const fault of [this.#killLeader, this.#partition])
         round.splice(nextInt(this.#schedule, 0, round.length), 0, fault);
       // Only a pause shows a missing guard, so it comes first and twice as often.
-      for (const fault of [this.#pauseHolder, ...round.toSpliced(2, 0, this.#pauseHolder)]) {
+      for (const fault of [this.#pauseHolder, ...round, this.#pauseHolder]) {
         await this.#stage.timeline.sleep(nextInt(this.#schedule, 200, 1_000));
         if (this.#leftMs() <= 0) return;
         await fault();
       }
     }
   }
+
+  /** How long the work under a lease may take. A lease that only announces its worker covers no work. */
+  readonly finishMs = (domain: string): number =>
+    this.#isContested(domain) || this.#stage.history.heldMs.has(domain) ? this.#workMs(domain, MAX_WORK_MS) : 0;
 
   readonly #pauseHolder = async (): Promise<void> => {
     const { timeline } = this.#stage;
@@ -91,7 +97,7 @@ export class Faults {
     worker.signal('SIGCONT');
     timeline.say(`${worker.name} wakes${superseded ? " after its successor's grant" : ''}`);
     if (superseded) this.staleWakeUps++;
-    if (lease.end !== 'released') await timeline.sleep(workMs(lease));
+    if (lease.end !== 'released') await timeline.sleep(this.#workMs(lease.domain, lease.ttlMs));
     // Without a stale holder the drill has no result, so the other faults wait for the first one.
     if (this.staleWakeUps === 0) await this.#pauseHolder();
   };
@@ -101,6 +107,7 @@ export class Faults {
     if (holder === undefined) return;
     this.#stage.timeline.say(`${holder.worker.name} is killed while it holds ${describe(holder.lease)}`);
     holder.worker.signal('SIGKILL');
+    this.omitted.delete('a killed holder');
     // The restarted worker may be its own successor.
     await this.#awaitSuccessor(holder, this.#stage.workers);
   };
@@ -108,6 +115,7 @@ export class Faults {
   readonly #killLeader = async (): Promise<void> => {
     const { cluster, timeline } = this.#stage;
     const killed = await cluster.killLeader();
+    this.omitted.delete('a killed leader');
     timeline.say(`the leader ${killed} is killed`);
     timeline.say(`${await cluster.leader()} is the new leader`);
     await timeline.sleep(nextInt(this.#schedule, 200, 1_000));
@@ -122,6 +130,7 @@ export class Faults {
     // Half of the draws fall on the leader.
     const id = followers[nextInt(this.#schedule, 0, 2 * followers.length - 1)] ?? leader;
     await cluster.partition([id]);
+    this.omitted.delete('a partition');
     timeline.say(`the ${id === leader ? 'leader' : 'follower'} ${id} is partitioned from the other members`);
     await timeline.sleep(nextInt(this.#schedule, 1_500, 3_000));
     await cluster.heal();
@@ -137,7 +146,7 @@ export class Faults {
       if (holder === undefined) break;
       const { worker, lease } = holder;
       const hasEnded = (): boolean => !worker.leases().includes(lease);
-      if (await timeline.until(this.#delayMs(worker.ageMs(lease.domain), misses), hasEnded)) continue;
+      if (await timeline.until(this.#delayMs(worker, lease.domain, misses), hasEnded)) continue;
       const leases = worker.leases();
       worker.signal('SIGSTOP');
       await timeline.until(IN_FLIGHT_MS, hasEnded);
@@ -152,20 +161,21 @@ export class Faults {
     const all = this.#stage.workers
       .flatMap((worker) => worker.leases().map((lease) => ({ worker, lease })))
       .filter(({ lease }) => lease.ttlMs < this.#durationMs);
-    const contested = all.filter(({ lease }) => this.#isContested(lease));
+    const contested = all.filter(({ lease }) => this.#isContested(lease.domain));
     this.#sawContest ||= contested.length > 0;
     const holders = searchedMs < (this.#sawContest ? this.#patienceMs : CONTEST_MS) ? contested : all;
     return holders[nextInt(this.#aim, 0, holders.length - 1)];
   }
 
-  #isContested({ domain }: Tenure): boolean {
+  #isContested(domain: string): boolean {
     const { history, workers } = this.#stage;
     return history.awaited.has(domain) || workers.filter((one) => one.tokenOf(domain) > 0n).length > 1;
   }
 
   /** Aims at the middle of the work, because a pause before the first read or after the last write is harmless. */
-  #delayMs(ageMs: number, misses: number): number {
-    const heldMs = Math.min(this.#stage.history.lastHeldMs ?? HELD_MS, HELD_MS) * EARLIER ** misses;
+  #delayMs(worker: Worker, domain: string, misses: number): number {
+    const ageMs = worker.ageMs(domain);
+    const heldMs = Math.min(this.#stage.history.heldMs.get(domain) ?? HELD_MS, HELD_MS) * EARLIER ** misses;
     const aimMs = (heldMs * nextInt(this.#aim, 20, 70)) / 100;
     // An older lease is either about to end, or much longer than the last one.
     return (ageMs <= aimMs ? aimMs : 1.5 * heldMs) - ageMs;
@@ -180,7 +190,7 @@ export class Faults {
       timeline.say(`${worker.name} had already sent its release`);
       return false;
     }
-    const hasBetterTarget = (): boolean => !this.#isContested(lease) && this.#choose(0) !== undefined;
+    const hasBetterTarget = (): boolean => !this.#isContested(lease.domain) && this.#choose(0) !== undefined;
     await timeline.until(CONTEST_MS, () => this.#successor(candidates, leases));
     await timeline.until(this.#patienceMs, () => this.#successor(candidates, leases) ?? hasBetterTarget());
     const next = this.#successor(candidates, leases);
@@ -191,7 +201,10 @@ export class Faults {
     const { name, domain, token } = next;
     timeline.say(`the lease has expired, and ${name} is granted ${domain} (token ${token})`);
     await timeline.sleep(MIN_WORK_MS);
-    await timeline.until(workMs(lease) - MIN_WORK_MS, () => history.live.get(domain)?.token !== token);
+    // The first successor shows how long the work takes, or that a holder never releases.
+    const isFirst = this.staleWakeUps === 0 && !history.heldMs.has(domain);
+    const workMs = isFirst ? this.#patienceMs : this.#workMs(domain, lease.ttlMs);
+    await timeline.until(workMs - MIN_WORK_MS, () => history.live.get(domain)?.token !== token);
     return true;
   }
 
@@ -208,13 +221,14 @@ export class Faults {
     return undefined;
   }
 
+  #workMs(domain: string, ttlMs: number): number {
+    const observedMs = Math.min(1.5 * (this.#stage.history.heldMs.get(domain) ?? 0), this.#patienceMs);
+    return Math.max(MIN_WORK_MS, Math.min(ttlMs, MAX_WORK_MS), observedMs);
+  }
+
   #leftMs(): number {
     return this.#endMs - performance.now();
   }
-}
-
-function workMs({ ttlMs }: Tenure): number {
-  return Math.min(Math.max(ttlMs, MIN_WORK_MS), MAX_WORK_MS);
 }
 
 function describe({ domain, token, ttlMs }: Tenure): string {

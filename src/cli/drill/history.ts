@@ -17,8 +17,8 @@ export class History {
   grants = 0;
   /** Describes the first grant that broke the token order. */
   violation: string | undefined;
-  /** How long the last released lease was held. */
-  lastHeldMs: number | undefined;
+  /** How long the last released lease of each domain was held. */
+  readonly heldMs = new Map<string, number>();
   longestTtlMs = 0;
   readonly live = new Map<string, Tenure>();
   /** The domains that have had a waiter. */
@@ -38,7 +38,7 @@ export class History {
       if (tenure?.token !== change.token) return;
       this.live.delete(change.domain);
       tenure.end = change.ended.reason;
-      if (tenure.end === 'released') this.lastHeldMs = performance.now() - tenure.sinceMs;
+      if (tenure.end === 'released') this.heldMs.set(change.domain, performance.now() - tenure.sinceMs);
     }
   }
 

@@ -12,6 +12,8 @@ import { Watchdog } from '../supervise/watchdog.js';
 
 /** The longest wait for a killed command's last output. A descendant that has escaped may keep the pipes open. */
 const OUTPUT_MS = 1_000;
+/** Only a process of another user, or one that is blocked in the kernel, survives SIGKILL for this long. */
+const KILL_MS = 10_000;
 
 /** Where a command finds the cluster. */
 export interface Addresses {
@@ -62,7 +64,11 @@ export class Processes {
     const members = new Members({ type: 'tree', mark, known: [], groups });
     const remove = async (): Promise<void> => {
       members.signal('SIGKILL');
-      await members.untilGone();
+      await members.untilGone(KILL_MS);
+      if (!members.isGone()) {
+        this.#io.err(`${name} has survived SIGKILL. End process group ${groups.join()}, and run it without sudo.`);
+        child.unref();
+      }
       // The system may now reuse the group's id.
       this.#groups.delete(started);
       this.#instruct();

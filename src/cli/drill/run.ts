@@ -19,6 +19,7 @@ const MIN_START_MS = 30_000;
 const MAX_EARLY_EXITS = 3;
 /** The drill's own calls and its watch must outlast an election on a busy machine. */
 const CALL_MS = 60_000;
+const CHECK_MS = 600_000;
 const ENDPOINTS_HINT = 'The worker must connect to FENCEPOST_ENDPOINTS or FENCEPOST_API_ENDPOINTS, without TLS.';
 
 /** The validated command line. */
@@ -32,9 +33,10 @@ export interface Plan {
 
 /** What a completed drill has observed. */
 export interface Findings {
-  readonly check: CommandEnd;
+  /** Undefined if the check has not ended in time. */
+  readonly check: CommandEnd | undefined;
   readonly history: Pick<History, 'violation' | 'longestTtlMs'>;
-  readonly faults: Pick<Faults, 'pauses' | 'staleWakeUps'>;
+  readonly faults: Pick<Faults, 'pauses' | 'staleWakeUps' | 'omitted'>;
 }
 
 type Verdict = readonly [code: number, reason: string];
@@ -96,9 +98,10 @@ async function play(plan: Plan, stage: Stage, processes: Processes): Promise<Fin
   await faults.run();
 
   timeline.say('stopping the workers');
-  await Promise.all(workers.map((worker) => worker.stop()));
+  await Promise.all(workers.map((worker) => worker.stop(faults.finishMs)));
   timeline.say(`running the check (grants: ${history.grants}, stale holders woken: ${faults.staleWakeUps})`);
-  const check = await processes.start('check', ['/bin/sh', '-c', plan.check], cluster).ended;
+  const { ended } = processes.start('check', ['/bin/sh', '-c', plan.check], cluster);
+  const check = await Promise.race([ended, timeline.sleep(CHECK_MS).then(() => undefined)]);
   timeline.signal.throwIfAborted();
   return { check, history, faults };
 }
@@ -119,18 +122,26 @@ async function firstGrant({ workers, history, timeline }: Stage, limitMs: number
 export function verdictOf({ check, history, faults }: Findings, durationMs: number): Verdict {
   if (history.violation !== undefined)
     return [EXIT.no, `Tokens were out of order: ${history.violation}. Please report this bug in Fencepost.`];
+  if (check === undefined)
+    return [EXIT.failed, `The check still ran after ${CHECK_MS / 1_000} s, and was killed. Correct --check.`];
   const code = check.type === 'exited' ? check.code : undefined;
   if (check.type === 'notStarted' || code === RUN_EXIT.notFound || code === RUN_EXIT.notExecutable)
     return [EXIT.failed, `The check ${describeEnd(check)}: its program is missing or not executable. Correct --check.`];
   if (code !== 0) return [EXIT.no, `The check ${describeEnd(check)}.`];
-  if (faults.staleWakeUps > 0)
-    return [EXIT.ok, "The check passed, tokens were in order, and a paused holder woke after its successor's grant."];
+  if (faults.staleWakeUps > 0) {
+    const passed = "The check passed, tokens were in order, and a paused holder woke after its successor's grant.";
+    const omitted = [...faults.omitted].join(' or ');
+    return [EXIT.ok, omitted === '' ? passed : `${passed} --duration left no time for ${omitted}.`];
+  }
   const untested = "The check passed, but no paused holder woke after a successor's grant.";
   if (history.longestTtlMs >= durationMs) return [EXIT.failed, `${untested} ${tooShort(history.longestTtlMs)}`];
-  const advice = faults.pauses > 0 ? 'Let the workers compete for a domain' : 'Hold the leases longer or more often';
+  const advice =
+    faults.pauses > 0
+      ? 'Let the workers compete for a domain without a long cool-down'
+      : 'Hold the leases longer or more often';
   return [EXIT.failed, `${untested} ${advice}, or raise --duration.`];
 }
 
 function tooShort(ttlMs: number): string {
-  return `--duration is too short for a TTL of ${ttlMs} ms: lower the TTL, or use --duration ${Math.ceil((4 * ttlMs) / 1_000)}s.`;
+  return `--duration is too short for a TTL of ${ttlMs} ms: lower the TTL, or use --duration ${Math.ceil((6 * ttlMs) / 1_000)}s.`;
 }

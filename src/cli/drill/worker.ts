@@ -8,8 +8,6 @@ import { type Grant, startRelay } from './relay.js';
 import type { Timeline } from './timeline.js';
 
 const RESTART_MS = 500;
-/** The time that a worker gets at the end to finish the work under its leases, before SIGTERM. */
-const FINISH_MS = 5_000;
 /** The time from SIGTERM to SIGKILL. */
 const SHUTDOWN_MS = 10_000;
 
@@ -25,6 +23,7 @@ export class Worker {
   #lastGrant: Grant | undefined;
   #process: Started | undefined;
   #startedMs = 0;
+  #finishMs: (domain: string) => number = () => 0;
   #phase: 'working' | 'finishing' | 'terminated' = 'working';
 
   constructor(name: string, history: History, timeline: Timeline) {
@@ -49,7 +48,7 @@ export class Worker {
       const end = await started.ended;
       if (end.type === 'notStarted') throw notStarted(end.error);
       // A wrapper such as `sh -c` dies of SIGTERM at once, while its child still shuts down.
-      if (this.#phase === 'terminated') await started.members.untilGone();
+      if (this.#phase === 'terminated') await started.members.untilGone(2 * SHUTDOWN_MS);
       this.#process = undefined;
       await started.remove();
       this.ends.push(end);
@@ -82,10 +81,15 @@ export class Worker {
     this.#process?.members.signal(signal);
   }
 
-  /** Stops the worker, between two leases if possible. No successor would repair work that is interrupted now. */
-  async stop(): Promise<void> {
+  /**
+   * Stops the worker, between two leases if possible. No successor would repair work that is interrupted now.
+   * `finishMs` tells how long to wait for the lease of a domain.
+   */
+  async stop(finishMs: (domain: string) => number): Promise<void> {
     this.#phase = 'finishing';
-    await this.#timeline.until(FINISH_MS, () => this.#phase === 'terminated' || this.#heldDomains().length === 0);
+    this.#finishMs = finishMs;
+    const limitMs = this.#busyDomains().reduce((ms, domain) => Math.max(ms, finishMs(domain)), 0);
+    await this.#timeline.until(limitMs, () => this.#phase === 'terminated' || this.#busyDomains().length === 0);
     this.#terminate();
     if (await this.#timeline.until(SHUTDOWN_MS, () => this.#process === undefined)) return;
     this.#timeline.say(`${this.name} still runs ${SHUTDOWN_MS} ms after SIGTERM, and is killed`);
@@ -95,16 +99,16 @@ export class Worker {
   readonly #receive = (grant: Grant): void => {
     if (grant.token <= this.tokenOf(grant.domain)) return;
     // A tight loop is idle only while its next grant is on the way.
-    if (this.#phase === 'finishing' && this.#heldDomains().every((held) => held === grant.domain)) this.#terminate();
+    if (this.#phase === 'finishing' && this.#busyDomains().every((held) => held === grant.domain)) this.#terminate();
     this.#tokens.set(grant.domain, { token: grant.token, atMs: performance.now() });
     this.#lastGrant = grant;
   };
 
   /** Includes the latest grant if the watch has not reported it yet. */
-  #heldDomains(): string[] {
+  #busyDomains(): string[] {
     const last = this.#lastGrant;
     const unreported = last !== undefined && last.token > this.#history.lastToken(last.domain) ? [last] : [];
-    return [...this.leases(), ...unreported].map(({ domain }) => domain);
+    return [...this.leases(), ...unreported].map(({ domain }) => domain).filter((domain) => this.#finishMs(domain) > 0);
   }
 
   #terminate(): void {

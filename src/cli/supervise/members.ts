@@ -81,9 +81,11 @@ export class Members {
     return !runs;
   }
 
-  /** Resolves once {@link isGone} is true. */
-  async untilGone(): Promise<void> {
-    for (let ms = FIRST_POLL_MS; !this.isGone(); ms = Math.min(2 * ms, MAX_POLL_MS)) await pause(ms);
+  /** Resolves once {@link isGone} is true, or after `limitMs`. */
+  async untilGone(limitMs = Infinity): Promise<void> {
+    const endMs = performance.now() + limitMs;
+    for (let ms = FIRST_POLL_MS; !this.isGone() && performance.now() < endMs; ms = Math.min(2 * ms, MAX_POLL_MS))
+      await pause(ms);
   }
 
   /** Suspends all members, so that none can start a process between the last scan and SIGKILL. */

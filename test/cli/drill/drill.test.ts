@@ -47,16 +47,18 @@ describe('the token order', () => {
 
 describe('the verdict', () => {
   const history = { violation: undefined, longestTtlMs: 3_000 };
-  const passed: Findings = { check: { type: 'exited', code: 0 }, history, faults: { pauses: 1, staleWakeUps: 1 } };
-  const faults = { pauses: 1, staleWakeUps: 0 };
+  const faults = { pauses: 1, staleWakeUps: 0, omitted: new Set<string>() };
+  const passed: Findings = { check: { type: 'exited', code: 0 }, history, faults: { ...faults, staleWakeUps: 1 } };
 
   it.each<[number, string, Partial<Findings>]>([
+    [0, 'no time for a partition', { faults: { ...passed.faults, omitted: new Set(['a partition']) } }],
+    [3, 'The check still ran', { check: undefined }],
     [1, 'out of order', { history: { ...history, violation: 'a got token 4 after token 5' } }],
     [1, 'exited with code 2', { check: { type: 'exited', code: 2 }, faults }],
     [1, 'ended by SIGSEGV', { check: { type: 'signalled', signal: 'SIGSEGV' } }],
     [3, 'Correct --check', { check: { type: 'exited', code: 127 } }],
     [3, 'compete for a domain', { faults }],
-    [3, 'use --duration 240s', { faults, history: { ...history, longestTtlMs: 60_000 } }],
+    [3, 'use --duration 360s', { faults, history: { ...history, longestTtlMs: 60_000 } }],
   ])('is %i with "%s"', (code, reason, findings) => {
     expect(verdictOf({ ...passed, ...findings }, 60_000)).toEqual([code, expect.stringContaining(reason)]);
   });

@@ -86,6 +86,11 @@ describe('a drill', { tags: [FULL_TAG] }, () => {
         for (;;) await client.withLease('a', options, ({ token }) => sleep(20).then(() => log(token)));`),
     ],
     [
+      'work that is much longer than its TTL',
+      '8s',
+      script(`for (;;) await client.withLease('a', options, ({ token }) => sleep(7000).then(() => log(token)));`),
+    ],
+    [
       'a leader that crashes after the loss',
       '8s',
       script(`await client.elect('a', { ttlMs: 3000 }, async (lease) => {
@@ -127,8 +132,9 @@ describe('a drill', { tags: [FULL_TAG] }, () => {
     expect(exit, output).toBe(0);
   });
 
-  it('lets a worker behind a shell finish its lease and its shutdown', async () => {
+  it('lets a worker behind a shell finish its work and its shutdown, beside a permanent lease', async () => {
     const worker = script(`let state = 'idle';
+      await client.acquire('members/' + process.pid, options);
       process.on('SIGTERM', () => sleep(500, state).then(log).then(() => process.exit()));
       for (;;) await client.withLease('a', options, async () => {
         await sleep(100); state = 'busy'; await sleep(900); state = 'idle';
