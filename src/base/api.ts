@@ -32,6 +32,8 @@ export interface LeaseView extends LeaseOptions {
   readonly metadata: Metadata;
   readonly ttlMs: number;
   readonly grantedAtUnixMs: number;
+  /** In the grant of a shared lease: what the reader renews and releases. */
+  readonly share?: LeaseRef;
 }
 
 /**

@@ -17,5 +17,7 @@ export const HOLD_CHECKPOINT_VERSION = 4;
 export const COOL_DOWN_CONTROL_VERSION = 4;
 /** From this version on, a request that waits during the grant freeze creates its semaphore. */
 export const FROZEN_SEMAPHORE_VERSION = 4;
+/** From this version on, a lease may be shared. */
+export const SHARED_VERSION = 5;
 /** The highest version that this build supports. */
-export const LATEST_CLUSTER_VERSION = 4;
+export const LATEST_CLUSTER_VERSION = 5;

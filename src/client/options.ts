@@ -12,6 +12,7 @@ import {
 import { ENDPOINT_FORM } from '../base/endpoints.js';
 import { isGenerator } from '../base/generator.js';
 import { type Domain, isNodeId, type NodeId } from '../base/ids.js';
+import { sharingProblems } from '../base/lease-options.js';
 import {
   DEFAULT_CALL_MS,
   DEFAULT_TTL_MS,
@@ -96,6 +97,12 @@ export interface AcquireOptions {
    * semaphore sets n, and only an operator can change it. After growth, the earlier n stays valid and may get any slot.
    */
   readonly slots?: number;
+  /**
+   * Shares the domain with up to 999 other readers, and excludes only exclusive leases. Default: false. Readers that
+   * overlap get the same token, so use it only to read. A reader waits behind an earlier exclusive request, and cannot
+   * upgrade. It cannot be combined with `slots`, `coolDownMs` or `minHoldMs`. It needs cluster version 5.
+   */
+  readonly shared?: boolean;
   /** Labels that operators see with the lease. Keys and values may total 4 096 bytes. Default: none. */
   readonly metadata?: Readonly<Record<string, string>>;
   /** Aborts the acquire, and withdraws any grant. It has no effect once the lease is returned. Default: none. */
@@ -129,6 +136,7 @@ export interface AcquireSettings {
   readonly coolDownMs: number;
   readonly minHoldMs: number;
   readonly slots: number;
+  readonly shared: boolean;
   readonly metadata: Metadata;
   readonly signal: AbortSignal | undefined;
 }
@@ -196,6 +204,7 @@ const ACQUIRE_OPTIONS: Readonly<Record<keyof AcquireOptions, true>> = {
   coolDownMs: true,
   minHoldMs: true,
   slots: true,
+  shared: true,
   metadata: true,
   signal: true,
 };
@@ -209,6 +218,7 @@ export function acquireSettings(domain: string, options: AcquireOptions): Acquir
     coolDownMs = 0,
     minHoldMs = 0,
     slots = 1,
+    shared = false,
     metadata = {},
     signal,
   } = options;
@@ -232,6 +242,9 @@ export function acquireSettings(domain: string, options: AcquireOptions): Acquir
     problems.push(
       `domain ${show(domain)} exceeds the limit of ${MAX_SEMAPHORE_NAME_BYTES} bytes for a name with slots`,
     );
+  if (typeof shared !== 'boolean') problems.push(`shared must be true or false, not ${show(shared)}`);
+  else if (shared && typeof domain === 'string')
+    problems.push(...sharingProblems({ domain, slots, coolDownMs, minHoldMs }));
   if (!isSignal(signal)) problems.push('signal must be an AbortSignal');
   const pairs = isObject(metadata) ? Object.entries(metadata).sort(([a], [b]) => (a < b ? -1 : 1)) : [];
   if (!isObject(metadata)) {
@@ -242,14 +255,15 @@ export function acquireSettings(domain: string, options: AcquireOptions): Acquir
     problems.push(`metadata has more than ${MAX_METADATA_BYTES} bytes, keys and values together`);
   }
   throwIfInvalid('acquire', problems);
-  return { domain: domain as Domain, ttlMs, waitMs, coolDownMs, minHoldMs, slots, metadata: pairs, signal };
+  return { domain: domain as Domain, ttlMs, waitMs, coolDownMs, minHoldMs, slots, shared, metadata: pairs, signal };
 }
 
 /** Validates the arguments of `elect`, which are those of an acquire plus `onRetry`. */
 export function checkElection(domain: string, options: AcquireOptions & { readonly onRetry?: unknown }): void {
   requireObject('elect', options);
   const { onRetry, ...acquireOptions } = options;
-  acquireSettings(domain, acquireOptions);
+  if (acquireSettings(domain, acquireOptions).shared)
+    throwIfInvalid('elect', ['a leader cannot share its lease; use withLease']);
   throwIfInvalid('elect', onRetry === undefined || typeof onRetry === 'function' ? [] : ['onRetry must be a function']);
 }
 

@@ -7,7 +7,10 @@ import type { ChangeView } from '../base/watch.js';
 export interface LeaseInfo {
   /** The leased domain. For a slot of a semaphore it is `<name>#<k>`. */
   readonly domain: string;
-  /** The fencing token. It is higher than the token of every earlier lease on this domain, and never changes. */
+  /**
+   * The fencing token. It never changes. It is higher than the token of every earlier lease on this domain, except that
+   * shared leases that overlap have the same token.
+   */
   readonly token: bigint;
   /** The name that the holder chose for itself. It is not verified. */
   readonly holder: string;
@@ -17,6 +20,8 @@ export interface LeaseInfo {
   readonly ttlMs: number;
   /** The leader's wall clock time at the grant. It is for display only. */
   readonly grantedAt: Date;
+  /** True for a shared lease, and otherwise absent. Lists and watches also show each reader's share, as `<name>#<k>`. */
+  readonly shared?: boolean;
 }
 
 /** How a lease ended. */
@@ -111,6 +116,7 @@ export function leaseInfo(view: LeaseView): LeaseInfo {
     metadata: Object.fromEntries(view.metadata),
     ttlMs: view.ttlMs,
     grantedAt: new Date(view.grantedAtUnixMs),
+    ...(view.shared && { shared: true }),
   });
 }
 

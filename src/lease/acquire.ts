@@ -1,14 +1,15 @@
 /** Applies the Acquire command. */
 import { FROZEN_SEMAPHORE_VERSION } from '../base/cluster-version.js';
 import type { Domain } from '../base/ids.js';
-import { withOptions } from '../base/lease-options.js';
+import { type LeaseOptions, withOptions } from '../base/lease-options.js';
 import type { CommandOf } from './commands.js';
 import { grantDomain, grantWaiter } from './grant-next.js';
 import { termsOf, endedRequest, findRequest, type FoundRequest, blockingLease, queueOf } from './lookup.js';
 import { createSemaphore, joinQueue } from './mutate.js';
 import { overLeases, overSemaphores, overWaiters } from './quotas.js';
 import { differenceFrom } from './reuse.js';
-import { firstFree, slotDomain, slotsDiffer } from './slots.js';
+import { targetFor } from './shares.js';
+import { slotDomain, slotsDiffer } from './slots.js';
 import type { State } from './state.js';
 import type { ApplyEffects, RejectReason, Result, Waiter } from './types.js';
 
@@ -26,7 +27,7 @@ export function acquire(state: State, command: AcquireCommand, effects: ApplyEff
   if (slotsDiffer(state, domain, slots)) return notGranted(state, domain, 'slots_differ');
   // The first grant creates the semaphore and takes slot 0.
   const createsSemaphore = slots > 1 && !state.slots.has(domain);
-  const target = createsSemaphore ? slotDomain(domain, 0) : firstFree(state, domain);
+  const target = createsSemaphore ? slotDomain(domain, 0) : targetFor(state, command);
   if (target === undefined || state.holding) return queueOrReject(state, command, effects);
   const over = createsSemaphore ? overSemaphores(state, command) : undefined;
   const rejection = over ?? overLeases(state, command);
@@ -39,8 +40,9 @@ export function acquire(state: State, command: AcquireCommand, effects: ApplyEff
  * Handles an Acquire whose id is known. The result comes from the current state. A recorded response could report a
  * grant whose lease has since ended.
  *
- * The domain, TTL, holder, cool-down, slot count and owner must match the first request. The metadata, `waitMs` and
- * `seenRevision` may differ. A waiter whose domain is free is granted: a handoff had skipped it, or grants were frozen.
+ * The domain, TTL, holder, cool-down, slot count, mode and owner must match the first request. The metadata, `waitMs`
+ * and `seenRevision` may differ. A waiter that nothing blocks is granted: a handoff had skipped it, grants were frozen,
+ * or the writer ahead of it has left.
  */
 function repeatAcquire(state: State, command: AcquireCommand, found: FoundRequest, effects: ApplyEffects): Result {
   const difference = differenceOf(state, command, found);
@@ -52,7 +54,7 @@ function repeatAcquire(state: State, command: AcquireCommand, found: FoundReques
       return { type: 'ended', ended: endedRequest(state, found.request) };
     case 'waiting': {
       const { waiter } = found;
-      const target = state.holding ? undefined : firstFree(state, waiter.domain);
+      const target = state.holding ? undefined : targetFor(state, waiter);
       if (target === undefined) return { type: 'queued', waiter, current: blockingLease(state, waiter.domain) };
       return { type: 'granted', lease: grantWaiter(state, target, waiter, command.atUnixMs, effects) };
     }
@@ -68,12 +70,18 @@ export function differenceOf(
   const semaphore = state.slots.get(command.domain)?.semaphore;
   switch (found.type) {
     case 'live':
-      return differenceFrom(found.lease, termsOf(state, found.lease), command, semaphore);
+      return (
+        differenceFrom(found.lease, termsOf(state, found.lease), command, semaphore) ?? otherMode(found.lease, command)
+      );
     case 'waiting':
-      return differenceFrom(found.waiter, found.waiter, command, semaphore);
+      return differenceFrom(found.waiter, found.waiter, command, semaphore) ?? otherMode(found.waiter, command);
     case 'finished':
       return differenceFrom(found.request, found.request.asked, command, semaphore);
   }
+}
+
+function otherMode(known: LeaseOptions, command: LeaseOptions): string | undefined {
+  return known.shared === command.shared ? undefined : 'shared';
 }
 
 function queueOrReject(state: State, command: AcquireCommand, effects: ApplyEffects): Result {

@@ -10,6 +10,8 @@ import type { CoolDown, Semaphore, Lease } from './types.js';
 const OBJECT_BYTES = 240;
 /** Its entries in all indexes. */
 const INDEX_BYTES = 560;
+/** What a share adds if it is the only one: its number, and the index and the name of its domain. */
+const SHARE_BYTES = 800;
 const COOL_DOWN_BYTES = 500;
 const SEMAPHORE_BYTES = 500;
 /** An array and two strings. 4 KiB of metadata can be over 2 000 pairs. */
@@ -18,12 +20,24 @@ const PAIR_BYTES = 128;
 const CHARACTER_BYTES = 2;
 
 /** The fields that decide the size of a lease, of a waiter, or of the acquire that creates one. */
-export type RequestFields = Pick<Lease, 'domain' | 'requestId' | 'holder' | 'metadata' | 'owner' | 'principal'>;
+export type RequestFields = Pick<
+  Lease,
+  'domain' | 'requestId' | 'holder' | 'metadata' | 'owner' | 'principal' | 'shared'
+>;
 
 /** A lease or a waiter in the state. */
-export function requestFootprint({ domain, requestId, holder, metadata, owner, principal }: RequestFields): number {
+export function requestFootprint({
+  domain,
+  requestId,
+  holder,
+  metadata,
+  owner,
+  principal,
+  shared,
+}: RequestFields): number {
   const characters = domain.length + holder.length + owner.length + principal.length;
-  return OBJECT_BYTES + INDEX_BYTES + requestId.length + CHARACTER_BYTES * characters + metadataFootprint(metadata);
+  const fixed = OBJECT_BYTES + INDEX_BYTES + (shared ? SHARE_BYTES : 0);
+  return fixed + requestId.length + CHARACTER_BYTES * characters + metadataFootprint(metadata);
 }
 
 /** The metadata of a lease, a waiter or a call. */

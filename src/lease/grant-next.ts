@@ -6,14 +6,14 @@ import { withOptions } from '../base/lease-options.js';
 import type { CommandOf, SkipList, Timestamped } from './commands.js';
 import { grant, leaveQueue } from './mutate.js';
 import { firstNotSkipped } from './queue.js';
-import { firstFree } from './slots.js';
+import { targetFor } from './shares.js';
 import type { State } from './state.js';
 import type { ApplyEffects, Lease, Waiter } from './types.js';
 
 /**
  * Grants the free domain or slots of `name` to its waiters in FIFO order, lowest slot first. The `detached` waiters are
  * disconnected and would not learn of a grant; they keep their queue positions. If all waiters are skipped, the domain
- * stays free, and the next Acquire for it is granted.
+ * stays free, and the next Acquire for it is granted. Readers are granted together, up to the first writer.
  */
 export function grantNext(state: State, name: Domain, command: SkipList & Timestamped, effects: ApplyEffects): void {
   if (state.queues.has(name)) grantWaiters(state, name, new Set(command.detached), command.atUnixMs, effects);
@@ -29,8 +29,8 @@ function grantWaiters(
   const queue = state.queues.get(name);
   if (queue === undefined || state.holding) return;
   for (;;) {
-    const target = firstFree(state, name);
-    const waiter = target === undefined ? undefined : firstNotSkipped(queue, skipped);
+    const waiter = firstNotSkipped(queue, skipped);
+    const target = waiter && targetFor(state, waiter);
     if (target === undefined || waiter === undefined) return;
     grantWaiter(state, target, waiter, atUnixMs, effects);
   }
@@ -91,7 +91,8 @@ export function grantDomain(
     version: 0,
     checkpointLeftMs: undefined,
   };
-  const lease = withOptions(plain, request);
+  let lease: Lease = withOptions(plain, request);
+  if (lease.shared) lease = { ...lease, sharedToken: state.shared.get(request.domain)?.token ?? state.revision };
   grant(state, lease);
   effects.granted = appended(effects.granted, lease);
   return lease;

@@ -81,7 +81,7 @@ function leaseFields(lease: Lease): readonly unknown[] {
     owner,
     principal,
     clock,
-    ...present(...optionsOf(lease), lease.heldMs),
+    ...present(...optionsOf(lease), lease.heldMs, lease.sharedToken),
   ];
 }
 

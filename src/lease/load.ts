@@ -1,7 +1,7 @@
 /** Builds the state from its records, at startup or from a received snapshot. Inconsistent records are rejected. */
 import { FIRST_CLUSTER_VERSION } from '../base/cluster-version.js';
 import { StringMap } from '../base/collections/string-map.js';
-import { leasedDomainProblem, MAX_SLOTS, prefixProblem, slotOf } from '../base/domain.js';
+import { leasedDomainProblem, MAX_SLOTS, nameOf, prefixProblem, slotOf } from '../base/domain.js';
 import type { History, Revision } from '../base/revision.js';
 import { createFifo, push } from '../base/collections/fifo.js';
 import { MIN_SLOTS } from '../base/semaphores.js';
@@ -10,6 +10,7 @@ import { NameIndex } from './name-index.js';
 import { enqueue } from './queue.js';
 import { count, countCoolDown, countSemaphore, createCounts } from './quotas.js';
 import { createRequests, isKnown, markHolding, markFinished, markWaiting } from './requests.js';
+import { addShare } from './shares.js';
 import { recordBytes } from './size.js';
 import { accepts, createSlots, setTaken } from './slots.js';
 import type { State } from './state.js';
@@ -96,6 +97,7 @@ export function* loadInSteps(
     queues: new Map(),
     coolDowns: new StringMap(),
     slots: new Map(),
+    shared: new Map(),
     names: new NameIndex(),
     requests: createRequests(forgotten),
     counts: createCounts(limits),
@@ -199,15 +201,26 @@ function loadLease(state: State, key: string, lease: Lease): void {
   const { domain, token, requestId } = lease;
   check(domain === key, () => `the record of domain ${key} holds a lease of ${domain}`);
   check(!state.leases.has(domain), () => `there are two records of domain ${domain}`);
-  checkDomain(state, domain);
+  if (lease.shared || lease.sharedToken !== undefined) loadShare(state, lease);
+  else checkDomain(state, domain);
   checkRevision(state, token, () => `domain ${domain} is held by token ${token}`);
   check(!isKnown(state.requests, requestId), () => `request ${requestId} holds two domains, including ${domain}`);
   state.leases.set(domain, lease);
   markHolding(state.requests, requestId, domain);
-  setTaken(state, domain, true);
+  if (!lease.shared) setTaken(state, domain, true);
   count(state, 'leases', lease, 1);
   state.names.addSorted(domain);
   state.footprint += requestFootprint(lease);
+}
+
+function loadShare(state: State, lease: Lease): void {
+  const { domain, token, shared = false, sharedToken = Infinity } = lease;
+  const name = nameOf(domain);
+  check(shared && name !== domain && sharedToken <= token, () => `the lease of ${domain} is not a valid share`);
+  check(!state.leases.has(name) && !state.slots.has(name), () => `shared domain ${name} has another use too`);
+  check((state.shared.get(name)?.token ?? sharedToken) === sharedToken, () => `the shares of ${name} have two tokens`);
+  addShare(state, lease);
+  state.names.addSorted(name);
 }
 
 function loadCoolDown(state: State, key: string, coolDown: CoolDown): void {
@@ -226,6 +239,7 @@ function loadCoolDown(state: State, key: string, coolDown: CoolDown): void {
 
 /** A slot must belong to a semaphore that has that many slots. Any other domain must not be a semaphore's name. */
 function checkDomain(state: State, domain: Lease['domain']): void {
+  check(!state.shared.has(domain), () => `shared domain ${domain} has another use too`);
   const slot = slotOf(domain);
   if (slot === undefined) check(!state.slots.has(domain), () => `semaphore ${domain} is used as an exclusive domain`);
   else {

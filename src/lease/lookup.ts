@@ -8,6 +8,7 @@ import type { SemaphoreView } from '../base/semaphores.js';
 import type { HoldCheckpoint, LeaseKey } from '../base/generated/internal.js';
 import { namesFrom } from './names.js';
 import { indexOfWaiter, type Queue } from './queue.js';
+import { asPresented, firstShare, heldShare } from './shares.js';
 import { semaphoreView, slotDomain } from './slots.js';
 import type { State } from './state.js';
 import type { AcquireTerms, CoolDown, FinishedRequest, Lease, Waiter } from './types.js';
@@ -39,9 +40,9 @@ export function liveCount(state: State): number {
   return state.leases.size;
 }
 
-/** The token of the live lease of `domain`, 0 if there is none. */
+/** The token of the live lease of `domain` or of its readers, 0 if there is none. */
 export function currentToken(state: State, domain: Domain): Revision {
-  return state.leases.get(domain)?.token ?? ZERO_REVISION;
+  return (state.leases.get(domain) ?? state.shared.get(domain))?.token ?? ZERO_REVISION;
 }
 
 /** Returns the request with this id, or undefined if it never took effect or its record was evicted. */
@@ -116,6 +117,8 @@ export function listSemaphores(state: State, prefix: string, after: string, limi
 
 /** Returns the lease that blocks an Acquire of `name`. For a semaphore, that is the lease of the lowest held slot. */
 export function blockingLease(state: State, name: Domain): Lease | undefined {
+  const share = firstShare(state, name);
+  if (share !== undefined) return asPresented(share);
   const slots = slotsOf(state, name);
   if (slots === undefined) return state.leases.get(name);
   for (let number = 0; number < slots; number++) {
@@ -138,9 +141,8 @@ export function describeEnd(state: State, ref: LeaseKey): EndedView {
   if (request !== undefined) return endedRequest(state, request);
   return {
     lease: { domain, token },
-    reason: forgottenReason(state, token),
     by: '',
-    note: '',
+    ...(sharedEnd(state, ref) ?? { reason: forgottenReason(state, token), note: '' }),
     currentToken: currentToken(state, domain),
   };
 }
@@ -153,8 +155,17 @@ export function endedRequest(state: State, request: FinishedRequest): EndedView 
     reason,
     by,
     note,
-    currentToken: currentToken(state, domain),
+    currentToken: currentToken(state, heldShare(request) ? nameOf(domain) : domain),
   };
+}
+
+/** Explains a token that readers present. Only their shares have records, and the first share has that token. */
+function sharedEnd(state: State, { domain, token }: LeaseKey): Pick<EndedView, 'reason' | 'note'> | undefined {
+  if (state.shared.get(domain)?.token === token)
+    return { reason: 'never_granted', note: 'the lease is shared; renew or release the share that its grant names' };
+  const first = finishedLease(state, { domain: slotDomain(domain, 0), token });
+  if (first === undefined || !heldShare(first) || token <= state.history.base) return undefined;
+  return { reason: 'unspecified', note: 'the lease was shared, and all its shares have ended' };
 }
 
 function forgottenReason(state: State, token: Revision): EndReason {

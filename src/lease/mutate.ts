@@ -3,6 +3,7 @@
  * snapshot must write. They assert their preconditions; `apply.ts` asserts the postconditions.
  */
 import { violation } from '../base/assert.js';
+import { nameOf } from '../base/domain.js';
 import type { Domain, RequestId } from '../base/ids.js';
 import { at, shift } from '../base/collections/fifo.js';
 import { withOptions } from '../base/lease-options.js';
@@ -11,6 +12,7 @@ import { beforeChange } from './hash-scan.js';
 import { dequeue, enqueue } from './queue.js';
 import { count, countCoolDown, countSemaphore, recountPrefixes } from './quotas.js';
 import { evict, markHolding, markFinished, markWaiting } from './requests.js';
+import { addShare, removeShare } from './shares.js';
 import { recordBytes } from './size.js';
 import { createSlots, minSlotsOf, setTaken } from './slots.js';
 import type { Slots, State } from './state.js';
@@ -22,7 +24,7 @@ export function grant(state: State, lease: Lease): void {
   if (token !== state.revision) {
     throw violation`a grant of ${domain} at revision ${state.revision} has token ${token}`;
   }
-  const held = state.leases.get(domain);
+  const held = state.leases.get(domain) ?? state.shared.get(domain);
   if (held !== undefined) {
     throw violation`${domain} is granted at ${token} while token ${held.token} is live`;
   }
@@ -37,7 +39,10 @@ export function grant(state: State, lease: Lease): void {
   markDirty(state, state.changes.dirty.domain, domain, false, recordBytes.asked(lease));
   state.leases.set(domain, lease);
   state.names.add(domain);
-  setTaken(state, domain, true);
+  if (lease.shared) {
+    addShare(state, lease);
+    state.names.add(nameOf(domain));
+  } else setTaken(state, domain, true);
   count(state, 'leases', lease, 1);
 }
 
@@ -61,7 +66,7 @@ export function setCheckpoint(state: State, lease: Lease, checkpointLeftMs: numb
   };
   beforeChange(state, domain);
   markDirty(state, state.changes.dirty.domain, lease.domain, true, recordBytes.asked(changed));
-  const kept = withOptions(changed, lease);
+  const kept = withOptions(lease.shared ? { ...changed, sharedToken: lease.sharedToken } : changed, lease);
   state.leases.set(lease.domain, lease.heldMs === undefined ? kept : { ...kept, heldMs: lease.heldMs });
 }
 
@@ -97,7 +102,10 @@ export function end(
   markDirty(state, state.changes.dirty.domain, domain, true, recordBytes.domainKey(domain));
   state.leases.delete(domain);
   dropName(state, domain);
-  setTaken(state, domain, false);
+  if (lease.shared) {
+    removeShare(state, lease);
+    dropName(state, nameOf(domain));
+  } else setTaken(state, domain, false);
   count(state, 'leases', lease, -1);
   finish(state, { requestId, domain, finishedAt: state.revision, token, reason, by, note, owner, asked });
 }
@@ -241,9 +249,9 @@ export function evictOldest(state: State): void {
   }
 }
 
-/** Removes `name` from the sorted names once it has no lease, queue or cool-down. */
-function dropName({ names, leases, queues, coolDowns }: State, name: Domain): void {
-  if (!leases.has(name) && !queues.has(name) && !coolDowns.has(name)) names.remove(name);
+/** Removes `name` from the sorted names once it has no lease, reader, queue or cool-down. */
+function dropName({ names, leases, shared, queues, coolDowns }: State, name: Domain): void {
+  if (!leases.has(name) && !shared.has(name) && !queues.has(name) && !coolDowns.has(name)) names.remove(name);
 }
 
 function finish(state: State, request: FinishedRequest): void {

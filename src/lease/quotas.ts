@@ -60,10 +60,11 @@ export function recountPrefixes(state: State): void {
   );
 }
 
-function below({ names, leases, queues, coolDowns }: State, prefix: string): Usage {
-  // Every name counts as a lease, unless its cool-down has no principal or it only has a queue.
+function below({ names, leases, shared, queues, coolDowns }: State, prefix: string): Usage {
+  // Every name counts as a lease, unless its cool-down has no principal or it only has readers or a queue.
   const usage = { leases: countNames(names.sorted(), prefix), waiters: 0 };
   for (const [name, { principal }] of coolDowns) if (principal === undefined && name.startsWith(prefix)) usage.leases--;
+  for (const name of shared.keys()) if (name.startsWith(prefix) && !queues.has(name)) usage.leases--;
   for (const [name, queue] of queues) {
     if (!name.startsWith(prefix)) continue;
     usage.waiters += queue.length;

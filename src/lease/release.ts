@@ -12,6 +12,7 @@ import { grantNext, grantNextAll } from './grant-next.js';
 import { termsOf, currentToken, describeEnd, findRequest, finishedLease, liveLease } from './lookup.js';
 import { close, end, finishUngranted, leaveQueue, open } from './mutate.js';
 import { hasOtherOwner } from './reuse.js';
+import { holdersOf } from './shares.js';
 import type { State } from './state.js';
 import type { ApplyEffects, FinishedRequest, Lease, Result, Waiter } from './types.js';
 
@@ -58,17 +59,16 @@ export function withdraw(state: State, command: CommandOf<'withdraw'>, effects: 
 
 /**
  * Ends the lease (domain, token), whatever its owner. The command names the token, so a retry cannot end the next
- * lease.
+ * lease. The token of a shared domain ends all its shares.
  */
 export function forceRelease(state: State, command: CommandOf<'forceRelease'>, effects: ApplyEffects): Result {
   if (command.coolDown) return forceOpen(state, command, effects);
-  const lease = liveLease(state, command);
-  if (lease !== undefined) {
-    endLease(state, lease, 'force_released', effects, command.by, command.note);
-    grantNext(state, nameOf(lease.domain), command, effects);
-  }
-  const now = lease === undefined ? currentToken(state, command.domain) : ZERO_REVISION;
-  return { type: 'forceReleased', released: lease !== undefined, currentToken: now };
+  const { domain, token, by, note } = command;
+  const current = currentToken(state, domain);
+  if (current !== token) return { type: 'forceReleased', released: false, currentToken: current };
+  for (const lease of holdersOf(state, domain)) endLease(state, lease, 'force_released', effects, by, note);
+  grantNext(state, nameOf(domain), command, effects);
+  return { type: 'forceReleased', released: true, currentToken: ZERO_REVISION };
 }
 
 /** Ends the cool-down that the operator saw at the revision `token`. A retry cannot end a later one. */

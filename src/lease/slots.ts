@@ -32,16 +32,20 @@ export function setTaken(state: State, domain: Domain, taken: boolean): void {
  */
 export function firstFree(state: State, name: Domain): Domain | undefined {
   const slots = state.slots.get(name);
-  if (slots === undefined) return state.leases.has(name) || state.coolDowns.has(name) ? undefined : name;
+  if (slots === undefined) return isTaken(state, name) ? undefined : name;
   if (slots.count === slots.semaphore.slots) return undefined;
   return slotDomain(name, slots.taken.indexOf(false));
 }
 
-/** Returns the number of free slots of a semaphore, or 0 or 1 for an exclusive domain. */
+function isTaken({ leases, coolDowns, shared }: State, name: Domain): boolean {
+  return leases.has(name) || coolDowns.has(name) || shared.has(name);
+}
+
+/** Returns the number of free slots of a semaphore, or 1 for another domain that is free or that a reader may join. */
 export function freeCount(state: State, name: Domain): number {
   const slots = state.slots.get(name);
   if (slots !== undefined) return slots.semaphore.slots - slots.count;
-  return firstFree(state, name) === undefined ? 0 : 1;
+  return isTaken(state, name) && !state.shared.has(name) ? 0 : 1;
 }
 
 /** Returns the lowest slot count that the semaphore ever had. */
@@ -66,7 +70,7 @@ export function slotsDiffer(state: State, name: Domain, slots: number): boolean 
   if (semaphore !== undefined) return !accepts(semaphore.semaphore, slots);
   if (slots === 1) return false;
   // A name stays exclusive while it has a lease, a cool-down or a queue.
-  return state.leases.has(name) || state.coolDowns.has(name) || state.queues.has(name);
+  return isTaken(state, name) || state.queues.has(name);
 }
 
 /** Returns the domain of slot `number`. */

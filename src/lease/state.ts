@@ -33,7 +33,9 @@ export interface State {
   readonly coolDowns: StringMap<Domain, CoolDown>;
   /** The semaphores, by name. */
   readonly slots: Map<Domain, Slots>;
-  /** The sorted keys of `leases`, `queues` and `coolDowns`, for List. */
+  /** The domains that have readers. This index of `leases` is not stored. */
+  readonly shared: Map<Domain, Sharing>;
+  /** The sorted keys of `leases`, `shared`, `queues` and `coolDowns`, for List. */
   readonly names: NameIndex;
   readonly requests: RequestTable;
   readonly counts: Counts;
@@ -64,6 +66,13 @@ export interface Slots {
   readonly taken: boolean[];
   /** The number of taken slots. */
   count: number;
+}
+
+/** The readers of one domain; see `shares.ts`. */
+interface Sharing {
+  readonly token: Revision;
+  /** The numbers of the live shares. It is never empty. */
+  readonly numbers: Set<number>;
 }
 
 /** The quota usage of one principal or prefix. */

@@ -13,7 +13,7 @@ import type { SemaphoreOutcome, SemaphoreView } from '../base/semaphores.js';
 
 /** The grant of one domain, or of one slot of a semaphore, to one holder. It is identified by (domain, token). */
 export interface Lease extends stored.DomainRecord {
-  /** The domain; `name#k` for a slot. */
+  /** The domain; `name#k` for a slot or a share. */
   readonly domain: Domain;
 }
 

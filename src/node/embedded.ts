@@ -17,7 +17,8 @@ import {
   TICK_MS,
 } from '../base/limits.js';
 import { ZERO_REVISION } from '../base/revision.js';
-import { leaseOf } from '../lease/lookup.js';
+import { liveLease } from '../lease/lookup.js';
+import { holdersOf } from '../lease/shares.js';
 import { expireNow } from '../replica/expiry/clock.js';
 import type { Store } from '../replica/ports.js';
 import type { Replica } from '../replica/replica.js';
@@ -101,13 +102,16 @@ export async function startEmbeddedNode({ cluster, createStore, failed }: Embedd
   return {
     port,
     expire: async (domain) => {
-      const token = leaseOf(replica.context.lease, domain)?.token;
-      if (token === undefined) return false;
-      while (ending === undefined && leaseOf(replica.context.lease, domain)?.token === token) {
+      const leases = holdersOf(replica.context.lease, domain);
+      if (leases.length === 0) return false;
+      while (ending === undefined && leases.some((lease) => liveLease(replica.context.lease, lease))) {
         const { leadership, time } = replica.context;
-        const timer = leadership?.expiry.clock.timers.get(domain);
         // Repeat in every iteration, because a renewal in flight extends the deadline again.
-        if (leadership !== undefined && timer?.token === token) expireNow(leadership.expiry.clock, timer, time.nowMs);
+        for (const lease of leases) {
+          const timer = leadership?.expiry.clock.timers.get(lease.domain);
+          if (leadership !== undefined && timer?.token === lease.token)
+            expireNow(leadership.expiry.clock, timer, time.nowMs);
+        }
         dispatch({ type: 'tick' });
         await delay(POLL_MS);
       }

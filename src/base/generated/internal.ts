@@ -588,6 +588,8 @@ export interface AcquireCommand {
   readonly principal: string;
   /** The minimum hold in milliseconds. */
   readonly minHoldMs?: number | undefined;
+  /** Whether the request is for a shared lease. */
+  readonly shared?: boolean | undefined;
 }
 
 /** Removes the request's waiter or ends its lease. A later copy of the request then has no effect. */
@@ -802,6 +804,10 @@ export interface DomainRecord {
   readonly minHoldMs?: number | undefined;
   /** The elapsed part of the minimum hold at its last checkpoint, in milliseconds. */
   readonly heldMs?: number | undefined;
+  /** Whether this lease of `name#k` is one reader's share of `name`. */
+  readonly shared?: boolean | undefined;
+  /** For a share, the fencing token of `name`. */
+  readonly sharedToken?: Revision | undefined;
 }
 
 /** The state record of a waiter. Its key is the byte 0x77 followed by the revision that queued it (8 bytes, big-endian). */
@@ -830,6 +836,8 @@ export interface WaiterRecord {
   readonly principal: string;
   /** The minimum hold in milliseconds. */
   readonly minHoldMs?: number | undefined;
+  /** Whether the request is for a shared lease. */
+  readonly shared?: boolean | undefined;
 }
 
 /** The state record of a domain or slot that is cooling down. Its key is the byte 0x63 followed by the domain. */

@@ -4,7 +4,7 @@ import type { Metadata } from '../../base/api.js';
 import { MAX_SLOTS } from '../../base/domain.js';
 import type { Domain } from '../../base/ids.js';
 import { MAX_COOL_DOWN_MS, MAX_HOLDER_BYTES, MAX_MIN_HOLD_MS, MAX_TTL_MS, MAX_WAIT_MS } from '../../base/limits.js';
-import { type LeaseOptions, withOptions } from '../../base/lease-options.js';
+import { type LeaseOptions, sharingProblems, withOptions } from '../../base/lease-options.js';
 import type { OptionSpec } from '../arguments/command.js';
 import { FOREVER } from '../arguments/durations.js';
 import type { Input } from '../arguments/input.js';
@@ -21,6 +21,7 @@ export const ACQUIRE_OPTIONS: readonly OptionSpec[] = [
     value: 'N',
     about: 'use the domain as a semaphore and take one of N slots; the first acquire sets N (default 1: exclusive)',
   },
+  { flag: 'shared', about: 'share the domain and its token with other readers; exclusive holders wait for them all' },
   {
     flag: 'cool-down-ms',
     value: 'MS',
@@ -60,7 +61,7 @@ export function readAcquireArgs(input: Input): AcquireArgs {
     else if (metadata.has(text.slice(0, at))) input.addProblem(`--meta sets the key ${text.slice(0, at)} twice`);
     else metadata.set(text.slice(0, at), text.slice(at + 1));
   }
-  return withOptions(
+  const args = withOptions(
     {
       domain,
       holder,
@@ -70,8 +71,10 @@ export function readAcquireArgs(input: Input): AcquireArgs {
       slots: input.integer('slots', 1, MAX_SLOTS) ?? 1,
       coolDownMs: input.integer('cool-down-ms', 0, MAX_COOL_DOWN_MS) ?? 0,
     },
-    { minHoldMs: input.integer('min-hold-ms', 0, MAX_MIN_HOLD_MS) ?? 0 },
+    { minHoldMs: input.integer('min-hold-ms', 0, MAX_MIN_HOLD_MS) ?? 0, shared: input.has('shared') },
   );
+  if (args.shared) for (const problem of sharingProblems(args)) input.addProblem(problem);
+  return args;
 }
 
 /** Falls back to the user id, because a user in a container often has no name. */

@@ -6,7 +6,7 @@ import { DEFAULT_TTL_MS, MAX_WAIT_MS } from '../../base/limits.js';
 import { type Revision, ZERO_REVISION } from '../../base/revision.js';
 import type { ErrorCode } from '../../client/error-codes.js';
 import { FencepostError, rewrapError } from '../../client/errors.js';
-import { minHoldIgnoredError } from '../../client/lease/acquire.js';
+import { ignoredOptionError } from '../../client/lease/acquire.js';
 import { dieBy, onStopSignals } from '../../node/process/signals.js';
 import type { CommandSpec } from '../arguments/command.js';
 import type { Input } from '../arguments/input.js';
@@ -99,9 +99,11 @@ async function request(
       mayWithdraw = true;
       outcome = await ask();
     }
-    if (outcome.type === 'granted' && args.requestId === undefined && outcome.lease.minHoldMs !== args.minHoldMs) {
+    const ignored =
+      outcome.type === 'granted' && args.requestId === undefined && ignoredOptionError(args, outcome.lease);
+    if (ignored) {
       await cluster.call({ type: 'withdraw', domain: args.domain, requestId });
-      throw minHoldIgnoredError(args.domain);
+      throw ignored;
     }
     if (args.waitMs === Infinity && outcome.type === 'notGranted' && outcome.reason === 'wait_over') return undefined;
     if (format !== 'token') return show(requestId, outcome, seenRevision, format === 'json', io);
@@ -135,6 +137,8 @@ function read(input: Input) {
   if (input.has('token-only') && input.has('json')) input.addProblem('give either --token-only or --json, not both');
   if (input.has('token-only') && args.slots > 1)
     input.addProblem('--token-only would hide the slot that the token belongs to; use --json with --slots');
+  if (input.has('token-only') && args.shared)
+    input.addProblem('--token-only would hide the share that renew and release need; use --json with --shared');
   return { ...args, ttlMs, requestId, seenRevision: seenRevision ?? ZERO_REVISION };
 }
 

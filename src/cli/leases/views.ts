@@ -1,5 +1,6 @@
 /** Formats live and ended leases as text and as JSON. */
 import type { EndedView, LeaseRef, LeaseState, LeaseView, NotGrantedReason, WaiterView } from '../../base/api.js';
+import { nameOf } from '../../base/domain.js';
 import type { Domain } from '../../base/ids.js';
 import type { Revision } from '../../base/revision.js';
 import type { LeaseInfo } from '../../client/views.js';
@@ -31,7 +32,7 @@ export const NOT_GRANTED: Readonly<Record<NotGrantedReason, string>> = {
 };
 
 /** Converts a lease of the library's client to the type that this module formats. */
-export function viewOf({ domain, token, holder, metadata, ttlMs, grantedAt }: LeaseInfo): LeaseView {
+export function viewOf({ domain, token, holder, metadata, ttlMs, grantedAt, shared }: LeaseInfo): LeaseView {
   return {
     domain: domain as Domain,
     token: Number(token) as Revision,
@@ -39,6 +40,7 @@ export function viewOf({ domain, token, holder, metadata, ttlMs, grantedAt }: Le
     metadata: Object.entries(metadata),
     ttlMs,
     grantedAtUnixMs: grantedAt.getTime(),
+    shared,
   };
 }
 
@@ -48,6 +50,7 @@ export function leaseRows(lease: LeaseView): (readonly [string, Cell])[] {
     ['domain', { text: lease.domain, tone: 'strong' }],
     ['token', { text: String(lease.token), tone: 'strong' }],
     ['holder', lease.holder],
+    ...sharingRows(lease),
     ['ttl', `${lease.ttlMs} ms`],
     ['granted at', new Date(lease.grantedAtUnixMs).toISOString()],
     ...lease.metadata.map(([key, value]): readonly [string, Cell] => [`meta ${key}`, value]),
@@ -58,10 +61,16 @@ export function leaseRows(lease: LeaseView): (readonly [string, Cell])[] {
 export function holderRows(lease: LeaseView): (readonly [string, Cell])[] {
   return [
     ['held by', lease.holder],
+    ...sharingRows(lease),
     ['held since', new Date(lease.grantedAtUnixMs).toISOString()],
     ['ttl', `${lease.ttlMs} ms`],
     ...lease.metadata.map(([key, value]): readonly [string, Cell] => [`meta ${key}`, value]),
   ];
+}
+
+function sharingRows({ domain, shared, share }: LeaseView): (readonly [string, Cell])[] {
+  if (share !== undefined) return [['share', `${share.domain} ${share.token} (give these to renew and release)`]];
+  return shared ? [['shared', `yes; fencepost list '${nameOf(domain)}#' shows all readers`]] : [];
 }
 
 /** Describes an ended lease as rows for `pairs`. */
@@ -86,6 +95,8 @@ export function leaseJson(lease: LeaseView): Readonly<Record<string, unknown>> {
     metadata: Object.fromEntries(lease.metadata),
     ttlMs: lease.ttlMs,
     grantedAtUnixMs: lease.grantedAtUnixMs,
+    ...(lease.shared && { shared: true }),
+    ...(lease.share && { share: { domain: lease.share.domain, token: String(lease.share.token) } }),
   };
 }
 

@@ -227,13 +227,22 @@ export async function withLease(
 
 /** Returns undefined if a signal ended the wait. */
 async function acquire(session: Session, args: AcquireArgs): Promise<Lease | undefined> {
-  const { domain, ttlMs = DEFAULT_TTL_MS, waitMs, slots, coolDownMs, minHoldMs = 0 } = args;
+  const { domain, ttlMs = DEFAULT_TTL_MS, waitMs, slots, coolDownMs, minHoldMs = 0, shared = false } = args;
   const metadata = Object.fromEntries(args.metadata);
   const signal = session.interrupted;
   const waiting = new AbortController();
   if (waitMs > 0) session.showQueue(domain, waiting.signal);
   try {
-    return await session.client.acquire(domain, { ttlMs, waitMs, slots, coolDownMs, minHoldMs, metadata, signal });
+    return await session.client.acquire(domain, {
+      ttlMs,
+      waitMs,
+      slots,
+      coolDownMs,
+      minHoldMs,
+      shared,
+      metadata,
+      signal,
+    });
   } catch (error) {
     if (signal.aborted) return undefined;
     throw error;

@@ -6,7 +6,7 @@ import type { AcquireCall, Call, EndReason, Header, LeaseView, NotGranted } from
 import { nameOf } from '../../base/domain.js';
 import type { Domain, RequestId } from '../../base/ids.js';
 import { MAX_WAIT_MS } from '../../base/limits.js';
-import { withOptions } from '../../base/lease-options.js';
+import { type LeaseOptions, withOptions } from '../../base/lease-options.js';
 import { type Revision, ZERO_REVISION } from '../../base/revision.js';
 import { elapsedMs, type Moment, type Timeline } from '../clock.js';
 import {
@@ -185,9 +185,10 @@ async function acquireWithId(
             `The response to the acquire of ${settings.domain} belongs to another call, or has no header.`,
           );
         }
-        if ((lease.minHoldMs ?? 0) !== settings.minHoldMs) {
+        const ignored = ignoredOptionError(settings, lease);
+        if (ignored !== undefined) {
           giveBack();
-          throw minHoldIgnoredError(settings.domain);
+          throw ignored;
         }
         try {
           // The results of one message share its header.
@@ -230,9 +231,12 @@ function endedBeforeGrantError(domain: Domain, reason: EndReason): FencepostErro
   });
 }
 
-/** The error for a grant without the requested minimum hold. A node of an older release drops that field. */
-export function minHoldIgnoredError(domain: Domain): FencepostError {
-  const text = `${domain}: a node ignored the minimum hold, so the grant was withdrawn. Upgrade all members first.`;
+/** Returns the error for a grant without a requested option, which a node of an older release has dropped. */
+export function ignoredOptionError(asked: LeaseOptions, lease: LeaseView): FencepostError | undefined {
+  const lacksShare = asked.shared === true && lease.share === undefined;
+  if (!lacksShare && (lease.minHoldMs ?? 0) === (asked.minHoldMs ?? 0)) return undefined;
+  const option = lacksShare ? 'shared mode' : 'minimum hold';
+  const text = `${nameOf(lease.domain)}: a node ignored the ${option}, so the grant was withdrawn. Upgrade all members first.`;
   return new UnexpectedAnswerError(text, { outcome: 'not-done' });
 }
 
@@ -267,7 +271,7 @@ async function confirmGrant(
         },
       );
     }
-    const ref = { domain: lease.domain, token: lease.token };
+    const ref = lease.share ?? { domain: lease.domain, token: lease.token };
     const outcome = await abortable(transport.call({ type: 'renew', leases: [ref] }, limitMs), abort);
     if (outcome.type === 'failed') throw outcome.error;
     if (outcome.answer.results[0]?.type !== 'live') return undefined;

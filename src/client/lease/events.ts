@@ -36,7 +36,7 @@ const EVENTS = {
 export function reportEvent(
   { holder, logger }: { readonly holder: string; readonly logger?: Logger | undefined },
   type: LeaseEvent['type'],
-  { ref, state }: Pick<TrackedLease, 'ref' | 'state'>,
+  { presented: ref, state }: Pick<TrackedLease, 'presented' | 'state'>,
 ): void {
   const { channel: events, level, text } = EVENTS[type];
   if (logger === undefined && !events.hasSubscribers) return;

@@ -134,8 +134,10 @@ export class Holdings {
     if (current === undefined) return new NotGrantedError(domain, reason, undefined, waitMs);
     const own =
       (reason === 'held' || reason === 'wait_over') &&
-      current.holder === this.#settings.holder &&
-      this.#renewer.trackedLeases().some(({ ref }) => ref.domain === current.domain && ref.token === current.token);
+      (current.shared === true || current.holder === this.#settings.holder) &&
+      this.#renewer
+        .trackedLeases()
+        .some(({ presented: ref }) => ref.domain === current.domain && ref.token === current.token);
     return new NotGrantedError(domain, reason, leaseInfo(current), waitMs, own);
   }
 

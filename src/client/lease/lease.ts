@@ -101,9 +101,8 @@ export function holdLease(ports: LeasePorts, granted: Granted, coolDownMs: numbe
   const abort = new LazyAbort();
   const { lease, header } = granted;
   const token = BigInt(lease.token);
-  const ref = { domain: lease.domain, token: lease.token };
   let releasing: Promise<void> | undefined;
-  const tracked = ports.renewer.track(ref, lease.ttlMs, granted.sentAt, (cause) => {
+  const tracked = ports.renewer.track(lease, lease.ttlMs, granted.sentAt, (cause) => {
     // The last renewal may have succeeded although its response was lost. Release, so that the next holder need not
     // wait for the expiry. A lease with a cool-down must expire instead, because only an expiry starts the cool-down
     // that lets unfinished work end.
@@ -129,6 +128,7 @@ export function holdLease(ports: LeasePorts, granted: Granted, coolDownMs: numbe
     },
     [Symbol.asyncDispose]: dispose,
   };
+  if (lease.shared) Object.assign(handle, { shared: true });
   // A proxy may wrap the value of a property only if the property is configurable.
   const sources: WithSources[typeof SOURCES] = { signal: () => abort.signal, state, tracked };
   Object.defineProperty(handle, SOURCES, { configurable: true, value: sources });

@@ -2,7 +2,7 @@
  * One loop renews all leases of a client and owns their states. It uses no sockets and no promises. Clocks, timers and
  * the network are ports, so the simulator can run this file unchanged.
  */
-import type { LeaseRef, LeaseState } from '../../base/api.js';
+import type { LeaseRef, LeaseState, LeaseView } from '../../base/api.js';
 import { assert } from '../../base/assert.js';
 import { type ListEntry, LinkedList } from '../../base/collections/linked-list.js';
 import { MAX_RENEW_LEASES } from '../../base/limits.js';
@@ -33,7 +33,10 @@ export interface RenewerPorts {
 
 /** The renewal state of one lease. Only {@link Renewer} writes to it. */
 export interface TrackedLease {
+  /** What Renew and Release name. For a shared lease, it is the share. */
   readonly ref: LeaseRef;
+  /** The domain and the token that the holder presents to guards. */
+  readonly presented: LeaseRef;
   readonly ttlMs: number;
   /** Called once when the lease is lost. It is not called on a release. */
   readonly onLost: (cause: LossCause) => void;
@@ -82,9 +85,16 @@ export class Renewer {
   }
 
   /** Starts to renew a lease whose granting call was sent at `sentAt`. */
-  track(ref: LeaseRef, ttlMs: number, sentAt: Moment, onLost: (cause: LossCause) => void): TrackedLease {
+  track(
+    { domain, token, share }: Pick<LeaseView, 'domain' | 'token' | 'share'>,
+    ttlMs: number,
+    sentAt: Moment,
+    onLost: (cause: LossCause) => void,
+  ): TrackedLease {
+    const presented = { domain, token };
     const tracked: TrackedLease = {
-      ref,
+      ref: share ?? presented,
+      presented,
       ttlMs,
       onLost,
       state: { type: 'held', sentAt },

@@ -236,6 +236,8 @@ export interface Lease {
   readonly ttlMs?: number;
   readonly grantedAtUnixMs?: string;
   readonly minHoldMs?: number;
+  readonly shared?: boolean;
+  readonly share?: LeaseRef;
 }
 
 export interface AcquireRequest {
@@ -249,6 +251,7 @@ export interface AcquireRequest {
   readonly slots?: number;
   readonly seenRevision?: string;
   readonly minHoldMs?: number;
+  readonly shared?: boolean;
 }
 
 export interface AcquireResponse {

@@ -48,7 +48,7 @@ function facts(domain: Domain, slots: readonly Element[]): Element {
   const fact = (name: string, ...value: Child[]): Element =>
     h('div', { 'data-key': name }, h('dt', {}, name), h('dd', {}, ...value));
   const { lease } = domain;
-  if (slots.length > 0) return h('dl.facts', {}, fact('Slots', h('ul.labels', {}, ...slots)));
+  if (lease === undefined && slots.length > 0) return h('dl.facts', {}, fact('Slots', h('ul.labels', {}, ...slots)));
   if (lease === undefined)
     return h('dl.facts', {}, fact('State', vacancy(domain)), fact('Time left', timeLeft(domain)));
   const { holder, ttlMs, minHoldMs = 0, metadata = {} } = lease;
@@ -56,6 +56,7 @@ function facts(domain: Domain, slots: readonly Element[]): Element {
     'dl.facts',
     {},
     fact('Holder', userText(holder)),
+    lease.shared === true && fact('Shared', slots.length > 0 ? h('ul.labels', {}, ...slots) : 'yes'),
     fact('Token', token(lease.token)),
     fact('Time left', timeLeft(domain), h('span.muted', {}, ` of ${duration(ttlMs)}`)),
     fact('Granted', time(timeOf(lease.grantedAtUnixMs))),
@@ -78,7 +79,7 @@ function labels(metadata: Metadata, limit: number): Element {
 
 function queue({ name, waiters = [], queueLength = 0 }: Domain, route: Route): Child[] {
   const [semaphore = name, slot] = name.split('#');
-  if (slot !== undefined) return [h('p.muted', {}, 'Waiters queue for the semaphore ', domainLink(route, semaphore))];
+  if (slot !== undefined) return [h('p.muted', {}, 'Waiters queue for ', domainLink(route, semaphore))];
   if (queueLength === 0) return [h('p.muted', {}, 'No request is waiting.')];
   const items = waiters.map(({ holder, metadata = {}, queuedAtUnixMs }) =>
     h(

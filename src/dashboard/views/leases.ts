@@ -48,6 +48,8 @@ export function renderLeases({ page, route, earlierPages, cluster }: Session): v
 
 function holder(route: Route, domain: Row, semaphores: readonly Semaphore[]): Element {
   const { name, lease, isSemaphore = false } = domain;
+  if (lease?.shared === true && !name.includes('#'))
+    return h('span.badge.accent', {}, prefixLink(route, `${name}#`, 'shared by readers'));
   if (!isSemaphore) return lease === undefined ? vacancy(domain) : userText(lease.holder);
   const use = semaphores.find((each) => each.name === name);
   const text = use === undefined ? 'slots' : `${count(use.taken ?? 0)} of ${count(use.slots)} slots taken`;

@@ -21,7 +21,7 @@ import { overMemoryQuota } from '../memory/quota.js';
 import { bulkOf, callCost, charge, hasBudget, pace, type PacedQueue, type ReadAnswer, readCost } from '../pacing.js';
 import { getResponse, listResponse, semaphoresResponse } from '../reads/responses.js';
 import { paceRead } from '../reads/state.js';
-import { belongsToOther, leaseState, leaseView, renewedState } from '../reads/views.js';
+import { belongsToOther, grantView, renewedState, verifiedState } from '../reads/views.js';
 import { hasSeenMore, rejectAhead } from '../revisions/seen-revision.js';
 import { grantsBlocked } from '../revisions/state.js';
 import { queueResult } from '../routing/state.js';
@@ -151,7 +151,7 @@ function startNow(context: Context, leadership: Leadership, request: LeaderReque
       return;
     case 'verify':
       afterRound(context, leadership, () => {
-        respond(context, request, { type: 'verify', outcome: leaseState(context.lease, call.lease) });
+        respond(context, request, { type: 'verify', outcome: verifiedState(context.lease, call.lease) });
       });
       return;
     case 'get':
@@ -287,7 +287,7 @@ export function respondToEntry(context: Context, leadership: Leadership, entry: 
   // The timer of a lease that this entry granted already counts from the call's arrival or later. No Checkpoint or Expire
   // of that lease can exist yet, so the response has nothing to renew or to wait for.
   if (result.type === 'granted' && result.lease === applied.granted[0])
-    respondToAcquire(context, request, { type: 'granted', lease: leaseView(result.lease) });
+    respondToAcquire(context, request, { type: 'granted', lease: grantView(result.lease) });
   else if (result.type === 'granted') respondGranted(context, leadership, request, result.lease);
   else if (result.type === 'queued') startLongPoll(context, leadership, request, result.waiter);
   else respondWithResult(context, request, result);

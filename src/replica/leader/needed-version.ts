@@ -1,6 +1,6 @@
 /** Finds the calls that need a higher cluster version than the cluster has. */
 import type { ForwardableCall } from '../../base/api.js';
-import { COOL_DOWN_CONTROL_VERSION, SEMAPHORE_CHANGE_VERSION } from '../../base/cluster-version.js';
+import { COOL_DOWN_CONTROL_VERSION, SEMAPHORE_CHANGE_VERSION, SHARED_VERSION } from '../../base/cluster-version.js';
 import type { NodeId } from '../../base/ids.js';
 import { LEASE_OPTIONS } from '../../base/lease-options.js';
 import { peerView } from '../peers/state.js';
@@ -21,8 +21,12 @@ export function tooNewToServe(context: Context, call: ForwardableCall): string |
  * whole stream at a method that it does not know, which would interrupt other clients' calls. It ignores an unknown field.
  */
 export function tooNewToForward({ lease, peers }: Context, call: ForwardableCall, leader: NodeId): string | undefined {
-  const need = operatorNeed(call);
-  return need && unmet(need, Math.max(lease.clusterVersion, peerView(peers, leader)?.maxClusterVersion ?? 0));
+  const isShared = call.type === 'acquire' && call.shared === true;
+  const need: Need | undefined = isShared ? ['shared', SHARED_VERSION] : operatorNeed(call);
+  if (need === undefined) return undefined;
+  // A reader checks its grant, so a leader whose version is not known yet may get its call.
+  const supported = peerView(peers, leader)?.maxClusterVersion ?? (isShared ? SHARED_VERSION : 0);
+  return unmet(need, Math.max(lease.clusterVersion, supported));
 }
 
 function operatorNeed(call: ForwardableCall): Need | undefined {

@@ -8,7 +8,7 @@ import type { Lease, Result } from '../../lease/types.js';
 import { renewConfirmed } from '../expiry/renewal.js';
 import { coolDownLeftMs } from '../holds/cool-down.js';
 import { sharedLimits } from '../limits.js';
-import { leaseState, leaseView } from '../reads/views.js';
+import { grantView, leaseState, leaseView } from '../reads/views.js';
 import { queueResult } from '../routing/state.js';
 import { type Context, failed, type Leadership } from '../state.js';
 import type { CallId, CallResult } from '../types.js';
@@ -51,7 +51,7 @@ export function respondGranted(context: Context, leadership: Leadership, request
   renewConfirmed(context, leadership, lease, request.arrivedAt, () => {
     const now = leaseOf(context.lease, lease.domain);
     if (now?.token === lease.token) {
-      respondToAcquire(context, request, { type: 'granted', lease: leaseView(now) });
+      respondToAcquire(context, request, { type: 'granted', lease: grantView(now) });
       return;
     }
     const state = leaseState(context.lease, lease);

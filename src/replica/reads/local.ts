@@ -7,14 +7,14 @@ import { type Context, sendResult } from '../state.js';
 import type { CallId } from '../types.js';
 import { getResponse, listResponse, statusResponse } from './responses.js';
 import { paceRead } from './state.js';
-import { leaseState } from './views.js';
+import { verifiedState } from './views.js';
 
 /** Accepts `call` if it needs no leader. Returns whether it did. */
 export function takeLocalRead(context: Context, id: CallId, call: Call): boolean {
   if (call.type === 'getStateHash') takeHash(context, id);
   else if (call.type === 'getStatus') respondNow(context, id, statusResponse(context));
   else if (call.type === 'verify' && call.freshness === 'local')
-    respondNow(context, id, { type: 'verify', outcome: leaseState(context.lease, call.lease) });
+    respondNow(context, id, { type: 'verify', outcome: verifiedState(context.lease, call.lease) });
   else if (call.type === 'get' && call.freshness === 'local')
     read(context, id, () => getResponse(context, call.domain));
   else if (call.type === 'list' && call.freshness === 'local') read(context, id, () => listResponse(context, call));

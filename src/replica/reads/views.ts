@@ -5,6 +5,7 @@ import type { RequestId } from '../../base/ids.js';
 import { withOptions } from '../../base/lease-options.js';
 import { describeEnd, endedRequest, findRequest, leaseOf, liveLease } from '../../lease/lookup.js';
 import { hasOtherOwner } from '../../lease/reuse.js';
+import { asPresented, firstShare } from '../../lease/shares.js';
 import type { State } from '../../lease/state.js';
 import type { Lease, Waiter } from '../../lease/types.js';
 
@@ -14,6 +15,12 @@ import type { Lease, Waiter } from '../../lease/types.js';
 export function leaseView(lease: Lease): LeaseView {
   const { domain, token, holder, metadata, ttlMs, grantedAtUnixMs } = lease;
   return withOptions({ domain, token, holder, metadata, ttlMs, grantedAtUnixMs }, lease);
+}
+
+/** Returns a lease as its own holder gets it. */
+export function grantView(lease: Lease): LeaseView {
+  const view = leaseView(asPresented(lease));
+  return lease.shared ? { ...view, share: { domain: lease.domain, token: lease.token } } : view;
 }
 
 /** Returns the public fields of a waiter. */
@@ -33,6 +40,12 @@ export function leaseState(state: State, ref: LeaseRef): LeaseState {
   const lease = leaseOf(state, ref.domain);
   if (lease?.token === ref.token) return { type: 'live', ttlMs: lease.ttlMs };
   return { type: 'ended', ended: describeEnd(state, ref) };
+}
+
+/** Like {@link leaseState}, but the token of a shared domain is live too. That token renews nothing. */
+export function verifiedState(state: State, ref: LeaseRef): LeaseState {
+  const share = firstShare(state, ref.domain);
+  return leaseState(state, share?.sharedToken === ref.token ? share : ref);
 }
 
 /**

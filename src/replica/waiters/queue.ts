@@ -9,7 +9,8 @@
 import { nameOf } from '../../base/domain.js';
 import type { Domain, RequestId } from '../../base/ids.js';
 import { blockingLease, currentToken, queueOf, queues } from '../../lease/lookup.js';
-import { firstFree } from '../../lease/slots.js';
+import { targetFor } from '../../lease/shares.js';
+import { freeCount } from '../../lease/slots.js';
 import type { Applied, Waiter } from '../../lease/types.js';
 import { afterRound, proposeAcquire } from '../leader/propose.js';
 import { respondGranted, respondNotGranted, respondToAcquire } from '../leader/respond.js';
@@ -110,7 +111,7 @@ function respondEnded(context: Context, leadership: Leadership, trackedWaiter: T
     whenConfirmed(context, leadership, request, index, () => {
       if (waitOver) respondNotGranted(context, request, 'wait_over', blockingLease(context.lease, domain));
       else {
-        const now = currentToken(context.lease, ended.lease?.domain ?? domain);
+        const now = currentToken(context.lease, waiter.shared ? domain : (ended.lease?.domain ?? domain));
         respondToAcquire(context, request, { type: 'ended', ended: { ...ended, currentToken: now } });
       }
     });
@@ -140,19 +141,21 @@ function whenConfirmed(
 
 /**
  * If `name` or one of its slots is free, proposes the long poll of its first connected waiter as an Acquire. This
- * happens when a handoff skipped the waiter, or after a grant freeze. Applying that entry triggers the next offer.
+ * happens when a handoff skipped the waiter, after a grant freeze, or when the writer ahead of a reader has left.
+ * Applying that entry triggers the next offer.
  */
 function offer(context: Context, leadership: Leadership, name: Domain): void {
   const { tracked, unoffered } = leadership.waiters;
   if (unoffered.size > 0) unoffered.delete(name);
   const queue = queueOf(context.lease, name);
-  if (queue.length === 0 || context.lease.holding || firstFree(context.lease, name) === undefined) return;
+  if (queue.length === 0 || context.lease.holding || freeCount(context.lease, name) === 0) return;
   for (const { requestId } of queue) {
     const trackedWaiter = tracked.get(requestId);
     if (trackedWaiter === undefined || trackedWaiter.ending !== undefined) continue;
     if (trackedWaiter.offered !== undefined) return;
     const [request] = trackedWaiter.calls;
     if (request === undefined) continue;
+    if (targetFor(context.lease, trackedWaiter.waiter) === undefined) return;
     if (proposeAcquire(context, leadership, request)) {
       trackedWaiter.offered = request;
       reschedule(context, leadership, trackedWaiter);

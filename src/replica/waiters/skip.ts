@@ -4,7 +4,7 @@
  * ones.
  *
  * The list must reach as far into the queue as the handoff can. Each domain or slot that is free, or is freed by this
- * entry or by an earlier entry in flight, may consume one connected waiter.
+ * entry or by an earlier entry in flight, may consume one connected waiter, and any number of readers.
  *
  * A "name" identifies a queue. It is a plain domain, or the semaphore that a slot belongs to.
  */
@@ -46,7 +46,7 @@ export function waitersToSkip(context: Context, leadership: Leadership, name: Do
     if (isDisconnected(context, trackedWaiter)) detached.push(requestId);
     else {
       listed.push(...detached.splice(0));
-      left--;
+      if (!waiter.shared) left--;
       if (left === 0) return listed;
     }
   }

@@ -2,6 +2,7 @@
 import type { EndedView, LeaseView } from '../../base/api.js';
 import { assert } from '../../base/assert.js';
 import { appended, NO_ITEMS } from '../../base/collections/short-list.js';
+import { nameOf } from '../../base/domain.js';
 import type { Domain } from '../../base/ids.js';
 import { type Revision, ZERO_REVISION } from '../../base/revision.js';
 import { utf8Length } from '../../base/utf8.js';
@@ -9,6 +10,8 @@ import type { ChangeView } from '../../base/watch.js';
 import type { Command, Timestamped } from '../../lease/commands.js';
 import { metadataFootprint } from '../../lease/footprint.js';
 import { currentToken, finishedLease, queueOf } from '../../lease/lookup.js';
+import { asPresented } from '../../lease/shares.js';
+import { slotDomain } from '../../lease/slots.js';
 import type { State } from '../../lease/state.js';
 import type { Applied, Lease } from '../../lease/types.js';
 import { leaseBytes, RECORD_BYTES } from '../reads/sizes.js';
@@ -26,18 +29,35 @@ export type Change =
       Timestamped)
   | { readonly type: 'queueChanged'; readonly domain: Domain; readonly queueLength: number };
 
-/** Returns the changes of the entry that was just applied: ended leases, then grants, then queue lengths. */
+/**
+ * Returns the changes of the entry that was just applied: ended leases, then grants, then queue lengths. A shared
+ * domain is granted before its first share and ends after its last, so a watcher of the domain alone sees one lease.
+ */
 export function changesOf(state: State, command: Command | undefined, applied: Applied): readonly Change[] {
   let changes: readonly Change[] = NO_ITEMS;
+  let unshared: Map<Domain, Change> | undefined;
   for (const { lease, reason } of applied.ended) {
     const { domain, token } = lease;
     const { by, note } = reason === 'force_released' ? operatorOf(state, lease) : NO_OPERATOR;
     // Only this entry can have granted it again.
     const current = applied.granted.length === 0 ? ZERO_REVISION : currentToken(state, domain);
     const atUnixMs = command !== undefined && 'atUnixMs' in command ? command.atUnixMs : 0;
-    changes = appended(changes, { type: 'ended', domain, token, reason, by, note, currentToken: current, atUnixMs });
+    const change = { type: 'ended', domain, token, reason, by, note, currentToken: current, atUnixMs } as const;
+    changes = appended(changes, change);
+    if (lease.sharedToken === undefined) continue;
+    const name = nameOf(domain);
+    const next = currentToken(state, name);
+    if (next !== lease.sharedToken)
+      (unshared ??= new Map()).set(name, { ...change, domain: name, token: lease.sharedToken, currentToken: next });
   }
+  if (unshared !== undefined) changes = [...changes, ...unshared.values()];
   for (const lease of applied.granted) {
+    if (lease.sharedToken === lease.token && lease.domain === slotDomain(nameOf(lease.domain), 0))
+      changes = appended(changes, {
+        type: 'granted',
+        domain: nameOf(lease.domain),
+        lease: leaseView(asPresented(lease)),
+      });
     changes = appended(changes, { type: 'granted', domain: lease.domain, lease: leaseView(lease) });
   }
   if (applied.left.length === 0 && applied.queued === undefined) return changes;

@@ -2472,6 +2472,7 @@ function readAcquireCommand(from: FieldReader, outer: number): types.AcquireComm
   let $slots = 0;
   let $principal = '';
   let $minHoldMs: number | undefined;
+  let $shared: boolean | undefined;
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
@@ -2527,6 +2528,10 @@ function readAcquireCommand(from: FieldReader, outer: number): types.AcquireComm
         rules.wireType(tag, 0, 'minHoldMs');
         $minHoldMs = from.uint32();
         break;
+      case 14:
+        rules.wireType(tag, 0, 'shared');
+        $shared = from.bool();
+        break;
       case 0:
         throw new RangeError('a field has the number 0');
       default:
@@ -2550,6 +2555,7 @@ function readAcquireCommand(from: FieldReader, outer: number): types.AcquireComm
     principal: rules.name($principal, 'principal'),
   };
   if ($minHoldMs !== undefined) message.minHoldMs = rules.positive($minHoldMs, 'minHoldMs');
+  if ($shared !== undefined) message.shared = $shared;
   return message;
 }
 
@@ -2572,12 +2578,14 @@ function writeAcquireCommand(to: FieldWriter, message: types.AcquireCommand): vo
   to.uint32(11, message.slots, 'slots');
   to.cleanString(12, message.principal, 'principal');
   if (message.minHoldMs !== undefined) to.uint32(13, message.minHoldMs, 'minHoldMs');
+  if (message.shared !== undefined) to.bool(14, message.shared);
 }
 
 /** Returns the lowest format that has all the fields that are set. */
 export function formatOfAcquireCommand(message: Omit<types.AcquireCommand, 'format'>): number {
   let format = 1;
   if (message.minHoldMs !== undefined) format = Math.max(format, 3);
+  if (message.shared !== undefined) format = Math.max(format, 5);
   return format;
 }
 
@@ -3403,13 +3411,15 @@ function readDomainRecord(from: FieldReader, outer: number): types.DomainRecord 
   let $principal = '';
   let $minHoldMs: number | undefined;
   let $heldMs: number | undefined;
+  let $shared: boolean | undefined;
+  let $sharedToken: number | undefined;
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
         rules.wireType(tag, 0, 'format');
         $format = from.uint32();
-        checkFormatVersion(from.what, $format, 4);
+        checkFormatVersion(from.what, $format, 5);
         break;
       case 2:
         rules.wireType(tag, 0, 'token');
@@ -3463,6 +3473,14 @@ function readDomainRecord(from: FieldReader, outer: number): types.DomainRecord 
         rules.wireType(tag, 0, 'heldMs');
         $heldMs = from.uint32();
         break;
+      case 15:
+        rules.wireType(tag, 0, 'shared');
+        $shared = from.bool();
+        break;
+      case 16:
+        rules.wireType(tag, 0, 'sharedToken');
+        $sharedToken = from.safeInteger('sharedToken');
+        break;
       case 0:
         throw new RangeError('a field has the number 0');
       default:
@@ -3470,7 +3488,7 @@ function readDomainRecord(from: FieldReader, outer: number): types.DomainRecord 
     }
   }
   from.leave(outer);
-  checkFormatVersion(from.what, $format, 4);
+  checkFormatVersion(from.what, $format, 5);
   const message: runtime.Mutable<types.DomainRecord> = {
     token: rules.token($token, 'token'),
     requestId: rules.requestId($requestId, 'requestId'),
@@ -3486,6 +3504,8 @@ function readDomainRecord(from: FieldReader, outer: number): types.DomainRecord 
   };
   if ($minHoldMs !== undefined) message.minHoldMs = rules.positive($minHoldMs, 'minHoldMs');
   if ($heldMs !== undefined) message.heldMs = $heldMs;
+  if ($shared !== undefined) message.shared = $shared;
+  if ($sharedToken !== undefined) message.sharedToken = rules.token($sharedToken, 'sharedToken');
   return message;
 }
 
@@ -3509,6 +3529,8 @@ function writeDomainRecord(to: FieldWriter, message: types.DomainRecord): void {
   to.cleanString(12, message.principal, 'principal');
   if (message.minHoldMs !== undefined) to.uint32(13, message.minHoldMs, 'minHoldMs');
   if (message.heldMs !== undefined) to.uint32(14, message.heldMs, 'heldMs');
+  if (message.shared !== undefined) to.bool(15, message.shared);
+  if (message.sharedToken !== undefined) to.uint64(16, message.sharedToken, 'sharedToken');
 }
 
 /** Returns the lowest format that has all the fields that are set. */
@@ -3516,6 +3538,8 @@ export function formatOfDomainRecord(message: Omit<types.DomainRecord, 'format'>
   let format = 1;
   if (message.minHoldMs !== undefined) format = Math.max(format, 3);
   if (message.heldMs !== undefined) format = Math.max(format, 4);
+  if (message.shared !== undefined) format = Math.max(format, 5);
+  if (message.sharedToken !== undefined) format = Math.max(format, 5);
   return format;
 }
 
@@ -3535,13 +3559,14 @@ function readWaiterRecord(from: FieldReader, outer: number): types.WaiterRecord 
   let $slots = 0;
   let $principal = '';
   let $minHoldMs: number | undefined;
+  let $shared: boolean | undefined;
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
         rules.wireType(tag, 0, 'format');
         $format = from.uint32();
-        checkFormatVersion(from.what, $format, 3);
+        checkFormatVersion(from.what, $format, 5);
         break;
       case 2:
         rules.wireType(tag, 2, 'domain');
@@ -3591,6 +3616,10 @@ function readWaiterRecord(from: FieldReader, outer: number): types.WaiterRecord 
         rules.wireType(tag, 0, 'minHoldMs');
         $minHoldMs = from.uint32();
         break;
+      case 14:
+        rules.wireType(tag, 0, 'shared');
+        $shared = from.bool();
+        break;
       case 0:
         throw new RangeError('a field has the number 0');
       default:
@@ -3598,7 +3627,7 @@ function readWaiterRecord(from: FieldReader, outer: number): types.WaiterRecord 
     }
   }
   from.leave(outer);
-  checkFormatVersion(from.what, $format, 3);
+  checkFormatVersion(from.what, $format, 5);
   const message: runtime.Mutable<types.WaiterRecord> = {
     domain: rules.domain($domain, 'domain'),
     requestId: rules.requestId($requestId, 'requestId'),
@@ -3613,6 +3642,7 @@ function readWaiterRecord(from: FieldReader, outer: number): types.WaiterRecord 
     principal: rules.name($principal, 'principal'),
   };
   if ($minHoldMs !== undefined) message.minHoldMs = rules.positive($minHoldMs, 'minHoldMs');
+  if ($shared !== undefined) message.shared = $shared;
   return message;
 }
 
@@ -3635,12 +3665,14 @@ function writeWaiterRecord(to: FieldWriter, message: types.WaiterRecord): void {
   to.uint32(11, message.slots, 'slots');
   to.cleanString(12, message.principal, 'principal');
   if (message.minHoldMs !== undefined) to.uint32(13, message.minHoldMs, 'minHoldMs');
+  if (message.shared !== undefined) to.bool(14, message.shared);
 }
 
 /** Returns the lowest format that has all the fields that are set. */
 export function formatOfWaiterRecord(message: Omit<types.WaiterRecord, 'format'>): number {
   let format = 1;
   if (message.minHoldMs !== undefined) format = Math.max(format, 3);
+  if (message.shared !== undefined) format = Math.max(format, 5);
   return format;
 }
 

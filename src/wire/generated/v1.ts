@@ -1739,6 +1739,8 @@ export interface Lease {
   readonly ttlMs: number;
   readonly grantedAtUnixMs: runtime.Int64;
   readonly minHoldMs: number;
+  readonly shared: boolean;
+  readonly share: LeaseRef | undefined;
 }
 
 export const Lease: runtime.MessageType<Lease> = {
@@ -1751,6 +1753,8 @@ export const Lease: runtime.MessageType<Lease> = {
     { id: 5, name: 'ttlMs', protoName: 'ttl_ms', kind: 'uint32' },
     { id: 6, name: 'grantedAtUnixMs', protoName: 'granted_at_unix_ms', kind: 'int64' },
     { id: 7, name: 'minHoldMs', protoName: 'min_hold_ms', kind: 'uint32' },
+    { id: 8, name: 'shared', protoName: 'shared', kind: 'bool' },
+    { id: 9, name: 'share', protoName: 'share', kind: 'message', type: () => LeaseRef },
   ],
   read: readLease,
   write: writeLease,
@@ -1764,6 +1768,8 @@ function readLease(from: FieldReader, outer: number): Lease {
   let $ttlMs: number = 0;
   let $grantedAtUnixMs: runtime.Int64 = 0;
   let $minHoldMs: number = 0;
+  let $shared: boolean = false;
+  let $share: LeaseRef | undefined;
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
@@ -1788,6 +1794,12 @@ function readLease(from: FieldReader, outer: number): Lease {
       case 7:
         $minHoldMs = from.uint32();
         break;
+      case 8:
+        $shared = from.bool();
+        break;
+      case 9:
+        $share = readLeaseRef(from, from.enter());
+        break;
       default:
         from.skipType(tag & 7);
     }
@@ -1801,6 +1813,8 @@ function readLease(from: FieldReader, outer: number): Lease {
     ttlMs: $ttlMs,
     grantedAtUnixMs: $grantedAtUnixMs,
     minHoldMs: $minHoldMs,
+    shared: $shared,
+    share: $share,
   };
 }
 
@@ -1818,6 +1832,12 @@ function writeLease(to: FieldWriter, message: runtime.Init<Lease>): void {
   if (message.grantedAtUnixMs !== undefined && message.grantedAtUnixMs !== 0)
     to.int64(6, message.grantedAtUnixMs, 'grantedAtUnixMs');
   if (message.minHoldMs !== undefined && message.minHoldMs !== 0) to.uint32(7, message.minHoldMs, 'minHoldMs');
+  if (message.shared !== undefined && message.shared !== false) to.bool(8, message.shared);
+  if (message.share !== undefined) {
+    const begun = to.begin(9);
+    writeLeaseRef(to, message.share);
+    to.end(begun);
+  }
 }
 
 export interface AcquireRequest {
@@ -1831,6 +1851,7 @@ export interface AcquireRequest {
   readonly slots: number;
   readonly seenRevision: runtime.Int64;
   readonly minHoldMs: number;
+  readonly shared: boolean;
 }
 
 export const AcquireRequest: runtime.MessageType<AcquireRequest> = {
@@ -1846,6 +1867,7 @@ export const AcquireRequest: runtime.MessageType<AcquireRequest> = {
     { id: 8, name: 'slots', protoName: 'slots', kind: 'uint32' },
     { id: 9, name: 'seenRevision', protoName: 'seen_revision', kind: 'int64' },
     { id: 10, name: 'minHoldMs', protoName: 'min_hold_ms', kind: 'uint32' },
+    { id: 11, name: 'shared', protoName: 'shared', kind: 'bool' },
   ],
   read: readAcquireRequest,
   write: writeAcquireRequest,
@@ -1862,6 +1884,7 @@ function readAcquireRequest(from: FieldReader, outer: number): AcquireRequest {
   let $slots: number = 0;
   let $seenRevision: runtime.Int64 = 0;
   let $minHoldMs: number = 0;
+  let $shared: boolean = false;
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
@@ -1895,6 +1918,9 @@ function readAcquireRequest(from: FieldReader, outer: number): AcquireRequest {
       case 10:
         $minHoldMs = from.uint32();
         break;
+      case 11:
+        $shared = from.bool();
+        break;
       default:
         from.skipType(tag & 7);
     }
@@ -1911,6 +1937,7 @@ function readAcquireRequest(from: FieldReader, outer: number): AcquireRequest {
     slots: $slots,
     seenRevision: $seenRevision,
     minHoldMs: $minHoldMs,
+    shared: $shared,
   };
 }
 
@@ -1931,6 +1958,7 @@ function writeAcquireRequest(to: FieldWriter, message: runtime.Init<AcquireReque
   if (message.seenRevision !== undefined && message.seenRevision !== 0)
     to.int64(9, message.seenRevision, 'seenRevision');
   if (message.minHoldMs !== undefined && message.minHoldMs !== 0) to.uint32(10, message.minHoldMs, 'minHoldMs');
+  if (message.shared !== undefined && message.shared !== false) to.bool(11, message.shared);
 }
 
 export interface AcquireResponse {

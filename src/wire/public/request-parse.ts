@@ -19,7 +19,7 @@ import {
   MAX_RENEW_LEASES,
   MAX_WAIT_MS,
 } from '../../base/limits.js';
-import { withOptions } from '../../base/lease-options.js';
+import { sharingProblems, withOptions } from '../../base/lease-options.js';
 import { type Revision, ZERO_REVISION } from '../../base/revision.js';
 import { MIN_SLOTS } from '../../base/semaphores.js';
 import { LIMIT_NAMES, LIMIT_RANGES, type LimitsChange, quotaProblems } from '../../base/shared-limits.js';
@@ -137,6 +137,7 @@ function acquire(message: v1.AcquireRequest, limits: TtlLimits, problems: string
       `domain has ${message.domain.length} bytes; a name with slots has at most ${MAX_SEMAPHORE_NAME_BYTES}`,
     );
   }
+  if (message.shared) problems.push(...sharingProblems(message));
   return withOptions(call, message);
 }
 

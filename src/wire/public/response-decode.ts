@@ -177,7 +177,8 @@ export function readLease(lease: v1.Lease): LeaseView {
   const { domain: of, token } = readRef(lease);
   const { holder, metadata, ttlMs } = lease;
   const grantedAtUnixMs = integer('grantedAtUnixMs', lease.grantedAtUnixMs);
-  return withOptions({ domain: of, token, holder, metadata, ttlMs, grantedAtUnixMs }, lease);
+  const view = withOptions({ domain: of, token, holder, metadata, ttlMs, grantedAtUnixMs }, lease);
+  return lease.share === undefined ? view : { ...view, share: readRef(lease.share) };
 }
 
 function readRef(ref: v1.LeaseRef): LeaseRef {

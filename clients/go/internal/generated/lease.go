@@ -92,6 +92,8 @@ type Lease struct {
 	TTLMs           uint32            `json:"ttlMs,omitempty"`
 	GrantedAtUnixMs int64             `json:"grantedAtUnixMs,omitempty,string"`
 	MinHoldMs       uint32            `json:"minHoldMs,omitempty"`
+	Shared          bool              `json:"shared,omitempty"`
+	Share           LeaseRef          `json:"share,omitempty"`
 }
 
 func (m *Lease) Encode(to *protobuf.Writer) {
@@ -102,6 +104,8 @@ func (m *Lease) Encode(to *protobuf.Writer) {
 	to.Uint32(5, m.TTLMs)
 	to.Int64(6, m.GrantedAtUnixMs)
 	to.Uint32(7, m.MinHoldMs)
+	to.Bool(8, m.Shared)
+	to.Message(9, m.Share.Encode)
 }
 
 func (m *Lease) Decode(from *protobuf.Reader, end int) {
@@ -121,6 +125,10 @@ func (m *Lease) Decode(from *protobuf.Reader, end int) {
 			m.GrantedAtUnixMs = from.Int64()
 		case 7<<3 | protobuf.Varint:
 			m.MinHoldMs = from.Uint32()
+		case 8<<3 | protobuf.Varint:
+			m.Shared = from.Bool()
+		case 9<<3 | protobuf.Delimited:
+			m.Share.Decode(from, from.End())
 		default:
 			from.Skip(tag)
 		}
@@ -138,6 +146,7 @@ type AcquireRequest struct {
 	Slots        uint32            `json:"slots,omitempty"`
 	SeenRevision int64             `json:"seenRevision,omitempty,string"`
 	MinHoldMs    uint32            `json:"minHoldMs,omitempty"`
+	Shared       bool              `json:"shared,omitempty"`
 }
 
 func (m *AcquireRequest) Encode(to *protobuf.Writer) {
@@ -151,6 +160,7 @@ func (m *AcquireRequest) Encode(to *protobuf.Writer) {
 	to.Uint32(8, m.Slots)
 	to.Int64(9, m.SeenRevision)
 	to.Uint32(10, m.MinHoldMs)
+	to.Bool(11, m.Shared)
 }
 
 func (m *AcquireRequest) Decode(from *protobuf.Reader, end int) {
@@ -176,6 +186,8 @@ func (m *AcquireRequest) Decode(from *protobuf.Reader, end int) {
 			m.SeenRevision = from.Int64()
 		case 10<<3 | protobuf.Varint:
 			m.MinHoldMs = from.Uint32()
+		case 11<<3 | protobuf.Varint:
+			m.Shared = from.Bool()
 		default:
 			from.Skip(tag)
 		}

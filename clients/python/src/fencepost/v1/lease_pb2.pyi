@@ -25,7 +25,7 @@ NOT_GRANTED_REASON_UNSPECIFIED: NotGrantedReason
 NOT_GRANTED_REASON_WAIT_OVER: NotGrantedReason
 
 class AcquireRequest(_message.Message):
-    __slots__ = ["cool_down_ms", "domain", "holder", "metadata", "min_hold_ms", "request_id", "seen_revision", "slots", "ttl_ms", "wait_ms"]
+    __slots__ = ["cool_down_ms", "domain", "holder", "metadata", "min_hold_ms", "request_id", "seen_revision", "shared", "slots", "ttl_ms", "wait_ms"]
     class MetadataEntry(_message.Message):
         __slots__ = ["key", "value"]
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -40,6 +40,7 @@ class AcquireRequest(_message.Message):
     MIN_HOLD_MS_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     SEEN_REVISION_FIELD_NUMBER: _ClassVar[int]
+    SHARED_FIELD_NUMBER: _ClassVar[int]
     SLOTS_FIELD_NUMBER: _ClassVar[int]
     TTL_MS_FIELD_NUMBER: _ClassVar[int]
     WAIT_MS_FIELD_NUMBER: _ClassVar[int]
@@ -50,10 +51,11 @@ class AcquireRequest(_message.Message):
     min_hold_ms: int
     request_id: str
     seen_revision: int
+    shared: bool
     slots: int
     ttl_ms: int
     wait_ms: int
-    def __init__(self, domain: _Optional[str] = ..., request_id: _Optional[str] = ..., holder: _Optional[str] = ..., ttl_ms: _Optional[int] = ..., wait_ms: _Optional[int] = ..., metadata: _Optional[_Mapping[str, str]] = ..., cool_down_ms: _Optional[int] = ..., slots: _Optional[int] = ..., seen_revision: _Optional[int] = ..., min_hold_ms: _Optional[int] = ...) -> None: ...
+    def __init__(self, domain: _Optional[str] = ..., request_id: _Optional[str] = ..., holder: _Optional[str] = ..., ttl_ms: _Optional[int] = ..., wait_ms: _Optional[int] = ..., metadata: _Optional[_Mapping[str, str]] = ..., cool_down_ms: _Optional[int] = ..., slots: _Optional[int] = ..., seen_revision: _Optional[int] = ..., min_hold_ms: _Optional[int] = ..., shared: bool = ...) -> None: ...
 
 class AcquireResponse(_message.Message):
     __slots__ = ["ended", "granted", "header", "not_granted", "queued", "request_id"]
@@ -132,7 +134,7 @@ class GetResponse(_message.Message):
     def __init__(self, header: _Optional[_Union[ResponseHeader, _Mapping]] = ..., domain: _Optional[_Union[Domain, _Mapping]] = ...) -> None: ...
 
 class Lease(_message.Message):
-    __slots__ = ["domain", "granted_at_unix_ms", "holder", "metadata", "min_hold_ms", "token", "ttl_ms"]
+    __slots__ = ["domain", "granted_at_unix_ms", "holder", "metadata", "min_hold_ms", "share", "shared", "token", "ttl_ms"]
     class MetadataEntry(_message.Message):
         __slots__ = ["key", "value"]
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -145,6 +147,8 @@ class Lease(_message.Message):
     HOLDER_FIELD_NUMBER: _ClassVar[int]
     METADATA_FIELD_NUMBER: _ClassVar[int]
     MIN_HOLD_MS_FIELD_NUMBER: _ClassVar[int]
+    SHARED_FIELD_NUMBER: _ClassVar[int]
+    SHARE_FIELD_NUMBER: _ClassVar[int]
     TOKEN_FIELD_NUMBER: _ClassVar[int]
     TTL_MS_FIELD_NUMBER: _ClassVar[int]
     domain: str
@@ -152,9 +156,11 @@ class Lease(_message.Message):
     holder: str
     metadata: _containers.ScalarMap[str, str]
     min_hold_ms: int
+    share: LeaseRef
+    shared: bool
     token: int
     ttl_ms: int
-    def __init__(self, domain: _Optional[str] = ..., token: _Optional[int] = ..., holder: _Optional[str] = ..., metadata: _Optional[_Mapping[str, str]] = ..., ttl_ms: _Optional[int] = ..., granted_at_unix_ms: _Optional[int] = ..., min_hold_ms: _Optional[int] = ...) -> None: ...
+    def __init__(self, domain: _Optional[str] = ..., token: _Optional[int] = ..., holder: _Optional[str] = ..., metadata: _Optional[_Mapping[str, str]] = ..., ttl_ms: _Optional[int] = ..., granted_at_unix_ms: _Optional[int] = ..., min_hold_ms: _Optional[int] = ..., shared: bool = ..., share: _Optional[_Union[LeaseRef, _Mapping]] = ...) -> None: ...
 
 class LeaseRef(_message.Message):
     __slots__ = ["domain", "token"]
