@@ -8,6 +8,7 @@ const DEADLINE_MS = 60_000;
 
 /** `fencepost.v1.Lease`. Here and below, 64-bit integers are strings and unset messages are null. */
 export interface Lease {
+  readonly share?: object | null;
   readonly domain: string;
   readonly token: string;
   readonly holder: string;
@@ -34,6 +35,7 @@ export interface AcquireRequest {
   readonly waitMs?: number;
   readonly coolDownMs?: number;
   readonly minHoldMs?: number;
+  readonly shared?: boolean;
   readonly slots?: number;
   readonly metadata?: Readonly<Record<string, string>>;
 }

@@ -50,12 +50,15 @@ for (const fixture of readFixtures()) {
       await checkCoolDownsAndSemaphore(cluster, stored);
 
       let highest = BigInt(stored.tail.revision);
+      let share: object | null | undefined;
       for (const { request, response } of waiting) {
-        await releaseHolder(cluster, request.domain);
+        await releaseHolder(cluster, request.domain, share);
         const { granted } = await response;
         expect(granted).toMatchObject({ holder: request.holder, metadata: request.metadata, ttlMs: request.ttlMs });
         expect(BigInt(granted?.token ?? 0)).toBeGreaterThan(highest);
         highest = BigInt(granted?.token ?? 0);
+        share = granted?.share;
+        expect(Boolean(share)).toBe(request.shared === true);
       }
     });
 
@@ -68,7 +71,7 @@ async function checkRequests(cluster: FixtureCluster, { granted, ended }: Cluste
   for (const { request, token } of granted) {
     const response = await cluster.acquire(request);
     expect(response, request.domain).toMatchObject({ granted: { token } });
-    const leases = [{ domain: response.granted?.domain, token }];
+    const leases = [response.granted?.share ?? { domain: response.granted?.domain, token }];
     const { results } = await cluster.available(() => cluster.api('n2').call('Renew', { leases }));
     expect(results, request.domain).toMatchObject([{ live: { ttlMs: request.ttlMs } }]);
   }
@@ -93,8 +96,10 @@ async function checkCoolDownsAndSemaphore(cluster: FixtureCluster, stored: Clust
   expect(await acquire({ domain, slots })).toMatchObject(notGranted('HELD'));
 }
 
-async function releaseHolder(cluster: FixtureCluster, domain: string): Promise<void> {
+async function releaseHolder(cluster: FixtureCluster, domain: string, share?: object | null): Promise<void> {
   const api = cluster.api('n3');
   const { lease } = (await cluster.available(() => api.call('Get', { domain }))).domain;
-  expect(await cluster.available(() => api.call('Release', { lease }))).toMatchObject({ released: true });
+  expect(await cluster.available(() => api.call('Release', { lease: share ?? lease }))).toMatchObject({
+    released: true,
+  });
 }

@@ -25,6 +25,7 @@ test.for(RELEASES)('a rolling upgrade from $version loses no lease and fails no 
     // The node leads when it is stopped, so an old leader also has to transfer leadership as it shuts down.
     await workUnder(node, cluster, load);
     await callEveryNode(cluster, [old, CURRENT]);
+    await expectNoSharing(cluster);
     cluster.signal(node, 'SIGTERM');
     expect(await node.exited, node.log).toBe(0);
     node.package = CURRENT.root;
@@ -46,7 +47,23 @@ test.for(RELEASES)('a rolling upgrade from $version loses no lease and fails no 
       expect((await client.get(domain, 'local')).lease, node.name).toMatchObject({ token, holder, metadata });
     }
   }
+
+  await using reader = connectWith(CURRENT, { endpoints });
+  await using oldClient = connectWith(old, { endpoints });
+  const { token } = await reader.acquire('catalog', { shared: true });
+  expect((await oldClient.get('catalog')).lease).toMatchObject({ token });
+  expect(await oldClient.tryAcquire('catalog')).toBeUndefined();
 });
+
+/** While a member is old, a reader gets an error from every node, and never an exclusive lease. */
+async function expectNoSharing({ endpoints }: ProcessCluster): Promise<void> {
+  for (const endpoint of endpoints) {
+    await using client = connectWith(CURRENT, { endpoints: [endpoint] });
+    await expect(client.acquire('too-early', { shared: true, waitMs: 60_000 })).rejects.toThrow(
+      /ignored the shared mode|shared needs cluster version 5/,
+    );
+  }
+}
 
 const WITH_BACKUPS = RELEASES.filter(({ version }) => !isBefore(version, '0.2.0'));
 

@@ -47,6 +47,21 @@ describe('a test server', () => {
     await expect(client.acquire('d', { ttlMs: 2_999 })).rejects.toMatchObject({ code: 'INVALID_REQUEST' });
   });
 
+  it('supports readers, which release and expire on their own', async () => {
+    const read = () => client.acquire('catalog', { shared: true, ttlMs: TTL });
+    const [first, second, third] = [await read(), await read(), await read()];
+    expect(third).toMatchObject({ domain: 'catalog', token: first.token, shared: true });
+    await first.release();
+    expect((await client.get('catalog#0')).lease).toBeUndefined();
+    await expect(client.acquire('catalog')).rejects.toThrow('this client');
+    const lost = Promise.all([once(second.signal, 'abort'), once(third.signal, 'abort')]);
+    await server.expire('catalog');
+    await lost;
+    expect(third.signal.reason).toMatchObject({ token: first.token, ended: { reason: 'expired' } });
+    await expect(client.acquire('catalog', { shared: true, slots: 2 })).rejects.toThrow('cannot have slots');
+    await expect(client.elect('catalog', { shared: true } as never, () => 0)).rejects.toThrow('cannot share');
+  });
+
   it('supports semaphores', async () => {
     const gpus = client.slots('gpu', 2);
     const [a, b] = await Promise.all([gpus.acquire(), gpus.acquire()]);

@@ -9,7 +9,7 @@ import type { Runtime } from '../runtime.js';
 import type { Lease } from './lease.js';
 
 /** The options of {@link Client.elect}. There is no `waitMs`, because a candidate waits without a time limit. */
-export interface ElectOptions extends Omit<AcquireOptions, 'waitMs' | 'signal'> {
+export interface ElectOptions extends Omit<AcquireOptions, 'waitMs' | 'signal' | 'shared'> {
   /**
    * Ends the election for this process when it aborts. A candidate leaves the queue. A leader's `stop` signal aborts,
    * and its lease is released once `lead` has returned. Default: none.

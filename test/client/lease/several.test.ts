@@ -111,9 +111,12 @@ it('an endless wait joins the queue again when the longest wait of the cluster h
   expect(net.last('acquire').call.requestId).not.toBe(first.call.requestId);
 });
 
-it('a grant that lacks the requested minimum hold is withdrawn', async () => {
+it.each([
+  ['minimum hold', { minHoldMs: 5_000 }],
+  ['shared mode', { shared: true }],
+])('a grant that lacks the requested %s is withdrawn', async (name, options) => {
   const { client, net } = clientWorld();
-  await expect(client.acquire('a', { minHoldMs: 5_000 })).rejects.toThrow('ignored the minimum hold');
+  await expect(client.acquire('a', options)).rejects.toThrow(`ignored the ${name}`);
   expect(net.last('withdraw').call.requestId).toBe(net.last('acquire').call.requestId);
 });
 

@@ -33,7 +33,7 @@ class Requests {
   }
 
   /** Joins the queue and stays in it until the nodes are killed. */
-  async wait(holder: string): Promise<void> {
+  async wait(holder: string, options: Partial<AcquireRequest>): Promise<void> {
     const metadata = { reason: `${holder} is next` };
     const request = {
       domain: QUEUE,
@@ -42,7 +42,7 @@ class Requests {
       ttlMs: DAY_MS / 2,
       waitMs: DAY_MS,
       metadata,
-      minHoldMs: 1,
+      ...options,
     };
     this.waiting.push(request);
     // The call fails when the nodes are killed. An earlier failure shows as a waiter that never arrives.
@@ -157,6 +157,8 @@ async function writeSnapshotPart(cluster: FixtureCluster, requests: Requests): P
   await api.call('ChangeLimits', { queueLimit: 7, leasesPerPrincipal: 500, prefixQuotas });
   await requests.hold({ domain: QUEUE, metadata: { region: 'eu', city: 'Zürich' } });
   await requests.hold({ domain: SEMAPHORE.name, slots: SEMAPHORE.slots });
+  for (const holder of ['first reader', 'second reader'])
+    await requests.hold({ domain: 'catalog', holder, shared: true });
   const endThree = await requests.takeThree('snapshot');
   await endThree();
   await requests.hold({ domain: 'snapshot/live-min-hold', minHoldMs: DAY_MS });
@@ -173,7 +175,7 @@ async function writeSnapshotPart(cluster: FixtureCluster, requests: Requests): P
   await cluster.kill();
   await cluster.start([...MEMBERS, 'n4']);
   await cluster.available(() => api.call('TransferLeadership', { toNodeId: 'n1' }));
-  await requests.wait('first waiter');
+  await requests.wait('first waiter', { shared: true });
 }
 
 async function writeTail(cluster: FixtureCluster, requests: Requests): Promise<void> {
@@ -190,7 +192,8 @@ async function writeTail(cluster: FixtureCluster, requests: Requests): Promise<v
   await Promise.all([
     requests.hold({ domain: 'tail/held', ttlMs: DAY_MS - 1, metadata: { job: '42' } }),
     requests.hold({ domain: SEMAPHORE.name, slots: SEMAPHORE.slots }),
-    requests.wait('second waiter'),
+    requests.wait('second waiter', { minHoldMs: 1 }),
+    requests.hold({ domain: 'catalog', shared: true }),
     endThree(),
     release(),
     cluster.api('n1').call('ForceRelease', { domain: 'tail/opened', token, note: 'run again', coolDown: true }),

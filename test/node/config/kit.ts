@@ -18,7 +18,7 @@ export function configOf(nodeId: NodeId, dataDir: string, peerAddress: string, c
     form: true,
     floor: ZERO_REVISION,
     holdMs: 0,
-    maxClusterVersion: 4,
+    maxClusterVersion: 5,
     clientCertFile: '',
     clientKeyFile: '',
     clientCaFile: '',

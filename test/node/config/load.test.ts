@@ -52,7 +52,7 @@ describe('a valid configuration', () => {
       form: false,
       floor: 0,
       holdMs: 0,
-      maxClusterVersion: 4,
+      maxClusterVersion: 5,
       clientCertFile: '',
       clientKeyFile: '',
       clientCaFile: '',

@@ -125,6 +125,12 @@ describe('lock', () => {
     expect(await start('lock cron --min-hold 1h true').exited).toBe(123);
   });
 
+  it('runs beside other readers with --shared, under their token', async () => {
+    const { token } = await client.acquire('read', { shared: true });
+    const reader = start('lock read --shared sh -c', 'echo $FENCING_DOMAIN $FENCING_TOKEN');
+    expect([await reader.exited, reader.stdout, await tokenOf('read#1')]).toEqual([0, `read ${token}\n`, 0n]);
+  });
+
   it('gives up after --wait', async () => {
     await client.acquire('i');
     const late = start('lock i --wait 0s --json');

@@ -157,7 +157,16 @@ describe.skipIf(chromiumMissing !== undefined)(`the dashboard (${chromiumMissing
     await show('domain=gpu');
     await tab.untilText('#current', /Slots gpu#0 gpu#1$/);
     await tab.page.locator('#current').getByRole('link', { name: 'gpu#1' }).click();
-    await tab.untilText('#current, #queue', /Holder second .*\n.* semaphore gpu$/);
+    await tab.untilText('#current, #queue', /Holder second .*\n.* for gpu$/);
+  });
+
+  it('shows the readers of a domain together', async () => {
+    for (const holder of ['first', 'second']) await take('index', holder, { shared: true });
+    await show('prefix=index');
+    await tab.page.getByRole('link', { name: 'shared by readers' }).click();
+    await untilDomains(tab, ['index#0', 'index#1']);
+    await show('domain=index');
+    await tab.untilText('#current', /Shared index#0 index#1 Token/);
   });
 
   it('holds the feed still while it is paused', async () => {

@@ -112,6 +112,8 @@ describe('requests', () => {
     expect(acquireFaults({ slots: 2, domain: 'h'.repeat(248) })).toEqual([
       'domain has 248 bytes; a name with slots has at most 247',
     ]);
+    for (const more of [{ slots: 2 }, { coolDownMs: 1 }, { minHoldMs: 1 }, { domain: 'h'.repeat(248) }])
+      expect(acquireFaults({ shared: true, ...more })).toEqual([expect.stringContaining('shared')]);
     expect(acquireFaults({ seenRevision: 2n ** 53n })).toHaveLength(1);
     expect(acquireFaults({ holder: 'é'.repeat(128) })).toEqual(['holder has 256 bytes; it must have 1 to 255']);
   });
