@@ -2,6 +2,8 @@
 import type { Call, Freshness } from '../base/api.js';
 import { MAX_PAGE_SIZE } from '../base/limits.js';
 import { ClosedError, type FencepostError, UnexpectedAnswerError } from './errors.js';
+import { group } from './group/group.js';
+import { type GroupOptions, groupSettings, type ShardWork } from './group/options.js';
 import { elect, type ElectOptions } from './lease/elect.js';
 import { Holdings } from './lease/holdings.js';
 import type { Lease } from './lease/lease.js';
@@ -173,6 +175,25 @@ export class Client implements AsyncDisposable {
     } finally {
       this.#elections.delete(close);
     }
+  }
+
+  /**
+   * Joins the group `name` (up to 210 bytes), whose live workers divide `options.shards` shards evenly. Calls
+   * `work(shard, lease, stop)` for each shard that this worker gets. `shard` counts from 0, and `lease` has that shard's
+   * own token. A previous owner may still be running, and only a guard stops its writes.
+   *
+   * `stop` aborts when the shard must move, its lease is lost or the worker leaves. `work` must then return or throw
+   * the abort error. Any other error goes to `options.onError`, and `work` starts again with back-off. If `work`
+   * returns early, the worker keeps the shard and does not call `work` again under that lease.
+   *
+   * Resolves after `options.signal` has aborted and the shards are released. Rejects with {@link InvalidOptionsError}
+   * if an argument is invalid or the group has another number of shards, with {@link ClosedError} if the client is
+   * closed, and on any other {@link FencepostError} that is not retryable. No lease is held once the promise settles.
+   */
+  async group(name: string, options: GroupOptions, work: ShardWork): Promise<void> {
+    const { callTimeoutMs, logger } = this.#settings;
+    const ports = { client: this, runtime: this.#runtime, transport: this.#transport, closed: this.#closed.signal };
+    await group({ ...ports, callTimeoutMs, logger }, groupSettings(name, options, work));
   }
 
   /**

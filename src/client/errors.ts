@@ -142,7 +142,10 @@ export class UnexpectedAnswerError extends FencepostError {
   }
 }
 
-/** An option or argument is invalid. The message lists every problem. No request was sent. */
+/**
+ * An option or argument is invalid. The message lists every problem. No request was sent, unless the problem is that
+ * a group has another number of shards.
+ */
 export class InvalidOptionsError extends FencepostError {
   static {
     brandError(this, 'InvalidOptionsError');

@@ -43,6 +43,8 @@ export { ERRORS } from '../base/errors.js';
 export type { Outcome, Reason } from '../base/errors.js';
 export type { Client } from './client.js';
 export { encodeDomain } from './encode-domain.js';
+export type { GroupOptions, ShardWork } from './group/options.js';
+export { shardOf } from './group/shard-of.js';
 export type { LeaseEvent, Logger } from './lease/events.js';
 export type { AcquireAllOptions, WithLeaseOptions, WithLeasesOptions } from './lease/several.js';
 export type { ElectOptions } from './lease/elect.js';

@@ -350,7 +350,7 @@ export function rejectGenerator(method: string, value: unknown): void {
 }
 
 /** Reports unknown options. Otherwise a typo such as `ttl` for `ttlMs` would silently select the default. */
-function unknownOptionProblems(others: object): string[] {
+export function unknownOptionProblems(others: object): string[] {
   return Object.keys(others).map((name) => `unknown option ${name}`);
 }
 
@@ -360,7 +360,7 @@ export function requireObject(method: string, options: unknown): void {
 }
 
 /** Avoids `instanceof`, so that a signal from another realm or from a polyfill is accepted. */
-function isSignal(value: unknown): boolean {
+export function isSignal(value: unknown): boolean {
   if (value === undefined) return true;
   const { aborted, addEventListener } = (value ?? {}) as Partial<AbortSignal>;
   return typeof aborted === 'boolean' && typeof addEventListener === 'function';
@@ -380,7 +380,8 @@ export function throwIfInvalid(method: string, problems: readonly string[]): voi
   if (problems.length > 0) throw new InvalidOptionsError(`${method}: ${problems.join('; ')}.`);
 }
 
-function isInteger(value: unknown, min: number, max: number): boolean {
+/** Whether `value` is an integer from `min` to `max`. */
+export function isInteger(value: unknown, min: number, max: number): boolean {
   return Number.isInteger(value) && within(value as number, min, max);
 }
 
@@ -388,6 +389,7 @@ function within(value: number, min: number, max: number): boolean {
   return value >= min && value <= max;
 }
 
-function show(value: unknown): string {
+/** Formats an invalid value for an error message. */
+export function show(value: unknown): string {
   return typeof value === 'string' ? JSON.stringify(value) : String(value);
 }

@@ -102,7 +102,7 @@ async function leadOnce<T>(lease: Lease, quit: AbortSignal, lead: Lead<T>): Prom
 }
 
 /** Whether `error` comes from an operation that a signal aborted with `reason`. */
-function isCausedByAbort(error: unknown, reason: unknown): boolean {
+export function isCausedByAbort(error: unknown, reason: unknown): boolean {
   if (error === reason) return true;
   return isError(error) && (error.name === 'AbortError' || error.cause === reason);
 }

@@ -1,0 +1,108 @@
+/** Takes and gives up shards until a worker has its share. */
+import { follow, onAbort } from '../abort.js';
+import { InvalidOptionsError, NotGrantedError } from '../errors.js';
+import type { Lease } from '../lease/lease.js';
+import { pauseBeforeRetry } from './members.js';
+import { shardNumber, shardsName } from './names.js';
+import { runWork } from './work.js';
+import type { Worker } from './worker.js';
+
+/** The limit of open acquires. Without it, the first of many starting workers would ask for every shard at once. */
+const MAX_WAITING = 16;
+/**
+ * The limit of open releases. A node runs a client's releases and renewals of one semaphore in order, so hundreds of
+ * releases could delay the renewal of the other shards past their TTL.
+ */
+const RELEASE_LANES = 16;
+
+/** The shards under one member lease. A claim stands for one shard, from its acquire to its release. */
+export class Shards {
+  readonly #worker: Worker;
+  readonly #stop: AbortSignal;
+  /** The claims that count towards the share, oldest first. An aborted claim leaves these sets at once. */
+  readonly #waiting = new Set<AbortController>();
+  readonly #held = new Set<AbortController>();
+  readonly #unfinished = new Set<Promise<void>>();
+  /** The latest work on each shard. */
+  readonly #runs = new Map<number, Promise<void>>();
+  /** The latest release in each lane. */
+  readonly #releases = new Map<number, Promise<void>>();
+  #share = 0;
+
+  /** `stop` ends all claims. */
+  constructor(worker: Worker, stop: AbortSignal) {
+    this.#worker = worker;
+    this.#stop = stop;
+  }
+
+  /** Sets the number of shards to hold. Open acquires are given up first, and then the newest shards. */
+  resize(share: number): void {
+    this.#share = share;
+    for (const claim of [...this.#held, ...this.#waiting].slice(share)) claim.abort();
+    this.#fill();
+  }
+
+  /** Resolves when all shards are released. Call it after `stop` has aborted. */
+  async ended(): Promise<void> {
+    await Promise.all(this.#unfinished);
+  }
+
+  #fill(): void {
+    while (!this.#stop.aborted && this.#waiting.size < Math.min(MAX_WAITING, this.#share - this.#held.size)) {
+      const finished = this.#claim().finally(() => this.#unfinished.delete(finished));
+      this.#unfinished.add(finished);
+    }
+  }
+
+  async #claim(): Promise<void> {
+    const { client, name, shards, terms, fail } = this.#worker;
+    const claim = new AbortController();
+    const { signal } = claim;
+    this.#waiting.add(claim);
+    onAbort(signal, () => {
+      this.#waiting.delete(claim);
+      this.#held.delete(claim);
+      this.#fill();
+    });
+    const unfollow = follow(this.#stop, claim);
+    try {
+      while (!signal.aborted) {
+        await client.elect(shardsName(name), { ...terms, slots: shards, signal }, (lease) => this.#hold(claim, lease));
+        await pauseBeforeRetry(this.#worker, signal);
+      }
+    } catch (error) {
+      fail(error instanceof NotGrantedError && error.reason === 'slots_differ' ? resized(this.#worker, error) : error);
+    }
+    unfollow();
+  }
+
+  async #hold(claim: AbortController, lease: Lease): Promise<void> {
+    const shard = shardNumber(lease.domain);
+    // A semaphore that an operator has grown has slots that are not shards. The lowest free slot is granted first, so
+    // a later attempt gets a shard once one is free.
+    if (shard >= this.#worker.shards || claim.signal.aborted) return;
+    this.#waiting.delete(claim);
+    this.#held.add(claim);
+    follow(lease.signal, claim);
+    this.#fill();
+    // A lost shard may come back while its earlier work is still stopping.
+    await inTurn(this.#runs, shard, () => runWork(this.#worker, shard, lease, claim.signal));
+    claim.abort();
+    await inTurn(this.#releases, shard % RELEASE_LANES, () => lease.release());
+  }
+}
+
+/** Runs `task` after the earlier tasks with the same key. */
+function inTurn(latest: Map<number, Promise<void>>, key: number, task: () => Promise<void>): Promise<void> {
+  const done = (latest.get(key) ?? Promise.resolve()).then(task);
+  latest.set(key, done);
+  return done;
+}
+
+function resized({ name, shards }: Worker, cause: NotGrantedError): InvalidOptionsError {
+  return new InvalidOptionsError(
+    `group ${name}: this worker has shards: ${shards}, but the group was created with another number. Use the number ` +
+      `that "fencepost semaphore list" shows, or stop all workers and run "fencepost semaphore delete ${shardsName(name)}".`,
+    { cause },
+  );
+}

@@ -1,0 +1,48 @@
+/** Runs the caller's work on one shard. */
+import { onAbort } from '../abort.js';
+import { isCausedByAbort } from '../lease/elect.js';
+import type { Lease } from '../lease/lease.js';
+import { rejectGenerator } from '../options.js';
+import { pause } from '../pause.js';
+import { pauseBeforeRetry } from './members.js';
+import type { Worker } from './worker.js';
+
+/** The pause after the first failure, in milliseconds. It doubles, and jitter shortens it by up to half. */
+const BACKOFF_MS = 200;
+/** The longest pause. Work that has run for this long starts again with the shortest one. */
+const MAX_BACKOFF_MS = 30_000;
+
+/** Resolves once the shard must go, and the work has ended or has exceeded the stop timeout. Never rejects. */
+export async function runWork(worker: Worker, shard: number, lease: Lease, stop: AbortSignal): Promise<void> {
+  if (stop.aborted) return;
+  const { runtime, stopTimeoutMs } = worker;
+  const stopped = new Promise<void>((resolve) => onAbort(stop, resolve));
+  const ended = new AbortController();
+  const running = runUntilReturn(worker, shard, lease, stop).then(() => {
+    ended.abort();
+  });
+  await Promise.race([running, stopped]);
+  // Work may release its own lease, as `await using` does. The shard must then be acquired again.
+  await (lease.state === 'released' ? pauseBeforeRetry(worker, stop) : stopped);
+  await pause(runtime.timers, stopTimeoutMs, ended.signal);
+  if (ended.signal.aborted) return;
+  const problem = `The work still runs ${stopTimeoutMs} ms after its stop signal, and its shard is released.`;
+  worker.report(new Error(`${problem} Make the work return when the signal aborts, or raise stopTimeoutMs.`), shard);
+}
+
+async function runUntilReturn(worker: Worker, shard: number, lease: Lease, stop: AbortSignal): Promise<void> {
+  const { runtime, work } = worker;
+  let backoffMs = BACKOFF_MS;
+  do {
+    const startMs = runtime.clocks.monotonicMs();
+    try {
+      rejectGenerator('group', await work(shard, lease, stop));
+      return;
+    } catch (error) {
+      if (!stop.aborted || !isCausedByAbort(error, stop.reason)) worker.report(error, shard);
+    }
+    if (runtime.clocks.monotonicMs() - startMs >= MAX_BACKOFF_MS) backoffMs = BACKOFF_MS;
+    await pause(runtime.timers, backoffMs * (0.5 + runtime.random() / 2), stop);
+    backoffMs = Math.min(2 * backoffMs, MAX_BACKOFF_MS);
+  } while (lease.state !== 'released' && !stop.aborted);
+}

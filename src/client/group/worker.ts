@@ -1,0 +1,32 @@
+/** What the parts of one call of `Client.group` share. */
+import type { ElectOptions } from '../lease/elect.js';
+import type { Logger } from '../lease/events.js';
+import type { Lease } from '../lease/lease.js';
+import type { Transport } from '../rpc/retry.js';
+import type { Runtime } from '../runtime.js';
+import type { Observation } from '../watch/observe.js';
+import type { GroupSettings } from './options.js';
+
+/** The parts of the client that a group uses. */
+export interface GroupPorts {
+  readonly runtime: Runtime;
+  readonly transport: Transport;
+  readonly callTimeoutMs: number;
+  readonly logger: Logger | undefined;
+  /** Aborts when the client is closed. */
+  readonly closed: AbortSignal;
+  readonly client: {
+    elect(name: string, options: ElectOptions, lead: (lease: Lease, stop: AbortSignal) => Promise<void>): Promise<void>;
+    observe(prefix: string, options: { from: bigint; signal: AbortSignal }): AsyncIterable<Observation>;
+  };
+}
+
+/** One worker of a group. */
+export interface Worker extends GroupPorts, Omit<GroupSettings, 'signal' | 'onError'> {
+  /** The options of the member lease and of each shard lease. */
+  readonly terms: ElectOptions;
+  /** Reports an error after which the worker continues. Never throws. */
+  readonly report: (error: unknown, shard?: number) => void;
+  /** Makes the worker leave, and `group` reject with `error`. */
+  readonly fail: (error: unknown) => void;
+}
