@@ -37,6 +37,7 @@ export const COMMANDS: readonly Entry[] = [
   { name: 'verify', about: 'check whether a token is current', load: () => import('./leases/verify.js') },
   { name: 'get', about: "show a domain's holder and waiters", load: () => import('./leases/get.js') },
   { name: 'list', about: 'list the domains that are in use', load: () => import('./leases/list.js') },
+  { name: 'group', about: 'show which worker has which shard', load: () => import('./leases/group.js') },
   { name: 'watch', about: 'print lease changes as they happen', load: () => import('./leases/watch.js') },
   {
     name: 'transfer-leadership',
