@@ -96,7 +96,18 @@ module.exports = {
       from: { path: '^src/dashboard/' },
       to: { pathNot: '^src/dashboard/', dependencyTypesNot: ['type-only'] },
     },
-    only('guard', '^src/guard/(?!grpc/)', '^src/(guard|base)/', 'A guard lives in the process that owns the resource.'),
+    only(
+      'fence-file',
+      '^src/guard/fence-file/',
+      '^src/(guard/|base/|storage/files[.]ts)',
+      'A fence file is replaced in the same way as the files of a node.',
+    ),
+    only(
+      'guard',
+      '^src/guard/(?!grpc/|fence-file/)',
+      '^src/(guard|base)/',
+      'A guard lives in the process that owns the resource.',
+    ),
     only(
       'grpc-guard',
       '^src/guard/grpc/',

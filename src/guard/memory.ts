@@ -3,24 +3,26 @@
  * serial device. The owning process acts as a small server. Callers send domain, token, cluster and incarnation with
  * every request, and the owner accesses the resource only through this guard.
  *
- * Fences are kept in memory and are lost with the process. After a restart the guard accepts the first token that
- * arrives, even a stale one. That is safe if the resource's state is also lost, or if nothing else can access the
- * resource while the process is down and the next holder reinitialises it. State that outlives the process needs a
- * guard with a durable fence.
+ * {@link memoryFence} loses its fences with the process. After a restart it accepts the first token that arrives, even
+ * a stale one. That is safe if the resource's state is also lost. A device, or any other state that outlives the
+ * process, needs {@link durableMemoryFence}.
  *
  * @packageDocumentation
  */
 import { serializable } from '../base/json.js';
-import { admitAll, checkLease, type Fence, fenceOf, leasesOf, namedIssuer } from './core/fence.js';
+import { admitAll, checkLease, type Fence, fenceOf, type FenceStore, leasesOf, namedIssuer } from './core/fence.js';
 import { finished } from './core/finished.js';
-import { Mutex } from './core/mutex.js';
+import { hasMethod } from './core/has-method.js';
+import { type DomainState, stateOf, StoredFences } from './core/memory-fences.js';
+import type { Mutex } from './core/mutex.js';
 import { observerOf, type ObserverOptions } from './core/observer.js';
 import { sharedWeakMap } from './core/shared-state.js';
 import { openTenure } from './core/tenure.js';
 import { withTimeout, type WorkTimeOptions, workTimeoutOf } from './core/timeout.js';
 import type { Applied, FencedLease, LeaseInput, Rejected, Stale } from './core/types.js';
 
-export type { Fence } from './core/fence.js';
+export { createFenceFile, fenceFile } from './fence-file/store.js';
+export type { Fence, FenceStore } from './core/fence.js';
 export type { Applied, FencedLease, LeaseInput, Missing, Outcome, Rejected, Retry, Stale } from './core/types.js';
 export type { GuardEvent, ObserverOptions } from './core/observer.js';
 export type { WorkTimeOptions } from './core/timeout.js';
@@ -68,7 +70,7 @@ export interface MemoryFence<R> {
    * in flight, because they cannot be undone. Give effects on a device that may hang their own timeout.
    */
   run<T>(lease: LeaseInput | readonly LeaseInput[], work: MemoryWork<R, T>): Promise<MemoryOutcome<T>>;
-  /** Returns the fence of a domain, or undefined if the domain has had none since the process started. */
+  /** Returns the fence of a domain, or undefined if the guard knows none. */
   fence(domain: string): Fence | undefined;
   /**
    * Operator command: makes the domain's fence accept tokens from `cluster` only. The fence keeps its token, so
@@ -83,45 +85,115 @@ export interface MemoryFence<R> {
   reset(lease: LeaseInput): void;
 }
 
-/** The state of one domain. It is never evicted, because a forgotten fence would let a stale holder write. */
-interface DomainState {
-  readonly mutex: Mutex;
-  fence: Fence | undefined;
+/**
+ * A {@link MemoryFence} whose fences survive a restart. `open` and `run` store a raised fence before the work starts,
+ * within `workTimeoutMs`. If the store fails, a method rejects without calling the work, and is safe to repeat.
+ */
+export interface DurableMemoryFence<R> extends Omit<MemoryFence<R>, 'allowIssuer' | 'reset'> {
+  /** Like {@link MemoryFence.allowIssuer}, but waits for the domain's earlier runs and stores the fence. */
+  allowIssuer(domain: string, cluster: string): Promise<boolean>;
+  /** Like {@link MemoryFence.reset}, but waits for the domain's earlier runs and stores the fence. */
+  reset(lease: LeaseInput): Promise<void>;
+  /** Rejects the runs that have not started, waits for the others and their effects, and closes the store. */
+  close(): Promise<void>;
 }
 
 /** The domains of each resource, shared by all guards of that resource. */
 const domainsByResource = sharedWeakMap<Map<string, DomainState>>('memory');
+/** The resources that have a durable guard. A second guard would act on them without storing its fences. */
+const storesByResource = sharedWeakMap<FenceStore>('memory-store');
+const ONE_GUARD = 'this resource already has a guard, and a durable guard must be the only one: share the first guard';
 
 /**
  * Creates a guard for `resource`. The guard exposes the resource only inside {@link Act}; do not access it through any
- * other reference. Throws a TypeError if an option is invalid.
+ * other reference. Throws a TypeError if an option is invalid, or if the resource has a durable guard.
  */
 export function memoryFence<R extends object>(
   resource: R,
   options: WorkTimeOptions & ObserverOptions = {},
 ): MemoryFence<R> {
+  if (storesByResource.has(resource)) throw new TypeError(ONE_GUARD);
+  const states = domainsByResource.get(resource) ?? new Map<string, DomainState>();
+  const guard = createGuard(resource, options, states);
+  domainsByResource.set(resource, states);
+  return {
+    ...guard,
+    allowIssuer(domain, cluster) {
+      const state = states.get(domain);
+      if (state?.fence === undefined) return false;
+      state.fence = serializable({ ...state.fence, issuer: namedIssuer(cluster) });
+      return true;
+    },
+    reset(given) {
+      const lease = checkLease(given);
+      stateOf(states, lease.domain).fence = fenceOf(lease);
+    },
+  };
+}
+
+/**
+ * Creates a guard like {@link memoryFence} that keeps its fences in `store`, such as a {@link fenceFile}. Rejects with
+ * the store's error if the fences cannot be loaded. Rejects with a TypeError if an option, the store or a loaded fence
+ * is invalid, or if the resource already has a guard.
+ */
+export async function durableMemoryFence<R extends object>(
+  resource: R,
+  store: FenceStore,
+  options: WorkTimeOptions & ObserverOptions = {},
+): Promise<DurableMemoryFence<R>> {
+  if (!hasMethod(store, 'load') || !hasMethod(store, 'save'))
+    throw new TypeError('store must have the methods load and save: pass fenceFile(path), or your own FenceStore');
+  if (storesByResource.has(resource) || domainsByResource.has(resource)) throw new TypeError(ONE_GUARD);
+  const stored = new StoredFences(store);
+  const guard = createGuard(resource, options, stored.states, stored);
+  storesByResource.set(resource, store);
+  await stored.load().catch((error: unknown) => {
+    storesByResource.delete(resource);
+    throw error;
+  });
+  let closing: Promise<void> | undefined;
+  return {
+    ...guard,
+    allowIssuer: (domain, cluster) =>
+      stored.change(domain, (fence) => fence && serializable({ ...fence, issuer: namedIssuer(cluster) })),
+    async reset(given) {
+      const lease = checkLease(given);
+      await stored.change(lease.domain, () => fenceOf(lease));
+    },
+    close: () => (closing ??= stored.close().finally(() => storesByResource.delete(resource))),
+  };
+}
+
+function createGuard<R>(
+  resource: R,
+  options: WorkTimeOptions & ObserverOptions,
+  states: Map<string, DomainState>,
+  stored?: StoredFences,
+): Pick<MemoryFence<R>, 'open' | 'run' | 'fence'> {
   const limitMs = workTimeoutOf(options);
   const observe = observerOf(options);
-  const domainStates = domainsByResource.get(resource) ?? new Map<string, DomainState>();
-  domainsByResource.set(resource, domainStates);
-
-  const stateOf = (domain: string): DomainState => {
-    const state = domainStates.get(domain) ?? { mutex: new Mutex(), fence: undefined };
-    domainStates.set(domain, state);
-    return state;
-  };
 
   const checkAndRun = async <T>(
     leases: readonly FencedLease[],
     runner: EffectRunner<R>,
     work: MemoryWork<R, T>,
   ): Promise<MemoryOutcome<T>> => {
-    const verdict = admitAll(leases, (domain) => stateOf(domain).fence);
+    const verdict = admitAll(leases, (domain) => stateOf(states, domain).fence);
     if (verdict.status !== 'admitted') return verdict;
     // Raise before the work, because effects cannot be undone. If failed work left the fence low, a stale holder could
     // act after those effects. A fence raised without effects is harmless.
-    for (const { domain, fence } of verdict.raised) stateOf(domain).fence = fence;
-    const value = await withTimeout(runner.run(work), limitMs, () => {
+    const raiseAndWork: MemoryWork<R, T> = (act) => {
+      if (stored === undefined) {
+        for (const { domain, fence } of verdict.raised) stateOf(states, domain).fence = fence;
+        return work(act);
+      }
+      // As an effect, a save keeps its domains locked after a timeout, so it cannot overwrite a later save.
+      return act(async (_, signal) => {
+        await stored.raise(leases);
+        signal.throwIfAborted();
+      }).then(() => work(act));
+    };
+    const value = await withTimeout(runner.run(raiseAndWork), limitMs, () => {
       runner.abort();
       const domains = leases.map(({ domain }) => domain).join(', ');
       return new Error(
@@ -137,7 +209,7 @@ export function memoryFence<R extends object>(
     work: MemoryWork<R, T>,
   ): Promise<MemoryOutcome<T>> => {
     const leases = leasesOf(given);
-    const mutexes = leases.map(({ domain }) => stateOf(domain).mutex);
+    const mutexes = leases.map(({ domain }) => stateOf(states, domain).mutex);
     const runner = new EffectRunner(resource);
     // The caller's promise settles at the timeout, but the locks are held until all effects in flight have ended.
     const outcome = await new Promise<MemoryOutcome<T>>((resolve, reject) => {
@@ -153,17 +225,7 @@ export function memoryFence<R extends object>(
   return {
     run,
     open: (lease) => openTenure<MemoryTenure<R>['run']>(lease, (opened) => (work) => run(opened, work)),
-    fence: (domain) => domainStates.get(domain)?.fence,
-    allowIssuer(domain, cluster) {
-      const state = domainStates.get(domain);
-      if (state?.fence === undefined) return false;
-      state.fence = serializable({ ...state.fence, issuer: namedIssuer(cluster) });
-      return true;
-    },
-    reset(given) {
-      const lease = checkLease(given);
-      stateOf(lease.domain).fence = fenceOf(lease);
-    },
+    fence: (domain) => states.get(domain)?.fence,
   };
 }
 

@@ -1,14 +1,24 @@
+import { join } from 'node:path';
 import type { GuardedStore, GuardSubject } from '../../src/guard/conformance/index.js';
-import { type FencedLease, memoryFence, type MemoryWork } from '../../src/guard/memory.js';
+import {
+  createFenceFile,
+  type DurableMemoryFence,
+  durableMemoryFence,
+  type FencedLease,
+  fenceFile,
+  type MemoryFence,
+  memoryFence,
+  type MemoryWork,
+} from '../../src/guard/memory.js';
+import { temporaryFolder } from '../support/cleanup.js';
+import { builtModule, killMidOperation } from './killed.js';
 import { describeConformance } from './suite.js';
 
 type Rows = Map<string, string>;
 
 const ENDS = 'fences and data are lost together with the process';
 
-function create(): GuardedStore {
-  const rows: Rows = new Map();
-  const fence = memoryFence(rows);
+function storeOf(rows: Rows, fence: MemoryFence<Rows> | DurableMemoryFence<Rows>): GuardedStore {
   const row = (domain: string, item: string): string => `${domain} ${item}`;
   const put =
     (domain: string, item: string, value: string, between: () => Promise<void>): MemoryWork<Rows, void> =>
@@ -38,27 +48,68 @@ function create(): GuardedStore {
         }),
       ),
     maxJump: 631_152_000_000_000n,
-    reset(lease) {
-      fence.reset(lease);
-      return Promise.resolve();
+    async reset(lease) {
+      await fence.reset(lease);
     },
-    allowIssuer(domain, cluster) {
-      fence.allowIssuer(domain, cluster);
-      return Promise.resolve();
+    async allowIssuer(domain, cluster) {
+      await fence.allowIssuer(domain, cluster);
     },
   };
 }
 
+const HANG_IN_WORK = `
+import { durableMemoryFence, fenceFile } from '${builtModule('guard/memory.js')}';
+const fence = await durableMemoryFence({}, fenceFile(process.argv[1]));
+await fence.run(JSON.parse(process.argv[2]), () => new Promise(() => console.log('acting')));`;
+
+/** The rows stand for a device, so they outlive the guard. */
+async function createDurable(): Promise<GuardedStore> {
+  const file = join(temporaryFolder(), 'fences');
+  const rows: Rows = new Map();
+  await createFenceFile(file);
+  const fence = await durableMemoryFence(rows, fenceFile(file));
+  const restart = async (): Promise<void> => {
+    await fence.close();
+    Object.assign(fence, await durableMemoryFence(rows, fenceFile(file)));
+  };
+  return {
+    ...storeOf(rows, fence),
+    restart,
+    async writeAndCrash(lease, item, value) {
+      await fence.close();
+      await killMidOperation(HANG_IN_WORK, file, JSON.stringify({ ...lease, token: String(lease.token) }));
+      rows.set(`${lease.domain} ${item}`, value);
+      await restart();
+    },
+    close: () => fence.close(),
+  };
+}
+
+const SKIPS = {
+  'lost response': 'an in-process call has no response to lose',
+  'write without a lease': 'the guard cannot see writes that bypass it',
+};
+
 const MEMORY: GuardSubject = {
   name: 'in-process',
-  create: () => Promise.resolve(create()),
+  create() {
+    const rows: Rows = new Map();
+    return Promise.resolve(storeOf(rows, memoryFence(rows)));
+  },
   skips: {
     'crash between check and commit': ENDS,
     restart: ENDS,
-    'lost response': 'an in-process call has no response to lose',
     'passage of time': 'fences are never evicted from memory',
-    'write without a lease': 'the guard cannot see writes that bypass it',
+    ...SKIPS,
   },
 };
 
 describeConformance(MEMORY);
+describeConformance(
+  {
+    name: 'in-process, durable',
+    create: createDurable,
+    skips: { ...SKIPS, 'passage of time': 'fences are never evicted from the file' },
+  },
+  { rounds: 50 },
+);

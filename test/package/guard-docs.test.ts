@@ -157,6 +157,8 @@ describe.each(EDITIONS)("the guards' pages and the README of $name", (edition) =
       create table orders (id int, status text); insert into orders values (7, 'paid');
       create table parts (domain text)`);
     await pool.query(sqlOf(edition, 'alter table account', 'fence_issuer text'));
+    for (const sql of blocksOf(edition, 'sql'))
+      if (sql.startsWith('create table applied_message')) await pool.query(sql);
   }
 
   async function startMariadb(): Promise<void> {

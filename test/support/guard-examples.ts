@@ -64,6 +64,14 @@ export const EXAMPLE_SETUPS: readonly ExampleSetup[] = [
     show: 'console.log(done.status, plotter.at);',
     prints: /^applied 2$/,
   },
+  { block: 'await createFenceFile(', given: '', show: '', prints: /^$/ },
+  {
+    block: 'durableMemoryFence(valve',
+    given: 'const valve = { turnTo: (percent: number) => console.log(percent) };\n',
+    show: `const restarted = await durableMemoryFence(valve, fenceFile('state/valve.fences'));
+console.log(done.status, (await restarted.open({ ...lease, token: 1n })).status);`,
+    prints: /^40\napplied stale$/,
+  },
   {
     block: 'postgresFence(pool, { limitMs: 10_000 }); // at most',
     formerly: 'postgresFence(new pg.Pool(), {',
@@ -213,6 +221,29 @@ counting.end();
 for await (const { qty } of counting) console.log(qty);
 console.log((await new pg.Pool().query('select qty from stock')).rows[0].qty);`,
     prints: /^8\n8$/,
+    needs: 'postgres',
+  },
+  {
+    block: "'XADD'",
+    given: '',
+    show: `await fence.open({ ...lease, token: BigInt(lease.token) + 1n });
+const late = await append('late', '{}');
+const entries = await new Redis({}).xrange('{orders/eu}:events', '-', '+');
+console.log(late.status, entries.map(([, fields]) => fields[1]).join());`,
+    prints: /^stale order-7-paid$/,
+    needs: 'redis',
+  },
+  {
+    // The consumer gets a duplicate, a valid message that was overtaken, and a lease of another domain.
+    block: 'function stockMessage(',
+    given: '',
+    show: `const message = (token: bigint, qty: number, domain = 'stock/eu') => stockMessage({ ...lease, domain, token }, 'a', qty);
+const first = message(5n, 1);
+for (const each of [first, message(5n, 2), first, message(6n, 4), message(5n, 3), message(7n, 5, 'other')]) {
+  const result = await apply(each).then(({ status }) => status, ({ name }) => name);
+  console.log(result, (await new pg.Pool().query('select qty from stock')).rows[0].qty);
+}`,
+    prints: /^applied 1\napplied 2\napplied 2\napplied 4\nstale 4\nTypeError 4$/,
     needs: 'postgres',
   },
   {

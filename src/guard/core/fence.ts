@@ -14,6 +14,20 @@ export interface Fence {
   readonly incarnation: string;
 }
 
+/** Durable storage for the fences of an in-process guard. Only one guard may use the stored fences at a time. */
+export interface FenceStore {
+  /** Returns all fences by domain. The guard calls it once. It must throw if a fence may be lost or damaged. */
+  load(): Promise<ReadonlyMap<string, Fence>> | ReadonlyMap<string, Fence>;
+  /**
+   * Replaces the fences of these domains, and keeps all others. It must finish only when they would survive a power
+   * failure. Calls overlap only for different domains. A failed or interrupted call may leave the old or the new fence
+   * of each domain, but must never overwrite that of a later call.
+   */
+  save(fences: ReadonlyMap<string, Fence>): Promise<void> | void;
+  /** Releases what a successful `load` has acquired. The guard calls it once, when no save or effect is in flight. */
+  close?(): Promise<void> | void;
+}
+
 /** The operation may proceed. `fence` must be stored atomically with it; it is undefined if nothing changes. */
 export interface Admitted {
   readonly status: 'admitted';
