@@ -2,6 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { retryUntilSettled } from '../../src/guard/conformance/check.js';
 import { conformanceCases, type ConformanceOptions, type GuardSubject } from '../../src/guard/conformance/index.js';
 import { IN_GATE } from '../support/gate.js';
 import { viaJson } from './json.js';
@@ -36,6 +37,18 @@ export function describeConformance(subject: GuardSubject, options: ConformanceO
           expect(documented.get(name)).toBe(skipped);
         });
     }
+    it('accepts readers that create or raise a fence together, with one token', async () => {
+      const store = await subject.create();
+      onTestFinished(() => store.close());
+      const lease = { domain: `readers/${randomUUID()}`, cluster: 'prod', incarnation: 'a'.repeat(32) };
+      const openTogether = async (token: bigint): Promise<string[]> => {
+        const readers = Array.from({ length: 4 }, () => retryUntilSettled(() => store.open({ ...lease, token })));
+        return [...new Set((await Promise.all(readers)).map(({ status }) => status))];
+      };
+      expect(await openTogether(5n)).toEqual(['applied']);
+      expect(await openTogether(7n)).toEqual(['applied']);
+      expect(await openTogether(5n)).toEqual(['stale']);
+    });
     it('a stale outcome survives JSON.stringify', async () => {
       const store = await subject.create();
       onTestFinished(() => store.close());

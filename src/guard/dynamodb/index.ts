@@ -5,7 +5,7 @@
  *
  * Not protected:
  *
- * - Reads, and writes that bypass the guard, including `BatchWriteItem`.
+ * - Reads before `open` or outside a run, and writes that bypass the guard, including `BatchWriteItem`.
  * - Global tables. The last writer wins across regions, so a fence is effective only in its own region. Tables with
  *   multi-region strong consistency reject transactions, so every guarded write throws there.
  * - A table restored from a backup, whose fences may be lower than before.
@@ -60,7 +60,8 @@ export interface FencedWrites<W> {
 
 /**
  * The work of one guarded operation, which collects the writes. The guard calls it once, before it checks the fence and
- * thus even for a stale lease, so it must have no other side effects.
+ * thus even for a stale lease, so it must have no other side effects. Its reads are guarded only after `open`, and
+ * only with `ConsistentRead`.
  */
 export type DynamoWork<W, T> = (data: FencedWrites<W>) => Promise<T> | T;
 

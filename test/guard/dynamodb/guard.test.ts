@@ -68,6 +68,16 @@ describe.skipIf(!DYNAMODB.isHere)(DYNAMODB.name, () => {
     await server[Symbol.asyncDispose]();
   });
 
+  it('reports a read as stale if a later writer got in during the work', async () => {
+    const reader = fresh(5);
+    await fence.open(reader);
+    const read = await fence.run(reader, async () => {
+      await put({ ...reader, token: 6n }, 'one', 'later');
+      return tables.read(reader.domain, 'one');
+    });
+    expect(read).toEqual({ status: 'stale', fence: 6n });
+  });
+
   it('returns missing when a condition of the work fails, and neither writes nor raises the fence', async () => {
     const lease = fresh(5);
     const both = (by: FencedLease) =>
