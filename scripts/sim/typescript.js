@@ -1,5 +1,6 @@
 /** Runs a TypeScript module from `test/`, which Node cannot load by itself. */
 import { existsSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { checkNode, install, root } from '../prepare.js';
 
@@ -10,7 +11,9 @@ const COMMON_JS = {
   load(id) {
     if (!id.endsWith('.cjs')) return undefined;
     const path = JSON.stringify(id);
-    return `import { createRequire } from 'node:module'; export default createRequire(${path})(${path});`;
+    const names = Object.keys(createRequire(id)(id)).join();
+    return `import { createRequire } from 'node:module'; const loaded = createRequire(${path})(${path});
+      export default loaded; export const { ${names} } = loaded;`;
   },
 };
 
