@@ -23,7 +23,7 @@ export interface GroupOptions {
    */
   readonly ttlMs?: number;
   /**
-   * How long the number of workers may differ from before until the shards are divided anew, in milliseconds, from 0 to
+   * How long the number of workers may differ from before until the shards are divided again, in milliseconds, from 0 to
    * 3 600 000. Default: 0. The shards of a worker that has left wait this long for a replacement, which takes them at
    * once. Give all workers the same value.
    */
