@@ -7,6 +7,7 @@ import { renderCluster } from './views/cluster.js';
 import { byId, render } from './views/dom.js';
 import { renderDomain } from './views/domain.js';
 import { renderFeed } from './views/feed.js';
+import { renderGroup } from './views/group.js';
 import { renderLeases } from './views/leases.js';
 import { sentence, userText } from './views/parts.js';
 
@@ -62,6 +63,7 @@ function draw(): void {
   renderCluster(session.cluster);
   if (status !== undefined && activity !== undefined) renderCharts(status.nodeId, activity);
   renderDomain(session);
+  renderGroup(session);
   renderLeases(session);
   renderFeed(session);
 }

@@ -3,6 +3,7 @@ import { Api } from '../api/client.js';
 import { Cluster } from './cluster.js';
 import { Feed } from './feed.js';
 import { Follower } from './follower.js';
+import { Group, groupOf } from './group.js';
 import { LeasePage } from './lease-page.js';
 import type { Source } from './reads.js';
 import type { Route } from './route.js';
@@ -15,6 +16,7 @@ export class Session {
   route: Route;
   page: LeasePage;
   selection: Selection | undefined;
+  group: Group | undefined;
   feed = new Feed();
   follower: Follower;
   /** The `after` of each page before the current one. */
@@ -22,7 +24,13 @@ export class Session {
   readonly #api: Api;
   readonly #source: Source;
   readonly #changed: () => void;
-  readonly #tasks = { cluster: new Task(), page: new Task(), selection: new Task(), follower: new Task() };
+  readonly #tasks = {
+    cluster: new Task(),
+    page: new Task(),
+    selection: new Task(),
+    follower: new Task(),
+    group: new Task(),
+  };
   /** The reads wait for the first status, so that a visitor without a token causes only one denial. */
   #state: 'paused' | 'starting' | 'running' = 'paused';
 
@@ -52,6 +60,7 @@ export class Session {
         this.#state = 'running';
         this.#runPage();
         this.#runSelection();
+        this.#runGroup();
       }
       this.#changed();
     });
@@ -71,6 +80,7 @@ export class Session {
       this.follower = this.#select();
       this.#runSelection();
     }
+    if (groupOf(route) !== groupOf(before)) this.#runGroup();
     this.#changed();
   }
 
@@ -136,6 +146,13 @@ export class Session {
       for (const { lease } of this.page.rows ?? []) if (lease !== undefined) this.feed.learn(lease);
       this.#changed();
     });
+  }
+
+  #runGroup(): void {
+    const name = groupOf(this.route);
+    if (name !== this.group?.name) this.group = name === undefined ? undefined : new Group(this.#source, name);
+    if (this.group === undefined) this.#tasks.group.stop();
+    else if (this.#state === 'running') this.#tasks.group.start(this.group, this.#changed);
   }
 
   #runSelection(): void {

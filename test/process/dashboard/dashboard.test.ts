@@ -169,6 +169,23 @@ describe.skipIf(chromiumMissing !== undefined)(`the dashboard (${chromiumMissing
     await tab.untilText('#current', /Shared index#0 index#1 Token/);
   });
 
+  it('shows who has which shard of a group', async () => {
+    const labels = (member: string): [string, string][] => Object.entries({ member, shards: '4' });
+    for (const id of ['old', 'new']) await take(`mail/members/${id}`, `<b>${id}`, { metadata: labels(id) });
+    await take('mail/members/stranger', 'stranger');
+    for (const id of ['old', 'gone', 'old']) await take('mail/shards', id, { slots: 4, metadata: labels(id) });
+    await show('prefix=mail/');
+    await tab.page.getByRole('link', { name: '3 of 4 slots taken' }).click();
+    await tab.untilText(
+      '#group',
+      /^Group mail 3 of 4 shards owned .* unowned 1 3 <b>old 2 0 2 <b>new 0 leaving gone 1 1$/,
+    );
+    await tab.page.locator('#group').getByRole('link', { name: '1' }).click();
+    await tab.untilText('#current', /Holder gone /);
+    await show('domain=orders/shards');
+    await tab.page.locator('#group').waitFor({ state: 'hidden' });
+  });
+
   it('holds the feed still while it is paused', async () => {
     await show('prefix=paused/');
     await tab.untilText('#feed', /live .* paused\/… No recent event/);

@@ -1,0 +1,35 @@
+/** The panel of a group: its workers and their shards. */
+import { count } from '../model/format.js';
+import { shardNumber } from '../model/group.js';
+import type { Session } from '../model/session.js';
+import { byId, type Child, h, render } from './dom.js';
+import { badge, domainLink, staleBadge, userText } from './parts.js';
+
+export function renderGroup({ group, cluster, route }: Session): void {
+  byId('group').hidden = group === undefined || group.workers.size === 0;
+  if (group === undefined) return;
+  const { name, shards, workers, unowned, problem } = group;
+  const owned = `${count(shards - unowned.length)} of ${count(shards)} shards owned`;
+  render('group-name', `Group ${name}`);
+  render(
+    'group-state',
+    badge({ text: owned, tone: unowned.length === 0 ? 'good' : 'warn' }),
+    staleBadge(cluster.stale || problem !== undefined),
+  );
+  const rows = [...workers].map(([id, worker]) => {
+    const links = worker.shards.map((lease) => domainLink(route, lease.domain, String(shardNumber(lease))));
+    return row(id, links, !worker.isMember && badge({ text: 'leaving', tone: 'plain' }), ' ', userText(worker.holder));
+  });
+  if (unowned.length > 0) rows.unshift(row('', unowned.map(String), badge({ text: 'unowned', tone: 'warn' })));
+  render('group-rows', ...rows);
+}
+
+function row(key: string, shards: readonly Child[], ...owner: Child[]): Element {
+  return h(
+    'tr',
+    { 'data-key': key },
+    h('th', { scope: 'row' }, ...owner),
+    h('td.number', {}, count(shards.length)),
+    h('td', {}, h('ul.labels', {}, ...shards.map((shard) => h('li', {}, shard)))),
+  );
+}
