@@ -1,6 +1,7 @@
 /** The faults of a drill. They run one at a time, and each is repaired before the next. */
 import { createRandom, nextInt, type Random } from '../../base/random.js';
 import type { Client } from '../../client/client.js';
+import { membersPrefix, shardsName } from '../../client/group/names.js';
 import type { TestCluster } from '../../testing/cluster.js';
 import type { History, Tenure } from './history.js';
 import type { Timeline } from './timeline.js';
@@ -202,7 +203,7 @@ export class Faults {
     timeline.say(`the lease has expired, and ${name} is granted ${domain} (token ${token})`);
     await timeline.sleep(MIN_WORK_MS);
     // The first successor shows how long the work takes, or that a holder never releases.
-    const isFirst = this.staleWakeUps === 0 && !history.heldMs.has(domain);
+    const isFirst = this.staleWakeUps === 0 && !history.heldMs.has(domain) && !this.#isShard(domain);
     const workMs = isFirst ? this.#patienceMs : this.#workMs(domain, lease.ttlMs);
     await timeline.until(workMs - MIN_WORK_MS, () => history.live.get(domain)?.token !== token);
     return true;
@@ -222,8 +223,16 @@ export class Faults {
   }
 
   #workMs(domain: string, ttlMs: number): number {
-    const observedMs = Math.min(1.5 * (this.#stage.history.heldMs.get(domain) ?? 0), this.#patienceMs);
+    const heldMs = this.#isShard(domain) ? 0 : (this.#stage.history.heldMs.get(domain) ?? 0);
+    const observedMs = Math.min(1.5 * heldMs, this.#patienceMs);
     return Math.max(MIN_WORK_MS, Math.min(ttlMs, MAX_WORK_MS), observedMs);
+  }
+
+  /** A group holds a shard until its members change, so that time says nothing about the length of the work. */
+  #isShard(domain: string): boolean {
+    const group = domain.slice(0, domain.lastIndexOf('/'));
+    if (domain.split('#')[0] !== shardsName(group)) return false;
+    return [...this.#stage.history.live.keys()].some((live) => live.startsWith(membersPrefix(group)));
   }
 
   #leftMs(): number {
