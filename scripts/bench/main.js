@@ -10,6 +10,7 @@ import { catchUp } from './workloads/catch-up.js';
 import { cold } from './workloads/cold.js';
 import { expiry } from './workloads/expiry.js';
 import { failover } from './workloads/failover.js';
+import { group } from './workloads/group.js';
 import { growth } from './workloads/growth.js';
 import { idle } from './workloads/idle.js';
 import { million } from './workloads/million.js';
@@ -32,6 +33,7 @@ const WORKLOADS = {
   idle,
   startup,
   renewals,
+  group,
   catchup: catchUp,
   expiry,
   million,
@@ -49,7 +51,7 @@ const LEGEND = `Each figure is the median of alternating runs, and each ratio is
 Expensive workloads have fewer runs unless --runs is given; see the column "runs". Latencies are those of acquires.
 Columns in µs are the CPU time of all threads per cycle (per renewal in renewals, per lease in expiry).
 A load of 64 × 1 is 64 clients with 1 cycle in flight each. The system fencepost is the TypeScript client.
-The workloads million and growth measure one build only.`;
+The workloads group, million and growth measure one build only.`;
 
 const options = optionsOrExit();
 const systems = await findSystems(options).catch((error) => {

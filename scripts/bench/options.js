@@ -12,6 +12,7 @@ const DEFAULT_WORKLOADS = [
   'idle',
   'startup',
   'renewals',
+  'group',
   'catchup',
   'expiry',
   'million',

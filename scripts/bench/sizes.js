@@ -15,6 +15,8 @@ const FULL = {
   settleMs: 1_000,
   coldCycles: 50,
   renewals: { leases: 100_000, ttlMs: 15_000 },
+  /** `shards` is a multiple of `workers` and of 2, so the fewest moves do not depend on ranks. */
+  group: { shards: 1_000, workers: 50, ttlMs: 15_000 },
   catchUpLeases: 200_000,
   /** A larger storm has a longer TTL, because its holder must renew the leases until all are granted. */
   storms: [
@@ -40,6 +42,7 @@ export const SIZES = {
     loneWarmUp: 1_500,
     windowMs: 1_500,
     renewals: { leases: 20_000, ttlMs: 6_000 },
+    group: { ...FULL.group, ttlMs: 3_000 },
     catchUpLeases: 50_000,
     storms: [{ leases: 50_000, ttlMs: 15_000 }],
     liveLeases: { few: 1_000, many: 100_000 },
@@ -54,6 +57,7 @@ export const SIZES = {
     settleMs: 50,
     coldCycles: 5,
     renewals: { leases: 200, ttlMs: 3_000 },
+    group: { shards: 12, workers: 3, ttlMs: 3_000 },
     catchUpLeases: 200,
     storms: [{ leases: 500, ttlMs: 3_000 }],
     liveLeases: { few: 10, many: 500 },

@@ -4,6 +4,7 @@
  */
 import { createInterface } from 'node:readline';
 import { importClient } from '../builds.js';
+import { settleGroup } from './group.js';
 import { closedLoop, failover, openLoop } from './loops.js';
 
 const FILL_IN_FLIGHT = 1_024;
@@ -57,6 +58,9 @@ const COMMANDS = {
     };
     await Promise.all(Array.from({ length: FILL_IN_FLIGHT }, fill));
   },
+
+  /** @param {Parameters<typeof settleGroup>[1]} target */
+  settleGroup: (target) => settleGroup(clients, target),
 
   countLost: async () => held.filter(({ state }) => state === 'lost').length,
 };

@@ -56,3 +56,9 @@ test('with only Node, the benchmark measures the TypeScript client and names all
   expect(countRows(output, 'fencepost'), output).toBe(1);
   expect(output.match(/(?<=^Skipping )\w+/gm)?.join(' ')).toBe('go python unary etcd zookeeper redis watchers');
 });
+
+test('the benchmark measures each change of a group, and its idle load', async () => {
+  const output = await bench('group', {});
+
+  expect(countRows(output, 'fencepost'), output).toBe(7);
+});
