@@ -2,7 +2,7 @@
 import { FIRST_CLUSTER_VERSION } from '../base/cluster-version.js';
 import { StringMap } from '../base/collections/string-map.js';
 import { leasedDomainProblem, MAX_SLOTS, nameOf, prefixProblem, slotOf } from '../base/domain.js';
-import type { History, Revision } from '../base/revision.js';
+import { type History, type Revision, ZERO_REVISION } from '../base/revision.js';
 import { createFifo, push } from '../base/collections/fifo.js';
 import { MIN_SLOTS } from '../base/semaphores.js';
 import { coolDownFootprint, requestFootprint, semaphoreFootprint } from './footprint.js';
@@ -214,9 +214,11 @@ function loadLease(state: State, key: string, lease: Lease): void {
 }
 
 function loadShare(state: State, lease: Lease): void {
-  const { domain, token, shared = false, sharedToken = Infinity } = lease;
+  const { domain, token, shared = false, sharedToken = ZERO_REVISION } = lease;
   const name = nameOf(domain);
-  check(shared && name !== domain && sharedToken <= token, () => `the lease of ${domain} is not a valid share`);
+  const isNumbered = name !== domain && leasedDomainProblem(domain) === undefined;
+  check(shared && isNumbered && sharedToken <= token, () => `the lease of ${domain} is not a valid share`);
+  checkRevision(state, sharedToken, () => `domain ${name} is shared under token ${sharedToken}`);
   check(!state.leases.has(name) && !state.slots.has(name), () => `shared domain ${name} has another use too`);
   check((state.shared.get(name)?.token ?? sharedToken) === sharedToken, () => `the shares of ${name} have two tokens`);
   addShare(state, lease);

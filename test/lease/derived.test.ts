@@ -46,6 +46,7 @@ function randomCommand(state: State, random: Random, request: number): Command {
     slots: number % 50 === 0 ? 3 : 1,
     coolDownMs: 100 * (request % 2),
     metadata: request % 3 === 0 ? [['k', `v${request}`]] : [],
+    ...(number % 3 === 0 && request % 4 > 0 && { shared: true, slots: 1, coolDownMs: 0 }),
   });
 }
 

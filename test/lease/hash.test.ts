@@ -104,6 +104,15 @@ describe('the hash of a state', () => {
     expect(hashOf(inLease(more))).not.toBe(hashOf());
   });
 
+  it("changes with the readers' token of a share", () => {
+    const hashWith = (sharedToken: Lease['token']): string => {
+      const lease = { ...granted(emptyState(), 'x', 8, { shared: true }), token: rev(3), sharedToken };
+      const share = { type: 'domain', domain: lease.domain, lease } as const;
+      return hashState(createState(summaryOf(state), HISTORY, state.revision, [share]));
+    };
+    expect(hashWith(rev(2))).not.toBe(hashWith(rev(3)));
+  });
+
   it.each<Partial<Waiter>>([
     { domain: domain('z') },
     { queuedAt: rev(2) },
@@ -115,6 +124,7 @@ describe('the hash of a state', () => {
     { coolDownMs: 1 },
     { domain: domain('gpu'), slots: 2 },
     { waitMs: 1 },
+    { shared: true },
     { queuedAtUnixMs: 1 },
     { owner: 'x' },
     { principal: 'x' },

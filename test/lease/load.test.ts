@@ -1,4 +1,4 @@
-/** Loading must reject every contradiction among the records of waiters, cool-downs, semaphores and limits. */
+/** Loading must reject every contradiction among the records of waiters, cool-downs, semaphores, shares and limits. */
 import { describe, expect, it } from 'vitest';
 import type { Revision } from '../../src/base/revision.js';
 import { CorruptState, createState } from '../../src/lease/load.js';
@@ -13,6 +13,9 @@ function held(name: string, request: number, token = rev(1), more: Partial<Lease
   const fixed = { ttlMs, holder, coolDownMs, metadata, owner, principal, grantedAtUnixMs: 1, version: 0 };
   const lease = { domain: domain(name), token, requestId: id(request), ...fixed, checkpointLeftMs: undefined };
   return { type: 'domain', domain: domain(name), lease: { ...lease, ...more } };
+}
+function share(name: string, request: number, sharedToken = rev(1)): StateRecord {
+  return held(name, request, rev(2), { shared: true, sharedToken });
 }
 function waits(name: string, request: number, queuedAt: Revision, more: Partial<Waiter> = {}): StateRecord {
   const waiter = { ...SINCE, domain: domain(name), requestId: id(request), queuedAt, waitMs: 9, queuedAtUnixMs: 1 };
@@ -99,6 +102,16 @@ describe('a state loaded from records', () => {
     ['a lease of a slot without a semaphore', /gpu#0 is not a slot/, [held('gpu#0', 1)]],
     ['a lease of a slot out of range', /gpu#2 is not a slot/, [gpu, held('gpu#2', 1)]],
     ['a lease of a slot with a leading zero', /gpu#01 is not a slot/, [gpu, held('gpu#01', 1)]],
+
+    ['a share without a number', /a is not a valid share/, [share('a', 1)]],
+    ['a share with a leading zero', /a#01 is not a valid share/, [share('a#01', 1)]],
+    ["a share without the readers' token", /shared under token 0/, [held('a#0', 1, rev(1), { shared: true })]],
+    ["a share below the readers' token", /not a valid share/, [share('a#0', 1, rev(3))]],
+    ["a readers' token at the base", /a is shared under token \d+, not above/, [share('a#0', 1, BASE)]],
+    ['shares with two tokens', /shares of a have two tokens/, [share('a#0', 1), share('a#1', 2, rev(2))]],
+    ['a reader beside a writer', /a has another use/, [share('a#0', 1), held('a', 2)]],
+    ['a reader during a cool-down', /a has another use/, [share('a#0', 1), closed('a')]],
+    ['a reader of a semaphore', /gpu has another use/, [gpu, share('gpu#0', 1)]],
 
     [
       'a waiter under another revision',

@@ -19,7 +19,7 @@ import {
   summary,
   type SummaryOptions,
 } from './kit.js';
-import { LeaseModel } from './model.js';
+import { LeaseModel, presented } from './model.js';
 import { commandOf, operation, SMALL_LIMITS } from './operations.js';
 
 const options = (holding: boolean): SummaryOptions => ({ keep: 3, holding, limits: SMALL_LIMITS });
@@ -94,6 +94,7 @@ describe('the records, over random commands', () => {
           expect(summaryOf(again)).toEqual(summaryOf(state));
           expect(again.counts).toEqual(state.counts);
           expect(again.slots).toEqual(state.slots);
+          expect(again.shared).toEqual(state.shared);
         }
       }),
       { numRuns: 40 },
@@ -201,7 +202,7 @@ function compareState(state: State, model: LeaseModel): void {
     expect(queueOf(state, waiter.domain)[place]).toEqual(waiter);
     expect(queueOf(state, waiter.domain).map((one) => position(state, one))[place]).toBe(place + 1);
   }
-  for (const lease of model.everGranted.slice(-8)) {
+  for (const lease of model.everGranted.slice(-8).flatMap((one) => (one.shared ? [one, presented(one)] : [one]))) {
     if (model.live(lease) === undefined) expect(describeEnd(state, lease)).toEqual(model.describeEnd(lease));
   }
 }

@@ -4,6 +4,7 @@
  */
 import type { EndedView } from '../../src/base/api.js';
 import type { Domain, RequestId } from '../../src/base/ids.js';
+import type { LeaseOptions } from '../../src/base/lease-options.js';
 import { type Revision, ZERO_REVISION } from '../../src/base/revision.js';
 import type { SemaphoreView } from '../../src/base/semaphores.js';
 import type { Command, CommandOf, SkipList } from '../../src/lease/commands.js';
@@ -46,6 +47,8 @@ export class LeaseModel {
   revision: Revision;
   /** The waiters that the last entry removed from a queue, with or without a grant. */
   left: Waiter[] = [];
+  /** The shares that the last entry ended. */
+  endedShares: Lease[] = [];
   /** Unlike the real state, the model remembers every grant. */
   readonly everGranted: Lease[] = [];
 
@@ -87,6 +90,7 @@ export class LeaseModel {
     this.index++;
     this.revision = (this.revision + 1) as Revision;
     this.left = [];
+    this.endedShares = [];
     const result = command === undefined ? DONE : this.dispatch(term, command);
     // A restored table can exceed the limit. It shrinks at the first command, not at the no-op.
     if (command !== undefined) this.evict();
@@ -151,10 +155,12 @@ export class LeaseModel {
       const asked = lease !== undefined ? this.asked(lease) : (waiter ?? over?.asked);
       const difference = differenceOf(known, asked, { ...command, slots: this.countToCompare(command, asked) });
       if (difference !== undefined) return { type: 'reused', difference };
+      const open = lease ?? waiter;
+      if (open !== undefined && open.shared !== command.shared) return { type: 'reused', difference: 'shared' };
     }
     if (lease !== undefined) return { type: 'granted', lease };
     if (over !== undefined) return { type: 'ended', ended: this.endedView(over) };
-    const [place] = this.holding ? [] : this.free(name, waiter === undefined ? slots : waiter.slots);
+    const place = this.holding ? undefined : this.placeFor(waiter ?? command);
     if (waiter !== undefined) {
       if (place === undefined) return { type: 'queued', waiter, current: this.blockingLease(name) };
       return { type: 'granted', lease: this.grantWaiter(place, waiter, command.atUnixMs) };
@@ -190,7 +196,7 @@ export class LeaseModel {
     const waiter: Waiter = {
       ...{ domain: name, requestId, holder, metadata, ttlMs, coolDownMs, slots, waitMs, owner, principal },
       ...{ queuedAt: this.revision, queuedAtUnixMs: command.atUnixMs },
-      ...minHoldOf(command),
+      ...optionsOf(command),
     };
     this.waiters.push(waiter);
     return { type: 'queued', waiter, current };
@@ -230,9 +236,9 @@ export class LeaseModel {
 
   private forceRelease(command: CommandOf<'forceRelease'>): Result {
     const { domain, token, coolDown } = command;
-    const lease = coolDown ? undefined : this.live(command);
+    const leases = coolDown ? [] : this.presenting(command);
     const closed = coolDown && this.coolDowns.find((one) => one.domain === domain && one.since <= token);
-    if (lease !== undefined) this.end(lease, 'force_released', command.by, command.note);
+    if (leases.length > 0) for (const lease of leases) this.end(lease, 'force_released', command.by, command.note);
     else if (closed !== undefined) this.coolDowns = this.coolDowns.filter((one) => one !== closed);
     else return { type: 'forceReleased', released: false, currentToken: this.current(domain) };
     this.handOff([bare(domain)], [command], command.atUnixMs);
@@ -284,9 +290,10 @@ export class LeaseModel {
   private handOff(freed: readonly Domain[], lists: readonly SkipList[], atUnixMs: number): void {
     if (this.holding) return;
     for (const name of freed) {
-      for (const place of this.free(name, 1)) {
-        const waiter = this.queue(name).find((one) => !lists.some((list) => list.detached.includes(one.requestId)));
-        if (waiter !== undefined) this.grantWaiter(place, waiter, atUnixMs);
+      for (const waiter of this.queue(name)) {
+        if (lists.some((list) => list.detached.includes(waiter.requestId))) continue;
+        const place = this.placeFor(waiter);
+        if (place !== undefined) this.grantWaiter(place, waiter, atUnixMs);
       }
     }
   }
@@ -302,7 +309,8 @@ export class LeaseModel {
     const lease: Lease = {
       ...{ domain: place, requestId, holder, metadata, ttlMs, coolDownMs, owner, principal, grantedAtUnixMs },
       ...{ token: this.revision, version: 0, checkpointLeftMs: undefined },
-      ...minHoldOf(asked),
+      ...optionsOf(asked),
+      ...(asked.shared && { sharedToken: this.shares(asked.domain)[0]?.sharedToken ?? this.revision }),
     };
     this.leases.push(lease);
     this.everGranted.push(lease);
@@ -392,19 +400,20 @@ export class LeaseModel {
     return slots > 1 && this.namesInUse().includes(name);
   }
 
-  /** The names with a lease, a cool-down or a waiter. Names are ASCII, so their order is the byte order. */
+  /** The names with a lease, a reader, a cool-down or a waiter. Names are ASCII, so they sort in byte order. */
   namesInUse(): Domain[] {
-    return [...new Set([...this.leases, ...this.coolDowns, ...this.waiters].map(({ domain }) => domain))].sort();
-  }
-
-  /** Whether every slot of `name` is held or in cool-down. */
-  isTaken(name: Domain): boolean {
-    return this.free(name, 1).length === 0;
+    return [
+      ...new Set(
+        [...this.leases, ...this.leases.map(presented), ...this.coolDowns, ...this.waiters].map(({ domain }) => domain),
+      ),
+    ].sort();
   }
 
   /** Whether no slot of `name` is free and at least one is in cool-down. */
   coolsDown(name: Domain): boolean {
-    return this.isTaken(name) && this.coolDowns.some(({ domain }) => this.places(name, 1).includes(domain));
+    return (
+      this.free(name, 1).length === 0 && this.coolDowns.some(({ domain }) => this.places(name, 1).includes(domain))
+    );
   }
 
   private accepts(name: Domain, slots: number): boolean {
@@ -426,20 +435,55 @@ export class LeaseModel {
   /** The domain `name`, or its slots in order. A semaphore that does not exist yet has the requested slot count. */
   private places(name: Domain, asked: number): Domain[] {
     const slots = this.slotsOf(name) ?? asked;
-    if (slots === 1) return [name];
-    return Array.from({ length: slots }, (_, number) => `${name}#${number}` as Domain);
+    return slots === 1 ? [name] : numbered(name, slots);
   }
 
   private free(name: Domain, asked: number): Domain[] {
-    const taken = [...this.leases, ...this.coolDowns].map((one) => one.domain);
+    const taken = [...this.leases.map(presented), ...this.coolDowns].map((one) => one.domain);
     return this.places(name, asked).filter((place) => !taken.includes(place));
+  }
+
+  /** The domain, slot or share that a request can get now. `shares.test.ts` covers the limit of readers. */
+  placeFor({
+    domain: name,
+    requestId,
+    slots,
+    shared,
+  }: Pick<Waiter, 'domain' | 'requestId' | 'slots' | 'shared'>): Domain | undefined {
+    const [free] = this.free(name, slots);
+    if (shared !== true) return free;
+    const taken = this.shares(name).map(({ domain }) => domain);
+    const arrival = this.waiters.find((one) => one.requestId === requestId)?.queuedAt ?? Infinity;
+    const behindWriter = this.queue(name).some((one) => one.shared !== true && one.queuedAt < arrival);
+    if (free === undefined && (taken.length === 0 || behindWriter)) return undefined;
+    return numbered(name, taken.length + 1).find((place) => !taken.includes(place));
+  }
+
+  /** The live shares of `name`, by number. */
+  shares(name: Domain): Lease[] {
+    const numberOf = ({ domain }: Lease): number => Number(domain.slice(name.length + 1));
+    return this.leases
+      .filter((one) => one.shared === true && bare(one.domain) === name)
+      .sort((left, right) => numberOf(left) - numberOf(right));
+  }
+
+  /** The lease that Get shows for a domain, slot or share. The lowest share stands for all readers. */
+  shown(domain: Domain): Lease | undefined {
+    const [share] = this.shares(domain);
+    return share === undefined ? this.leases.find((one) => one.domain === domain) : presented(share);
+  }
+
+  /** The live lease (domain, token), or all shares whose readers present that pair. */
+  presenting(key: LeaseKey): Lease[] {
+    const lease = this.live(key);
+    return lease === undefined ? this.shares(key.domain).filter((one) => one.sharedToken === key.token) : [lease];
   }
 
   /** The lease on the lowest held slot of `name`. */
   blockingLease(name: Domain): Lease | undefined {
     const places = this.places(name, 1);
     for (const place of places) {
-      const lease = this.leases.find((one) => one.domain === place);
+      const lease = this.shown(place);
       if (lease !== undefined) return lease;
     }
     return undefined;
@@ -450,12 +494,21 @@ export class LeaseModel {
     if (over !== undefined) return this.endedView(over);
     const { domain, token } = key;
     const reason = token <= this.base ? 'earlier_history' : token > this.forgotten ? 'never_granted' : 'unspecified';
-    return { lease: { domain, token }, reason, by: '', note: '', currentToken: this.current(domain) };
+    const view = { lease: { domain, token }, reason, by: '', note: '', currentToken: this.current(domain) } as const;
+    if (this.presenting(key).length > 0)
+      return {
+        ...view,
+        reason: 'never_granted',
+        note: 'the lease is shared; renew or release the share that its grant names',
+      };
+    if (token > this.base && this.over({ domain: `${domain}#0` as Domain, token })?.asked?.slots === 1)
+      return { ...view, reason: 'unspecified', note: 'the lease was shared, and all its shares have ended' };
+    return view;
   }
 
-  endedView({ domain, token, reason, by, note }: FinishedRequest): EndedView {
+  endedView({ domain, token, reason, by, note, asked }: FinishedRequest): EndedView {
     const lease = token === undefined ? undefined : { domain, token };
-    return { lease, reason, by, note, currentToken: this.current(domain) };
+    return { lease, reason, by, note, currentToken: this.current(asked?.slots === 1 ? bare(domain) : domain) };
   }
 
   /** The lease (domain, token) if it is live. */
@@ -467,8 +520,9 @@ export class LeaseModel {
     return this.finished.find((one) => one.domain === domain && one.token === token);
   }
 
-  private current(domain: Domain): Revision {
-    return this.leases.find((one) => one.domain === domain)?.token ?? ZERO_REVISION;
+  /** The token under which `domain` is held, or 0. */
+  current(domain: Domain): Revision {
+    return this.shown(domain)?.token ?? ZERO_REVISION;
   }
 
   private mark(key: LeaseKey, checkpointLeftMs: number | undefined): void {
@@ -487,6 +541,7 @@ export class LeaseModel {
 
   private end(lease: Lease, reason: Reason, by = '', note = ''): void {
     this.leases = this.leases.filter((one) => one !== lease);
+    if (lease.shared) this.endedShares.push(lease);
     this.remember(lease, reason, lease.token, this.asked(lease), by, note);
   }
 
@@ -524,8 +579,17 @@ export class LeaseModel {
   }
 }
 
-function minHoldOf({ minHoldMs }: Pick<Waiter, 'minHoldMs'>): Pick<Waiter, 'minHoldMs'> {
-  return minHoldMs === undefined ? {} : { minHoldMs };
+/** A lease with the domain and the token that its holder presents to guards. */
+export function presented(lease: Lease): Lease {
+  return lease.sharedToken === undefined ? lease : { ...lease, domain: bare(lease.domain), token: lease.sharedToken };
+}
+
+function numbered(name: Domain, length: number): Domain[] {
+  return Array.from({ length }, (_, number) => `${name}#${number}` as Domain);
+}
+
+function optionsOf({ minHoldMs, shared }: LeaseOptions): LeaseOptions {
+  return { ...(minHoldMs !== undefined && { minHoldMs }), ...(shared && { shared }) };
 }
 
 function differenceOf(

@@ -7,7 +7,7 @@ import type { SemaphoreAction } from '../../src/base/semaphores.js';
 import type { Command } from '../../src/lease/commands.js';
 import type { ChangeableLimits, CoolDown, Lease, StateLimits } from '../../src/lease/types.js';
 import { domain, id, rev } from './kit.js';
-import type { LeaseModel } from './model.js';
+import { type LeaseModel, presented } from './model.js';
 
 /** Limits so small that random operations reach every one of them. */
 export const SMALL_LIMITS: Partial<StateLimits> = {
@@ -24,7 +24,7 @@ export const SMALL_LIMITS: Partial<StateLimits> = {
 /** Picks a lease by counting back from the newest grant. The pick may be made slightly wrong on purpose. */
 interface LeasePick {
   readonly back: number;
-  readonly wrong: 'no' | 'domain' | 'token' | 'version' | 'base';
+  readonly wrong: 'no' | 'domain' | 'token' | 'version' | 'base' | 'presented';
   readonly passed: number;
 }
 /** Picks a request by its state or by its number. */
@@ -44,6 +44,7 @@ export type Operation =
       readonly ttl: number;
       readonly otherCoolDown: number;
       readonly otherSlots: number;
+      readonly otherMode: number;
       readonly waitMs: number;
       readonly owner: number;
       readonly principal: number;
@@ -76,6 +77,8 @@ export type Operation =
   | { readonly type: 'noop' | 'raiseVersion' };
 
 const REQUESTS = 32;
+/** The requests that are usually shared: five of the eight for d/0, and three for d/1. */
+const READERS = [4, 8, 16, 24, 28, 1, 13, 17];
 const MIN_HOLD_MS = 80;
 const OWNERS = ['', '', 'CN=a', 'CN=b'];
 /** The slot counts of d/0 to d/3. The last two are semaphores. */
@@ -89,6 +92,7 @@ const leasePick: fc.Arbitrary<LeasePick> = fc.record({
   back: pool(9),
   wrong: fc.oneof(
     { arbitrary: fc.constant('no' as const), weight: 8 },
+    { arbitrary: fc.constant('presented' as const), weight: 3 },
     { arbitrary: fc.constantFrom('domain' as const, 'token' as const, 'version' as const, 'base' as const), weight: 1 },
   ),
   passed,
@@ -127,6 +131,7 @@ export const operation: fc.Arbitrary<Operation> = fc.oneof(
       ttl: mostlyZero(2),
       otherCoolDown: mostlyZero(2),
       otherSlots: mostlyZero(3),
+      otherMode: mostlyZero(2),
       waitMs: fc.constantFrom(0, 60_000, 60_000),
       owner,
       principal: pool(2),
@@ -255,10 +260,16 @@ export function commandOf(operation: Operation, model: LeaseModel): Command | un
 }
 
 function acquireOf(operation: Extract<Operation, { readonly type: 'acquire' }>, model: LeaseModel): Command {
-  const { request, otherDomain, otherCoolDown, otherSlots, waitMs } = operation;
+  const { request, otherDomain, otherCoolDown, otherSlots, otherMode, waitMs } = operation;
   const number = (request + otherDomain) % 4;
   // Mostly the same contents for the same request.
   const coolDownMs = request % 3 === 0 ? 50 : 0;
+  const exclusive = {
+    coolDownMs: coolDownMs + otherCoolDown,
+    ...(request % 5 === 0 && { minHoldMs: MIN_HOLD_MS }),
+    slots: (SLOTS[number] ?? 1) + otherSlots,
+  };
+  const reads = READERS.includes(request) === (otherMode === 0);
   return {
     type: 'acquire',
     domain: domain(`d/${number}`),
@@ -266,9 +277,7 @@ function acquireOf(operation: Extract<Operation, { readonly type: 'acquire' }>, 
     holder: `holder-${operation.holder}`,
     ttlMs: 3_000 + operation.ttl,
     metadata: [['seen', String(operation.seenBack)]],
-    coolDownMs: coolDownMs + otherCoolDown,
-    ...(request % 5 === 0 && { minHoldMs: MIN_HOLD_MS }),
-    slots: (SLOTS[number] ?? 1) + otherSlots,
+    ...(reads ? { shared: true, coolDownMs: 0, slots: 1 } : exclusive),
     waitMs,
     seenRevision: Math.max(0, model.revision - operation.seenBack) as Revision,
     atUnixMs: model.revision / 1_000,
@@ -315,6 +324,8 @@ function leaseOf(
   switch (wrong) {
     case 'no':
       return right;
+    case 'presented':
+      return { ...right, domain: presented(grantedLease).domain, token: presented(grantedLease).token };
     case 'domain':
       return { ...right, domain: domain('d/x') };
     case 'token':
