@@ -204,6 +204,15 @@ export const EXPECTED_COVERAGE: readonly string[] = [
   'takeover judged',
   'hand-over before long leases end',
   'history judged',
+  // Shared leases.
+  'reader joined',
+  'readers granted together',
+  'reader queued behind a writer',
+  'waiting reader joined by its own call',
+  'handoff from readers to a writer',
+  'share expired',
+  'read repeated',
+  'stale read rejected',
   // Watches.
   'watch from now on',
   'watch resumed',

@@ -54,6 +54,8 @@ export interface ClientParameters {
   /** The probability that an acquire asks for a minimum hold. `minHoldMs` gives its length. */
   readonly minHolds: number;
   readonly minHoldMs: readonly [number, number];
+  /** The probability that an acquire is for one of the domains that have readers. */
+  readonly readers: number;
   /** The number of slots of each domain. A domain with 1 slot is an exclusive lock, any other is a semaphore. */
   readonly slots: readonly number[];
   /** The number of processes that watch with the production client. It is small, because each receives every change. */
@@ -169,6 +171,7 @@ export function drawParameters(seed: number): Parameters {
     clients: {
       ...clients,
       ...drawMinHolds(of, clients.ttlMs[0]),
+      readers: chance(of('readers'), 60) ? nextInt(of('readers'), 300, 900) : 0,
       limitsEveryMs: drawLimitsEvery(of('limits operator'), clients.ttlMs[0]),
       semaphoresEveryMs: drawSemaphoresEvery(of('semaphore operator'), clients.ttlMs[0]),
       membersEveryMs: 0,
@@ -302,7 +305,7 @@ function drawNetwork(
 function drawClients(
   of: Streams,
   { electionMaxMs }: Pick<ReplicaParameters, 'electionMaxMs'>,
-): Omit<ClientParameters, keyof Watchers | keyof MinHolds | 'limitsEveryMs' | 'membersEveryMs'> {
+): Omit<ClientParameters, keyof Watchers | keyof MinHolds | 'readers' | 'limitsEveryMs' | 'membersEveryMs'> {
   const least = 3 * electionMaxMs;
   const domains = weighted(of('domains'), [
     [1, 1],

@@ -1,14 +1,14 @@
 import type { Coverage } from './coverage.js';
 import type { Violation } from './observation.js';
 
-/** A write that arrives at the resource. */
+/** A guarded operation that arrives at the resource. */
 export interface Write {
   readonly domain: string;
   readonly token: number;
   readonly client: string;
   readonly incarnation: string;
-  /** `advance` opens a tenure: it only raises the fence. */
-  readonly kind: 'advance' | 'write';
+  /** `advance` opens a tenure: it only raises the fence. So does a `read`, which needs a shared lease. */
+  readonly kind: 'advance' | 'write' | 'read';
 }
 
 /** A write and its outcome. */
@@ -50,7 +50,7 @@ export class Resource {
     const fence = this.fence(write.domain);
     const accepted = write.token >= fence;
     if (accepted) this.#fences.set(write.domain, write.token);
-    else this.#coverage.count('stale write refused');
+    else this.#coverage.count(write.kind === 'read' ? 'stale read rejected' : 'stale write refused');
     const written = { at, accepted, fence, ...write };
     this.written.push(written);
     this.onWrite(written);
@@ -58,12 +58,31 @@ export class Resource {
   }
 }
 
-/** Reports STALE if an accepted token was lower than an earlier one, SHARED if two clients or incarnations used one. */
+/** Reports REREAD if two accepted reads under one token saw different data. */
+export function checkReads(written: readonly WriteRecord[], coverage: Coverage): Violation[] {
+  const versions = new Map<string, number>();
+  const firstSeen = new Map<string, number>();
+  for (const { domain, token, kind, at } of written.filter(({ accepted }) => accepted)) {
+    const version = versions.get(domain) ?? 0;
+    if (kind === 'write') versions.set(domain, version + 1);
+    if (kind !== 'read') continue;
+    const first = firstSeen.get(`${domain} ${token}`);
+    if (first === undefined) firstSeen.set(`${domain} ${token}`, version);
+    else if (first === version) coverage.count('read repeated');
+    else return [{ code: 'REREAD', text: `${at.toFixed(1)}: ${domain} changed between two reads under ${token}` }];
+  }
+  return [];
+}
+
+/**
+ * Reports STALE if an accepted token was lower than an earlier one, and SHARED if two clients or incarnations used one.
+ * All readers count as one client.
+ */
 export function checkWrites(written: readonly WriteRecord[]): Violation[] {
   const highest = new Map<string, number>();
   const owners = new Map<string, string>();
   const violations: Violation[] = [];
-  for (const { domain, token, client, incarnation, accepted, at } of written) {
+  for (const { domain, token, client, incarnation, kind, accepted, at } of written) {
     if (!accepted) continue;
     const before = highest.get(domain) ?? 0;
     if (token < before) {
@@ -73,7 +92,7 @@ export function checkWrites(written: readonly WriteRecord[]): Violation[] {
       });
     }
     highest.set(domain, Math.max(before, token));
-    const owner = `${client} of ${incarnation}`;
+    const owner = `${kind === 'read' ? 'readers' : client} of ${incarnation}`;
     const known = owners.get(`${domain} ${token}`);
     if (known !== undefined && known !== owner) {
       violations.push({ code: 'SHARED', text: `${domain} ${token} was used by ${known} and by ${owner}` });

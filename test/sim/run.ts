@@ -127,8 +127,7 @@ class Run {
     world.clients.endWatchers();
     await this.#expectWithin('every watcher has closed', bound, () => world.clients.watchersIdle);
     await this.#expectWithin('no node keeps a watch', WATCH_SILENCE_MS, () => this.#unwatched());
-    if (world.failure !== undefined || world.rolledBack) return;
-    world.compareStates();
+    if (world.failure !== undefined) return;
     world.finish();
   }
 

@@ -42,6 +42,7 @@ it.each([
   'elections',
   'snapshots',
   'minimum holds',
+  'readers',
   'takeover',
   'deposed leader woken and asked',
   'restored beside the old cluster',

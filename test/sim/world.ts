@@ -39,7 +39,7 @@ import type { Parameters } from './parameters.js';
 import type { SimRuntime } from './ports.js';
 import { CLUSTER } from './process.js';
 import { between, split, stream } from './random.js';
-import { Resource } from './resource.js';
+import { checkReads, Resource } from './resource.js';
 import type { RunOptions, RunResult } from './result.js';
 import { Scheduler } from './scheduler.js';
 import { Trace } from './trace.js';
@@ -255,7 +255,7 @@ export class World {
   }
 
   /** Compares the complete states of all running members, by applied index. */
-  compareStates(): void {
+  #compareStates(): void {
     for (const member of this.members) {
       const { replica } = member;
       if (replica === undefined || member.process === undefined) continue;
@@ -265,6 +265,10 @@ export class World {
 
   /** Runs the final checks, after the last client call has ended. */
   finish(): void {
+    if (this.#revisions.tokensAreOrdered)
+      for (const violation of checkReads(this.resource.written, this.coverage)) this.report(violation);
+    if (this.rolledBack) return;
+    this.#compareStates();
     this.clients.finish();
     for (const replay of this.#replays.values()) replay.check(this.clients.attempts.all, this.report);
   }

@@ -1,7 +1,7 @@
 /** Builds the client history of one incarnation and passes it to the checker in `test/linearizability`. */
 import type { AcquireAnswer, LeaseRef } from '../../../src/base/api.js';
-import { slotOf } from '../../../src/base/domain.js';
-import type { Incarnation, RequestId } from '../../../src/base/ids.js';
+import { nameOf, slotOf } from '../../../src/base/domain.js';
+import type { Domain, Incarnation, RequestId } from '../../../src/base/ids.js';
 import type { Loaded } from '../../../src/replica/types.js';
 import { judge } from '../../linearizability/check-history.js';
 import { splitRenewal, type CheckedCall, type Operation, type Outcome } from '../../linearizability/operations.js';
@@ -45,6 +45,30 @@ export function historyOf(
     }
   }
   return history;
+}
+
+/**
+ * Removes the domains that had readers from a history and its grants. The search knows only exclusive leases, so the
+ * reference model checks those domains.
+ */
+export function withoutShared(
+  history: readonly Operation[],
+  grants: ReadonlyMap<RequestId, LeaseRef> | undefined,
+): Parameters<typeof checkHistory> {
+  const names = new Set(history.flatMap(({ call }) => (call.type === 'acquire' && call.shared ? [call.domain] : [])));
+  return [
+    history.flatMap((operation) => withoutNames(operation, names)),
+    grants && new Map([...grants].filter(([, { domain }]) => !names.has(nameOf(domain)))),
+  ];
+}
+
+function withoutNames(operation: Operation, names: ReadonlySet<Domain>): Operation[] {
+  const { call } = operation;
+  const isKept = ({ domain }: { readonly domain: Domain }): boolean => !names.has(nameOf(domain));
+  if (call.type !== 'renew') return isKept('lease' in call ? call.lease : call) ? [operation] : [];
+  // Only a renewal without a response still has several leases.
+  const leases = call.leases.filter(isKept);
+  return leases.length === 0 ? [] : [{ ...operation, call: { ...call, leases } }];
 }
 
 /**

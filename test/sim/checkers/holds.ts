@@ -1,4 +1,5 @@
 /** Checks mutual exclusion between lease holders in true time. */
+import type { LeaseRef } from '../../../src/base/api.js';
 import type { AttemptObserver, Attempt, RepliedAttempt } from '../clients/attempts.js';
 import type { Coverage } from '../coverage.js';
 import type { Report } from '../observation.js';
@@ -22,8 +23,11 @@ export function safeHoldMs(ttlMs: number): number {
 
 /** The interval in which one client may act as the holder of one lease. All times are true time. */
 interface Hold {
+  /** The domain and the token that Renew and Release name. For a reader, they are those of its share. */
   readonly domain: string;
   readonly token: number;
+  /** What the holder presents to the resource. */
+  readonly presented: LeaseRef;
   readonly client: string;
   ttlMs: number;
   /** When the response arrived. */
@@ -50,7 +54,8 @@ export interface Claim {
 /**
  * Works out which client may act as holder under the five rules in `lease.proto`, and reports:
  *
- * - OVERLAP: a domain has two holders at once, within one incarnation or across a grant freeze.
+ * - OVERLAP: a domain has two holders at once, within one incarnation or across a grant freeze. Only readers with one
+ *   token may overlap.
  * - EARLY: a lease expired before its holder's safe deadline.
  * - DEADLINE: a client claims a lease that it no longer holds under those rules.
  *
@@ -59,13 +64,15 @@ export interface Claim {
 export class HolderChecker implements AttemptObserver {
   readonly #report: Report;
   readonly #coverage: Coverage;
-  /** The most recent holds by incarnation and domain, newest last. */
+  /** The most recent holds by incarnation and presented domain, newest last. */
   readonly #holds = new Map<string, Hold[]>();
   readonly #endedAt = new Map<string, number>();
   readonly #forced = new Map<string, number>();
   readonly #withdrawn = new Map<string, number>();
   readonly #expired = new Map<string, number>();
   readonly #ids = new Map<string, Hold>();
+  /** By share: what its reader presents. */
+  readonly #presented = new Map<string, LeaseRef>();
   /** By incarnation: the holds of earlier incarnations that its grant freeze must outlast. */
   readonly #outlasted = new Map<string, readonly Hold[]>();
   readonly #pollAt: (at: number) => void;
@@ -124,13 +131,14 @@ export class HolderChecker implements AttemptObserver {
     if (reply.type !== 'answer' || reply.header === undefined) return;
     const { answer, header } = reply;
     if (call.type === 'acquire' && answer.type === 'acquire' && answer.outcome.type === 'granted') {
-      const { domain, token, ttlMs } = answer.outcome.lease;
-      this.#confirmed(attempt, header.incarnation, domain, token, ttlMs, call.requestId);
+      const { lease } = answer.outcome;
+      if (lease.share !== undefined) this.#presented.set(`${lease.share.domain} ${lease.share.token}`, lease);
+      this.#confirmed(attempt, header.incarnation, lease.share ?? lease, lease.ttlMs, call.requestId);
     }
     if (call.type === 'renew' && answer.type === 'renew') {
       for (const [at, { domain, token }] of call.leases.entries()) {
         const result = answer.results[at];
-        if (result?.type === 'live') this.#confirmed(attempt, header.incarnation, domain, token, result.ttlMs, '');
+        if (result?.type === 'live') this.#confirmed(attempt, header.incarnation, { domain, token }, result.ttlMs, '');
         else if (result?.type === 'ended') this.#end(this.#endedAt, domain, token, attempt.receivedAt);
       }
     }
@@ -150,41 +158,43 @@ export class HolderChecker implements AttemptObserver {
   claimed({ client, incarnation, domain, token, at, slackMs }: Claim): void {
     this.#coverage.count('claim judged');
     const holds = this.#holds.get(`${incarnation} ${domain}`) ?? [];
-    const own = holds.find((hold) => hold.token === token);
-    if (own === undefined) {
+    // A claim does not tell the shares of one client apart.
+    const own = holds.filter((hold) => hold.presented.token === token && (!isShare(hold) || hold.client === client));
+    if (own.length === 0) {
       this.#violation('DEADLINE', at, `${client} claims ${domain} ${token}, which was never granted to it`);
       return;
     }
-    if (at > own.until + slackMs + ROUNDING_MS) {
-      const text = `${client} claims ${domain} ${token}; its safe deadline was ${own.until.toFixed(2)}`;
+    const until = Math.max(...own.map((hold) => hold.until));
+    if (at > until + slackMs + ROUNDING_MS) {
+      const text = `${client} claims ${domain} ${token}; its safe deadline was ${until.toFixed(2)}`;
       this.#violation('DEADLINE', at, text);
     }
-    if (own.forced <= at) return;
+    if (own.some(({ forced }) => forced <= at)) return;
     for (const other of holds) {
-      if (other.token === token || other.from > at || at >= endOf(other)) continue;
+      if (other.presented.token === token || other.from > at || at >= endOf(other)) continue;
       this.#violation('OVERLAP', at, `${client} claims ${domain} ${token}, which ${textOf(other)} holds`);
     }
   }
 
   /** Whether the client may act as holder at `at` and no release of its lease has been requested. */
   holds(incarnation: string, domain: string, token: number, at: number): boolean {
-    const hold = this.#holds.get(`${incarnation} ${domain}`)?.find((each) => each.token === token);
-    return hold !== undefined && hold.from <= at && at < endOf(hold);
+    const holds = this.#holds.get(`${incarnation} ${domain}`) ?? [];
+    return holds.some((hold) => hold.presented.token === token && hold.from <= at && at < endOf(hold));
   }
 
   #confirmed(
     { client, rate, sentAt, receivedAt }: RepliedAttempt,
     incarnation: string,
-    domain: string,
-    token: number,
+    { domain, token }: LeaseRef,
     ttlMs: number,
     requestId: string,
   ): void {
     const until = sentAt + safeHoldMs(ttlMs) / rate;
-    const key = `${incarnation} ${domain}`;
+    const presented = this.#presented.get(`${domain} ${token}`) ?? { domain, token };
+    const key = `${incarnation} ${presented.domain}`;
     let holds = this.#holds.get(key);
     if (holds === undefined) this.#holds.set(key, (holds = []));
-    let hold = holds.find((each) => each.token === token);
+    let hold = holds.find((each) => each.domain === domain && each.token === token);
     const acquired = requestId !== '';
     if (receivedAt >= until || (!acquired && (hold === undefined || receivedAt >= hold.until))) {
       this.#coverage.count(acquired ? 'grant answered after its deadline' : 'renewal answered after deadline');
@@ -195,8 +205,11 @@ export class HolderChecker implements AttemptObserver {
         this.#endedAt.get(`${domain} ${token}`) ?? Infinity,
         this.#withdrawn.get(requestId) ?? Infinity,
       );
-      const forced = this.#forced.get(`${domain} ${token}`) ?? Infinity;
-      hold = { domain, token, client, ttlMs, from: receivedAt, until, endedAt, forced };
+      const forced = Math.min(
+        this.#forced.get(`${domain} ${token}`) ?? Infinity,
+        this.#forced.get(`${presented.domain} ${presented.token}`) ?? Infinity,
+      );
+      hold = { domain, token, presented, client, ttlMs, from: receivedAt, until, endedAt, forced };
       holds.push(hold);
       for (const afterMs of POLL_AFTER_MS) this.#pollAt(until + afterMs);
     } else if (until <= hold.until) return;
@@ -210,10 +223,11 @@ export class HolderChecker implements AttemptObserver {
     const expiredAt = this.#expired.get(`${domain} ${token}`);
     if (expiredAt !== undefined && expiredAt < until - ROUNDING_MS && receivedAt < hold.endedAt)
       this.#early(hold, expiredAt);
-    const outlasted = this.#outlasted.get(incarnation)?.filter((other) => other.domain === domain) ?? [];
+    const outlasted =
+      this.#outlasted.get(incarnation)?.filter((other) => other.presented.domain === presented.domain) ?? [];
     for (const other of [...holds, ...outlasted]) {
-      if (other === hold || Math.max(hold.from, other.from) >= Math.min(endOf(hold), endOf(other))) continue;
-      this.#violation('OVERLAP', receivedAt, `${domain} is held by ${textOf(hold)} and by ${textOf(other)}`);
+      if (mayOverlap(hold, other) || Math.max(hold.from, other.from) >= Math.min(endOf(hold), endOf(other))) continue;
+      this.#violation('OVERLAP', receivedAt, `${presented.domain} is held by ${textOf(hold)} and by ${textOf(other)}`);
     }
     // Only holds past their deadline are dropped, because they cannot overlap a later one. Many holds can be open at
     // once, since an operator may end leases faster than their holders find out.
@@ -224,16 +238,17 @@ export class HolderChecker implements AttemptObserver {
     const key = `${domain} ${token}`;
     const first = Math.min(at, ends.get(key) ?? Infinity);
     ends.set(key, first);
-    for (const hold of this.#holdsOf(domain, token)) {
+    for (const hold of this.#holdsOf(domain, token, ends === this.#forced)) {
       if (ends === this.#forced) hold.forced = Math.min(hold.forced, at);
       else hold.endedAt = Math.min(hold.endedAt, at);
     }
   }
 
-  /** Yields the holds of this lease in every incarnation. */
-  *#holdsOf(domain: string, token: number): Generator<Hold> {
+  /** Yields the holds of this lease in every incarnation. `withReaders` adds the readers that present it. */
+  *#holdsOf(domain: string, token: number, withReaders = false): Generator<Hold> {
+    const matches = (ref: Hold | LeaseRef): boolean => ref.domain === domain && ref.token === token;
     for (const holds of this.#holds.values()) {
-      for (const hold of holds) if (hold.domain === domain && hold.token === token) yield hold;
+      for (const hold of holds) if (matches(hold) || (withReaders && matches(hold.presented))) yield hold;
     }
   }
 
@@ -246,10 +261,18 @@ export class HolderChecker implements AttemptObserver {
   }
 }
 
+function isShare({ domain, presented }: Hold): boolean {
+  return domain !== presented.domain;
+}
+
+function mayOverlap(left: Hold, right: Hold): boolean {
+  return left === right || (isShare(left) && isShare(right) && left.presented.token === right.presented.token);
+}
+
 function endOf({ until, endedAt, forced }: Hold): number {
   return Math.min(until, endedAt, forced);
 }
 
-function textOf({ token, client, from, until }: Hold): string {
+function textOf({ presented: { token }, client, from, until }: Hold): string {
   return `${client} (token ${token}, safe from ${from.toFixed(2)} to ${until.toFixed(2)})`;
 }

@@ -59,6 +59,8 @@ export class MinHoldChecker implements Observer, AttemptObserver {
   readonly #report: Report;
   readonly #coverage: Coverage;
   readonly #requested = new Map<RequestId, number>();
+  /** The domain of each shared request. */
+  readonly #readers = new Map<RequestId, Domain>();
   readonly #incarnations = new Map<string, IncarnationState>();
   readonly #led = new WeakMap<Leadership, Map<Domain, LedLease>>();
 
@@ -69,6 +71,7 @@ export class MinHoldChecker implements Observer, AttemptObserver {
 
   sent({ call }: Attempt): void {
     if (call.type === 'acquire' && call.minHoldMs !== undefined) this.#requested.set(call.requestId, call.minHoldMs);
+    if (call.type === 'acquire' && call.shared) this.#readers.set(call.requestId, call.domain);
     if (call.type !== 'forceRelease' || !call.coolDown) return;
     for (const { holds } of this.#incarnations.values())
       if ((holds.get(call.domain)?.token ?? Infinity) < call.token) holds.delete(call.domain);
@@ -104,7 +107,8 @@ export class MinHoldChecker implements Observer, AttemptObserver {
     this.#checkLength(step);
   }
 
-  #granted(known: IncarnationState, { requestId, domain, token }: Grant, step: Step): void {
+  #granted(known: IncarnationState, { requestId, domain: place, token }: Grant, step: Step): void {
+    const domain = this.#readers.get(requestId) ?? place;
     const { at, context } = step;
     const previous = known.holds.get(domain);
     if (previous !== undefined) {

@@ -1,9 +1,9 @@
-/** Checks queue order, the prompt use of free domains, and semaphore slots. */
+/** Checks queue order, the prompt use of free domains, semaphore slots and shares. */
 import { nameOf, slotOf } from '../../../src/base/domain.js';
 import type { Domain } from '../../../src/base/ids.js';
 import type { State } from '../../../src/lease/state.js';
 import { isKnown } from '../../../src/lease/requests.js';
-import type { Waiter } from '../../../src/lease/types.js';
+import type { Lease, Waiter } from '../../../src/lease/types.js';
 import type { Context } from '../../../src/replica/state.js';
 import type { Event } from '../../../src/replica/types.js';
 import type { Coverage } from '../coverage.js';
@@ -27,7 +27,13 @@ interface ProcessState {
   step: number;
   /** The applied index at the previous step. */
   applied: number | undefined;
+  /** The applied revision at the previous step. */
+  revision: number;
   term: number | undefined;
+  /** The revision at which the process began to lead. */
+  ledFrom: number;
+  /** The step since which a reader that queued under this leader has had no open call, by request id. */
+  readonly gone: Map<string, number>;
   readonly calls: Map<string, HeldCall>;
   /** The number of calls that have arrived for each request id. */
   readonly callCounts: Map<string, number>;
@@ -41,8 +47,10 @@ interface ProcessState {
 /**
  * Reports:
  *
- * - FAIR: of two waiters for one domain that both kept a call open, the later one is granted first.
- * - FREE: a domain stays free while the leader holds a call for one of its waiters.
+ * - FAIR: of two waiters for one domain that both kept a call open, the later one is granted first. Or a reader
+ *   joins other readers from behind a queued writer.
+ * - FREE: a domain stays free while the leader holds a call for one of its waiters, or a reader that may join waits.
+ * - WAIT: a handoff grants a share to a reader whose last call had ended.
  * - SLOTS: a semaphore has a lease outside its slots.
  *
  * The checker uses the calls that a process received and its lease state. It does not rely on the leader's own record
@@ -60,7 +68,15 @@ export class QueueChecker implements Observer {
 
   started({ run }: Process): void {
     const lists = { calls: new Map(), callCounts: new Map(), waiting: [], appended: [], free: new Map() };
-    this.#seen.set(run, { step: 0, applied: undefined, term: undefined, ...lists });
+    this.#seen.set(run, {
+      step: 0,
+      applied: undefined,
+      revision: 0,
+      term: undefined,
+      ledFrom: 0,
+      gone: new Map(),
+      ...lists,
+    });
   }
 
   ended({ run }: Process): void {
@@ -75,7 +91,11 @@ export class QueueChecker implements Observer {
     const { lease, leadership } = context;
     const changed = context.applied !== seen.applied;
     seen.applied = context.applied;
-    if (changed) this.#checkSlots(lease, at);
+    if (changed) {
+      this.#checkSlots(lease, at);
+      this.#checkJoins(seen, lease, at);
+    }
+    seen.revision = lease.revision;
     const began = leadership?.ready !== undefined && leadership.term !== seen.term;
     for (const event of events) trackCall(seen, event, !began && leadership?.ready !== undefined);
     if (leadership?.ready === undefined) {
@@ -98,6 +118,7 @@ export class QueueChecker implements Observer {
     }
     if (changed) seen.waiting = waitersOf(lease);
     if (seen.waiting.length === 0) return;
+    trackGoneReaders(seen);
     for (const held of seen.calls.values()) {
       // The request is queued and this is its only call, so this call must be the one that is held.
       const waits = seen.waiting.some(({ requestId }) => requestId === held.requestId);
@@ -115,8 +136,12 @@ export class QueueChecker implements Observer {
       const index = token - lease.skipped - genesis.history.base + genesis.history.start;
       const proposed = seen.appended.find(({ end }) => end >= index)?.step;
       if (proposed === undefined) continue;
+      if ((seen.gone.get(waiter.requestId) ?? Infinity) < proposed)
+        this.#violation('WAIT', at, `${place} is granted to ${waiter.requestId}, which has no open call`);
       for (const other of seen.waiting) {
         if (other.domain !== waiter.domain || other.queuedAt >= waiter.queuedAt) continue;
+        // A reader takes nothing from another reader. FREE checks that the other one follows.
+        if (waiter.shared && other.shared) continue;
         const waits = lease.requests.open.get(other.requestId) === other;
         if (!waits || !hasHeldCall(seen, other.requestId, proposed) || isEnding(leadership, other.requestId)) continue;
         const who = `${waiter.requestId}, queued at ${waiter.queuedAt}, is granted ${place} with token ${token}`;
@@ -129,6 +154,18 @@ export class QueueChecker implements Observer {
     }
   }
 
+  /** Reports a new share beside other shares, if a writer that arrived before its reader is still queued. */
+  #checkJoins({ waiting, revision }: ProcessState, state: State, at: number): void {
+    for (const { domain, token, shared, requestId } of state.leases.values()) {
+      if (!shared || token <= revision) continue;
+      const name = nameOf(domain);
+      if (!sharesOf(state, name).some((other) => other.domain !== domain && other.token <= token)) continue;
+      const arrival = waiting.find((each) => each.requestId === requestId)?.queuedAt ?? revision + 1;
+      if (hasWriterBefore(state, name, arrival))
+        this.#violation('FAIR', at, `${requestId} joins the readers of ${name} from behind a queued writer`);
+    }
+  }
+
   #checkFree(seen: ProcessState, { context, at, time, events }: Step): void {
     const { lease, leadership, raft } = context;
     if (lease.queues.size === 0 && seen.free.size === 0) return;
@@ -137,8 +174,9 @@ export class QueueChecker implements Observer {
     const busy = role.type !== 'leader' || mayNotPropose(context) || lease.holding || loaded;
     const limitMs = leadership?.waiters.found === undefined ? OFFER_MS : SCAN_MS + SCAN_TICKS * context.options.tickMs;
     const names = new Set<Domain>();
-    for (const { requestId, domain } of busy ? [] : waitersOf(lease)) {
-      if (!isFree(lease, domain) || isEnding(leadership, requestId)) continue;
+    for (const waiter of busy ? [] : waitersOf(lease)) {
+      const { requestId, domain } = waiter;
+      if (!isFreeFor(lease, waiter) || isEnding(leadership, requestId)) continue;
       if (hasHeldCall(seen, requestId, seen.step)) names.add(domain);
     }
     for (const { command } of leadership?.pending.values() ?? []) {
@@ -164,9 +202,9 @@ export class QueueChecker implements Observer {
         this.#violation('SLOTS', at, `${name} is a semaphore but is held as an exclusive lock`);
     }
     const held = new Map<Domain, number>();
-    for (const domain of lease.leases.keys()) {
+    for (const [domain, { shared }] of lease.leases) {
       const slot = slotOf(domain);
-      if (slot === undefined) continue;
+      if (slot === undefined || (shared && !lease.slots.has(slot.name))) continue;
       const slots = lease.slots.get(slot.name)?.semaphore.slots ?? 0;
       held.set(slot.name, (held.get(slot.name) ?? 0) + 1);
       if (
@@ -194,6 +232,7 @@ function trackCall(seen: ProcessState, event: Event, leads: boolean): void {
       if (call.type !== 'acquire') return;
       const { requestId } = call;
       seen.callCounts.set(requestId, (seen.callCounts.get(requestId) ?? 0) + 1);
+      seen.gone.delete(requestId);
       const waits = leads && seen.waiting.some((waiter) => waiter.requestId === requestId);
       const origin = event.type === 'call' ? 'own' : event.from;
       seen.calls.set(`${origin} ${event.id}`, { requestId, since: waits ? seen.step : undefined });
@@ -231,9 +270,19 @@ function trackCall(seen: ProcessState, event: Event, leads: boolean): void {
   }
 }
 
+/** An inherited reader is left out, because it counts as connected during its grace period. */
+function trackGoneReaders({ waiting, calls, gone, ledFrom, step }: ProcessState): void {
+  for (const { requestId, shared, queuedAt } of waiting) {
+    if (!shared || queuedAt <= ledFrom || gone.has(requestId)) continue;
+    if (![...calls.values()].some((held) => held.requestId === requestId)) gone.set(requestId, step);
+  }
+}
+
 /** Starts a leader term. Parked calls for queued requests are held from this step on. */
 function begin(seen: ProcessState, term: number, lease: State): void {
   seen.term = term;
+  seen.ledFrom = lease.revision;
+  seen.gone.clear();
   seen.appended = [];
   seen.free.clear();
   for (const held of seen.calls.values()) {
@@ -264,6 +313,20 @@ function waitersOf({ queues }: State): Waiter[] {
   return waiters;
 }
 
+function sharesOf({ leases }: State, name: Domain): Lease[] {
+  return [...leases.values()].filter(({ shared, domain }) => shared && nameOf(domain) === name);
+}
+
+function hasWriterBefore({ queues }: State, name: Domain, revision: number): boolean {
+  return queues.get(name)?.some(({ shared, queuedAt }) => !shared && queuedAt < revision) ?? false;
+}
+
+function isFreeFor(state: State, { domain: name, shared = false, queuedAt }: Waiter): boolean {
+  if (!isFree(state, name)) return false;
+  return sharesOf(state, name).length === 0 || (shared && !hasWriterBefore(state, name, queuedAt));
+}
+
+/** Whether the domain or one of its slots has no exclusive lease and no cool-down. */
 function isFree({ slots, leases, coolDowns }: State, name: Domain): boolean {
   const semaphore = slots.get(name);
   if (semaphore === undefined) return !leases.has(name) && !coolDowns.has(name);

@@ -16,7 +16,7 @@ import {
 import type { SharedLimits } from '../../../src/base/shared-limits.js';
 import type { LeaseKey } from '../../../src/base/generated/internal.js';
 import type { Lease, Result, StateLimits } from '../../../src/lease/types.js';
-import type { LeaseModel } from '../../lease/model.js';
+import { type LeaseModel, presented } from '../../lease/model.js';
 
 /** Whether the response to a write reports `result`, that of the entry at its revision. Other responses pass. */
 export function reportsResult(answer: Answer, result: Result | undefined): boolean {
@@ -38,7 +38,8 @@ export function checkContents(model: LeaseModel, call: Call, answer: Answer, fai
     fail(`responds to ${call.type} with ${answer.type}`);
     return;
   }
-  if (answer.type === 'verify' && call.type === 'verify') checkState(model, call.lease, answer.outcome, fail);
+  if (answer.type === 'verify' && call.type === 'verify')
+    checkState(model, model.presenting(call.lease)[0] ?? call.lease, answer.outcome, fail);
   if (answer.type === 'renew' && call.type === 'renew') {
     if (answer.results.length !== call.leases.length)
       fail(`has ${answer.results.length} results for ${call.leases.length} leases`);
@@ -73,17 +74,18 @@ export function checkContents(model: LeaseModel, call: Call, answer: Answer, fai
 
 function checkAcquired(
   model: LeaseModel,
-  { domain, requestId, slots }: AcquireCall,
+  call: AcquireCall,
   { requestId: answered, outcome }: AcquireAnswer,
   fail: (text: string) => void,
 ): void {
+  const { domain, requestId, slots } = call;
   if (answered !== requestId) fail(`responds to request ${requestId} with the id ${answered}`);
   const known = [...model.leases, ...model.waiters, ...model.finished].find((each) => each.requestId === requestId);
   const blocker = model.blockingLease(domain);
   switch (outcome.type) {
     case 'granted': {
       const { lease } = outcome;
-      if (known === undefined || !('version' in known) || !sameView(known, lease)) {
+      if (known === undefined || !('version' in known) || !sameGrant(known, lease)) {
         fail(`says that ${requestId} holds ${lease.domain} ${lease.token}, which it does not`);
       }
       return;
@@ -98,7 +100,7 @@ function checkAcquired(
     }
     case 'notGranted': {
       const { reason, current, queueLength, coolDownLeftMs } = outcome;
-      if (!sameView(blocker, current) || (reason === 'held' && !model.isTaken(domain))) {
+      if (!sameView(blocker, current) || (reason === 'held' && model.placeFor(call) !== undefined)) {
         fail(`says that ${domain} is held by ${current?.token ?? 'nobody'}, not ${blocker?.token ?? 'nobody'}`);
       }
       if (queueLength !== model.queue(domain).length) fail(`says that ${domain} has ${queueLength} waiters`);
@@ -124,7 +126,7 @@ function checkAcquired(
 /** Checks one domain, semaphore or slot in a Get or List response. */
 function checkDomain(model: LeaseModel, view: DomainView, fail: (text: string) => void): void {
   const { domain, lease, queueLength, coolDownLeftMs } = view;
-  const live = model.leases.find((each) => each.domain === domain);
+  const live = model.shown(domain);
   if (!sameView(live, lease)) {
     fail(`says that ${domain} is held by ${lease?.token ?? 'nobody'}, not ${live?.token ?? 'nobody'}`);
   }
@@ -162,6 +164,11 @@ function sameLimits(own: StateLimits, reported: SharedLimits): boolean {
   return isDeepStrictEqual(own, { ...own, queue, leasesPerPrincipal, waitersPerPrincipal, prefixes });
 }
 
+function sameGrant(live: Lease, view: LeaseView): boolean {
+  const share = live.shared && { domain: live.domain, token: live.token };
+  return sameView(presented(live), view) && isDeepStrictEqual(share, view.share);
+}
+
 function sameView(live: Lease | undefined, view: LeaseView | undefined): boolean {
   if (live === undefined || view === undefined) return live === view;
   return (
@@ -170,6 +177,7 @@ function sameView(live: Lease | undefined, view: LeaseView | undefined): boolean
     live.holder === view.holder &&
     live.ttlMs === view.ttlMs &&
     live.minHoldMs === view.minHoldMs &&
+    live.shared === view.shared &&
     live.grantedAtUnixMs === view.grantedAtUnixMs &&
     isDeepStrictEqual(live.metadata, view.metadata)
   );

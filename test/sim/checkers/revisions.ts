@@ -68,6 +68,11 @@ export class RevisionChecker implements Observer {
     this.#rollback = { issued: this.#issued, copied: 0, read: new Set(), guaranteed };
   }
 
+  /** False after a rollback that broke an assumption of the token order. */
+  get tokensAreOrdered(): boolean {
+    return this.#rollback?.guaranteed ?? true;
+  }
+
   started({ run, member }: Process, _loaded: Loaded, context: Readonly<Context>): void {
     this.#allowed.set(member.node, context.options.maxClusterVersion);
     this.#ends.set(run, lastIndex(context.raft));
@@ -169,7 +174,9 @@ export class RevisionChecker implements Observer {
       this.#coverage.count('rolled back with a clock behind the tokens');
       return;
     }
-    for (const { domain, token } of context.lease.leases.values()) {
+    for (const lease of context.lease.leases.values()) {
+      // A reader that joins revived shares presents their token, which is in the copies.
+      const { domain, sharedToken: token = lease.token } = lease;
       if (token > rollback.issued) this.#coverage.count('token checked after a rollback');
       if (token <= rollback.copied || token > rollback.issued) continue;
       const text = `${process.member.node} grants ${domain} with token ${token}; revision ${rollback.issued} was issued before the rollback`;

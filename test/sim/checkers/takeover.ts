@@ -245,7 +245,8 @@ export class TakeoverChecker implements Observer {
       }
     }
     if (sameTokens(context.lease.leases, seen.leases)) return;
-    for (const domain of this.#domains) {
+    const shares = [...context.lease.leases.values(), ...seen.leases.values()].filter(({ shared }) => shared);
+    for (const domain of [...this.#domains, ...shares.map((share) => share.domain)]) {
       const now = context.lease.leases.get(domain);
       const before = seen.leases.get(domain);
       if (now?.token === before?.token) continue;

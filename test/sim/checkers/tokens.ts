@@ -24,8 +24,8 @@ interface Request {
  * Reports:
  *
  * - TOKEN: a later grant of a domain has a lower token, or the resource rejects a valid holder.
- * - LOWER: a token is not above the revision that its client had seen.
- * - SHARED: two requests got the same (domain, token).
+ * - LOWER: a token is not above the revision that its client had seen. For a reader, that is its share's token.
+ * - SHARED: two requests got the same (domain, token), and they are not both readers.
  * - ONCE: one request got two tokens within an incarnation, or got a token after its withdrawal.
  * - REVIVED: a lease is reported live after it was reported ended.
  * - CODEC, INTERNAL: a response does not match its call, or reports an internal error.
@@ -80,7 +80,9 @@ export class TokenChecker implements AttemptObserver {
         this.#violation('CODEC', receivedAt, `the response to ${call.requestId} names request ${answer.requestId}`);
       }
       if (answer.outcome.type === 'granted') {
-        const { lease } = answer.outcome;
+        const presented = answer.outcome.lease;
+        const lease = presented.share ?? presented;
+        if (call.shared) this.#checkOwner(presented.domain, presented.token, 'readers', receivedAt);
         this.granted(incarnation, lease.domain, lease.token, call.requestId, receivedAt);
         if (lease.token <= call.seenRevision)
           this.#violation(
@@ -88,7 +90,7 @@ export class TokenChecker implements AttemptObserver {
             receivedAt,
             `token ${lease.token} went to a client that had seen ${call.seenRevision}`,
           );
-        this.#checkOrder(incarnation, lease, sentAt, receivedAt);
+        this.#checkOrder(incarnation, presented, sentAt, receivedAt);
         this.#checkLive(lease, sentAt, receivedAt);
       } else if (answer.outcome.type === 'ended' && answer.outcome.ended.lease !== undefined) {
         this.#recordEnded(answer.outcome.ended.lease, receivedAt);
@@ -112,11 +114,7 @@ export class TokenChecker implements AttemptObserver {
 
   /** Checks a grant that was seen in a response or in a member's state. */
   granted(incarnation: string, domain: string, token: number, requestId: string, at: number): void {
-    const owner = this.#owners.get(`${domain} ${token}`);
-    if (owner !== undefined && owner !== requestId) {
-      this.#violation('SHARED', at, `${domain} ${token} was granted to ${owner} and to ${requestId}`);
-    }
-    this.#owners.set(`${domain} ${token}`, requestId);
+    this.#checkOwner(domain, token, requestId, at);
     const request = this.#request(requestId);
     const known = request.grants.get(incarnation);
     if (request.withoutRevision) {
@@ -145,6 +143,12 @@ export class TokenChecker implements AttemptObserver {
     }
     const text = `the resource rejected token ${token} of ${domain}, held in ${incarnation}; its fence is ${fence}`;
     this.#violation('TOKEN', at, text);
+  }
+
+  #checkOwner(domain: string, token: number, owner: string, at: number): void {
+    const known = this.#owners.get(`${domain} ${token}`) ?? owner;
+    if (known !== owner) this.#violation('SHARED', at, `${domain} ${token} was granted to ${known} and to ${owner}`);
+    this.#owners.set(`${domain} ${token}`, owner);
   }
 
   #checkOrder(incarnation: string, { domain, token }: LeaseRef, sentAt: number, at: number): void {

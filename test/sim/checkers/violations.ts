@@ -8,9 +8,16 @@ export const HARM: ReadonlySet<string> = new Set([
   ...['DUR', 'DAMAGE', 'REFUSED'],
   // The client history is consistent with a single lease table.
   ...['LINEAR', 'ANSWER', 'LEASE', 'PHANTOM', 'REVIVED', 'ONCE'],
-  ...['TOKEN', 'SHARED', 'STALE', 'OVERLAP', 'EARLY', 'TAKEOVER', 'ROLLBACK', 'LOWER'],
+  ...['TOKEN', 'SHARED', 'STALE', 'REREAD', 'OVERLAP', 'EARLY', 'TAKEOVER', 'ROLLBACK', 'LOWER'],
   ...['LIVE', 'STUCK', 'BOUND', 'LEAK', 'SIZE'],
 ]);
 
 /** The violation codes that still count after a rollback of all directories, which erases part of the history. */
-export const AFTER_ROLLBACK: ReadonlySet<string> = new Set(['ROLLBACK', 'LOWER', 'ADVANCE', 'NOCRASH', 'LIVE']);
+export const AFTER_ROLLBACK: ReadonlySet<string> = new Set([
+  'ROLLBACK',
+  'LOWER',
+  'REREAD',
+  'ADVANCE',
+  'NOCRASH',
+  'LIVE',
+]);

@@ -51,7 +51,7 @@ export class WaitChecker implements AttemptObserver {
     if (outcome.type === 'granted') {
       const endedAt = wait.endedAt.get(incarnation);
       // A request without a seen revision is deduplicated only while the finished-request table keeps it.
-      if (endedAt !== undefined && outcome.lease.token > endedAt && call.seenRevision > 0) {
+      if (endedAt !== undefined && (outcome.lease.share ?? outcome.lease).token > endedAt && call.seenRevision > 0) {
         this.#violation(
           'WAIT',
           receivedAt,

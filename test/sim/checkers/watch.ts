@@ -169,8 +169,8 @@ function textOf(change: ChangeView | undefined): string {
     case undefined:
       return 'nothing';
     case 'granted': {
-      const { domain, token, holder, metadata, ttlMs, grantedAtUnixMs } = change.lease;
-      return `${change.revision} granted ${JSON.stringify([domain, token, holder, metadata, ttlMs, grantedAtUnixMs])}`;
+      const { domain, token, holder, metadata, ttlMs, grantedAtUnixMs, shared } = change.lease;
+      return `${change.revision} granted ${JSON.stringify([domain, token, holder, metadata, ttlMs, grantedAtUnixMs, shared])}`;
     }
     case 'ended': {
       const { lease, reason, by, note, currentToken } = change.ended;

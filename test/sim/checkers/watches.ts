@@ -1,12 +1,14 @@
 /** Checks all watches of a run, at the nodes and at the clients. */
+import type { LeaseRef } from '../../../src/base/api.js';
 import type { ChangeView } from '../../../src/base/watch.js';
 import { domainChange } from '../../../src/client/views.js';
 import type { Observation } from '../../../src/client/watch/observe.js';
 import type { Command } from '../../../src/lease/commands.js';
+import type { FinishedRequest } from '../../../src/lease/types.js';
 import { leaderOf } from '../../../src/raft/view.js';
 import type { Context } from '../../../src/replica/state.js';
 import type { Loaded, WatchId } from '../../../src/replica/types.js';
-import type { LeaseModel } from '../../lease/model.js';
+import { type LeaseModel, presented } from '../../lease/model.js';
 import type { Coverage } from '../coverage.js';
 import type { Observer, Process, Report, Step } from '../observation.js';
 import { domainOf, WatchStreamChecker } from './watch.js';
@@ -227,18 +229,32 @@ export class WatchChecker implements Observer {
   }
 }
 
-/** Returns the changes of `command`, which `model` has just applied, in API order: ended leases, grants, queues. */
+/**
+ * Returns the changes of `command`, which `model` has just applied, in API order: ended leases, grants, queues. A shared
+ * domain is granted before its first share, and ends after its last.
+ */
 export function changesOf(model: LeaseModel, command: Command | undefined): ChangeView[] {
-  const { revision, ended, granted, left, queued } = model;
+  const { revision, ended, endedShares, granted, left, queued } = model;
   const atUnixMs = command !== undefined && 'atUnixMs' in command ? command.atUnixMs : 0;
   const changes: ChangeView[] = [];
+  const pushEnd = ({ domain, token }: LeaseRef, { reason, by, note }: FinishedRequest): void => {
+    const view = { lease: { domain, token }, reason, by, note, currentToken: model.current(domain) };
+    changes.push({ revision, type: 'ended', ended: view, atUnixMs });
+  };
   for (const request of ended) {
-    const { lease, ...how } = model.endedView(request);
+    const { domain, token } = request;
     // A request that only waited, or was withdrawn before it arrived, had no lease.
-    if (lease !== undefined) changes.push({ revision, type: 'ended', ended: { lease, ...how }, atUnixMs });
+    if (token !== undefined) pushEnd({ domain, token }, request);
   }
-  for (const { domain, token, holder, metadata, ttlMs, grantedAtUnixMs } of granted)
-    changes.push({ revision, type: 'granted', lease: { domain, token, holder, metadata, ttlMs, grantedAtUnixMs } });
+  for (const last of new Map(endedShares.map(presented).map((share) => [share.domain, share])).values()) {
+    const request = ended.find(({ requestId }) => requestId === last.requestId);
+    if (request !== undefined && model.presenting(last).length === 0) pushEnd(last, request);
+  }
+  for (const lease of granted) {
+    const opens = lease.sharedToken === revision && model.presenting(presented(lease))[0] === lease;
+    if (opens) changes.push({ revision, type: 'granted', lease: presented(lease) });
+    changes.push({ revision, type: 'granted', lease });
+  }
   const names = new Set(left.map(({ domain }) => domain));
   if (queued !== undefined) names.add(queued.domain);
   for (const domain of names)

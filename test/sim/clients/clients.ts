@@ -2,7 +2,8 @@ import type { Call } from '../../../src/base/api.js';
 import type { Domain, Incarnation, NodeId } from '../../../src/base/ids.js';
 import type { Random } from '../../../src/base/random.js';
 import type { Loaded } from '../../../src/replica/types.js';
-import { historyOf, checkHistory, withoutRestored } from '../checkers/history.js';
+import { presented } from '../../lease/model.js';
+import { historyOf, checkHistory, withoutRestored, withoutShared } from '../checkers/history.js';
 import { HolderChecker } from '../checkers/holds.js';
 import { LibraryChecker } from '../checkers/library.js';
 import { MinHoldChecker } from '../checkers/min-hold.js';
@@ -123,7 +124,7 @@ export class Clients {
       {
         granted: (incarnation, lease, at) => {
           this.#tokens.granted(incarnation, lease.domain, lease.token, lease.requestId, at);
-          this.#waits.granted(incarnation, lease, at);
+          this.#waits.granted(incarnation, presented(lease), at);
         },
       },
       () => scheduler.now,
@@ -332,7 +333,7 @@ export class Clients {
     const first = this.#firstStates.get(incarnation);
     const history = first === undefined ? whole : withoutRestored(whole, first);
     this.#runtime.coverage.count(grants === undefined ? 'history judged without its log' : 'history judged');
-    for (const violation of checkHistory(history, grants)) this.#report(violation);
+    for (const violation of checkHistory(...withoutShared(history, grants))) this.#report(violation);
   }
 
   #createHost<C extends SimClient>(name: string, make: (ports: ClientPorts) => C, rate?: number): ClientHost<C> {

@@ -4,6 +4,8 @@ import { chance, pick } from '../random.js';
 
 /** A lease that the client may act on until `untilMs`, its safe deadline on the machine's uptime clock. */
 export interface Held extends LeaseRef {
+  /** For a share, the domain and the token that its reader presents. */
+  readonly sharedAs: LeaseRef | undefined;
   readonly incarnation: string;
   readonly ttlMs: number;
   untilMs: number;
@@ -71,13 +73,19 @@ export class Holdings {
 
   /** Starts to hold a granted lease, unless its deadline has passed or the client has released or withdrawn it. */
   hold(requestId: string, lease: Held, nowMs: number): void {
-    const { domain, token, untilMs } = lease;
-    if (!this.#known.some((ref) => keyOf(ref) === keyOf(lease))) this.#known.push({ domain, token });
-    if (this.#known.length > 12) this.#known.shift();
+    const { domain, token, untilMs, sharedAs } = lease;
+    this.#remember({ domain, token });
+    // The client then verifies the readers' token, and also tries to renew and release it.
+    if (sharedAs !== undefined) this.#remember(sharedAs);
     if (nowMs >= untilMs || this.#withdrawn.has(requestId) || this.#released.has(keyOf(lease))) return;
     const held = this.#held.find((each) => keyOf(each) === keyOf(lease));
     if (held === undefined) this.#held.push(lease);
     else held.untilMs = Math.max(held.untilMs, untilMs);
+  }
+
+  #remember(lease: LeaseRef): void {
+    if (!this.#known.some((ref) => keyOf(ref) === keyOf(lease))) this.#known.push(lease);
+    if (this.#known.length > 12) this.#known.shift();
   }
 
   /** Applies the result of a renewal. `untilMs` is undefined if the lease has ended. */

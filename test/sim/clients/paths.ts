@@ -89,9 +89,10 @@ export class ClientPaths implements AttemptObserver {
     if (call.type === 'acquire' && response.type === 'acquire') {
       const { outcome } = response;
       if (outcome.type === 'granted') {
-        if (this.#grants.has(outcome.lease.token)) this.#coverage.count('acquire granted again');
+        const { token } = outcome.lease.share ?? outcome.lease;
+        if (this.#grants.has(token)) this.#coverage.count('acquire granted again');
         else this.#coverage.count('acquire granted');
-        this.#grants.add(outcome.lease.token);
+        this.#grants.add(token);
         const known = this.#requests.get(call.requestId);
         if (known !== undefined) known.granted = true;
       } else this.#coverage.count(`acquire ${outcome.type === 'notGranted' ? outcome.reason : outcome.type}`);

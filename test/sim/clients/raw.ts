@@ -1,4 +1,4 @@
-import type { Call, LeaseRef } from '../../../src/base/api.js';
+import type { Call, LeaseRef, LeaseView } from '../../../src/base/api.js';
 import type { Domain, NodeId } from '../../../src/base/ids.js';
 import { withOptions } from '../../../src/base/lease-options.js';
 import { nextInt, type Random } from '../../../src/base/random.js';
@@ -13,6 +13,7 @@ import { Holdings } from './holdings.js';
 import { ClientProcess } from './process.js';
 import { drawMinHoldMs } from './min-hold.js';
 import { Queueing } from './queueing.js';
+import { drawTarget, READER } from './readers.js';
 import { requestId } from './runtime.js';
 
 /** The number of past calls that are kept for resending. */
@@ -104,7 +105,15 @@ export class RawClient implements SimClient {
     const at = runtime.scheduler.now;
     return this.#holdings
       .heldAt(machine.uptimeMs)
-      .map(({ incarnation, domain, token }) => ({ client: name, at, slackMs: 0, incarnation, domain, token }));
+      .map(({ incarnation, domain, token, sharedAs }) => ({
+        client: name,
+        at,
+        slackMs: 0,
+        incarnation,
+        domain,
+        token,
+        ...sharedAs,
+      }));
   }
 
   halt(why: 'stopped' | 'asleep'): void {
@@ -160,13 +169,13 @@ export class RawClient implements SimClient {
   }
 
   #acquire(): void {
-    const { parameters, domains, name } = this.#ports;
+    const { parameters, name } = this.#ports;
     const seenRevision = weighted<Revision>(this.#random, [
       [ZERO_REVISION, 20],
       [this.#oldSeen, 15],
       [this.#seen, 65],
     ]);
-    const domain = pick(this.#random, domains);
+    const { domain, shared } = drawTarget(this.#ports);
     const waits = seenRevision > 0 && chance(this.#random, parameters.waits);
     const cools = chance(this.#random, parameters.coolDowns);
     const call: Acquire = {
@@ -177,9 +186,9 @@ export class RawClient implements SimClient {
       ttlMs: skewedInt(this.#random, ...parameters.ttlMs),
       waitMs: waits ? skewedInt(this.#random, ...parameters.waitMs) : 0,
       metadata: [],
-      coolDownMs: cools ? skewedInt(this.#random, ...parameters.coolDownMs) : 0,
-      ...withOptions({}, { minHoldMs: drawMinHoldMs(this.#random, parameters) }),
-      slots: this.#slotsOf(domain),
+      coolDownMs: cools && !shared ? skewedInt(this.#random, ...parameters.coolDownMs) : 0,
+      ...withOptions({}, shared ? READER : { minHoldMs: drawMinHoldMs(this.#random, parameters) }),
+      slots: shared ? 1 : this.#slotsOf(domain),
       seenRevision,
     };
     if (waits) this.#queue.begin(call);
@@ -257,17 +266,18 @@ export class RawClient implements SimClient {
     }
   }
 
-  /** Sends a write under a held lease. Some writes are delayed so long that their token is stale on arrival. */
+  /** Writes under a held lease, or reads under a shared one. Some are delayed so long that their token is stale on arrival. */
   #write(): void {
     const { machine, name, deliverWrite, runtime, parameters } = this.#ports;
     const [held] = this.#holdings.heldAt(machine.uptimeMs);
     if (held === undefined) return;
-    const { domain, token, incarnation, ttlMs } = held;
+    const { incarnation, ttlMs, sharedAs } = held;
+    const { domain, token } = sharedAs ?? held;
     const delayMs = chance(this.#random, 150)
       ? between(this.#random, 0, 2 * ttlMs)
       : between(this.#random, ...parameters.latencyMs);
     runtime.scheduler.after(delayMs, () => {
-      deliverWrite({ domain, token, client: name, incarnation, kind: 'write' });
+      deliverWrite({ domain, token, client: name, incarnation, kind: sharedAs ? 'read' : 'write' });
     });
   }
 
@@ -353,15 +363,7 @@ export class RawClient implements SimClient {
     const nowMs = this.#ports.machine.uptimeMs;
     const incarnation = header?.incarnation ?? '';
     if (call.type === 'acquire' && response.type === 'acquire' && response.outcome.type === 'granted') {
-      const { domain, token, ttlMs } = response.outcome.lease;
-      const fresh = this.#holdings.recordGrant(call.requestId, response.outcome.lease);
-      const early = call.seenRevision > 0 && (call.waitMs === 0 || sentMs + ttlMs / 4 > nowMs);
-      if (fresh && early && chance(this.#random, this.#ports.parameters.leftToExpire)) {
-        this.#raceWithExpiry(call, { domain, token }, sentMs);
-        return;
-      }
-      const held = { domain, token, incarnation, ttlMs, untilMs: sentMs + safeMs(ttlMs) };
-      this.#holdings.hold(call.requestId, held, nowMs);
+      this.#onGrant(call, response.outcome.lease, incarnation, sentMs);
     }
     if (call.type === 'renew' && response.type === 'renew') {
       for (const [at, lease] of call.leases.entries()) {
@@ -373,6 +375,23 @@ export class RawClient implements SimClient {
     if (response.type === 'get' && response.lease !== undefined) {
       this.#current.set(response.domain, { domain: response.domain, token: response.lease.token });
     }
+  }
+
+  #onGrant(call: Acquire, lease: LeaseView, incarnation: string, sentMs: number): void {
+    const nowMs = this.#ports.machine.uptimeMs;
+    const { ttlMs, share } = lease;
+    const presented = { domain: lease.domain, token: lease.token };
+    const ref = share ?? presented;
+    // An operator may force-release one reader or all of them.
+    if (share !== undefined) this.#current.set(lease.domain, pick(this.#random, [share, presented]));
+    const fresh = this.#holdings.recordGrant(call.requestId, ref);
+    const early = call.seenRevision > 0 && (call.waitMs === 0 || sentMs + ttlMs / 4 > nowMs);
+    if (fresh && early && chance(this.#random, this.#ports.parameters.leftToExpire)) {
+      this.#raceWithExpiry(call, ref, sentMs);
+      return;
+    }
+    const held = { ...ref, sharedAs: share && presented, incarnation, ttlMs, untilMs: sentMs + safeMs(ttlMs) };
+    this.#holdings.hold(call.requestId, held, nowMs);
   }
 
   #channel(node: NodeId): Channel {

@@ -4,11 +4,12 @@ import { type Client, createClient } from '../../../src/client/client.js';
 import { FencepostError, LeaseLostError } from '../../../src/client/errors.js';
 import type { Lease } from '../../../src/client/lease/lease.js';
 import { type Claim, safeHoldMs } from '../checkers/holds.js';
-import { between, chance, pick, skewed, skewedInt, weighted } from '../random.js';
+import { between, chance, skewed, skewedInt, weighted } from '../random.js';
 import { endpointOf, simChannels } from './channel.js';
 import type { ClientPorts, SimClient } from './client-ports.js';
 import { drawMinHoldMs } from './min-hold.js';
 import { ClientProcess } from './process.js';
+import { drawTarget, READER } from './readers.js';
 import { createClientRuntime, type ClientRuntime, UPTIME_SLACK_MS } from './runtime.js';
 import { simWatches } from './watching.js';
 
@@ -178,9 +179,9 @@ export class Worker implements SimClient {
 
   /** Starts a job under a lease, with `acquire`, `tryAcquire` or `withLease`. */
   #startJob(instance: ProcessInstance): void {
-    const { parameters, domains, slotsOf } = this.#ports;
+    const { parameters, slotsOf } = this.#ports;
     const { client } = instance;
-    const domain = pick(this.#random, domains);
+    const { domain, shared } = drawTarget(this.#ports);
     const ttlMs = skewedInt(this.#random, ...parameters.ttlMs);
     const waitMs = chance(this.#random, parameters.waits) ? skewedInt(this.#random, ...parameters.waitMs) : 0;
     const cools = chance(this.#random, parameters.coolDowns);
@@ -193,7 +194,7 @@ export class Worker implements SimClient {
       });
     }
     const minHoldMs = drawMinHoldMs(this.#random, parameters);
-    const options = { ttlMs, waitMs, coolDownMs, minHoldMs, slots, signal: abort.signal };
+    const options = { ttlMs, waitMs, coolDownMs, minHoldMs, slots, ...(shared && READER), signal: abort.signal };
     const method = weighted(this.#random, [
       ['acquire', 4],
       ['try', 2],
@@ -293,13 +294,14 @@ export class Worker implements SimClient {
     this.#ports.sleep(ms, chance(this.#random, 500) ? between(this.#random, 0.75, 1.2) * ms : 0);
   }
 
-  #write({ domain, token, incarnation, ttlMs }: Lease, kind: 'advance' | 'write'): void {
+  /** The holder of a shared lease reads instead. */
+  #write({ domain, token, incarnation, ttlMs, shared }: Lease, kind: 'advance' | 'write'): void {
     const { runtime, parameters, name, deliverWrite } = this.#ports;
     const [min, max] = parameters.latencyMs;
     // Some writes are delayed beyond the end of the lease.
     const delayMs = chance(this.#random, 100) ? between(this.#random, 0, 2 * ttlMs) : between(this.#random, min, max);
     runtime.scheduler.after(delayMs, () => {
-      deliverWrite({ domain, token: Number(token), client: name, incarnation, kind });
+      deliverWrite({ domain, token: Number(token), client: name, incarnation, kind: shared ? 'read' : kind });
     });
   }
 

@@ -24,8 +24,8 @@ export const MIN_HOLD_MUTANTS: readonly Mutant[] = [
     ...COMMON,
     name: 'checkpoint-drops-the-hold',
     file: 'src/lease/mutate.ts',
-    text: 'withOptions(changed, lease)',
-    replacement: 'withOptions(changed, {})',
+    text: ': changed, lease)',
+    replacement: ': changed, { shared: lease.shared })',
     rule: 'A lease keeps its minimum hold when it is checkpointed.',
   },
   {

@@ -23,6 +23,7 @@ export interface Mutant extends Patch {
     | 'LIVE'
     | 'STUCK'
     | 'TOKEN'
+    | 'OVERLAP'
     | 'FAIR'
     | 'FREE'
     | 'WAIT'

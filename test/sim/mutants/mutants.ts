@@ -10,6 +10,7 @@ import { RAFT_MUTANTS } from './raft.js';
 import { RESTORE_MUTANTS } from './restore.js';
 import { REVISION_MUTANTS } from './revisions.js';
 import { SEMAPHORE_MUTANTS } from './semaphores.js';
+import { SHARE_MUTANTS } from './shares.js';
 import { STORAGE_MUTANTS } from './storage.js';
 import { WAITING_MUTANTS } from './waiting.js';
 import { WATCHING_MUTANTS } from './watching.js';
@@ -25,6 +26,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...MIN_HOLD_MUTANTS,
   ...LIMITS_MUTANTS,
   ...SEMAPHORE_MUTANTS,
+  ...SHARE_MUTANTS,
   ...WATCHING_MUTANTS,
   ...CLIENT_MUTANTS,
   ...STORAGE_MUTANTS,

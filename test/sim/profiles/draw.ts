@@ -12,6 +12,7 @@ import { elections } from './elections.js';
 import { endings } from './endings.js';
 import { members } from './members.js';
 import { minHolds } from './min-holds.js';
+import { readers } from './readers.js';
 import { scripted } from './scripted.js';
 import { snapshots } from './snapshots.js';
 import { takeover } from './takeover.js';
@@ -34,6 +35,7 @@ const PROFILES: readonly Profile[] = [
   { name: 'elections', weight: 50, apply: elections },
   { name: 'snapshots', weight: 50, apply: snapshots },
   { name: 'minimum holds', weight: 25, apply: minHolds },
+  { name: 'readers', weight: 25, apply: (_, drawn) => readers(drawn) },
   { name: 'takeover', weight: 4, apply: (_, drawn) => takeover(drawn) },
   ...SCENARIOS.map(scriptedProfile),
 ];

@@ -65,6 +65,7 @@ export function members(of: Streams, drawn: Parameters): Parameters {
     network: { ...network, latencyMs: [0.05, skewed(of('latencyMs'), 0.2, replica.electionMinMs / 20)], replay: 0 },
     clients: {
       ...clients,
+      readers: 0,
       workers: 1,
       rawSessions: nextInt(of('rawSessions'), 1, 2),
       semaphoresEveryMs: 0,

@@ -38,6 +38,7 @@ export function scripted(of: Streams, drawn: Parameters, scenario: Scenario): Pa
       loss: 0,
       semaphoresEveryMs: 0,
       minHolds: 0,
+      readers: 0,
       limitsEveryMs: 0,
     },
     limits: STATE_LIMITS,

@@ -17,6 +17,7 @@ export function takeover(drawn: Parameters): Parameters {
     network: { ...network, loss: 0, keepAliveMs: 10_000 },
     clients: {
       ...clients,
+      readers: 0,
       workers: 1,
       rawSessions: 2,
       domains: 24,

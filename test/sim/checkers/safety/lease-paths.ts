@@ -1,4 +1,4 @@
-/** Coverage counters for waiters, cool-downs, semaphores and limits, taken from the reference model. */
+/** Coverage counters for waiters, cool-downs, semaphores, shares and limits, taken from the reference model. */
 import type { Command } from '../../../../src/lease/commands.js';
 import type { Result, StateLimits } from '../../../../src/lease/types.js';
 import { inOrder } from '../../../lease/kit.js';
@@ -14,6 +14,7 @@ export function countLeasePaths(
   coverage: Coverage,
 ): void {
   countWaiting(command, state, coverage);
+  countReaders(command, state, coverage);
   if (command.type === 'changeSemaphore' && result.type === 'semaphoreChanged')
     coverage.count(`semaphore ${command.action}: ${result.outcome}`);
   if (command.type === 'limits') {
@@ -31,10 +32,22 @@ function exceedsLimit(result: Result): boolean {
   return result.type === 'overQuota' || (result.type === 'notGranted' && result.reason === 'queue_full');
 }
 
+function countReaders({ type }: Command, state: LeaseModel, coverage: Coverage): void {
+  const { granted, left, queued, endedShares } = state;
+  const shares = granted.filter(({ shared }) => shared);
+  if (shares.some(({ token, sharedToken }) => token !== sharedToken))
+    coverage.count(type === 'acquire' && left.length > 0 ? 'waiting reader joined by its own call' : 'reader joined');
+  if (shares.length > 1) coverage.count('readers granted together');
+  if (queued?.shared && state.shares(queued.domain).length > 0) coverage.count('reader queued behind a writer');
+  if (endedShares.length === 0) return;
+  if (granted.length > shares.length) coverage.count('handoff from readers to a writer');
+  if (type === 'expire') coverage.count('share expired');
+}
+
 function countWaiting(command: Command, state: LeaseModel, coverage: Coverage): void {
   const { granted, left, waiters, queued, ended, revision } = state;
-  for (const { requestId, domain } of granted) {
-    if (domain.includes('#')) coverage.count('slot granted');
+  for (const { requestId, domain, shared } of granted) {
+    if (domain.includes('#') && !shared) coverage.count('slot granted');
     const waiter = left.find((each) => each.requestId === requestId);
     if (waiter === undefined) continue;
     coverage.count(command.type === 'acquire' ? 'free domain granted to a waiter' : `handed over by ${command.type}`);
