@@ -1,5 +1,6 @@
 /** Simulated peer links report the same events as the real transport; see the tests in `test/transport`. */
 import { describe, expect, test } from 'vitest';
+import { LATEST_CLUSTER_VERSION } from '../../../src/base/cluster-version.js';
 import { type TestProcess, TestWorld } from './fixtures.js';
 
 type Two = [TestProcess, TestProcess];
@@ -25,7 +26,9 @@ describe('streams', () => {
     const world = new TestWorld(['n1', 'n2']);
     const [n1, n2] = (await world.cluster('n1', 'n2')) as Two;
     const { member, boot } = n1;
-    expect(n2.events).toEqual(Array.from({ length: 3 }, () => ({ type: 'hello', ...member, boot, format: 4 })));
+    expect(n2.events).toEqual(
+      Array.from({ length: 3 }, () => ({ type: 'hello', ...member, boot, format: LATEST_CLUSTER_VERSION })),
+    );
     expect(n1.count('hello')).toBe(3);
   });
 
@@ -95,7 +98,12 @@ describe('a process', () => {
       const again = world.start('n2');
       await world.run(100);
       expect(n1.all('hello').slice(6)).toEqual(
-        Array.from({ length: 3 }, () => ({ type: 'hello', ...n2.member, boot: again.boot, format: 4 })),
+        Array.from({ length: 3 }, () => ({
+          type: 'hello',
+          ...n2.member,
+          boot: again.boot,
+          format: LATEST_CLUSTER_VERSION,
+        })),
       );
       expect(n2.events).toHaveLength(told);
       n1.beat(again, 7);
