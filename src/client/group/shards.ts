@@ -10,8 +10,8 @@ import type { Worker } from './worker.js';
 /** The limit of open acquires. Without it, the first of many starting workers would ask for every shard at once. */
 const MAX_WAITING = 16;
 /**
- * The limit of open releases. A node runs a client's releases and renewals of one semaphore in order, so hundreds of
- * releases could delay the renewal of the other shards past their TTL.
+ * The limit of open releases. A node before 0.3.0 runs a client's releases and renewals of one semaphore in order, so
+ * hundreds of releases could delay the renewal of the other shards past their TTL.
  */
 const RELEASE_LANES = 16;
 

@@ -96,7 +96,9 @@ export class RequestBatch {
   add(id: number, timeoutMs: number, call: PipelineCall): void {
     this.#count++;
     // Concatenated messages decode as one, with all of their operations.
-    v1.PipelineRequest.write(this.#writer, { operations: [{ id, timeoutMs, [call.type]: call }] });
+    v1.PipelineRequest.write(this.#writer, {
+      operations: [{ id, timeoutMs, unordered: needsNoOrder(call), [call.type]: call }],
+    });
   }
 
   /** Returns the encoded message and empties the batch. */
@@ -105,6 +107,15 @@ export class RequestBatch {
     const bytes = this.#writer.take();
     return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   }
+}
+
+/**
+ * A node orders the operations of a name, at one commit each, but a client may take or release hundreds of its slots or
+ * shares at once. A release names its own lease. An acquire that waits loses nothing if it overtakes a withdrawal.
+ */
+function needsNoOrder(call: PipelineCall): boolean {
+  if (call.type === 'acquire') return call.waitMs > 0 && (call.slots > 1 || call.shared === true);
+  return call.type === 'release' && call.lease.domain.includes('#');
 }
 
 /** Decodes the operations of a PipelineRequest. Throws {@link UnreadablePipeline}. */
