@@ -103,17 +103,15 @@ export class RawClient implements SimClient {
     const { machine, name, runtime } = this.#ports;
     if (!this.#process.running) return [];
     const at = runtime.scheduler.now;
-    return this.#holdings
-      .heldAt(machine.uptimeMs)
-      .map(({ incarnation, domain, token, sharedAs }) => ({
-        client: name,
-        at,
-        slackMs: 0,
-        incarnation,
-        domain,
-        token,
-        ...sharedAs,
-      }));
+    return this.#holdings.heldAt(machine.uptimeMs).map(({ incarnation, domain, token, sharedAs }) => ({
+      client: name,
+      at,
+      slackMs: 0,
+      incarnation,
+      domain,
+      token,
+      ...sharedAs,
+    }));
   }
 
   halt(why: 'stopped' | 'asleep'): void {
