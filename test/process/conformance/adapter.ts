@@ -4,7 +4,10 @@ import { Child } from '../harness/child.js';
 /** A line from an adapter. */
 export interface Message {
   readonly id?: number;
-  readonly event?: 'ready' | 'lost';
+  readonly event?: 'ready' | 'lost' | 'granted' | 'ended' | 'started' | 'stopped';
+  readonly complete?: boolean;
+  readonly state?: string;
+  readonly shard?: number;
   readonly target?: number;
   readonly token?: string;
   readonly valid?: boolean;
@@ -31,16 +34,16 @@ export interface HeldLease {
 export class Adapter extends Child {
   #last = 0;
 
-  private constructor([program = '', ...args]: readonly string[], endpoints: readonly string[]) {
+  private constructor([program = '', ...args]: readonly string[], endpoints: readonly string[], variables: object) {
     const list = endpoints.join(',');
     super(program, args, {
       stdio: 'pipe',
-      env: { ...process.env, FENCEPOST_ENDPOINTS: list, FENCEPOST_API_ENDPOINTS: list },
+      env: { ...process.env, ...variables, FENCEPOST_ENDPOINTS: list, FENCEPOST_API_ENDPOINTS: list },
     });
   }
 
-  static async start(command: readonly string[], endpoints: readonly string[]): Promise<Adapter> {
-    const adapter = new Adapter(command, endpoints);
+  static async start(command: readonly string[], endpoints: readonly string[], variables: object): Promise<Adapter> {
+    const adapter = new Adapter(command, endpoints, variables);
     try {
       await adapter.until('the adapter to start', () => adapter.#find(({ event }) => event === 'ready'));
     } catch (error) {
@@ -50,7 +53,17 @@ export class Adapter extends Child {
     return adapter;
   }
 
-  send(op: 'acquire' | 'cancel' | 'check' | 'release', fields: object): Pending {
+  /** Whether the adapter has the commands of all features. */
+  get isComplete(): boolean {
+    return this.#find(({ event }) => event === 'ready')?.complete === true;
+  }
+
+  /** The events of a watch or a group, oldest first. */
+  events({ id }: Pending): Message[] {
+    return this.lines.map((line) => JSON.parse(line) as Message).filter(({ target }) => target === id);
+  }
+
+  send(op: string, fields: object): Pending {
     const id = ++this.#last;
     this.process.stdin?.write(`${JSON.stringify({ id, op, ...fields })}\n`);
     const matches = (message: Message): boolean => message.id === id;

@@ -1,10 +1,16 @@
-/** Runs every client through the same faults, on one cluster. */
-import { join } from 'node:path';
+/** Runs every client through the same faults and features. */
+import { createHash, randomUUID } from 'node:crypto';
+import { writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { filesIn, issuedIn, SERVER, writeCertificateFiles } from '../../support/certificates.js';
+import { FULL_TAG } from '../../support/gate.js';
+import { until } from '../../support/until.js';
 import { ProcessCluster } from '../harness/cluster.js';
 import { buildAdapter, goMissing } from '../go/toolchain.js';
 import { patchedPackage, ROOT } from '../harness/package.js';
 import { installedWheel, pythonMissing } from '../python/environment.js';
+import * as features from './features.js';
 import * as scenarios from './scenarios.js';
 import { Stage, type Subject } from './stage.js';
 
@@ -79,10 +85,57 @@ describe.concurrent.each([
 ])('$fault', ({ scenario, balanced }) => {
   it.for(CANDIDATES)('$name', async ({ name, missing }, context) => {
     const subject = subjects.get(name) ?? context.skip(missing);
-    await using stage = await Stage.start(cluster, subject, balanced);
+    await using stage = await Stage.start(cluster, subject, { balanced });
     await scenario(stage);
   });
 });
+
+/** Starts a node that needs TLS and a bearer token. */
+async function startSecure() {
+  const folder = dirname(cluster.node().dataDir);
+  const { caFile, certFile, keyFile } = writeCertificateFiles(await issuedIn(0, SERVER), undefined, filesIn(folder));
+  const bearerToken = randomUUID();
+  const tokenHashes = [`sha256:${createHash('sha256').update(bearerToken).digest('hex')}`];
+  const accessFile = join(folder, 'access.json');
+  writeFileSync(accessFile, JSON.stringify({ principals: [{ name: 'app', tokenHashes, holder: ['conformance/'] }] }));
+  const nodes = await ProcessCluster.create({
+    nodes: 1,
+    config: { clientCertFile: certFile, clientKeyFile: keyFile, accessFile },
+  });
+  built.push(nodes);
+  nodes.start(nodes.node());
+  await until('a leader', () => nodes.logs().includes('raising the cluster version'), { more: () => nodes.logs() });
+  return { nodes, secure: { caFile, bearerToken } };
+}
+
+// The faults above run without TLS, so the gate runs the features only with it.
+for (const tls of [true, false])
+  describe(tls ? 'over TLS' : 'without TLS', { tags: tls ? [] : [FULL_TAG] }, () => {
+    // The features share one process of each client, because its start costs more than they do.
+    const stages = new Map<string, Stage>();
+
+    beforeAll(async () => {
+      const { nodes, secure } = tls ? await startSecure() : { nodes: cluster, secure: undefined };
+      for (const [name, subject] of subjects) {
+        const stage = await Stage.start(nodes, subject, { secure });
+        built.unshift(stage);
+        if (stage.adapter.isComplete) stages.set(name, stage);
+      }
+    });
+
+    const { oneGroup, ...single } = features;
+    describe.each(Object.entries(single))('%s', (_, feature) => {
+      it.concurrent.for(CANDIDATES)('$name', async ({ name, missing = 'the adapter is not complete' }, context) => {
+        await feature(stages.get(name) ?? context.skip(missing));
+      });
+    });
+
+    // Each client has two workers, so that each both gives up shards and takes them over.
+    it('workers of all clients share one group', async (context) => {
+      context.skip(stages.size === 0, 'no adapter is complete');
+      await oneGroup([...stages.values(), ...stages.values()]);
+    });
+  });
 
 describe.concurrent('the suite catches a client', () => {
   it.for([

@@ -15,6 +15,13 @@ export interface Subject {
   readonly port: 'clientAddress' | 'apiAddress';
 }
 
+interface Setting {
+  /** The client knows one address, which sends each new connection to the next node. */
+  readonly balanced?: boolean | undefined;
+  /** The credentials for a cluster with TLS and an access file. */
+  readonly secure?: { readonly caFile: string; readonly bearerToken: string } | undefined;
+}
+
 export class Stage implements AsyncDisposable {
   /** A domain that no other scenario uses. */
   readonly domain = `conformance/${randomUUID()}`;
@@ -25,21 +32,27 @@ export class Stage implements AsyncDisposable {
   readonly observer: Client;
   readonly #balancer: TcpProxy | undefined;
 
-  private constructor(cluster: ProcessCluster, adapter: Adapter, links: readonly TcpProxy[], balancer?: TcpProxy) {
+  private constructor(observer: Client, adapter: Adapter, links: readonly TcpProxy[], balancer?: TcpProxy) {
     this.adapter = adapter;
     this.links = links;
     this.#balancer = balancer;
-    this.observer = connect({ endpoints: cluster.endpoints });
+    this.observer = observer;
   }
 
-  /** With `balanced`, the client knows one address, which sends each new connection to the next node. */
-  static async start(cluster: ProcessCluster, { command, port }: Subject, balanced = false): Promise<Stage> {
+  static async start(
+    cluster: ProcessCluster,
+    { command, port }: Subject,
+    { balanced, secure }: Setting = {},
+  ): Promise<Stage> {
     const links = await Promise.all(cluster.nodes.map((node) => TcpProxy.start(Number(node[port].split(':')[1]))));
     let turn = 0;
     const next = () => ({ host: '127.0.0.1', port: links[turn++ % links.length]?.port ?? 0 });
     const balancer = balanced ? await TcpProxy.start(next) : undefined;
     const endpoints = (balancer === undefined ? links : [balancer]).map(({ address }) => address);
-    return new Stage(cluster, await Adapter.start(command, endpoints), links, balancer);
+    const variables = { FENCEPOST_CA_FILE: secure?.caFile, FENCEPOST_BEARER_TOKEN: secure?.bearerToken };
+    const adapter = await Adapter.start(command, endpoints, variables);
+    const credentials = secure && { tls: { caFile: secure.caFile }, bearerToken: secure.bearerToken };
+    return new Stage(connect({ endpoints: cluster.endpoints, ...credentials }), adapter, links, balancer);
   }
 
   /** Lets the client make its first calls, so that a fault hits the call that it is meant for. */
@@ -52,8 +65,8 @@ export class Stage implements AsyncDisposable {
     return (await this.observer.get(domain)).lease?.token;
   }
 
-  async untilFree(): Promise<void> {
-    await until('the domain to be free', async () => (await this.token()) === undefined);
+  async untilFree(domain = this.domain): Promise<void> {
+    await until('the domain to be free', async () => (await this.token(domain)) === undefined);
   }
 
   async untilQueued(domain = this.domain): Promise<void> {

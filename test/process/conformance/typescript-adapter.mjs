@@ -1,11 +1,12 @@
 /** The adapter of the TypeScript client. Its argument is the root of the package. */
 /* global AbortController */
+import { once } from 'node:events';
 import { join } from 'node:path';
 import process from 'node:process';
 import { createInterface } from 'node:readline';
 import { pathToFileURL } from 'node:url';
 
-const { connect, AbortedError, NotGrantedError } = await import(
+const { connect, shardOf, AbortedError, NotGrantedError } = await import(
   pathToFileURL(join(process.argv[2], 'dist/client/index.js')).href
 );
 
@@ -14,17 +15,51 @@ const leases = new Map();
 const cancels = new Map();
 const write = (message) => process.stdout.write(`${JSON.stringify(message)}\n`);
 
+const refOf = ({ domain, token }) => ({ domain, token: String(token) });
+const signalOf = (id) => cancels.set(id, new AbortController()).get(id).signal;
+
+async function report(observations, target) {
+  for await (const { changes } of observations)
+    for (const change of changes)
+      if (change.type !== 'queueChanged') write({ event: change.type, target, ...refOf(change.lease ?? change) });
+}
+
 const OPERATIONS = {
-  async acquire({ id, domain, ttlMs, waitMs }) {
-    cancels.set(id, new AbortController());
-    const lease = await client.acquire(domain, { ttlMs, waitMs, signal: cancels.get(id).signal });
-    leases.set(id, lease);
+  async acquire({ id, domain, ttlMs, waitMs, slots, shared }) {
+    const lease = await client.acquire(domain, { ttlMs, waitMs, slots, shared, signal: signalOf(id) });
+    leases.set(id, [lease]);
     lease.signal.addEventListener('abort', () => write({ event: 'lost', target: id }));
-    return { token: String(lease.token) };
+    return refOf(lease);
+  },
+  async acquireAll({ id, domains, ttlMs, waitMs }) {
+    leases.set(id, await client.acquireAll(domains, { ttlMs, waitMs }));
+    return { leases: leases.get(id).map(refOf) };
   },
   cancel: ({ target }) => cancels.get(target).abort(),
-  check: ({ target }) => ({ valid: leases.get(target).isHeld(), remainingMs: leases.get(target).leftMs() }),
-  release: ({ target }) => leases.get(target).release(),
+  check({ target }) {
+    const [lease] = leases.get(target);
+    return { valid: lease.isHeld(), remainingMs: lease.leftMs(), state: lease.state };
+  },
+  async release({ target }) {
+    for (const lease of leases.get(target)) await lease.release();
+  },
+  async list({ prefix }) {
+    const found = [];
+    for await (const { lease } of client.list(prefix)) if (lease !== undefined) found.push(refOf(lease));
+    return { leases: found };
+  },
+  async watch({ id, prefix }) {
+    const observations = client.observe(prefix, { signal: signalOf(id) });
+    await observations.next();
+    report(observations, id);
+  },
+  group: ({ id, name, shards, ttlMs }) =>
+    client.group(name, { shards, ttlMs, signal: signalOf(id) }, async (shard, { token }, stop) => {
+      write({ event: 'started', target: id, shard, token: String(token) });
+      if (!stop.aborted) await once(stop, 'abort');
+      write({ event: 'stopped', target: id, shard, token: String(token) });
+    }),
+  shardOf: ({ key, shards }) => ({ shard: shardOf(key, shards) }),
 };
 
 async function run(command) {
@@ -37,6 +72,7 @@ async function run(command) {
   }
 }
 
-write({ event: 'ready' });
+write({ event: 'ready', complete: true });
 for await (const line of createInterface({ input: process.stdin })) run(JSON.parse(line));
+for (const cancel of cancels.values()) cancel.abort();
 await client.close();
