@@ -1,5 +1,5 @@
 /** Runs every client through the same faults and features. */
-import { createHash, randomUUID } from 'node:crypto';
+import { createHash, randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
@@ -94,7 +94,7 @@ describe.concurrent.each([
 async function startSecure() {
   const folder = dirname(cluster.node().dataDir);
   const { caFile, certFile, keyFile } = writeCertificateFiles(await issuedIn(0, SERVER), undefined, filesIn(folder));
-  const bearerToken = randomUUID();
+  const bearerToken = `fpbt_${randomBytes(32).toString('base64url')}`;
   const tokenHashes = [`sha256:${createHash('sha256').update(bearerToken).digest('hex')}`];
   const accessFile = join(folder, 'access.json');
   writeFileSync(accessFile, JSON.stringify({ principals: [{ name: 'app', tokenHashes, holder: ['conformance/'] }] }));
