@@ -9,6 +9,7 @@ import { format, resolveConfig } from 'prettier';
 import { publicDescriptors, reflectionIndex } from './generate/descriptors.js';
 import { goMessages } from './generate/go.js';
 import { internalCodecs, internalTypes } from './generate/internal.js';
+import { openApi } from './generate/openapi.js';
 import { jsonTypes, publicCodecs } from './generate/public.js';
 import { load } from './generate/schema.js';
 import { root } from './prepare.js';
@@ -26,6 +27,7 @@ const files = {
   'src/wire/generated/google.ts': publicCodecs(load('standard/google', 'google')),
   'src/wire/generated/grpc.ts': publicCodecs(load('standard/grpc', 'grpc')),
   'src/wire/generated/internal.ts': internalCodecs(internal),
+  'src/wire/generated/openapi.ts': openApi(api),
   'src/wire/generated/v1.ts': publicCodecs(api),
 };
 

@@ -44,6 +44,13 @@ export function healthPage(serving: () => boolean): ApiPage {
   };
 }
 
+/** The description of the JSON API. Few nodes are ever asked for it, so it loads on demand. */
+export const OPENAPI_PAGE: ApiPage = {
+  contentType: 'application/json',
+  restricted: false,
+  body: async () => JSON.stringify((await import('../../wire/generated/openapi.js')).OPENAPI),
+};
+
 /** Responds with `page`. If its body throws, the error is reported and the response is INTERNAL. */
 export async function servePage(exchange: Exchange, page: ApiPage, admission: Admission): Promise<void> {
   try {

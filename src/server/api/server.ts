@@ -9,7 +9,7 @@ import type { Port } from '../listener.js';
 import { invalid, unimplemented } from './errors.js';
 import { type ApiConnection, Exchange } from './exchange.js';
 import { hostProblem, originProblem } from './origin.js';
-import { type ApiPage, healthPage, servePage } from './pages.js';
+import { type ApiPage, healthPage, OPENAPI_PAGE, servePage } from './pages.js';
 import { Rpc } from './rpc.js';
 import { closeVanished } from './vanished.js';
 import { serveWebSocket } from './websocket.js';
@@ -56,7 +56,7 @@ export class ApiServer implements Port {
       if (method.kind === 'bidi') this.#duplexes.set(method.codec.path, method);
       else this.#rpcs.set(method.codec.path, new Rpc(method, admission));
     }
-    this.#pages = new Map(options.pages).set('/health', healthPage(serving));
+    this.#pages = new Map(options.pages).set('/health', healthPage(serving)).set('/openapi.json', OPENAPI_PAGE);
     this.#http.on('request', this.#open.bind(this)).on('upgrade', this.#upgrade.bind(this));
     this.#http.timeout = IDLE_MS;
     this.#vanishedCheck = setInterval(() => {

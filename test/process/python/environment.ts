@@ -11,8 +11,8 @@ import { execute } from '../harness/child.js';
 export const PACKAGE = resolve(import.meta.dirname, '../../../clients/python');
 const CACHE = resolve(PACKAGE, '../../.cache/python');
 
-/** A list of pinned packages in `clients/python/tests`. */
-export type Requirements = 'requirements.txt' | 'requirements-oldest.txt' | 'requirements-servers.txt';
+/** The path of a list of pinned packages, relative to `clients/python/tests`. */
+type Requirements = string;
 
 const IDENTIFY = 'import ensurepip, sys; assert sys.version_info >= (3, 10); print(sys.executable, sys.version)';
 const interpreter = spawnSync('python3', ['-c', IDENTIFY]);
@@ -33,7 +33,7 @@ export async function output(
 
 /** Returns the interpreter of the cached environment that has `requirements`. Start its tools with `-m`. */
 export async function pythonWith(requirements: Requirements = 'requirements.txt'): Promise<string> {
-  const file = join(PACKAGE, 'tests', requirements);
+  const file = resolve(PACKAGE, 'tests', requirements);
   const pins = await readFile(file);
   const venv = join(CACHE, createHash('sha256').update(interpreter.stdout).update(pins).digest('hex').slice(0, 16));
   if (!existsSync(venv)) await createEnvironment(venv, file);
