@@ -132,7 +132,7 @@ export class PipelineStream {
       const operation = waiting[at];
       // The call was cancelled before it was sent.
       if (operation === undefined || !this.#open.has(operation.id)) continue;
-      this.#batch.add(operation.id, operation.timeoutMs, operation.call);
+      this.#batch.add(operation.id, operation.timeoutMs, operation.call, needsNoOrder(operation.call));
       operation.sent = true;
       if (this.#batch.full) this.#write();
     }
@@ -255,4 +255,13 @@ class Operation implements OpenOperation {
   resend(send: Send): void {
     this.cancelResend = send(this.call, Math.max(1, this.deadline - performance.now()), this.done);
   }
+}
+
+/**
+ * A node orders the operations of a name, at one commit each, but a client may take or release hundreds of its slots or
+ * shares at once. A release names its own lease. An acquire that waits loses nothing if it overtakes a withdrawal.
+ */
+export function needsNoOrder(call: PipelineCall): boolean {
+  if (call.type === 'acquire') return call.waitMs > 0 && (call.slots > 1 || call.shared === true);
+  return call.type === 'release' && call.lease.domain.includes('#');
 }

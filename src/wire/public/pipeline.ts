@@ -93,11 +93,11 @@ export class RequestBatch {
   }
 
   /** Adds an operation. `timeoutMs` must be a positive integer. */
-  add(id: number, timeoutMs: number, call: PipelineCall): void {
+  add(id: number, timeoutMs: number, call: PipelineCall, unordered = false): void {
     this.#count++;
     // Concatenated messages decode as one, with all of their operations.
     v1.PipelineRequest.write(this.#writer, {
-      operations: [{ id, timeoutMs, unordered: needsNoOrder(call), [call.type]: call }],
+      operations: [{ id, timeoutMs, unordered, [call.type]: call }],
     });
   }
 
@@ -107,15 +107,6 @@ export class RequestBatch {
     const bytes = this.#writer.take();
     return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   }
-}
-
-/**
- * A node orders the operations of a name, at one commit each, but a client may take or release hundreds of its slots or
- * shares at once. A release names its own lease. An acquire that waits loses nothing if it overtakes a withdrawal.
- */
-function needsNoOrder(call: PipelineCall): boolean {
-  if (call.type === 'acquire') return call.waitMs > 0 && (call.slots > 1 || call.shared === true);
-  return call.type === 'release' && call.lease.domain.includes('#');
 }
 
 /** Decodes the operations of a PipelineRequest. Throws {@link UnreadablePipeline}. */

@@ -6,6 +6,7 @@ import type { Domain } from '../../../src/base/ids.js';
 import { connect } from '../../../src/client/index.js';
 import type { Channel, Reply } from '../../../src/client/rpc/channel.js';
 import { openPipelineChannel } from '../../../src/client/rpc/pipeline-channel.js';
+import { needsNoOrder } from '../../../src/client/rpc/pipeline-stream.js';
 import { until } from '../../support/until.js';
 import {
   ACQUIRE,
@@ -30,6 +31,13 @@ const open = (address: string): Channel => openWith(address, openPipelineChannel
 function acquireOf(domain: string): Call {
   return { ...ACQUIRE, domain: domain as Domain };
 }
+
+test('a call is unordered only if it waits for a slot or a share, or releases one', () => {
+  const acquires = [{ waitMs: 1 }, { slots: 2, waitMs: 0 }, { slots: 2, waitMs: 1 }, { shared: true, waitMs: 1 }];
+  const releases = ['d', 'd#0'].map((domain) => ({ type: 'release', lease: { domain, token: 1 } }));
+  expect(acquires.map((terms) => needsNoOrder({ ...ACQUIRE, ...terms } as never))).toEqual([false, false, true, true]);
+  expect(releases.map((call) => needsNoOrder(call as never))).toEqual([false, true]);
+});
 
 describe('messages', () => {
   test('carry up to 1 000 calls of one event loop turn, and each response reaches its call', async () => {

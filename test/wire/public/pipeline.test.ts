@@ -15,7 +15,6 @@ import {
 } from '../../../src/wire/public/pipeline.js';
 import { parseRequest } from '../../../src/wire/public/request-parse.js';
 import { UnexpectedResponse } from '../../../src/wire/public/response-decode.js';
-import { acquireOf } from '../../replica/helpers.js';
 import * as any from '../arbitraries.js';
 import { answer, call, header, LIMITS } from '../arbitrary-answers.js';
 import { encodeRequest, encodeResponse } from '../reference.js';
@@ -69,21 +68,6 @@ describe('operations', () => {
     expect(readOperations(Buffer.concat([bytes, good]))).toEqual([
       { id: 7, timeoutMs: 0, unordered: false, request: undefined },
       { id: 8, timeoutMs: 0, unordered: false, request: { type: 'release', message: { lease: undefined } } },
-    ]);
-  });
-
-  it('are unordered only if they wait for a slot or a share, or release one', () => {
-    const batch = new RequestBatch();
-    for (const terms of [{ waitMs: 1 }, { slots: 2 }, { slots: 2, waitMs: 1 }, { shared: true, waitMs: 1 }])
-      batch.add(1, 1, acquireOf('d', terms));
-    for (const domain of ['d', 'd#0']) batch.add(1, 1, { type: 'release', lease: { domain, token: 1 } as never });
-    expect(readOperations(batch.finish()).map(({ unordered }) => unordered)).toEqual([
-      false,
-      false,
-      true,
-      true,
-      false,
-      true,
     ]);
   });
 
