@@ -90,7 +90,9 @@ describe('the other exports', () => {
     'sqlite/index',
   ])('guard/%s loads only the guard and base modules, and no driver', (guard) => {
     const graph = graphOf(`guard/${guard}.js`);
-    expect(roomsOf(graph)).toEqual(['base', 'guard']);
+    // The fence file shares the node's atomic replacement of a file.
+    const others = graph.files.filter((file) => !/^(base|guard)\//.test(file));
+    expect(others).toEqual(guard === 'memory' ? ['storage/files.js'] : []);
     expect(graph.packages.filter((name) => !name.startsWith('node:'))).toEqual([]);
   });
 
