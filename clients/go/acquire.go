@@ -121,6 +121,7 @@ func (a *acquisition) request(ctx context.Context) (lease *Lease, again bool, er
 		Slots:        uint32(a.options.Slots),
 		SeenRevision: max(a.seen, a.transport.endpoints.seenRevision()),
 		MinHoldMs:    toMillis(a.options.MinHold),
+		Shared:       a.options.Shared,
 	}
 	// live is true while the id may hold a lease or a queue position, or a delayed copy of the call may still get one.
 	live := false
@@ -200,9 +201,12 @@ func (a *acquisition) accept(ctx context.Context, request *pb.AcquireRequest, go
 	if got.body.RequestID != request.RequestID || name != a.domain || grant.Token <= 0 {
 		return nil, false, unexpected("the response to the acquire of %s belongs to another call", a.domain)
 	}
+	const ignored = "a node ignored the %s of %s, so the grant was withdrawn: upgrade all members first"
 	if grant.MinHoldMs != request.MinHoldMs {
-		return nil, false, unexpected("a node ignored the minimum hold of %s, so the grant was withdrawn: "+
-			"upgrade all members first", a.domain)
+		return nil, false, unexpected(ignored, "minimum hold", a.domain)
+	}
+	if request.Shared && grant.Share.Token == 0 {
+		return nil, false, unexpected(ignored, "shared mode", a.domain)
 	}
 	sentAt, hasEnded, err := a.confirm(ctx, grant, got.sentAt)
 	if ctx.Err() != nil {
@@ -211,7 +215,7 @@ func (a *acquisition) accept(ctx context.Context, request *pb.AcquireRequest, go
 	if err != nil {
 		return nil, hasEnded || a.waitsAfter(ctx, err), err
 	}
-	lease, err := a.hold(*infoOf(*grant, got.body.Header), sentAt, request.CoolDownMs > 0)
+	lease, err := a.hold(*infoOf(*grant, got.body.Header), ownRefOf(grant), sentAt, request.CoolDownMs > 0)
 	return lease, false, err
 }
 
@@ -227,7 +231,7 @@ func (a *acquisition) confirm(
 		if limits.total <= 0 {
 			return 0, false, a.timedOut("the grant arrived too late to be used, and was withdrawn")
 		}
-		got, err := call[pb.RenewResponse](ctx, a.transport, renewalOf(refOf(*grant)), limits)
+		got, err := call[pb.RenewResponse](ctx, a.transport, renewalOf(ownRefOf(grant)), limits)
 		if err != nil {
 			return 0, false, err
 		}

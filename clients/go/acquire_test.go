@@ -183,3 +183,10 @@ func TestInvalidOptionsAreAllListed(t *testing.T) {
 		"MinHold is 48h", "Slots is 1001", "valid UTF-8", "4098 bytes")
 	equal(t, len(node.received("Get")), 0)
 }
+
+func TestAGrantWithoutItsShareIsWithdrawn(t *testing.T) {
+	node := newFakeNode(t)
+	_, err := connect(t, Config{}, node).Acquire(testContext(t), "a", Options{Shared: true})
+	fails(t, err, CodeUnexpectedAnswer, "ignored the shared mode")
+	node.await(t, "Withdraw")
+}

@@ -39,6 +39,21 @@ func withForwardSteps(read func() (monotonic, wall time.Duration)) clock {
 	}
 }
 
+// moment is one reading of the clocks.
+type moment struct {
+	// time is the reading of the client's [clock].
+	time time.Duration
+	// wallOffset is how far the wall clock has moved away from the monotonic clock.
+	wallOffset time.Duration
+}
+
+var processStart = time.Now()
+
+func (t *transport) moment() moment {
+	now := time.Now()
+	return moment{time: t.now(), wallOffset: now.Round(0).Sub(processStart.Round(0)) - now.Sub(processStart)}
+}
+
 // inBubble reports whether the goroutine runs under testing/synctest, whose times have no monotonic reading.
 func inBubble() bool {
 	now := time.Now()

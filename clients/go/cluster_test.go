@@ -19,8 +19,6 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
-
-	pb "fencepost.invalid/fencepost/internal/generated"
 )
 
 // realNodes describes the nodes that test/process/go/client.test.ts starts.
@@ -257,8 +255,8 @@ func TestClusterChecksBearerTokensOverTLS(t *testing.T) {
 	_, err = realClient(t, nodes.TLS, Config{CAFile: nodes.CAFile, BearerToken: testToken}).Get(ctx, "billing/run")
 	fails(t, err, "UNAUTHENTICATED")
 	// A stream reports its error in its last envelope.
-	failure := client.transport.watch(ctx, pb.WatchRequest{Prefix: "orders/"}, func(*pb.WatchResponse) bool { return false })
-	fails(t, failure, "PERMISSION_DENIED")
+	_, err = observeAll(ctx, client, "orders/", 0)
+	fails(t, err, "PERMISSION_DENIED")
 }
 
 func TestClusterAcceptsAClientCertificateAndItsRotation(t *testing.T) {
@@ -300,4 +298,25 @@ func TestClusterExplainsAWrongPort(t *testing.T) {
 			fails(t, err, CodeUnexpectedAnswer, each.message)
 		})
 	}
+}
+
+func TestClusterSharesLeasesWithoutWebSockets(t *testing.T) {
+	nodes, ctx := cluster(t), testContext(t)
+	address, _ := proxyTo(t, nodes.Plain, false)
+	client, options := realClient(t, address, Config{}), Options{TTL: time.Hour, Shared: true}
+	reader, err := client.Acquire(ctx, "shared/a", options)
+	if nodes.Old {
+		fails(t, err, "INVALID_REQUEST", "shared")
+		return
+	}
+	must(t, err)
+	must(t, client.WithLeases(ctx, []string{"shared/a", "shared/b"}, options, func(_ context.Context, leases []*Lease) error {
+		equal(t, leases[0].Token, reader.Token)
+		return nil
+	}))
+	_, err = client.Acquire(ctx, "shared/a", Options{})
+	equal(t, as[*NotGrantedError](t, err).Current.Shared, true)
+	must(t, reader.Release(ctx))
+	_, err = client.Acquire(ctx, "shared/a", Options{})
+	must(t, err)
 }

@@ -1,27 +1,35 @@
 package fencepost
 
-import "context"
+import (
+	"context"
+	"strings"
+)
 
-// leaseContext is a context that checks its lease whenever it is asked. After a process pause, the holder's goroutine
+// leaseContext is a context that checks its leases whenever it is asked. After a process pause, the holder's goroutine
 // may run before the timer that reports the loss.
 type leaseContext struct {
 	context.Context
 	cancel context.CancelCauseFunc
 	parent context.Context
-	lease  *Lease
+	leases []*Lease
 }
 
-func newLeaseContext(parent context.Context, lease *Lease) *leaseContext {
+func newLeaseContext(parent context.Context, leases ...*Lease) *leaseContext {
 	inner, cancel := context.WithCancelCause(parent)
-	return &leaseContext{Context: inner, cancel: cancel, parent: parent, lease: lease}
+	return &leaseContext{Context: inner, cancel: cancel, parent: parent, leases: leases}
 }
 
-// bind returns a context that ends with parent or with the lease.
-func (l *Lease) bind(parent context.Context) (context.Context, context.CancelFunc) {
-	bound := newLeaseContext(parent, l)
-	stop := context.AfterFunc(l.ctx, bound.refresh)
+// bind returns a context that ends with parent or with any of the leases.
+func bind(parent context.Context, leases ...*Lease) (context.Context, context.CancelFunc) {
+	bound := newLeaseContext(parent, leases...)
+	stops := make([]func() bool, len(leases))
+	for at, lease := range leases {
+		stops[at] = context.AfterFunc(lease.ctx, func() { bound.cancel(lease.Err()) })
+	}
 	return bound, func() {
-		stop()
+		for _, stop := range stops {
+			stop()
+		}
 		bound.refresh()
 		bound.cancel(nil)
 	}
@@ -30,8 +38,10 @@ func (l *Lease) bind(parent context.Context) (context.Context, context.CancelFun
 func (c *leaseContext) refresh() {
 	// The parent may be the context of an outer lease, which this call makes check its own deadline.
 	_ = c.parent.Err()
-	if cause := c.lease.Err(); cause != nil {
-		c.cancel(cause)
+	for _, lease := range c.leases {
+		if cause := lease.Err(); cause != nil {
+			c.cancel(cause)
+		}
 	}
 }
 
@@ -52,4 +62,10 @@ func (c *leaseContext) Value(key any) any {
 }
 
 // String keeps package fmt from reading the fields, which other goroutines change.
-func (c *leaseContext) String() string { return "fencepost.Lease(" + c.lease.ref.Domain + ").Context" }
+func (c *leaseContext) String() string {
+	var domains []string
+	for _, lease := range c.leases {
+		domains = append(domains, lease.ref.Domain)
+	}
+	return "fencepost.Lease(" + strings.Join(domains, ", ") + ").Context"
+}

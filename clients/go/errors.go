@@ -30,6 +30,8 @@ const (
 	CodeUnexpectedAnswer = "UNEXPECTED_ANSWER"
 	// CodeOldCluster means that the nodes belong to an older incarnation than this client has seen.
 	CodeOldCluster = "OLD_CLUSTER"
+	// CodeCompacted means that no node retains the changes that [Client.Observe] needs. List the domains again.
+	CodeCompacted = "COMPACTED"
 )
 
 const (
@@ -123,6 +125,19 @@ func (e *LostError) Error() string {
 
 // Is reports whether target is [ErrLost].
 func (e *LostError) Is(target error) bool { return target == ErrLost }
+
+// ShardError tells [GroupOptions.OnError] that a shard's work failed or did not stop in time, or that its lease was lost.
+type ShardError struct {
+	// Shard is the number of the shard.
+	Shard int
+	// Err is the cause.
+	Err error
+}
+
+func (e *ShardError) Error() string { return fmt.Sprintf("shard %d: %v", e.Shard, e.Err) }
+
+// Unwrap returns the cause.
+func (e *ShardError) Unwrap() error { return e.Err }
 
 // invalid returns an error that lists the problems, or nil if there are none.
 func invalid(function string, problems ...string) error {

@@ -43,3 +43,16 @@ func TestOnlyRefusedDefaultEndpointsSuggestACluster(t *testing.T) {
 		equal(t, strings.Count(err.Error(), `"npx fencepost dev", or set FENCEPOST_API_ENDPOINTS`), hints)
 	}
 }
+
+func TestInvalidArgumentsAreExplained(t *testing.T) {
+	client, ctx := connect(t, Config{}, newFakeNode(t)), testContext(t)
+	_, err := client.AcquireAll(ctx, []string{"a", "b c"}, Options{Slots: 2, Shared: true})
+	fails(t, err, CodeInvalidOptions, `"b c"`, "single domain", "Shared lease")
+	fails(t, client.Elect(ctx, "a", Options{Shared: true}, nil), CodeInvalidOptions, "cannot share")
+	err = client.Group(ctx, strings.Repeat("a", 211), GroupOptions{TTL: 1, RebalanceDelay: day, StopTimeout: -1}, nil)
+	fails(t, err, CodeInvalidOptions, "210", "shards is 0", "TTL", "RebalanceDelay", "StopTimeout", "work")
+	_, err = ShardOf("\xff", 1001)
+	fails(t, err, CodeInvalidOptions, "1001", "UTF-8")
+	_, err = observeAll(ctx, client.Client, "a", -1)
+	fails(t, err, CodeInvalidOptions, "from is -1")
+}

@@ -13,7 +13,8 @@ import (
 type LeaseInfo struct {
 	// Domain is the leased domain. For a semaphore it is the granted slot, such as "gpu#2".
 	Domain string
-	// Token is the fencing token. It is higher than the token of every earlier lease on the domain.
+	// Token is the fencing token. It is higher than the token of every earlier lease on the domain, except that
+	// shared leases that overlap have the same token.
 	Token int64
 	// Issuer is the source of the token as guards store it: "fencepost:" followed by the cluster's name.
 	Issuer string
@@ -27,6 +28,8 @@ type LeaseInfo struct {
 	TTL time.Duration
 	// GrantedAt is the leader's wall clock time at the grant. It is for display only.
 	GrantedAt time.Time
+	// Shared reports whether the lease is shared. Lists and observations also show each reader's share, as "name#k".
+	Shared bool
 }
 
 // Info returns the description itself. The method lets a guard accept both a [Lease] and a LeaseInfo.
@@ -45,8 +48,10 @@ type Lease struct {
 
 	client *Client
 	// ref and ttl are copies, because a caller can change the exported fields.
-	ref         pb.LeaseRef
-	ttl         time.Duration
+	ref pb.LeaseRef
+	ttl time.Duration
+	// own is what Renew and Release name.
+	own         pb.LeaseRef
 	hasCoolDown bool
 	ctx         *leaseContext
 	// settled is closed when the lease has ended and its Release call, if any, has returned with releaseErr.
@@ -59,7 +64,8 @@ type Lease struct {
 	// renewalErr is the error of the last renewal, or nil if that succeeded.
 	renewalErr error
 	// cause says why the lease has ended. It is set once.
-	cause error
+	cause    error
+	jeopardy jeopardy
 }
 
 // safeTime returns how long a confirmed call keeps a lease safe, counted from just before its send. It leaves 1 % for
@@ -69,19 +75,22 @@ func safeTime(ttl time.Duration) time.Duration {
 }
 
 // hold starts to renew a lease whose last confirmed call was sent at sentAt.
-func (c *Client) hold(info LeaseInfo, sentAt time.Duration, hasCoolDown bool) (*Lease, error) {
+func (c *Client) hold(info LeaseInfo, own pb.LeaseRef, sentAt time.Duration, hasCoolDown bool) (*Lease, error) {
+	now := c.transport.moment()
 	lease := &Lease{
 		LeaseInfo:   info,
 		client:      c,
 		ref:         pb.LeaseRef{Domain: info.Domain, Token: info.Token},
 		ttl:         info.TTL,
+		own:         own,
 		hasCoolDown: hasCoolDown,
 		settled:     make(chan struct{}),
 		deadline:    sentAt + safeTime(info.TTL),
+		jeopardy:    jeopardy{checked: now},
 	}
 	lease.ctx = newLeaseContext(context.Background(), lease)
 	c.pending.Add(1)
-	if !c.renewer.add(lease, sentAt) {
+	if !c.renewer.add(lease, sentAt, now.time) {
 		c.pending.Done()
 		return nil, ErrClosed
 	}
@@ -94,8 +103,8 @@ func (c *Client) hold(info LeaseInfo, sentAt time.Duration, hasCoolDown bool) (*
 // derived from it, and a Done channel that was obtained earlier, follow as soon as the client's timer runs.
 func (l *Lease) Context() context.Context { return l.ctx }
 
-// Err reads the clock and returns nil if the lease is held. Otherwise it returns a [LostError], [ErrReleased] or
-// [ErrClosed].
+// Err reads the clock and returns nil until the lease has ended, so also in [StateJeopardy]. It then returns a
+// [LostError], [ErrReleased] or [ErrClosed].
 func (l *Lease) Err() error {
 	_, cause := l.update(nil)
 	return cause
@@ -114,6 +123,10 @@ func (l *Lease) Remaining() time.Duration {
 // Release returns a [LostError] if the lease had been lost. It waits for the cluster until ctx ends, and at most for
 // [Config.CallTimeout]. The client keeps trying in the background for one TTL, after which the lease has expired anyway.
 func (l *Lease) Release(ctx context.Context) error {
+	return l.release(ctx, l.client.transport.callTimeout)
+}
+
+func (l *Lease) release(ctx context.Context, timeout time.Duration) error {
 	if lost, ok := l.end(ErrReleased).(*LostError); ok {
 		return lost
 	}
@@ -122,7 +135,7 @@ func (l *Lease) Release(ctx context.Context) error {
 		return l.releaseErr
 	case <-ctx.Done():
 		return contextError(ctx)
-	case <-time.After(l.client.transport.callTimeout):
+	case <-time.After(timeout):
 		const message = " is not confirmed yet, and continues in the background"
 		return &Error{Code: CodeUnreachable, Message: "the release of " + l.ref.Domain + message, Retryable: true, OutcomeUnknown: true}
 	}
@@ -161,8 +174,15 @@ func (l *Lease) end(cause error) error {
 	return cause
 }
 
-func (l *Lease) renewed(sentAt time.Duration) {
-	l.update(func() { l.deadline, l.renewalErr = max(l.deadline, sentAt+safeTime(l.ttl)), nil })
+// renewed applies a successful renewal, and reports whether the lease is still in jeopardy.
+func (l *Lease) renewed(sentAt time.Duration, now moment) (inJeopardy bool) {
+	l.update(func() {
+		l.deadline, l.renewalErr = max(l.deadline, sentAt+safeTime(l.ttl)), nil
+		l.jeopardy.check(now, l.ttl)
+		l.jeopardy.renewed(sentAt)
+		inJeopardy = l.jeopardy.over != nil
+	})
+	return inJeopardy
 }
 
 func (l *Lease) renewalFailed(err error) {
@@ -180,7 +200,7 @@ func (l *Lease) settle(cause error) {
 		return
 	}
 	limits := timing{total: l.ttl, attempt: l.client.transport.attemptTimeout(l.ttl)}
-	got, err := cleanUp[pb.ReleaseResponse](l.client, "Release", &pb.ReleaseRequest{Lease: l.ref}, limits)
+	got, err := cleanUp[pb.ReleaseResponse](l.client, "Release", &pb.ReleaseRequest{Lease: l.own}, limits)
 	l.releaseErr = err
 	if err != nil || got.body.Released {
 		return

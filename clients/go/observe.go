@@ -1,10 +1,13 @@
 package fencepost
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
+	"fmt"
 	"io"
 	"iter"
+	"slices"
 	"time"
 
 	pb "fencepost.invalid/fencepost/internal/generated"
@@ -21,98 +24,188 @@ const (
 	endOfStreamFlag = 0x02
 )
 
-// ObserveLeader yields the current lease on domain, and then each change of it. A nil lease means that the domain has no
-// holder. After a broken connection the sequence continues with the current lease, so it can skip holders.
+// Observation holds the changes since the previous one.
+type Observation struct {
+	// Revision says that all changes up to it have been reported. To resume later, observe from Revision + 1.
+	Revision int64
+	// Changes is in order, oldest first. An idle sequence has an empty observation at its start and at least every 10 s.
+	Changes []Change
+}
+
+// ChangeKind is the kind of a [Change].
+type ChangeKind string
+
+// The kinds of a [Change].
+const (
+	// Granted means that a lease was granted.
+	Granted ChangeKind = "granted"
+	// Ended means that a lease has ended. The same revision may have granted the domain to the next waiter.
+	Ended ChangeKind = "ended"
+	// QueueChanged means that the number of waiters has changed.
+	QueueChanged ChangeKind = "queueChanged"
+)
+
+// Change is one change of a domain.
+type Change struct {
+	// Kind says which of the fields after Domain are set.
+	Kind ChangeKind
+	// Revision is the revision that made the change.
+	Revision int64
+	// Domain is the domain, semaphore or slot.
+	Domain string
+	// Token belongs to the lease that was granted or has ended.
+	Token int64
+	// Lease is the lease that was granted.
+	Lease *LeaseInfo
+	// Reason says why the lease has ended, such as "released", "expired" or "force_released".
+	Reason string
+	// By and Note are the principal that force-released the lease, and that operator's note.
+	By, Note string
+	// QueueLength is the new number of waiters.
+	QueueLength int
+}
+
+// Observe yields each change under a prefix once and in order, starting at the revision from. 0 means from now on. After
+// a broken connection, it resumes at any node.
 //
-// The sequence ends when ctx ends. It ends with an error if the client is closed, if no node responds for
-// [Config.CallTimeout], or if a retry cannot help.
-func (c *Client) ObserveLeader(ctx context.Context, domain string) iter.Seq2[*LeaseInfo, error] {
-	return func(yield func(*LeaseInfo, error) bool) {
+// The sequence ends when ctx ends. It ends with an error if the client is closed, if no node serves it for
+// [Config.CallTimeout], or if a retry cannot help. A gap that no node can fill has the code [CodeCompacted].
+func (c *Client) Observe(ctx context.Context, prefix string, from int64) iter.Seq2[Observation, error] {
+	return func(yield func(Observation, error) bool) {
+		if from < 0 {
+			yield(Observation{}, invalid("Observe", fmt.Sprintf("from is %d, but must be a revision, or 0 for now", from)))
+			return
+		}
 		observing, cancel := c.untilClosed(ctx)
 		defer cancel()
-		o := observer{domain: domain, yield: yield, token: -1}
-		for !o.stopped && ctx.Err() == nil {
-			if err := o.follow(observing, c); err != nil {
-				if ctx.Err() == nil {
-					yield(nil, err)
-				}
-				return
-			}
+		w := watcher{transport: c.transport, prefix: prefix, next: from, yield: yield}
+		if err := w.run(observing); err != nil && ctx.Err() == nil {
+			yield(Observation{}, err)
 		}
 	}
 }
 
-type observer struct {
-	domain string
-	yield  func(*LeaseInfo, error) bool
-	// token belongs to the lease that was yielded last. It is 0 for no holder, and -1 at the start.
-	token   int64
-	stopped bool
+// watcher joins successive watches into one sequence.
+type watcher struct {
+	transport *transport
+	prefix    string
+	yield     func(Observation, error) bool
+	// next is the first revision that is not complete. It belongs to incarnation, which the first message sets.
+	next        int64
+	incarnation string
 }
 
-// report yields the lease unless it was the last one yielded.
-func (o *observer) report(lease *LeaseInfo) {
-	var token int64
-	if lease != nil {
-		token = lease.Token
+// run tries the endpoints in turn. It returns nil if the consumer has stopped.
+func (w *watcher) run(ctx context.Context) error {
+	t, all := w.transport, w.transport.endpoints.all
+	failures, since := failedAttempts{latest: map[*endpoint]*Error{}}, time.Now()
+	var gap *Error
+	for turn := slices.Index(all, t.endpoints.choose()); ctx.Err() == nil; turn++ {
+		to := all[turn%len(all)]
+		worked, failure := w.attempt(ctx, to)
+		if failure == nil {
+			return nil
+		}
+		if worked {
+			failures, since, gap = failedAttempts{latest: map[*endpoint]*Error{}}, time.Now(), nil
+		}
+		failures.add(to, failure)
+		switch {
+		case ctx.Err() != nil:
+			return contextError(ctx)
+		case failure.Code == CodeCompacted:
+			gap = failure
+		case !failure.Retryable && !isWrongEndpoint(failure):
+			return failure
+		}
+		// A restarted node may have lost changes that another node still retains.
+		if gap != nil && len(failures.latest) == len(all) {
+			return gap
+		}
+		if failures.wrongEndpoints() == len(all) || time.Since(since) >= t.callTimeout {
+			return t.withNextStep(failures.summary())
+		}
+		pause(ctx, watchPause)
 	}
-	if token != o.token && !o.stopped {
-		o.token = token
-		o.stopped = !o.yield(lease, nil)
-	}
+	return contextError(ctx)
 }
 
-// follow reads the domain and watches it from that revision on. It returns nil if a new start may succeed.
-func (o *observer) follow(ctx context.Context, c *Client) error {
-	state, err := read[pb.GetResponse](ctx, c, "Get", pb.GetRequest{Domain: o.domain})
-	if err != nil {
-		return err
-	}
-	current := state.Domain.Lease
-	if o.report(infoOf(current, state.Header)); o.stopped {
-		return nil
-	}
-	request := pb.WatchRequest{Prefix: o.domain, StartRevision: state.Header.Revision + 1}
-	failure := c.transport.watch(ctx, request, func(message *pb.WatchResponse) bool {
-		if message.Compacted != nil || message.Header.Incarnation != state.Header.Incarnation {
+// attempt watches at one endpoint. The failure is nil if the consumer has stopped.
+func (w *watcher) attempt(ctx context.Context, to *endpoint) (worked bool, failure *Error) {
+	// pending has the start of a revision that spans several messages. The next attempt requests it again.
+	var pending []Change
+	request := pb.WatchRequest{Prefix: w.prefix, StartRevision: w.next}
+	broken := w.transport.watch(ctx, to, request, func(message *pb.WatchResponse) bool {
+		changes := append(pending, changesOf(message)...)
+		if failure = w.validate(message, changes); failure != nil {
 			return false
 		}
-		if message.Events == nil {
+		// Any other message comes from a newer node.
+		if message.Events == nil && message.Progress == nil {
 			return true
 		}
-		events := message.Events.Events
-		for at, event := range events {
-			// The prefix also matches longer names.
-			if event.Granted != nil && event.Granted.Domain == o.domain {
-				current = *event.Granted
-			} else if event.Ended != nil && event.Ended.Lease == refOf(current) {
-				current = pb.Lease{}
-			}
-			// A handoff ends one lease and grants the next in one revision, so the domain is never free.
-			if at == len(events)-1 || events[at+1].Revision != event.Revision {
-				o.report(infoOf(current, message.Header))
-			}
+		revision, complete := message.Header.Revision, len(changes)
+		for complete > 0 && changes[complete-1].Revision > revision {
+			complete--
 		}
-		return !o.stopped
+		worked, pending = true, changes[complete:]
+		w.next, w.incarnation = revision+1, message.Header.Incarnation
+		return w.yield(Observation{Revision: revision, Changes: slices.Clip(changes[:complete])}, nil)
 	})
-	if failure != nil && !failure.Retryable && !isWrongEndpoint(failure) {
-		return failure
+	return worked, cmp.Or(failure, broken)
+}
+
+func (w *watcher) validate(message *pb.WatchResponse, changes []Change) *Error {
+	const gap = "the changes from revision %d are not retained, because %s: call List, and observe from its Revision + 1"
+	if w.incarnation != "" && message.Header.Incarnation != w.incarnation {
+		return &Error{Code: CodeCompacted, Message: fmt.Sprintf(gap, w.next, "the cluster was bootstrapped again")}
 	}
-	if !o.stopped {
-		pause(ctx, watchPause)
+	if message.Compacted != nil {
+		return &Error{Code: CodeCompacted, Message: fmt.Sprintf(gap, w.next, "they are too old")}
+	}
+	inOrder, before := message.Header.Revision >= w.next-1, w.next
+	for _, change := range changes {
+		inOrder, before = inOrder && change.Revision >= before, change.Revision
+	}
+	if !inOrder {
+		return unexpected("node %s reported changes out of order", message.Header.NodeID)
 	}
 	return nil
 }
 
+// changesOf skips the kinds that only a newer node knows.
+func changesOf(message *pb.WatchResponse) (changes []Change) {
+	if message.Events == nil {
+		return nil
+	}
+	for _, event := range message.Events.Events {
+		var change Change
+		switch grant, end, queue := event.Granted, event.Ended, event.QueueChanged; {
+		case grant != nil:
+			change = Change{Kind: Granted, Domain: grant.Domain, Token: grant.Token, Lease: infoOf(*grant, message.Header)}
+		case end != nil:
+			change = Change{Kind: Ended, Domain: end.Lease.Domain, Token: end.Lease.Token}
+			change.Reason, change.By, change.Note = reasonOf(end.Reason), end.By, end.Note
+		case queue != nil:
+			change = Change{Kind: QueueChanged, Domain: queue.Domain, QueueLength: int(queue.QueueLength)}
+		default:
+			continue
+		}
+		change.Revision = event.Revision
+		changes = append(changes, change)
+	}
+	return changes
+}
+
 // watch passes the messages of one Watch stream to handle, until handle returns false or the stream ends.
-func (t *transport) watch(ctx context.Context, request pb.WatchRequest, handle func(*pb.WatchResponse) bool) *Error {
+func (t *transport) watch(ctx context.Context, to *endpoint, request pb.WatchRequest, handle func(*pb.WatchResponse) bool) *Error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	limit := func(d time.Duration) *time.Timer { return time.AfterFunc(d, func() { cancel(silence(d)) }) }
 	timer := limit(firstMessageTimeout)
 	defer func() { timer.Stop() }()
 
-	x := t.newExchange(ctx, t.endpoints.choose(), reads)
+	x := t.newExchange(ctx, to, reads)
 	payload := encode(request)
 	envelope := append(binary.BigEndian.AppendUint32([]byte{0}, uint32(len(payload))), payload...)
 	stream, failure := x.post("Watch", "application/connect+json", envelope, 0)

@@ -25,6 +25,9 @@ type Options struct {
 	// Slots makes the domain a semaphore with this many holders, up to 1000. The lease is then on one slot, such as
 	// "gpu#2". Both 0 and 1 request an exclusive lease.
 	Slots int
+	// Shared requests a lease that up to 1000 readers hold together, and that excludes only exclusive leases. Readers
+	// that overlap get the same token, so never write under it. It rules out Slots, CoolDown and MinHold.
+	Shared bool
 	// Metadata holds labels for operators. Keys and values may total 4096 bytes.
 	Metadata map[string]string
 	// OnRetry is called with each error after which a wait or an election continues, such as an unreachable cluster.
@@ -39,16 +42,16 @@ const (
 	maxMetadataBytes = 4096
 )
 
-func (o Options) validate(domain string) error {
+func (o Options) validate(domain string) error { return invalid("Acquire", o.problems(domain)...) }
+
+func (o Options) problems(domain string) []string {
 	maxBytes := maxDomainBytes
-	if o.Slots > 1 {
+	if o.Slots > 1 || o.Shared {
 		maxBytes = maxSemaphoreBytes
 	}
 	problems := domainProblems(domain, maxBytes)
 	// The lower bounds catch a number without a unit, which counts nanoseconds.
-	if o.TTL != 0 && (o.TTL < time.Millisecond || o.TTL > day) {
-		problems = append(problems, durationProblem("TTL", o.TTL, "from the cluster's minimum (3 s by default) to 24h"))
-	}
+	problems = append(problems, ttlProblems(o.TTL)...)
 	problems = append(problems, rangeProblems("CoolDown", o.CoolDown, time.Millisecond, 10*time.Minute)...)
 	problems = append(problems, rangeProblems("MinHold", o.MinHold, time.Millisecond, day)...)
 	if o.Wait != 0 && o.Wait < time.Millisecond {
@@ -56,6 +59,9 @@ func (o Options) validate(domain string) error {
 	}
 	if o.Slots < 0 || o.Slots > maxSlots {
 		problems = append(problems, fmt.Sprintf("Slots is %d, but must be from 0 to %d", o.Slots, maxSlots))
+	}
+	if o.Shared && (o.Slots > 1 || o.CoolDown != 0 || o.MinHold != 0) {
+		problems = append(problems, "a Shared lease must have no Slots, CoolDown or MinHold")
 	}
 	size := 0
 	for key, value := range o.Metadata {
@@ -68,7 +74,14 @@ func (o Options) validate(domain string) error {
 	if size > maxMetadataBytes {
 		problems = append(problems, fmt.Sprintf("Metadata has %d bytes, but at most %d are allowed", size, maxMetadataBytes))
 	}
-	return invalid("Acquire", problems...)
+	return problems
+}
+
+func ttlProblems(ttl time.Duration) []string {
+	if ttl != 0 && (ttl < time.Millisecond || ttl > day) {
+		return []string{durationProblem("TTL", ttl, "from the cluster's minimum (3 s by default) to 24h")}
+	}
+	return nil
 }
 
 func (o Options) retrying(err error) {

@@ -51,7 +51,7 @@ func newRenewer(t *transport) *renewer {
 }
 
 // add starts to renew a lease. It returns false after stop.
-func (r *renewer) add(lease *Lease, sentAt time.Duration) bool {
+func (r *renewer) add(lease *Lease, sentAt, now time.Duration) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.stopped {
@@ -64,7 +64,7 @@ func (r *renewer) add(lease *Lease, sentAt time.Duration) bool {
 		// The loop sleeps for longer than maxCheckInterval only while it has no lease.
 		r.wakeBy(0)
 	}
-	r.wakeBy(added.due)
+	r.wakeBy(min(added.due, now+checkInterval(lease.ttl)))
 	return true
 }
 
@@ -114,14 +114,19 @@ func (r *renewer) run(ctx context.Context) {
 func (r *renewer) step(ctx context.Context) time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	now, delay := r.transport.now(), maxCheckInterval
+	clocks := r.transport.moment()
+	now, delay := clocks.time, maxCheckInterval
 	var allowed, denied []*renewal
 	r.renewals = slices.DeleteFunc(r.renewals, func(each *renewal) bool {
-		left := each.lease.Remaining()
+		left, jeopardyOver, _ := each.lease.check(clocks)
 		if left == 0 {
 			return true
 		}
-		delay = min(delay, left)
+		delay = min(delay, left, checkInterval(each.lease.ttl))
+		// Only a renewal ends the jeopardy. After a failure, the backoff still applies.
+		if jeopardyOver != nil && each.failures == 0 {
+			each.earliest = now
+		}
 		switch {
 		case each.inFlight:
 		case each.earliest > now:
@@ -155,7 +160,7 @@ func (r *renewer) renew(ctx context.Context, batch []*renewal) {
 	var leases []pb.LeaseRef
 	shortest := day
 	for _, each := range batch {
-		leases = append(leases, each.lease.ref)
+		leases = append(leases, each.lease.own)
 		shortest = min(shortest, each.lease.ttl)
 	}
 	t, request := r.transport, renewalOf(leases...)
@@ -174,19 +179,21 @@ func (r *renewer) renew(ctx context.Context, batch []*renewal) {
 		go r.renew(ctx, batch[len(batch)/2:])
 		return
 	}
-	now := t.now()
+	now := t.moment()
 	for at, each := range batch {
 		each.inFlight = false
 		switch {
 		case failure != nil:
-			each.failed(failure, now)
+			each.failed(failure, now.time)
 		case got.body.Results[at].Live != nil:
-			each.lease.renewed(got.sentAt)
+			if inJeopardy := each.lease.renewed(got.sentAt, now); inJeopardy {
+				r.wakeBy(now.time)
+			}
 			each.confirmed(got.sentAt)
 		case got.body.Results[at].Ended != nil:
 			each.lease.end(lossOf(each.lease.ref, got.body.Results[at].Ended))
 		default:
-			each.failed(unexpected("the renewal has a result that this client does not know"), now)
+			each.failed(unexpected("the renewal has a result that this client does not know"), now.time)
 		}
 		r.wakeBy(each.due)
 	}

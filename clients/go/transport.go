@@ -13,8 +13,8 @@ import (
 	pb "fencepost.invalid/fencepost/internal/generated"
 )
 
-// maxMessageBytes is the limit of gRPC, which the nodes' responses stay well below.
-const maxMessageBytes = 4 << 20
+// maxMessageBytes leaves room for a page of 1 MiB, which JSON's names and escapes can make several times larger.
+const maxMessageBytes = 16 << 20
 
 // surveyTimeout is how long the first acquire waits for the cluster names behind all endpoints.
 const surveyTimeout = 500 * time.Millisecond

@@ -1,6 +1,7 @@
 package fencepost
 
 import (
+	"cmp"
 	"strings"
 	"time"
 
@@ -27,6 +28,9 @@ func fromMillis(ms uint32) time.Duration { return time.Duration(ms) * time.Milli
 
 func refOf(lease pb.Lease) pb.LeaseRef { return pb.LeaseRef{Domain: lease.Domain, Token: lease.Token} }
 
+// ownRefOf returns what the holder of a grant renews and releases. For a reader, that is only its share.
+func ownRefOf(grant *pb.Lease) pb.LeaseRef { return cmp.Or(grant.Share, refOf(*grant)) }
+
 // infoOf returns nil for an unset lease.
 func infoOf(lease pb.Lease, from pb.ResponseHeader) *LeaseInfo {
 	if lease.Token == 0 {
@@ -41,6 +45,7 @@ func infoOf(lease pb.Lease, from pb.ResponseHeader) *LeaseInfo {
 		Metadata:    lease.Metadata,
 		TTL:         fromMillis(lease.TTLMs),
 		GrantedAt:   time.UnixMilli(lease.GrantedAtUnixMs),
+		Shared:      lease.Shared,
 	}
 }
 

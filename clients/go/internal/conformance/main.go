@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"log"
 	"os"
-	"strconv"
 	"sync"
 	"time"
 
@@ -17,12 +16,28 @@ import (
 )
 
 type command struct {
-	ID     int64  `json:"id"`
-	Op     string `json:"op"`
-	Domain string `json:"domain"`
-	TTLMs  int64  `json:"ttlMs"`
-	WaitMs int64  `json:"waitMs"`
-	Target int64  `json:"target"`
+	ID      int64    `json:"id"`
+	Op      string   `json:"op"`
+	Domain  string   `json:"domain"`
+	TTLMs   int64    `json:"ttlMs"`
+	WaitMs  int64    `json:"waitMs"`
+	Target  int64    `json:"target"`
+	Domains []string `json:"domains"`
+	Slots   int      `json:"slots"`
+	Shared  bool     `json:"shared"`
+	Prefix  string   `json:"prefix"`
+	Name    string   `json:"name"`
+	Key     string   `json:"key"`
+	Shards  int      `json:"shards"`
+}
+
+func (c command) options() fencepost.Options {
+	return fencepost.Options{
+		TTL:    time.Duration(c.TTLMs) * time.Millisecond,
+		Wait:   time.Duration(c.WaitMs) * time.Millisecond,
+		Slots:  c.Slots,
+		Shared: c.Shared,
+	}
 }
 
 type message map[string]any
@@ -32,7 +47,7 @@ type adapter struct {
 
 	mu      sync.Mutex
 	cancels map[int64]context.CancelFunc
-	leases  map[int64]*fencepost.Lease
+	leases  map[int64][]*fencepost.Lease
 }
 
 func main() {
@@ -41,8 +56,8 @@ func main() {
 		log.Fatal(err)
 	}
 	defer client.Close()
-	a := &adapter{client: client, cancels: map[int64]context.CancelFunc{}, leases: map[int64]*fencepost.Lease{}}
-	a.write(message{"event": "ready"})
+	a := &adapter{client: client, cancels: map[int64]context.CancelFunc{}, leases: map[int64][]*fencepost.Lease{}}
+	a.write(message{"event": "ready", "complete": true})
 	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
 		var c command
 		if err := json.Unmarshal(lines.Bytes(), &c); err != nil {
@@ -52,54 +67,130 @@ func main() {
 	}
 }
 
-// start registers an acquire before the next command is read, so that a cancel always finds it.
+// start registers a command before the next one is read, so that a cancel always finds it.
 func (a *adapter) start(c command) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	lease, cancel := a.leases[c.Target], a.cancels[c.Target]
+	leases, cancel := a.leases[c.Target], a.cancels[c.Target]
+	var ctx context.Context
+	ctx, a.cancels[c.ID] = context.WithCancel(context.Background())
 	switch {
 	case c.Op == "acquire":
-		ctx, cancel := context.WithCancel(context.Background())
-		a.cancels[c.ID] = cancel
 		go a.acquire(ctx, c)
+	case c.Op == "acquireAll":
+		go a.acquireAll(ctx, c)
+	case c.Op == "list":
+		go a.list(ctx, c)
+	case c.Op == "watch":
+		go a.watch(ctx, c)
+	case c.Op == "group":
+		go a.group(ctx, c)
+	case c.Op == "shardOf":
+		shard, err := fencepost.ShardOf(c.Key, c.Shards)
+		go a.respond(c, message{"shard": shard}, err)
 	case c.Op == "cancel" && cancel != nil:
 		cancel()
 		go a.write(message{"id": c.ID})
-	case c.Op == "check" && lease != nil:
-		valid := lease.Context().Err() == nil
-		go a.write(message{"id": c.ID, "valid": valid, "remainingMs": lease.Remaining().Seconds() * 1000})
-	case c.Op == "release" && lease != nil:
-		go a.release(lease, c)
+	case c.Op == "check" && leases != nil:
+		lease := leases[0]
+		live, state := lease.Context().Err() == nil, lease.State()
+		valid := live && state != fencepost.StateJeopardy
+		go a.write(message{"id": c.ID, "valid": valid, "state": state, "remainingMs": lease.Remaining().Seconds() * 1000})
+	case c.Op == "release" && leases != nil:
+		go a.release(leases, c)
 	default:
 		go a.fail(c, fmt.Errorf("unknown operation %q or target %d", c.Op, c.Target))
 	}
 }
 
+func refOf(lease fencepost.LeaseInfo) message {
+	return message{"domain": lease.Domain, "token": fmt.Sprint(lease.Token)}
+}
+
+func (a *adapter) keep(c command, leases ...*fencepost.Lease) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.leases[c.ID] = leases
+}
+
 func (a *adapter) acquire(ctx context.Context, c command) {
-	lease, err := a.client.Acquire(ctx, c.Domain, fencepost.Options{
-		TTL:  time.Duration(c.TTLMs) * time.Millisecond,
-		Wait: time.Duration(c.WaitMs) * time.Millisecond,
-	})
+	lease, err := a.client.Acquire(ctx, c.Domain, c.options())
 	if err != nil {
 		a.fail(c, err)
 		return
 	}
-	a.mu.Lock()
-	a.leases[c.ID] = lease
-	a.mu.Unlock()
-	a.write(message{"id": c.ID, "token": strconv.FormatInt(lease.Token, 10)})
+	a.keep(c, lease)
+	a.respond(c, refOf(lease.Info()), nil)
 	<-lease.Context().Done()
 	if errors.Is(context.Cause(lease.Context()), fencepost.ErrLost) {
 		a.write(message{"event": "lost", "target": c.ID})
 	}
 }
 
-func (a *adapter) release(lease *fencepost.Lease, c command) {
-	if err := lease.Release(context.Background()); err != nil && !errors.Is(err, fencepost.ErrLost) {
+func (a *adapter) acquireAll(ctx context.Context, c command) {
+	leases, err := a.client.AcquireAll(ctx, c.Domains, c.options())
+	a.keep(c, leases...)
+	refs := []message{}
+	for _, lease := range leases {
+		refs = append(refs, refOf(lease.Info()))
+	}
+	a.respond(c, message{"leases": refs}, err)
+}
+
+func (a *adapter) list(ctx context.Context, c command) {
+	listing, err := a.client.List(ctx, c.Prefix)
+	refs := []message{}
+	for _, domain := range listing.Domains {
+		if domain.Lease != nil {
+			refs = append(refs, refOf(*domain.Lease))
+		}
+	}
+	a.respond(c, message{"leases": refs}, err)
+}
+
+func (a *adapter) watch(ctx context.Context, c command) {
+	running := false
+	for observation, err := range a.client.Observe(ctx, c.Prefix, 0) {
+		if !running || err != nil {
+			a.respond(c, message{}, err)
+		}
+		running = true
+		for _, change := range observation.Changes {
+			if change.Kind != fencepost.QueueChanged {
+				a.write(message{"event": change.Kind, "target": c.ID, "domain": change.Domain, "token": fmt.Sprint(change.Token)})
+			}
+		}
+	}
+}
+
+func (a *adapter) group(ctx context.Context, c command) {
+	options := fencepost.GroupOptions{Shards: c.Shards, TTL: c.options().TTL}
+	err := a.client.Group(ctx, c.Name, options, func(ctx context.Context, shard int, lease *fencepost.Lease) error {
+		a.write(message{"event": "started", "target": c.ID, "shard": shard, "token": fmt.Sprint(lease.Token)})
+		<-ctx.Done()
+		a.write(message{"event": "stopped", "target": c.ID, "shard": shard, "token": fmt.Sprint(lease.Token)})
+		return nil
+	})
+	a.respond(c, message{}, err)
+}
+
+func (a *adapter) release(leases []*fencepost.Lease, c command) {
+	for _, lease := range leases {
+		if err := lease.Release(context.Background()); err != nil && !errors.Is(err, fencepost.ErrLost) {
+			a.fail(c, err)
+			return
+		}
+	}
+	a.write(message{"id": c.ID})
+}
+
+func (a *adapter) respond(c command, fields message, err error) {
+	if err != nil {
 		a.fail(c, err)
 		return
 	}
-	a.write(message{"id": c.ID})
+	fields["id"] = c.ID
+	a.write(fields)
 }
 
 func (a *adapter) fail(c command, err error) {

@@ -1,6 +1,7 @@
 package fencepost
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -38,16 +39,56 @@ func (c *Client) Get(ctx context.Context, domain string) (DomainInfo, error) {
 	if err != nil {
 		return DomainInfo{}, err
 	}
+	return domainInfoOf(got.Domain, got.Header), nil
+}
+
+func domainInfoOf(domain pb.Domain, from pb.ResponseHeader) DomainInfo {
 	info := DomainInfo{
-		Lease:        infoOf(got.Domain.Lease, got.Header),
-		Left:         fromMillis(got.Domain.LeftMs),
-		CoolDownLeft: fromMillis(got.Domain.CoolDownLeftMs),
-		QueueLength:  int(got.Domain.QueueLength),
+		Lease:        infoOf(domain.Lease, from),
+		Left:         fromMillis(domain.LeftMs),
+		CoolDownLeft: fromMillis(domain.CoolDownLeftMs),
+		QueueLength:  int(domain.QueueLength),
 	}
-	for _, each := range got.Domain.Waiters {
+	for _, each := range domain.Waiters {
 		info.Waiters = append(info.Waiters, Waiter{each.Holder, each.Metadata, time.UnixMilli(each.QueuedAtUnixMs)})
 	}
-	return info, nil
+	return info
+}
+
+// Listing is the result of [Client.List].
+type Listing struct {
+	// Domains is in byte order of the names.
+	Domains []ListedDomain
+	// Revision says that Domains reflects every change up to it, and perhaps later ones. [Client.Observe] from
+	// Revision + 1 therefore misses none.
+	Revision int64
+}
+
+// ListedDomain is the state of a domain without its Waiters.
+type ListedDomain struct {
+	// Name is the domain, semaphore or slot.
+	Name string
+	DomainInfo
+}
+
+// List returns the domains under a prefix that are held, are in cool-down or have waiters. The empty prefix matches all.
+// List reads pages of up to 1000 domains. Each read is linearizable, but the pages are not one snapshot.
+func (c *Client) List(ctx context.Context, prefix string) (Listing, error) {
+	var listing Listing
+	request := pb.ListRequest{Prefix: prefix, PageSize: 1000}
+	for {
+		page, err := read[pb.ListResponse](ctx, c, "List", request)
+		if err != nil {
+			return Listing{}, err
+		}
+		listing.Revision = cmp.Or(listing.Revision, page.Header.Revision)
+		for _, each := range page.Domains {
+			listing.Domains = append(listing.Domains, ListedDomain{each.Name, domainInfoOf(each, page.Header)})
+		}
+		if request.PageToken = page.NextPageToken; request.PageToken == "" {
+			return listing, nil
+		}
+	}
 }
 
 // Verify reports whether token belongs to the domain's current lease. The read is linearizable, but it does not replace

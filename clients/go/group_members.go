@@ -1,0 +1,202 @@
+package fencepost
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+)
+
+// This file follows the members of a group, and decides how many shards the worker holds.
+
+func (w *worker) membersPrefix() string { return w.name + "/members/" }
+
+func (w *worker) shardsName() string { return w.name + "/shards" }
+
+// splitSlot returns slot 0 for a domain without one, such as the only shard of a group.
+func splitSlot(domain string) (name string, slot int) {
+	name, number, _ := strings.Cut(domain, "#")
+	slot, _ = strconv.Atoi(number)
+	return name, slot
+}
+
+// shardsOf returns the number of shards of a lease's worker, or 0 if the lease only shares a prefix with the group.
+func (w *worker) shardsOf(lease *LeaseInfo) int {
+	if lease == nil {
+		return 0
+	}
+	member, hasMember := lease.Metadata["member"]
+	shards, _ := strconv.Atoi(lease.Metadata["shards"])
+	if !hasMember || shards < 1 || shards > maxSlots || strconv.Itoa(shards) != lease.Metadata["shards"] {
+		return 0
+	}
+	name, shard := splitSlot(lease.Domain)
+	if lease.Domain == w.membersPrefix()+member || name == w.shardsName() && shard < shards {
+		return shards
+	}
+	return 0
+}
+
+// list returns the group's leases under a prefix. It retries for as long as that can help.
+func (w *worker) list(ctx context.Context, prefix string) (leases []*LeaseInfo, revision int64, err error) {
+	listing, err := w.client.List(ctx, prefix)
+	for callError(err).Retryable {
+		w.report(err)
+		pause(ctx, groupPause)
+		listing, err = w.client.List(ctx, prefix)
+	}
+	for _, domain := range listing.Domains {
+		if w.shardsOf(domain.Lease) > 0 {
+			leases = append(leases, domain.Lease)
+		}
+	}
+	return leases, listing.Revision, err
+}
+
+// checkAgreement fails if a lease has another number of shards. A key would then belong to two shards at once.
+func (w *worker) checkAgreement(leases []*LeaseInfo) error {
+	for _, lease := range leases {
+		if theirs := w.shardsOf(lease); theirs != w.Shards {
+			return invalid("Group "+w.name, fmt.Sprintf("Shards is %d, but the worker %q has %d: use that number, "+
+				"or stop all workers before you change it", w.Shards, lease.Holder, theirs))
+		}
+	}
+	return nil
+}
+
+// followMembers calls resize with the share of the member that has this token, until ctx ends or a list fails.
+func (w *worker) followMembers(ctx context.Context, token int64, resize func(int)) error {
+	members, revision, err := w.list(ctx, w.membersPrefix())
+	if err != nil {
+		return err
+	}
+	held, _, err := w.list(ctx, w.shardsName())
+	older := slices.DeleteFunc(slices.Clone(members), func(member *LeaseInfo) bool { return member.Token >= token })
+	if err = cmp.Or(err, w.checkAgreement(older), w.checkAgreement(held)); err != nil {
+		return err
+	}
+	share := &share{shards: w.Shards, delay: w.RebalanceDelay, resize: resize, size: sizeAtJoin(w.Shards, held)}
+	defer share.close()
+	for err == nil {
+		w.watchMembers(ctx, members, revision, func(tokens []int64) { share.update(slices.Index(tokens, token), len(tokens)) })
+		pause(ctx, groupPause)
+		members, revision, err = w.list(ctx, w.membersPrefix())
+	}
+	return err
+}
+
+// watchMembers calls update with the members' tokens in ascending order, at first and after each change. It returns when
+// the watch fails. Even a denial is not final, because the watch may have outlived a rotated bearer token.
+func (w *worker) watchMembers(ctx context.Context, listed []*LeaseInfo, revision int64, update func([]int64)) {
+	tokens := map[string]int64{}
+	for _, member := range listed {
+		if w.shardsOf(member) == w.Shards {
+			tokens[member.Domain] = member.Token
+		}
+	}
+	update(slices.Sorted(maps.Values(tokens)))
+	for observation, err := range w.client.Observe(ctx, w.membersPrefix(), revision+1) {
+		if err != nil && err != ErrClosed {
+			w.report(err)
+		}
+		for _, change := range observation.Changes {
+			if change.Kind == Ended {
+				delete(tokens, change.Domain)
+			} else if w.shardsOf(change.Lease) == w.Shards {
+				tokens[change.Domain] = change.Token
+			}
+		}
+		update(slices.Sorted(maps.Values(tokens)))
+	}
+}
+
+// share computes the number of shards of one member. The oldest members keep the remainder. So a join never raises
+// another member's share and a leave never lowers one, and no shard moves between two workers that stay.
+type share struct {
+	shards int
+	delay  time.Duration
+	resize func(int)
+
+	mu sync.Mutex
+	// size is the number of workers that the shards are divided by. It follows members after the delay.
+	size          int
+	rank, members int
+	timer         *time.Timer
+}
+
+// sizeAtJoin estimates the size that the older members use from their shard leases. It is 0 if they have none.
+func sizeAtJoin(shards int, held []*LeaseInfo) int {
+	if len(held) == 0 {
+		return 0
+	}
+	owners := map[string]bool{}
+	for _, lease := range held {
+		owners[lease.Metadata["member"]] = true
+	}
+	return divideUp(shards*len(owners), len(held))
+}
+
+// update applies a change of the members. The rank counts from 0, and is -1 if this member's lease has ended.
+func (s *share) update(rank, members int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if isFirst := s.members == 0; isFirst {
+		s.size = min(cmp.Or(s.size, members), members)
+	}
+	s.rank, s.members = rank, members
+	if s.delay == 0 || members == s.size {
+		s.stopTimer()
+		s.size = members
+	} else if s.timer == nil {
+		// A further change does not restart the delay. A worker in a crash loop would otherwise postpone it for ever.
+		s.startTimer()
+	}
+	s.apply()
+}
+
+// close ends the calls of resize. The methods below it need the mutex.
+func (s *share) close() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.stopTimer()
+}
+
+func (s *share) startTimer() {
+	var timer *time.Timer
+	timer = time.AfterFunc(s.delay, func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		// The timer may have been stopped while this function waited for the mutex.
+		if s.timer == timer {
+			s.timer, s.size = nil, s.members
+			s.apply()
+		}
+	})
+	s.timer = timer
+}
+
+func (s *share) stopTimer() {
+	if s.timer != nil {
+		s.timer.Stop()
+		s.timer = nil
+	}
+}
+
+func (s *share) apply() {
+	switch {
+	case s.rank < 0 || s.rank >= s.shards:
+		s.resize(0)
+	case s.rank < s.size:
+		s.resize(divideUp(s.shards-s.rank, s.size))
+	default:
+		// An additional worker already waits for its later share, because the others' delay may end before its own.
+		s.resize(divideUp(s.shards-s.rank, s.members))
+	}
+}
+
+func divideUp(a, b int) int { return (a + b - 1) / b }

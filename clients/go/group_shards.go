@@ -1,0 +1,172 @@
+package fencepost
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+)
+
+const (
+	// maxOpenClaims limits the open acquires. Without it, the first of many starting workers would ask for every shard.
+	maxOpenClaims = 16
+	// workBackoff is the longest pause after the first failure of the work. It doubles.
+	workBackoff = 200 * time.Millisecond
+	// maxWorkBackoff is the longest pause. Work that has run for this long starts again with the shortest one.
+	maxWorkBackoff = 30 * time.Second
+)
+
+// A claim stands for one shard, from its acquire to its release.
+type claim struct{ stop context.CancelFunc }
+
+// shards holds a worker's shards under one member lease, and runs their work.
+type shards struct {
+	*worker
+	// ctx ends all claims.
+	ctx        context.Context
+	unfinished sync.WaitGroup
+	// turns has a lock for each shard, because a lost shard may come back while its earlier work is still stopping.
+	turns []sync.Mutex
+
+	mu    sync.Mutex
+	share int
+	// waiting and held have the claims that count towards the share, oldest first.
+	waiting, held []*claim
+}
+
+func newShards(ctx context.Context, w *worker) *shards {
+	return &shards{worker: w, ctx: ctx, turns: make([]sync.Mutex, w.Shards)}
+}
+
+// resize sets the number of shards to hold. Open acquires are given up first, and then the newest shards.
+func (s *shards) resize(share int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.share = share
+	s.waiting = keepOldest(s.waiting, max(share-len(s.held), 0))
+	s.held = keepOldest(s.held, share)
+	s.fill()
+}
+
+func keepOldest(claims []*claim, count int) []*claim {
+	count = min(count, len(claims))
+	for _, each := range claims[count:] {
+		each.stop()
+	}
+	return claims[:count]
+}
+
+// fill needs the mutex.
+func (s *shards) fill() {
+	for s.ctx.Err() == nil && len(s.waiting) < min(maxOpenClaims, s.share-len(s.held)) {
+		ctx, stop := context.WithCancel(s.ctx)
+		c := &claim{stop}
+		s.waiting = append(s.waiting, c)
+		s.unfinished.Add(1)
+		go s.serve(ctx, c)
+	}
+}
+
+// promote counts a claim as held, unless it has been given up.
+func (s *shards) promote(c *claim) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	at := slices.Index(s.waiting, c)
+	if at < 0 {
+		return false
+	}
+	s.waiting, s.held = slices.Delete(s.waiting, at, at+1), append(s.held, c)
+	s.fill()
+	return true
+}
+
+// replace stops counting a held claim, and opens another if the share needs it.
+func (s *shards) replace(c *claim) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.held = slices.DeleteFunc(s.held, func(each *claim) bool { return each == c })
+	s.fill()
+}
+
+// serve is the life of a claim.
+func (s *shards) serve(ctx context.Context, c *claim) {
+	defer s.unfinished.Done()
+	defer c.stop()
+	lease, shard, err := s.acquire(ctx)
+	if err != nil {
+		if ctx.Err() == nil {
+			s.fail(err)
+		}
+		return
+	}
+	if s.promote(c) {
+		s.hold(ctx, c, shard, lease)
+	}
+	if err := lease.Release(context.Background()); errors.Is(err, ErrLost) {
+		s.report(&ShardError{shard, err})
+	}
+}
+
+func (s *shards) acquire(ctx context.Context) (*Lease, int, error) {
+	for {
+		lease, err := s.client.campaign(ctx, s.shardsName(), s.terms(s.Shards))
+		// A campaign outlasts every rejection but slots_differ.
+		if errors.Is(err, ErrNotGranted) {
+			err = invalid("Group "+s.name, fmt.Sprintf(`Shards is %d, but the group was created with another number: use the `+
+				`one that "fencepost semaphore list" shows, or stop all workers and run "fencepost semaphore delete %s"`,
+				s.Shards, s.shardsName()))
+		}
+		if err != nil {
+			return nil, 0, err
+		}
+		if _, shard := splitSlot(lease.Domain); shard < s.Shards {
+			return lease, shard, nil
+		}
+		// A semaphore that an operator has grown has slots that are not shards. The lowest free slot is granted first,
+		// so a later attempt gets a shard once one is free.
+		lease.end(ErrReleased)
+		pause(ctx, groupPause)
+	}
+}
+
+// hold returns once the shard must go, and the work has ended or has exceeded the stop timeout.
+func (s *shards) hold(ctx context.Context, c *claim, shard int, lease *Lease) {
+	s.turns[shard].Lock()
+	defer s.turns[shard].Unlock()
+	working, unbind := bind(ctx, lease)
+	defer unbind()
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		s.runUntilSuccess(working, shard, lease)
+	}()
+	<-working.Done()
+	// Work that releases its own lease would otherwise run in a tight loop.
+	if lease.Err() == ErrReleased {
+		pause(ctx, groupPause)
+	}
+	s.replace(c)
+	select {
+	case <-ended:
+	case <-time.After(s.StopTimeout):
+		s.report(&ShardError{shard, fmt.Errorf("fencepost: the work still runs %v after its context ended, and its shard "+
+			"is released: make the work return when the context ends, or raise StopTimeout", s.StopTimeout)})
+	}
+}
+
+func (w *worker) runUntilSuccess(ctx context.Context, shard int, lease *Lease) {
+	for backoff := workBackoff; ctx.Err() == nil; backoff = min(2*backoff, maxWorkBackoff) {
+		started := time.Now()
+		err := w.work(ctx, shard, lease)
+		if err == nil || errors.Is(err, ctx.Err()) || errors.Is(err, context.Cause(ctx)) {
+			return
+		}
+		w.report(&ShardError{shard, err})
+		if time.Since(started) >= maxWorkBackoff {
+			backoff = workBackoff
+		}
+		pause(ctx, backoff)
+	}
+}
