@@ -15,9 +15,9 @@ import (
 
 // MySQL returns a guard for the InnoDB tables of MySQL 8.0.29 or later and MariaDB 10.6 or later, with the driver
 // go-sql-driver/mysql. The work must not run DDL, which commits implicitly.
-func MySQL(db *sql.DB) *Guard { return &Guard{db: db, dialect: mysql{}} }
+func MySQL(db *sql.DB) *Guard { return &Guard{dialect: mysql{db}} }
 
-type mysql struct{}
+type mysql struct{ db *sql.DB }
 
 // The error numbers of the server.
 const (
@@ -37,8 +37,8 @@ func (mysql) isContention(err error) bool {
 	return number == deadlock || number == lockWaitTimeout || number == snapshotConflict
 }
 
-func (mysql) begin(ctx context.Context, db *sql.DB, r request) (*transaction, error) {
-	conn, err := db.Conn(ctx)
+func (m mysql) begin(ctx context.Context, r request) (*transaction[*sql.Tx], error) {
+	conn, err := m.db.Conn(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -54,7 +54,7 @@ func (mysql) begin(ctx context.Context, db *sql.DB, r request) (*transaction, er
 		session.release()
 		return nil, err
 	}
-	return &transaction{tx, workLimit, session.commit, session.release}, nil
+	return &transaction[*sql.Tx]{tx, workLimit, session.commit, session.release}, nil
 }
 
 // mysqlSession is a connection whose settings fencing_enter has changed. Only fencing_leave restores them.

@@ -1,5 +1,5 @@
-// Package sqlfence runs database/sql transactions under a fencing token, on PostgreSQL, MySQL and MariaDB. It imports
-// no driver. The database needs the objects that "fencepost fence migrate" creates.
+// Package sqlfence runs transactions of database/sql, pgx and GORM under a fencing token, on PostgreSQL, MySQL and
+// MariaDB. It imports no driver. The database needs the objects that "fencepost fence migrate" creates.
 package sqlfence
 
 import (
@@ -44,16 +44,25 @@ type Guard struct {
 	// on PostgreSQL, and repeatable read on MySQL and MariaDB.
 	Isolation sql.IsolationLevel
 
-	db      *sql.DB
-	dialect dialect
+	dialect dialect[*sql.Tx]
 }
 
-// dialect is the part of a guard that depends on the server.
-type dialect interface {
+// GuardOf is a [Guard] whose work gets a library's own type of transaction. Create it with [Pgx] or [Gorm].
+type GuardOf[Tx any] struct {
+	// Limit has the meaning of [Guard.Limit].
+	Limit time.Duration
+	// Isolation has the meaning of [Guard.Isolation].
+	Isolation sql.IsolationLevel
+
+	dialect dialect[Tx]
+}
+
+// dialect is the part of a guard that depends on the server and the library.
+type dialect[Tx any] interface {
 	minLimit() time.Duration
 	// begin starts a transaction, checks and locks the fence, and sets the time limits. The transaction is rolled back
 	// when ctx ends.
-	begin(ctx context.Context, db *sql.DB, request request) (*transaction, error)
+	begin(ctx context.Context, request request) (*transaction[Tx], error)
 	// isContention reports whether the server aborted a transaction that may succeed if it is repeated.
 	isContention(err error) bool
 }
@@ -66,8 +75,8 @@ type request struct {
 }
 
 // transaction is a transaction whose token was accepted.
-type transaction struct {
-	tx *sql.Tx
+type transaction[Tx any] struct {
+	tx Tx
 	// workLimit is the share of the limit that the client must enforce itself.
 	workLimit time.Duration
 	commit    func() error
@@ -78,7 +87,7 @@ type transaction struct {
 // Open raises the fence to the lease's token. After that, no earlier holder can write. Call it before you read anything
 // outside [Guard.Run]. Its errors are those of Run.
 func (g *Guard) Open(ctx context.Context, lease Lease) error {
-	return g.Run(ctx, lease, func(context.Context, *sql.Tx) error { return nil })
+	return (*GuardOf[*sql.Tx])(g).Open(ctx, lease)
 }
 
 // Run starts a transaction that checks and raises the fence of the lease's domain, calls work, and commits if work
@@ -87,6 +96,16 @@ func (g *Guard) Open(ctx context.Context, lease Lease) error {
 // If the database rejects the token, work does not run and the error is a [RejectedError]. Work that exceeds its time
 // is rolled back with [ErrWorkTimeout]. An error of the commit itself leaves the result unknown.
 func (g *Guard) Run(ctx context.Context, lease Lease, work Work) error {
+	return (*GuardOf[*sql.Tx])(g).Run(ctx, lease, work)
+}
+
+// Open works like [Guard.Open].
+func (g *GuardOf[Tx]) Open(ctx context.Context, lease Lease) error {
+	return g.Run(ctx, lease, func(context.Context, Tx) error { return nil })
+}
+
+// Run works like [Guard.Run]. The rules of [Work] apply.
+func (g *GuardOf[Tx]) Run(ctx context.Context, lease Lease, work func(ctx context.Context, tx Tx) error) error {
 	request, err := g.request(lease.Info())
 	if err != nil {
 		return err
@@ -100,7 +119,7 @@ func (g *Guard) Run(ctx context.Context, lease Lease, work Work) error {
 	}
 }
 
-func (g *Guard) request(lease fencepost.LeaseInfo) (request, error) {
+func (g *GuardOf[Tx]) request(lease fencepost.LeaseInfo) (request, error) {
 	least := g.dialect.minLimit()
 	limit := cmp.Or(g.Limit, min(max(cmp.Or(lease.TTL, defaultLimit), least), maxLimit))
 	var err error
@@ -124,10 +143,10 @@ var isolationNames = map[sql.IsolationLevel]string{
 	sql.LevelSerializable:   "serializable",
 }
 
-func (g *Guard) attempt(parent context.Context, request request, work Work) error {
+func (g *GuardOf[Tx]) attempt(parent context.Context, request request, work func(context.Context, Tx) error) error {
 	ctx, cancel := context.WithCancelCause(parent)
 	defer cancel(nil)
-	open, err := g.dialect.begin(ctx, g.db, request)
+	open, err := g.dialect.begin(ctx, request)
 	if err != nil {
 		return withCause(parent, err)
 	}

@@ -1,0 +1,63 @@
+package sqlfence
+
+import (
+	"context"
+	"database/sql"
+	"net"
+	"reflect"
+	"sync"
+)
+
+// These types describe pgx by its methods, so that the module need not require it.
+type (
+	pgxPool[Tx, Options any] interface {
+		BeginTx(context.Context, Options) (Tx, error)
+	}
+	pgxTx[Row, Conn any] interface {
+		QueryRow(context.Context, string, ...any) Row
+		Commit(context.Context) error
+		Rollback(context.Context) error
+		Conn() Conn
+	}
+	pgxConn[Wire any] interface{ PgConn() Wire }
+	pgxWire           interface{ Conn() net.Conn }
+)
+
+// Pgx returns a guard for a *pgxpool.Pool or a *pgx.Conn of pgx 5, whose work gets a pgx.Tx. The compiler infers the type
+// parameters: sqlfence.Pgx(pool) is a *GuardOf[pgx.Tx].
+//
+// If the context ends or the work exceeds its time, the guard closes the connection. A pool replaces it. A guard for a
+// *pgx.Conn then stays unusable, and is not safe for concurrent use.
+func Pgx[Tx pgxTx[Row, Conn], Options any, Row row, Conn pgxConn[Wire], Wire pgxWire](pool pgxPool[Tx, Options]) *GuardOf[Tx] {
+	start := func(ctx context.Context, r request, isolation sql.IsolationLevel) (*transaction[Tx], row, error) {
+		var options Options
+		reflect.ValueOf(&options).Elem().FieldByName("IsoLevel").SetString(isolationNames[isolation])
+		tx, err := pool.BeginTx(ctx, options)
+		if err != nil {
+			return nil, nil, err
+		}
+		// pgx does not roll back when ctx ends, and no other goroutine may use tx. Work that ignores ctx could therefore
+		// keep the fence locked. Closing the socket is safe from any goroutine.
+		detach := closeWith(ctx, tx.Conn().PgConn().Conn())
+		commit := func() error {
+			detach()
+			return tx.Commit(ctx)
+		}
+		release := func() {
+			detach()
+			bounded, cancel := context.WithTimeout(ctx, r.limit)
+			defer cancel()
+			// pgx closes the connection if the rollback fails.
+			_ = tx.Rollback(bounded)
+		}
+		return &transaction[Tx]{tx: tx, commit: commit, release: release}, tx.QueryRow(ctx, enterCall, r.enterArguments()...), nil
+	}
+	return &GuardOf[Tx]{dialect: postgres[Tx]{start}}
+}
+
+// closeWith closes the socket when ctx ends. Once detach has returned, the socket is closed or is safe to reuse.
+func closeWith(ctx context.Context, socket net.Conn) (detach func()) {
+	var once sync.Once
+	stop := context.AfterFunc(ctx, func() { once.Do(func() { socket.Close() }) })
+	return func() { once.Do(func() { stop() }) }
+}
