@@ -1,5 +1,5 @@
 /** Checks the Go client, and runs its tests and its manual's examples against real nodes and databases. */
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { cp, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, type TestContext } from 'vitest';
@@ -11,10 +11,22 @@ import { POSTGRES, type PostgresKind, PostgresServer } from '../../servers/postg
 import { until } from '../../support/until.js';
 import { ProcessCluster } from '../harness/cluster.js';
 import { commandOf, ROOT } from '../harness/package.js';
-import { buildProgram, DRIVER_TESTS, goMissing, goTest, manualBlocks, MODULE, run } from './toolchain.js';
+import { buildProgram, DRIVER_TESTS, goMissing, goTest, manualBlock, MODULE, run } from './toolchain.js';
 
 const FENCEPOST = [process.execPath, commandOf()];
 const MANY_WAITERS = 'TestClusterQueuesManyWaitersThroughAProxy';
+const MODULE_PATH = 'fencepost.invalid/fencepost';
+/** Git may use only local repositories, whatever the go tool asks it for. */
+const GIT_CONFIG = `[user]
+name = test
+email = test@fencepost.invalid
+[protocol]
+allow = never
+[protocol "file"]
+allow = always
+`;
+const EVERY_FAULT = 'TestEveryFault';
+const STOCK = "create table stock as select 'a' as sku, 5 as qty; grant all on stock to app";
 const LEDGER = 'create table ledger (domain varchar(255), entry varchar(255))';
 
 let home: string;
@@ -22,6 +34,13 @@ let plain: ProcessNode;
 const started: AsyncDisposable[] = [];
 
 const fencepost = (line: string): Promise<string> => run([...FENCEPOST, ...line.split(' ')], home);
+
+/** Returns a wrapper of the command, because only an installation makes the built script executable. */
+async function executable(): Promise<string> {
+  const path = join(home, 'fencepost');
+  await writeFile(path, `#!/bin/sh\nexec '${FENCEPOST.join("' '")}' "$@"\n`, { mode: 0o700 });
+  return path;
+}
 
 /** Starts a cluster of one node. */
 async function startNode(config: Record<string, unknown> = {}, root = ROOT): Promise<ProcessNode> {
@@ -57,12 +76,13 @@ async function startMysql(kind: MariadbKind) {
   return { app: `app@tcp(${address})/app`, stranger: `stranger@tcp(${address})/app` };
 }
 
-/** Runs the driver tests on one server of each kind. */
+/** Runs the driver tests on one server of each kind, and returns their names. */
 async function testDrivers(
   context: TestContext,
   postgres: readonly PostgresKind[],
   mysql: readonly MariadbKind[],
-): Promise<void> {
+  ...flags: string[]
+): Promise<string[]> {
   const missing = [...postgres, ...mysql].find(({ name }) => name.includes('missing'));
   if (missing !== undefined) context.skip(missing.name);
   const databases = [];
@@ -71,8 +91,9 @@ async function testDrivers(
     databases.push({ name: 'PostgreSQL', driver: 'postgres', app, stranger });
   }
   for (const kind of mysql) databases.push({ name: kind.product, driver: 'mysql', ...(await startMysql(kind)) });
-  const passed = await goTest(DRIVER_TESTS, { FENCEPOST_TEST_DATABASES: JSON.stringify(databases) });
+  const passed = await goTest(DRIVER_TESTS, { FENCEPOST_TEST_DATABASES: JSON.stringify(databases) }, ...flags);
   expect(passed.filter((name) => name.startsWith('TestAStaleTokenWritesNothing/'))).toHaveLength(2);
+  return passed;
 }
 
 beforeAll(async () => {
@@ -111,13 +132,22 @@ describe('the Go client', () => {
       keyFile: pem('alice/client-key'),
       bearerTokenFile: join(home, 'billing.token'),
     };
-    const passed = await goTest(MODULE, { FENCEPOST_TEST_NODES: JSON.stringify(nodes) }, `-skip=${MANY_WAITERS}`);
+    const passed = await goTest(
+      MODULE,
+      { FENCEPOST_TEST_NODES: JSON.stringify(nodes) },
+      `-skip=${MANY_WAITERS}|${EVERY_FAULT}`,
+    );
     expect(passed).toContain('TestClusterChecksBearerTokensOverTLS');
   });
 
   it('queues many waiters through proxies with and without upgrades', { tags: ['full'] }, async () => {
     const variables = { FENCEPOST_TEST_NODES: JSON.stringify({ plain: plain.apiAddress }) };
     expect(await goTest(MODULE, variables, `-run=${MANY_WAITERS}`)).toContain(MANY_WAITERS);
+  });
+
+  it('injects every fault with fenceposttest', { tags: ['full'] }, async () => {
+    const variables = { FENCEPOST_TEST_COMMAND: await executable() };
+    expect(await goTest(join(MODULE, 'fenceposttest'), variables)).toContain(EVERY_FAULT);
   });
 
   it('works with a node of release 0.2.0', { tags: ['full'] }, async (context) => {
@@ -128,9 +158,9 @@ describe('the Go client', () => {
   });
 
   it('passes gofmt and go vet, and requires no other module', async () => {
-    expect(await run(['gofmt', '-l', '.', '../../scripts/bench'])).toBe('');
+    expect(await run(['gofmt', '-l', '.', '../../scripts/bench', import.meta.dirname])).toBe('');
     // Otherwise `go vet` would report its downloads.
-    await run(['go', 'mod', 'download'], DRIVER_TESTS);
+    await run(['go', 'list', '-test', '-deps', './...'], DRIVER_TESTS);
     for (const folder of [MODULE, DRIVER_TESTS]) expect(await run(['go', 'vet', '-race', './...'], folder)).toBe('');
     expect(await run(['go', 'list', '-m', 'all'])).toBe('fencepost.invalid/fencepost\n');
   });
@@ -141,16 +171,20 @@ describe('the Go client', () => {
 
   it('fences transactions on PostgreSQL and MariaDB', (context) => testDrivers(context, POSTGRES.slice(0, 1), MARIADB));
 
-  it('fences transactions on a newer PostgreSQL and MySQL', { tags: ['full'] }, (context) =>
-    testDrivers(context, POSTGRES.slice(1), [MYSQL]),
-  );
+  it.for([
+    ['PostgreSQL and MariaDB', POSTGRES.slice(0, 1), MARIADB],
+    ['a newer PostgreSQL and MySQL', POSTGRES.slice(1), [MYSQL]],
+  ] as const)('also fences pgx and GORM on %s', { tags: ['full'] }, async ([, postgres, mysql], context) => {
+    const passed = await testDrivers(context, postgres, mysql, '-tags=full', '-vet=all');
+    expect(passed).toEqual(expect.arrayContaining(['TestLibraryPgx/PostgreSQL', 'TestLibraryGorm']));
+  });
 
   it("runs the manual's examples, installed by the manual's commands", async (context) => {
     const kind = POSTGRES.find(({ bin }) => bin !== undefined) ?? context.skip('apt-get install postgresql');
     const { pool, app } = await startPostgres(kind);
-    await pool.query("create table stock as select 'a' as sku, 5 as qty; grant all on stock to app");
+    await pool.query(STOCK);
     const outputs = [];
-    for (const source of manualBlocks('go')) {
+    for (const source of ['Hold a lease', 'Fence a transaction', 'Elect a leader'].map(manualBlock)) {
       await using program = await buildProgram(source);
       outputs.push(await run([program.path], home, { FENCEPOST_API_ENDPOINTS: plain.apiAddress, DATABASE_URL: app }));
     }
@@ -161,5 +195,43 @@ describe('the Go client', () => {
     ]);
     const { rows } = await pool.query('select qty, domain from stock, fencing.fence');
     expect(rows).toEqual([{ qty: 4, domain: 'stock' }]);
+  });
+
+  it("runs the manual's examples when the go tool fetches it from a git URL", { tags: ['full'] }, async (context) => {
+    const kind = POSTGRES.find(({ bin }) => bin !== undefined) ?? context.skip('apt-get install postgresql');
+    const { pool, app } = await startPostgres(kind);
+    await pool.query(STOCK);
+    const [source, project] = [join(home, 'source'), join(home, 'project')];
+    const variables = {
+      // The manual's commands write to these two files.
+      GIT_CONFIG_GLOBAL: join(home, 'gitconfig'),
+      GOENV: join(home, 'goenv'),
+      FENCEPOST_API_ENDPOINTS: plain.apiAddress,
+      FENCEPOST_TEST_COMMAND: await executable(),
+      DATABASE_URL: app,
+    };
+    await writeFile(variables.GIT_CONFIG_GLOBAL, GIT_CONFIG);
+    await writeFile(variables.GOENV, await run(['sh', '-c', 'cat "$(go env GOENV)" 2>/dev/null || true']));
+    const shell = (script: string, folder = project): Promise<string> => run(['sh', '-ec', script], folder, variables);
+    // A new repository also has the uncommitted changes.
+    await cp(MODULE, join(source, 'clients/go'), { recursive: true });
+    await shell('git init --initial-branch main; git add .; git commit --message client', source);
+
+    // The project starts with the pinned drivers, but without the client.
+    await mkdir(project);
+    for (const file of ['go.mod', 'go.sum']) await cp(join(DRIVER_TESTS, file), join(project, file));
+    await shell(`go mod edit -module project -droprequire ${MODULE_PATH} -dropreplace ${MODULE_PATH}`);
+    await writeFile(join(project, 'main.go'), manualBlock('Fence a transaction'));
+    const callers = await readFile(join(import.meta.dirname, 'manual_test.go'), 'utf8');
+    const functions = ['pgx and GORM', 'Run a group', 'Test your application'].map(manualBlock);
+    await writeFile(join(project, 'main_test.go'), [callers, ...functions].join('\n'));
+    await shell(manualBlock('From a git URL').replace('/path/to/fencepost', source));
+    await rm(source, { recursive: true });
+
+    expect(await shell(`go list -m ${MODULE_PATH}`)).toMatch(/=> \S+ v0\.0\.0-\d{14}-\w{12}\n/);
+    await shell('go run -race .');
+    expect(await goTest(project, variables, '-vet=all')).toEqual(['TestManual', 'TestALossStopsTheWork']);
+    const { rows } = await pool.query('select qty, domain from stock, fencing.fence');
+    expect(rows).toEqual([{ qty: 2, domain: 'stock' }]);
   });
 });

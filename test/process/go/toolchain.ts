@@ -87,17 +87,15 @@ export async function buildProgram(source: string): Promise<Temporary> {
     const driver = await run(['go', 'list', '-m', '-f', '{{.Path}}@{{.Version}}', 'github.com/lib/pq'], DRIVER_TESTS);
     await run(['go', 'mod', 'edit', '-require', driver.trim()], folder);
     await copyFile(join(DRIVER_TESTS, 'go.sum'), join(folder, 'go.sum'));
-    await run(['sh', '-ec', installCommands()], folder);
+    await run(['sh', '-ec', manualBlock('Install').replace('/path/to/fencepost/clients/go', `'${MODULE}'`)], folder);
     await run([...BUILD, 'program', '.'], folder);
   });
 }
 
-/** Returns the code blocks of one language in the client's manual. */
-export function manualBlocks(language: string): string[] {
-  const blocks = readFileSync(join(MODULE, 'README.md'), 'utf8').matchAll(/^```(\w+)\n(.*?)^```$/gms);
-  return [...blocks].flatMap(([, name, code = '']) => (name === language ? [code] : []));
-}
-
-function installCommands(): string {
-  return manualBlocks('sh').join('').replace('/path/to/fencepost/clients/go', `'${MODULE}'`);
+/** Returns the first code block under a heading of the client's manual. */
+export function manualBlock(heading: string): string {
+  const [, rest = ''] = readFileSync(join(MODULE, 'README.md'), 'utf8').split(`# ${heading}\n`);
+  const code = /^```\w+\n(.*?)^```$/ms.exec(rest)?.[1];
+  if (code === undefined) throw new Error(`the Go client's manual has no block under "${heading}"`);
+  return code;
 }

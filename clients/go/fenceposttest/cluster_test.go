@@ -1,0 +1,94 @@
+package fenceposttest
+
+import (
+	"context"
+	"errors"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"fencepost.invalid/fencepost"
+)
+
+func failsWith(t *testing.T, err error, part string) {
+	t.Helper()
+	if err == nil || !strings.Contains(err.Error(), part) {
+		t.Fatalf("got %v, want %s", err, part)
+	}
+}
+
+func TestEveryFault(t *testing.T) {
+	if os.Getenv(commandVariable) == "" {
+		t.Skip("needs the command: npm run test:all -- test/process/go")
+	}
+	var endpoints []string
+	t.Cleanup(func() {
+		for _, endpoint := range endpoints {
+			_, err := net.Dial("tcp", endpoint)
+			failsWith(t, err, "refused")
+		}
+	})
+	cluster, ctx := Start(t, 3), context.Background()
+	endpoints = cluster.Endpoints
+	client := cluster.Client(t)
+	lease, err := client.Acquire(ctx, "a", fencepost.Options{TTL: time.Hour})
+	must(t, err)
+	hasNoLeader := func() {
+		t.Helper()
+		_, err := cluster.control.roundTrip(command{Op: "leader"})
+		failsWith(t, err, "a leader needs 2 of 3")
+	}
+	killed, leader := cluster.KillLeader(t), cluster.Leader(t)
+	cluster.Pause(t, leader)
+	hasNoLeader()
+	cluster.Resume(t, leader)
+	cluster.Partition(t, leader)
+	hasNoLeader()
+	cluster.Heal(t)
+	cluster.Leader(t)
+	cluster.Kill(t, leader)
+	hasNoLeader()
+	cluster.Restart(t, killed)
+
+	next := cluster.Supersede(t, "a")
+	if next.Domain != "a" || next.Token <= lease.Token || next.Issuer != lease.Issuer || next.Incarnation != lease.Incarnation {
+		t.Fatalf("%#v does not follow %#v", next, lease.Info())
+	}
+	if err := lease.Release(ctx); !errors.Is(err, fencepost.ErrLost) {
+		t.Fatalf("got %v, want a loss", err)
+	}
+	cluster.Release(t, "a")
+	_, err = client.Acquire(ctx, "a", fencepost.Options{})
+	must(t, err)
+}
+
+func TestTheCommandIsFoundAndItsFailureIsShown(t *testing.T) {
+	root := t.TempDir()
+	before, err := os.Getwd()
+	must(t, err)
+	defer os.Chdir(before)
+	must(t, os.Mkdir(filepath.Join(root, "below"), 0o700))
+	must(t, os.Chdir(filepath.Join(root, "below")))
+	t.Setenv("PATH", filepath.Join(root, "path"))
+	t.Setenv(commandVariable, "")
+	expectCommandIn := func(folder string) {
+		must(t, os.MkdirAll(filepath.Join(root, folder), 0o700))
+		script := "#!/bin/sh\necho \"in " + folder + "$" + commandVariable + ".\" >&2"
+		must(t, os.WriteFile(filepath.Join(root, folder, "fencepost"), []byte(script), 0o700))
+		control, err := startControl()
+		must(t, err)
+		_, err = control.receive()
+		failsWith(t, err, "in "+folder+".")
+	}
+	_, err = findCommand()
+	failsWith(t, err, "or set "+commandVariable)
+	expectCommandIn("node_modules/.bin")
+	expectCommandIn("path")
+	t.Setenv(commandVariable, filepath.Join(root, "named/fencepost"))
+	_, err = findCommand()
+	failsWith(t, err, "must be the path of an executable")
+	expectCommandIn("named")
+}
