@@ -11,7 +11,15 @@ const eagerMessage = {
 };
 
 export default defineConfig(
-  globalIgnores(['dist/', 'coverage/', 'src/*/generated/', '.fencepost/', '.cache/', 'cluster/examples/*/build/']),
+  globalIgnores([
+    'dist/',
+    'coverage/',
+    'src/*/generated/',
+    '.fencepost/',
+    '.cache/',
+    'cluster/examples/*/build/',
+    'clients/java/**/target/',
+  ]),
   js.configs.recommended,
   {
     files: ['**/*.ts'],

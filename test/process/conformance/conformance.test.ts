@@ -9,6 +9,7 @@ import { until } from '../../support/until.js';
 import { ProcessCluster } from '../harness/cluster.js';
 import { buildAdapter, goMissing } from '../go/toolchain.js';
 import { patchedPackage, ROOT } from '../harness/package.js';
+import { javaAdapter, javaMissing } from '../java/toolchain.js';
 import { installedWheel, pythonMissing } from '../python/environment.js';
 import * as features from './features.js';
 import * as scenarios from './scenarios.js';
@@ -51,6 +52,7 @@ const OURS: readonly Candidate[] = [
   { name: 'Python', missing: pythonMissing, build: () => python() },
   { name: 'Python asyncio', missing: pythonMissing, build: () => python('asyncio') },
   { name: 'Go', missing: goMissing, build: go },
+  { name: 'Java', missing: javaMissing, build: async () => ({ command: await javaAdapter(), port: 'clientAddress' }) },
 ];
 
 /** The author of another client names its adapter in a variable. Only that client is then tested. */

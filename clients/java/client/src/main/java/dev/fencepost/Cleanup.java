@@ -1,0 +1,73 @@
+package dev.fencepost;
+
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Queue;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+
+/** Sends releases and withdrawals. They have their own threads, so that no interrupt or timeout stops them. */
+final class Cleanup {
+  private static final int THREADS = 128;
+  /** A close gives up when no call has ended for this long. The remaining leases then expire. */
+  private static final long STALL_MS = 3_000;
+
+  private final Retry retry;
+  private final Set<CompletableFuture<?>> pending = ConcurrentHashMap.newKeySet();
+  private final Queue<Runnable> queue = new ArrayDeque<>();
+  private int running;
+
+  Cleanup(Retry retry) {
+    this.retry = retry;
+  }
+
+  /** Retries for up to {@code timeoutMs}. The future always succeeds. */
+  <Q> CompletableFuture<Void> send(Rpc<Q, ?> rpc, Q request, long timeoutMs) {
+    var done = begin();
+    long endsAt = Clock.ms() + timeoutMs;
+    enqueue(() -> {
+      try {
+        if (Clock.ms() < endsAt) retry.call(rpc, request, endsAt - Clock.ms());
+      } catch (RuntimeException | InterruptedException error) {
+        Task.warn("A " + rpc.method().getBareMethodName() + " failed, so its lease must expire: " + error, null);
+      } finally {
+        done.complete(null);
+      }
+    });
+    return done;
+  }
+
+  /** Makes {@link #close} wait until the caller completes the returned future. */
+  CompletableFuture<Void> begin() {
+    var done = new CompletableFuture<Void>();
+    pending.add(done);
+    done.thenRun(() -> pending.remove(done));
+    return done;
+  }
+
+  void close() {
+    List<CompletableFuture<?>> awaited;
+    do {
+      awaited = new ArrayList<>(pending);
+      Task.await(Task.all(awaited), STALL_MS);
+    } while (awaited.stream().anyMatch(CompletableFuture::isDone));
+    retry.scope.close();
+  }
+
+  /** A fixed pool would start all its threads even for one call at a time. */
+  private synchronized void enqueue(Runnable call) {
+    queue.add(call);
+    if (running == THREADS) return;
+    running++;
+    Task.POOL.execute(() -> {
+      for (Runnable next = take(); next != null; next = take()) next.run();
+    });
+  }
+
+  private synchronized Runnable take() {
+    if (queue.isEmpty()) running--;
+    return queue.poll();
+  }
+}

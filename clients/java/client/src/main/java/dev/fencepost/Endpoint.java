@@ -1,0 +1,100 @@
+package dev.fencepost;
+
+import dev.fencepost.v1.ResponseHeader;
+import java.util.Set;
+
+/** One address: its current connection, its health, and single attempts. */
+final class Endpoint {
+  private static final long AVOID_MS = 500;
+  private static final long MAX_AVOID_MS = 10_000;
+  private static final long AVOID_UNAVAILABLE_MS = 100;
+  private static final long HANDSHAKE_MS = 1_000;
+  private static final long MAX_HANDSHAKE_MS = 8_000;
+  private static final Set<String> CANNOT_SERVE = Set.of(
+      "NO_LEADER", "LEADER_CHANGED", "SHUTTING_DOWN", "TOO_MANY_HELD_CALLS", "NOT_FORMED", "NODE_BEHIND", "TIMED_OUT");
+
+  final String address;
+  /** The header of the last response. Its fields are empty before the first. */
+  volatile ResponseHeader header = ResponseHeader.getDefaultInstance();
+  volatile long avoidUntil;
+  private final Settings settings;
+  private Link link;
+  private long avoidMs = AVOID_MS;
+  /** The time that a new connection gets for its first response. It doubles, so that a slow link succeeds at last. */
+  private long handshakeMs = HANDSHAKE_MS;
+
+  Endpoint(String address, Settings settings) {
+    this.address = address;
+    this.settings = settings;
+  }
+
+  <Q, R> Rpc.Response<R> send(Rpc<Q, R> rpc, Q request, long timeoutMs, Scope scope) throws InterruptedException {
+    String token = settings.token();
+    Link used = retainLink(scope);
+    long sentAt = Clock.ms();
+    var result = used.send(rpc, request, timeoutMs, token);
+    try {
+      var response = scope.await(result, timeoutMs);
+      if (response == null) throw FencepostException.unreachable(address + ": no response in " + timeoutMs + " ms.");
+      onResponse();
+      return response;
+    } catch (FencepostException error) {
+      onFailure(error, used, sentAt, Clock.ms() - sentAt >= timeoutMs);
+      throw error;
+    } finally {
+      result.cancel(false);
+      used.release();
+    }
+  }
+
+  void avoid(long ms) {
+    avoidUntil = Clock.ms() + ms;
+  }
+
+  /** Closes the connection after its calls in flight. A later call opens a new one. */
+  synchronized void disconnect() {
+    if (link != null) link.release();
+    link = null;
+  }
+
+  private synchronized Link retainLink(Scope scope) {
+    scope.requireOpen();
+    if (link == null) {
+      try {
+        link = new Link(address, settings);
+      } catch (FencepostException error) {
+        avoid(AVOID_MS);
+        throw error;
+      }
+    }
+    link.retain();
+    return link;
+  }
+
+  private synchronized void onResponse() {
+    avoidUntil = 0;
+    avoidMs = AVOID_MS;
+    handshakeMs = HANDSHAKE_MS;
+  }
+
+  private synchronized void onFailure(FencepostException error, Link used, long sentAt, boolean timedOut) {
+    boolean unresponsive = error.is(FencepostException.UNREACHABLE, FencepostException.UNEXPECTED);
+    boolean cannotServe = CANNOT_SERVE.contains(error.code());
+    if (unresponsive || error.is("TIMED_OUT")) {
+      avoid(avoidMs);
+      avoidMs = Math.min(2 * avoidMs, MAX_AVOID_MS);
+    } else if (cannotServe || error.is("UNAUTHENTICATED", "PERMISSION_DENIED")) {
+      avoid(AVOID_UNAVAILABLE_MS);
+    }
+    if (used != link) return;
+    // A single address may be a load balancer, where only a new connection can reach a node that has a leader.
+    if (cannotServe && settings.addresses.size() == 1) disconnect();
+    if (!unresponsive || used.respondedAt >= sentAt) return;
+    if (timedOut && used.respondedAt < 0) {
+      if (Clock.ms() - used.openedAt < handshakeMs) return;
+      handshakeMs = Math.min(2 * handshakeMs, MAX_HANDSHAKE_MS);
+    }
+    // TCP does not report a hung node, and gRPC's own reconnection backs off for minutes.
+    disconnect();
+  }
+}

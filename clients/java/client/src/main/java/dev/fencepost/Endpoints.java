@@ -1,0 +1,71 @@
+package dev.fencepost;
+
+import dev.fencepost.v1.ResponseHeader;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.List;
+import java.util.concurrent.ThreadLocalRandom;
+
+/** Chooses the endpoint of each attempt, and keeps the client with one cluster. */
+final class Endpoints {
+  private static final long AVOID_WRONG_MS = 60_000;
+
+  final List<Endpoint> all;
+  private Endpoint preferred;
+  private ResponseHeader latest = ResponseHeader.getDefaultInstance();
+  private long seenRevision;
+
+  Endpoints(Settings settings) {
+    all = settings.addresses.stream().map(address -> new Endpoint(address, settings)).toList();
+    preferred = all.get(ThreadLocalRandom.current().nextInt(all.size()));
+  }
+
+  /** Prefers the leader, then an endpoint that may be the leader, then the one that was used last. */
+  synchronized Endpoint choose() {
+    long now = Clock.ms();
+    String leader = latest.getLeaderId();
+    preferred = Collections.min(all, Comparator.comparingLong((Endpoint each) -> Math.max(each.avoidUntil, now))
+        .thenComparing(each -> !each.header.getNodeId().equals(leader))
+        .thenComparing(each -> !each.header.getNodeId().isEmpty())
+        .thenComparing(each -> each != preferred));
+    return preferred;
+  }
+
+  boolean areAllAvoided() {
+    return all.stream().allMatch(each -> each.avoidUntil > Clock.ms());
+  }
+
+  /** Returns the highest revision in any response, or 0 before the first. */
+  synchronized long seenRevision() {
+    return seenRevision;
+  }
+
+  /** Records a header, or rejects one from another or a superseded cluster, whose tokens mean nothing here. */
+  synchronized void learn(Endpoint endpoint, ResponseHeader header) {
+    if (header.getIncarnation().isEmpty()) throw wrong(endpoint, "responded without the header of a Fencepost node.");
+    endpoint.header = header;
+    rejectForeign(endpoint);
+    if (!header.getIncarnation().equals(latest.getIncarnation()) && header.getRevision() < seenRevision) {
+      throw wrong(endpoint, "belongs to an older incarnation. Stop that node, or remove it from the endpoints.");
+    }
+    latest = header;
+    seenRevision = Math.max(seenRevision, header.getRevision());
+  }
+
+  synchronized boolean isOurs(Endpoint endpoint) {
+    return endpoint.header.getCluster().equals(latest.getCluster());
+  }
+
+  synchronized void rejectForeign(Endpoint endpoint) {
+    String theirs = endpoint.header.getCluster();
+    String ours = latest.getCluster();
+    if (!theirs.isEmpty() && !ours.isEmpty() && !theirs.equals(ours)) {
+      throw wrong(endpoint, "is in cluster " + theirs + ", not in " + ours + ". List the nodes of only one cluster.");
+    }
+  }
+
+  private static FencepostException wrong(Endpoint endpoint, String problem) {
+    endpoint.avoid(AVOID_WRONG_MS);
+    return FencepostException.unexpected(endpoint.address + " " + problem);
+  }
+}

@@ -1,0 +1,185 @@
+package dev.fencepost;
+
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Objects;
+import java.util.OptionalInt;
+import java.util.UUID;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Executors;
+import java.util.stream.Stream;
+
+/** One worker of a group: its membership and its view of the other members. See docs/group-protocol.md. */
+final class Group implements Acquire.Listener {
+  private static final int MAX_NAME_BYTES = 210;
+
+  final GroupOptions options;
+  final FencepostClient.ShardWork work;
+  private final FencepostClient client;
+  private final String name;
+  private final String membersPrefix;
+  private final String shardsName;
+  private final String id = UUID.randomUUID().toString();
+  private final LeaseOptions leaseOptions;
+  private final CompletableFuture<Throwable> failure = new CompletableFuture<>();
+
+  Group(FencepostClient client, String name, GroupOptions options, FencepostClient.ShardWork work) {
+    Checks.domain(name, MAX_NAME_BYTES);
+    this.client = client;
+    this.name = name;
+    this.options = options;
+    this.work = Objects.requireNonNull(work);
+    membersPrefix = name + "/members/";
+    shardsName = name + "/shards";
+    leaseOptions = options.lease.withMetadata(Map.of("member", id, "shards", Integer.toString(options.shards)));
+  }
+
+  /** The worker has its own thread, so that a failure on any other thread can interrupt it. */
+  void run() throws InterruptedException {
+    var worker = spawn(() -> {
+      requireAgreement(members(list(membersPrefix)));
+      while (true) participate();
+    });
+    try {
+      Throwable error = failure.get();
+      if (error instanceof Error fatal) throw fatal;
+      throw error instanceof RuntimeException unchecked ? unchecked : new IllegalStateException(error);
+    } catch (ExecutionException impossible) {
+      throw new AssertionError(impossible);
+    } finally {
+      worker.interrupt();
+      Task.await(worker.result, LeaseOptions.ENDLESS_MS);
+    }
+  }
+
+  /** Starts a task whose error, unless it is an interrupt, ends the worker. */
+  <T> Task<T> spawn(Callable<T> job) {
+    var task = new Task<>(job);
+    task.result.whenComplete((value, error) -> {
+      if (error != null && !(error instanceof InterruptedException)) failure.complete(error);
+    });
+    return task;
+  }
+
+  @Override
+  public void onRetry(FencepostException error) {
+    report(error, OptionalInt.empty());
+  }
+
+  /** The handler has its own thread, where it can neither block the worker nor swallow an interrupt. */
+  void report(Throwable error, OptionalInt shard) {
+    spawn(Executors.callable(() -> options.onError.accept(error, shard)));
+  }
+
+  Lease acquireShard() throws InterruptedException {
+    while (true) {
+      var lease = Elect.campaign(client, shardsName, leaseOptions.withSlots(options.shards), this);
+      if (shardNumber(lease.domain()) < options.shards) return lease;
+      // An operator has grown the semaphore.
+      lease.close();
+      Elect.pause();
+    }
+  }
+
+  /** The only shard of a group has no slot number. */
+  static int shardNumber(String domain) {
+    int mark = domain.indexOf('#');
+    return mark < 0 ? 0 : Integer.parseInt(domain.substring(mark + 1));
+  }
+
+  /** Joins, and leaves after an interrupt or the loss of the member lease. */
+  private void participate() throws InterruptedException {
+    var member = Elect.campaign(client, membersPrefix + id, leaseOptions, this);
+    var lost = new CountDownLatch(1);
+    member.onLost(loss -> lost.countDown());
+    var shards = new Shards(this);
+    var follower = spawn(() -> followMembers(member.token(), shards));
+    try {
+      lost.await();
+    } finally {
+      follower.interrupt();
+      var released = shards.close();
+      // The other members then already wait in the queue when each shard is released.
+      member.close();
+      released.join();
+    }
+  }
+
+  private Void followMembers(long token, Shards shards) throws InterruptedException {
+    var listing = list(membersPrefix);
+    var held = labelled(list(shardsName)).filter(this::isShard).toList();
+    requireAgreement(Stream.concat(held.stream(), members(listing).filter(each -> each.token() < token)));
+    long owners = held.stream().map(each -> each.metadata().get("member")).distinct().count();
+    var share = new Share(options, held.size(), (int) owners, shards::resize);
+    while (true) {
+      var tokens = new HashMap<String, Long>();
+      members(listing).filter(this::agrees).forEach(each -> tokens.put(each.domain(), each.token()));
+      share.update(tokens.values(), token);
+      try (var watch = client.observe(membersPrefix, listing.revision() + 1)) {
+        while (true) {
+          for (var change : watch.next().changes()) apply(change, tokens);
+          share.update(tokens.values(), token);
+        }
+      } catch (FencepostException error) {
+        if (error.is(FencepostException.CLOSED)) throw error;
+        onRetry(error);
+        Elect.pause();
+        listing = list(membersPrefix);
+      }
+    }
+  }
+
+  private void apply(Change change, Map<String, Long> tokens) {
+    if (change instanceof Change.Ended ended) tokens.remove(ended.domain(), ended.token());
+    if (change instanceof Change.Granted granted && isMember(granted.lease()) && agrees(granted.lease())) {
+      tokens.put(granted.lease().domain(), granted.lease().token());
+    }
+  }
+
+  private Listing list(String prefix) throws InterruptedException {
+    while (true) {
+      try {
+        return client.list(prefix);
+      } catch (FencepostException error) {
+        Elect.pauseOrThrow(error, this);
+      }
+    }
+  }
+
+  /** With two numbers of shards, a key would belong to two shards at once. */
+  private void requireAgreement(Stream<LeaseInfo> leases) {
+    leases.forEach(lease -> Checks.require(agrees(lease),
+        "Group %s: this worker has %d shards, but \"%s\" has %d. Stop all workers before you change the number.",
+        name, options.shards, lease.holder(), shardsOf(lease)));
+  }
+
+  private Stream<LeaseInfo> members(Listing listing) {
+    return labelled(listing).filter(this::isMember);
+  }
+
+  private static Stream<LeaseInfo> labelled(Listing listing) {
+    return listing.domains().stream().flatMap(domain -> domain.lease().stream()).filter(lease -> shardsOf(lease) > 0);
+  }
+
+  private boolean isMember(LeaseInfo lease) {
+    return lease.domain().equals(membersPrefix + lease.metadata().get("member"));
+  }
+
+  private boolean isShard(LeaseInfo lease) {
+    return lease.domain().split("#", 2)[0].equals(shardsName) && shardNumber(lease.domain()) < shardsOf(lease);
+  }
+
+  private boolean agrees(LeaseInfo lease) {
+    return shardsOf(lease) == options.shards;
+  }
+
+  /** Returns 0 for a lease without the labels of a group. */
+  private static int shardsOf(LeaseInfo lease) {
+    String shards = lease.metadata().getOrDefault("shards", "");
+    boolean valid = lease.metadata().containsKey("member") && shards.matches("[1-9]\\d?\\d?|1000");
+    return valid ? Integer.parseInt(shards) : 0;
+  }
+}

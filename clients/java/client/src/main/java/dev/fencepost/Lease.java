@@ -1,0 +1,225 @@
+package dev.fencepost;
+
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
+
+import dev.fencepost.v1.AcquireResponse;
+import dev.fencepost.v1.LeaseRef;
+import dev.fencepost.v1.ReleaseRequest;
+import java.time.Duration;
+import java.util.Locale;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+
+/**
+ * A granted lease, which the client renews until {@link #close}. Any thread may use it. Every query reads the clock, so
+ * the result is right even just after a pause. A lease keeps its token for life, and is not reentrant.
+ */
+public final class Lease implements AutoCloseable {
+  /** The states of a lease. The last two are final. */
+  public enum State {
+    /** The holder may work. */
+    HELD,
+    /** The process was paused, or its clocks disagree, by over a third of the TTL. The next renewal decides. */
+    JEOPARDY,
+    /** The safe deadline passed, the cluster ended the lease, or the client was closed. */
+    LOST,
+    /** The holder released the lease. */
+    RELEASED
+  }
+
+  final LeaseRef ref;
+  final long ttlMs;
+  /** The error of the last renewal, or null. */
+  volatile FencepostException renewalError;
+  private final LeaseInfo info;
+  private final Grant grant;
+  private final Supplier<Clock.Moment> clock;
+  private final Cleanup cleanup;
+  private final long callTimeoutMs;
+  private final CompletableFuture<LeaseLostException> loss = new CompletableFuture<>();
+  /** The lock is private, so a user who synchronizes on the lease cannot block the renewer. */
+  private final Object lock = new Object();
+  private State state = State.HELD;
+  private Clock.Moment confirmedAt;
+  /** The monotonic time at which the renewer last looked at this lease. A long gap reveals a pause. */
+  private long visitedAt;
+  private long jeopardySince;
+  private CompletableFuture<Void> release = CompletableFuture.completedFuture(null);
+
+  Lease(
+      Retry.Reply<AcquireResponse> reply, Clock.Moment confirmedAt, Supplier<Clock.Moment> clock, Cleanup cleanup,
+      long callTimeoutMs) {
+    this.confirmedAt = confirmedAt;
+    this.clock = clock;
+    this.cleanup = cleanup;
+    this.callTimeoutMs = callTimeoutMs;
+    var header = reply.header();
+    ref = refOf(reply.body().getGranted());
+    info = Views.lease(reply.body().getGranted());
+    grant = new Grant(info.domain(), info.token(), "fencepost:" + header.getCluster(), header.getIncarnation());
+    ttlMs = info.ttl().toMillis();
+    visitedAt = clock.get().monotonicMs();
+  }
+
+  /** Returns the domain. For a semaphore it is the slot, such as {@code gpu#2}. */
+  public String domain() {
+    return info.domain();
+  }
+
+  /** Returns the fencing token, which is positive and below 2^53. */
+  public long token() {
+    return info.token();
+  }
+
+  /** Returns the values that a guard checks. */
+  public Grant grant() {
+    return grant;
+  }
+
+  /** Returns the cluster's record of the grant. */
+  public LeaseInfo info() {
+    return info;
+  }
+
+  /** Returns the current state. */
+  public State state() {
+    synchronized (lock) {
+      return update(clock.get());
+    }
+  }
+
+  /** Returns whether the state is {@link State#HELD}. A pause can follow any check, so writes still need a guard. */
+  public boolean isHeld() {
+    return state() == State.HELD;
+  }
+
+  /** Returns the time until the safe deadline, or zero unless the lease is held. */
+  public Duration remaining() {
+    synchronized (lock) {
+      var now = clock.get();
+      return update(now) == State.HELD ? Duration.ofMillis(leftMs(now)) : Duration.ZERO;
+    }
+  }
+
+  /** Throws a {@link LeaseLostException} unless the lease is held, which includes jeopardy. */
+  public void check() {
+    State current = state();
+    if (current == State.HELD) return;
+    // Each caller gets its own exception, because try-with-resources changes one.
+    if (current == State.LOST) throw new LeaseLostException(this, loss.join().reason(), loss.join().detail);
+    throw new LeaseLostException(this, current.name().toLowerCase(Locale.ROOT), "");
+  }
+
+  /**
+   * Calls the listener once if the lease is or becomes lost. A release is no loss. The listener has a thread of its
+   * own, so it may block. Its exception is logged.
+   */
+  public void onLost(Consumer<? super LeaseLostException> listener) {
+    loss.thenAcceptAsync(listener, Task.POOL).whenComplete((nothing, error) -> {
+      if (error != null) Task.warn("A listener of the " + this + " failed.", error.getCause());
+    });
+  }
+
+  /**
+   * Releases the lease unless it has ended. Waits for the cluster for at most the TTL or the call timeout, also on an
+   * interrupted thread. It never throws: a lease that cannot be released expires.
+   */
+  @Override
+  public void close() {
+    release().join();
+  }
+
+  @Override
+  public String toString() {
+    return "lease on " + domain() + " with token " + token();
+  }
+
+  /** A reader renews and releases its share, although it presents the domain's token. */
+  static LeaseRef refOf(dev.fencepost.v1.Lease lease) {
+    if (lease.hasShare()) return lease.getShare();
+    return LeaseRef.newBuilder().setDomain(lease.getDomain()).setToken(lease.getToken()).build();
+  }
+
+  /** Works like {@link #close}, without the wait. */
+  CompletableFuture<Void> release() {
+    synchronized (lock) {
+      update(clock.get());
+      if (isAlive()) {
+        state = State.RELEASED;
+        sendRelease();
+      }
+      return release;
+    }
+  }
+
+  /** Releases the lease for a closing client. Its holder may still be working, so it sees a loss. */
+  void revoke() {
+    synchronized (lock) {
+      update(clock.get());
+      if (!isAlive()) return;
+      lose("closed", "The client was closed.");
+      sendRelease();
+    }
+  }
+
+  /** Records that the renewer runs, and returns the state. */
+  State visit(Clock.Moment now) {
+    synchronized (lock) {
+      update(now);
+      visitedAt = now.monotonicMs();
+      return state;
+    }
+  }
+
+  long unconfirmedMs(Clock.Moment now) {
+    synchronized (lock) {
+      return now.msSince(confirmedAt);
+    }
+  }
+
+  /** Moves the deadline. A response that arrives after the deadline does not revive the lease. */
+  void confirm(Clock.Moment sentAt, Clock.Moment now) {
+    synchronized (lock) {
+      if (update(now) == State.JEOPARDY && sentAt.monotonicMs() >= jeopardySince) state = State.HELD;
+      confirmedAt = sentAt;
+      renewalError = null;
+    }
+  }
+
+  void lose(String reason, String detail) {
+    synchronized (lock) {
+      if (!isAlive()) return;
+      state = State.LOST;
+      loss.complete(new LeaseLostException(this, reason, detail));
+      if (!reason.equals("closed")) Task.warn(loss.join().getMessage(), null);
+    }
+  }
+
+  private State update(Clock.Moment now) {
+    if (!isAlive()) return state;
+    long doubtMs = Math.max(now.monotonicMs() - visitedAt, now.disagreementMsSince(confirmedAt));
+    if (leftMs(now) <= 0) {
+      var error = renewalError;
+      lose("deadline", error == null ? "No renewal succeeded in time." : "A renewal failed: " + error.getMessage());
+    } else if (state == State.HELD && doubtMs > ttlMs / 3) {
+      state = State.JEOPARDY;
+      jeopardySince = now.monotonicMs();
+    }
+    return state;
+  }
+
+  private boolean isAlive() {
+    return state == State.HELD || state == State.JEOPARDY;
+  }
+
+  private long leftMs(Clock.Moment now) {
+    return Clock.safeMs(ttlMs) - now.msSince(confirmedAt);
+  }
+
+  private void sendRelease() {
+    // After one TTL the lease has expired anyway.
+    var sent = cleanup.send(Rpc.RELEASE, ReleaseRequest.newBuilder().setLease(ref).build(), ttlMs);
+    release = sent.copy().completeOnTimeout(null, Math.min(ttlMs, callTimeoutMs), MILLISECONDS);
+  }
+}

@@ -1,0 +1,10 @@
+package dev.fencepost;
+
+import java.util.List;
+
+/**
+ * The domains under a prefix, in byte order.
+ *
+ * @param revision the revision of the first page; observe from the next one to miss no change
+ */
+public record Listing(long revision, List<DomainInfo> domains) {}

@@ -1,0 +1,32 @@
+package dev.fencepost;
+
+import java.util.Optional;
+
+/** The domain was not available within the wait. The code is {@code NOT_GRANTED}. */
+public final class NotGrantedException extends FencepostException {
+  private static final long serialVersionUID = 1;
+
+  private final String reason;
+  private final LeaseInfo current;
+
+  NotGrantedException(String domain, String reason, Optional<LeaseInfo> current) {
+    super("NOT_GRANTED", describe(domain, reason, current), false, reason.equals("slots_differ") ? 0 : 1, 0);
+    this.reason = reason;
+    this.current = current.orElse(null);
+  }
+
+  /** Returns held, wait_over, queue_full, cool_down, slots_differ, recovering or unspecified. */
+  public String reason() {
+    return reason;
+  }
+
+  /** Returns the lease that holds the domain, if any. */
+  public Optional<LeaseInfo> current() {
+    return Optional.ofNullable(current);
+  }
+
+  private static String describe(String domain, String reason, Optional<LeaseInfo> current) {
+    return domain + " was not granted (" + reason + ")."
+        + current.map(lease -> " \"" + lease.holder() + "\" holds it with token " + lease.token() + ".").orElse("");
+  }
+}

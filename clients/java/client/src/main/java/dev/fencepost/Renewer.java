@@ -1,0 +1,135 @@
+package dev.fencepost;
+
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
+
+import dev.fencepost.v1.RenewRequest;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Collectors;
+
+/** Renews all leases of a client in batches, and notices their deadlines even while a call hangs. */
+final class Renewer {
+  /** A fixed tick batches the renewals. Unlike a timer for each deadline, it also notices a suspend at once. */
+  private static final long TICK_MS = 50;
+  private static final long MAX_BACKOFF_MS = 1_000;
+  private static final int MAX_BATCH = 1_000;
+  /** Up to this many denied leases are split again at each retry, because the role for some may have returned. */
+  private static final int MAX_SPLIT_AGAIN = 32;
+
+  private static final class Entry {
+    final Lease lease;
+    /** No renewal starts before this time. While one is in flight, it is endless, and that thread owns the entry. */
+    volatile long notBefore;
+    long backoffMs;
+    boolean denied;
+
+    Entry(Lease lease) {
+      this.lease = lease;
+    }
+  }
+
+  private final Retry retry;
+  /** A renewal starts up to 15 % before a third of the TTL, so that clients do not renew in step. */
+  private final double dueFraction = ThreadLocalRandom.current().nextDouble(0.85, 1) / 3;
+  private final Set<Entry> entries = new HashSet<>();
+
+  Renewer(Retry retry) {
+    this.retry = retry;
+  }
+
+  synchronized void add(Lease lease) {
+    retry.scope.requireOpen();
+    // Only the ticking thread removes entries, and it ends with the last one.
+    if (entries.isEmpty()) Task.POOL.execute(this::run);
+    entries.add(new Entry(lease));
+  }
+
+  synchronized void revokeAll() {
+    entries.forEach(entry -> entry.lease.revoke());
+  }
+
+  private void run() {
+    do {
+      LockSupport.parkNanos(MILLISECONDS.toNanos(TICK_MS));
+    } while (tick());
+  }
+
+  /** Returns whether any lease is left. */
+  private synchronized boolean tick() {
+    var now = retry.clock.get();
+    long time = Clock.ms();
+    List<Entry> due = new ArrayList<>();
+    for (var all = entries.iterator(); all.hasNext(); ) {
+      var entry = all.next();
+      var state = entry.lease.visit(now);
+      boolean aged = entry.lease.unconfirmedMs(now) >= entry.lease.ttlMs * dueFraction;
+      if (state == Lease.State.LOST || state == Lease.State.RELEASED) all.remove();
+      else if (time >= entry.notBefore && (aged || state == Lease.State.JEOPARDY)) due.add(entry);
+    }
+    // A node denies a whole call for one lease, so denied leases never share a call with the others.
+    for (var group : due.stream().collect(Collectors.partitioningBy(entry -> entry.denied)).values()) {
+      for (int at = 0; at < group.size(); at += MAX_BATCH) {
+        send(group.subList(at, Math.min(at + MAX_BATCH, group.size())));
+      }
+    }
+    return !entries.isEmpty();
+  }
+
+  private void send(List<Entry> batch) {
+    for (var entry : batch) entry.notBefore = Long.MAX_VALUE;
+    Task.POOL.execute(() -> {
+      try {
+        renew(batch);
+      } catch (FencepostException error) {
+        onError(batch, error);
+      } catch (InterruptedException | RuntimeException error) {
+        onError(batch, FencepostException.unreachable(error.toString()));
+      }
+    });
+  }
+
+  private void renew(List<Entry> batch) throws InterruptedException {
+    var request = RenewRequest.newBuilder();
+    for (var entry : batch) request.addLeases(entry.lease.ref);
+    long ttlMs = batch.stream().mapToLong(entry -> entry.lease.ttlMs).min().orElseThrow();
+    var reply = retry.attempt(retry.endpoints.choose(), Rpc.RENEW, request.build(), Clock.attemptMs(ttlMs));
+    var results = reply.body().getResultsList();
+    if (results.size() != batch.size() || !results.stream().allMatch(each -> each.hasLive() || each.hasEnded())) {
+      throw FencepostException.unexpected("The response to a renewal lacks a result for some leases.");
+    }
+    var now = retry.clock.get();
+    for (int at = 0; at < batch.size(); at++) {
+      var entry = batch.get(at);
+      var result = results.get(at);
+      if (result.hasLive()) entry.lease.confirm(reply.sentAt(), now);
+      else entry.lease.lose(Views.reason(result.getEnded().getReason()), result.getEnded().getNote());
+      entry.denied = false;
+      entry.backoffMs = 0;
+      entry.notBefore = 0;
+    }
+  }
+
+  private void onError(List<Entry> batch, FencepostException error) {
+    boolean denied = error.is("PERMISSION_DENIED");
+    int size = batch.size();
+    if (denied && size > 1 && (size <= MAX_SPLIT_AGAIN || !batch.get(0).denied)) {
+      // Repeated halving finds the denied leases. Roles go by prefix, so sorting keeps those together.
+      var sorted = batch.stream().sorted(Comparator.comparing(entry -> entry.lease.domain())).toList();
+      send(sorted.subList(0, size / 2));
+      send(sorted.subList(size / 2, size));
+      return;
+    }
+    for (var entry : batch) {
+      long delayMs = Math.min(entry.backoffMs, entry.lease.ttlMs / 12);
+      entry.lease.renewalError = error;
+      entry.denied |= denied;
+      entry.backoffMs = Math.min(2 * entry.backoffMs + TICK_MS, MAX_BACKOFF_MS);
+      entry.notBefore = Clock.ms() + delayMs;
+    }
+  }
+}

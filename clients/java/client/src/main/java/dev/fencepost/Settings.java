@@ -1,0 +1,159 @@
+package dev.fencepost;
+
+import static java.util.concurrent.TimeUnit.SECONDS;
+
+import io.grpc.ChannelCredentials;
+import io.grpc.Grpc;
+import io.grpc.InsecureChannelCredentials;
+import io.grpc.ManagedChannel;
+import io.grpc.TlsChannelCredentials;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+
+/** Validates the settings of a client, and completes them from the environment. No message quotes a bearer token. */
+final class Settings {
+  private static final String DEFAULT_ENDPOINTS = "127.0.0.1:7101,127.0.0.1:7102,127.0.0.1:7103";
+  private static final Pattern ENDPOINT =
+      Pattern.compile("(?:(?:https?|grpcs?)://)?(?!\\d+$)(\\[[0-9a-f:.]+]|[\\w.-]+|(?=:))(?::(\\d{1,5}))?/?");
+  private static final Pattern SECURE = Pattern.compile("(https|grpcs)://");
+  private static final Pattern LOOPBACK = Pattern.compile("127(\\.(25[0-5]|2[0-4]\\d|1?\\d?\\d)){3}|\\[::1]");
+  private static final Pattern TOKEN = Pattern.compile("fpbt_[\\w-]{43}");
+  private static final long REREAD_MS = 1_000;
+
+  final List<String> addresses;
+  final String holder;
+  final long callTimeoutMs;
+  private final boolean tls;
+  private final Path caFile;
+  private final Path certFile;
+  private final Path keyFile;
+  private final Path tokenFile;
+  private volatile String token;
+  private volatile long tokenReadAt = Clock.ms();
+
+  Settings(ClientBuilder given, Map<String, String> environment) {
+    var variables = given.endpoints == null ? environment : Map.<String, String>of();
+    holder = Objects.requireNonNullElseGet(given.holder, () -> defaultHolder(environment));
+    callTimeoutMs = given.callTimeoutMs;
+
+    caFile = tlsFile(given.caFile, variables.get("FENCEPOST_CA_FILE"));
+    certFile = tlsFile(given.certFile, variables.get("FENCEPOST_CERT_FILE"));
+    keyFile = tlsFile(given.keyFile, variables.get("FENCEPOST_KEY_FILE"));
+    Checks.require((certFile == null) == (keyFile == null), "Set both FENCEPOST_CERT_FILE and FENCEPOST_KEY_FILE.");
+
+    if (given.bearerToken == null && given.bearerTokenFile == null) {
+      token = variable(variables, "FENCEPOST_BEARER_TOKEN").orElse(null);
+      tokenFile = variable(variables, "FENCEPOST_BEARER_TOKEN_FILE").map(Path::of).orElse(null);
+    } else {
+      token = given.bearerToken;
+      tokenFile = given.bearerTokenFile;
+    }
+    Checks.require(token == null || tokenFile == null, "Give either a bearer token or its file, not both.");
+    if (tokenFile != null) token = readToken();
+    else if (token != null) token = validToken("The bearer token", token);
+
+    String fallback = variable(variables, "FENCEPOST_ENDPOINTS").orElse(DEFAULT_ENDPOINTS);
+    String endpoints = Objects.requireNonNullElse(given.endpoints, fallback).toLowerCase(Locale.ROOT);
+    tls = caFile != null || certFile != null || SECURE.matcher(endpoints).find();
+    addresses = Stream.of(endpoints.split(",")).filter(each -> !each.isBlank()).map(this::address).distinct().toList();
+    Checks.range("The number of endpoints", addresses.size(), 1, 100);
+    // An unused channel does not connect, but it validates the host name and the TLS files.
+    for (String address : addresses) channel(address).shutdownNow();
+  }
+
+  /** Returns the last valid bearer token, or null if the client has none. */
+  String token() {
+    if (tokenFile != null && Clock.ms() - tokenReadAt >= REREAD_MS) {
+      tokenReadAt = Clock.ms();
+      try {
+        token = readToken();
+      } catch (IllegalArgumentException ignored) {
+        // The file may be half replaced.
+      }
+    }
+    return token;
+  }
+
+  ManagedChannel channel(String address) {
+    try {
+      // The address is the path of a URI, where the brackets of IPv6 need escapes.
+      return Grpc.newChannelBuilder("dns:///" + address.replace("[", "%5B").replace("]", "%5D"), credentials())
+          .directExecutor()
+          .disableRetry()
+          .disableServiceConfigLookUp()
+          .proxyDetector(target -> null)
+          .keepAliveTime(20, SECONDS)
+          .build();
+    } catch (IOException | RuntimeException error) {
+      var files = Stream.of(caFile, certFile, keyFile).filter(Objects::nonNull).toList();
+      String advice = files.isEmpty() ? "" : " The TLS files " + files + " must be PEM, with a plain PKCS #8 key.";
+      throw new IllegalArgumentException("Cannot create a channel to " + address + ": " + error + "." + advice, error);
+    }
+  }
+
+  private ChannelCredentials credentials() throws IOException {
+    if (!tls) return InsecureChannelCredentials.create();
+    var credentials = TlsChannelCredentials.newBuilder();
+    if (caFile != null) credentials.trustManager(caFile.toFile());
+    if (certFile != null) credentials.keyManager(certFile.toFile(), keyFile.toFile());
+    return credentials.build();
+  }
+
+  private String address(String endpoint) {
+    var parts = ENDPOINT.matcher(endpoint.strip());
+    Checks.require(parts.matches(), "The endpoint \"%s\" must be host:port, a host or a URL without a path.",
+        endpoint.replaceAll("[^/]*@", "...@"));
+    String host = parts.group(1).isEmpty() ? "127.0.0.1" : parts.group(1);
+    String port = Objects.requireNonNullElse(parts.group(2), endpoint.contains("https://") ? "443" : "7101");
+    if (token != null && !tls) {
+      // A resolver may map this name to any address.
+      if (host.equals("localhost")) host = "127.0.0.1";
+      Checks.require(LOOPBACK.matcher(host).matches(),
+          "A bearer token is sent only over TLS or loopback. Enable TLS to reach %s.", host);
+    }
+    return host + ":" + Checks.range("The port of " + host, Integer.parseInt(port), 1, 65_535);
+  }
+
+  private String readToken() {
+    Checks.require(!TOKEN.matcher(tokenFile.toString()).find(), "The bearer token file must be a path, not a token.");
+    try {
+      return validToken("The content of " + tokenFile, Files.readString(tokenFile));
+    } catch (IOException error) {
+      throw new IllegalArgumentException("The bearer token file cannot be read: " + error, error);
+    }
+  }
+
+  private static String validToken(String name, String text) {
+    Checks.require(TOKEN.matcher(text.strip()).matches(), "%s must be a token from `fencepost token create`.", name);
+    return text.strip();
+  }
+
+  /** An empty variable counts as unset, because templates and compose files produce them. */
+  private static Optional<String> variable(Map<String, String> variables, String name) {
+    return Optional.ofNullable(variables.get(name)).filter(value -> !value.isBlank());
+  }
+
+  /** An empty path stays and fails validation, because ignoring it could turn TLS off. */
+  private static Path tlsFile(Path given, String variable) {
+    return given != null || variable == null ? given : Path.of(variable);
+  }
+
+  /** Java's own host name needs a DNS lookup, which may hang. */
+  private static String defaultHolder(Map<String, String> environment) {
+    String host;
+    try {
+      host = Files.readAllLines(Path.of("/proc/sys/kernel/hostname")).get(0);
+    } catch (IOException notLinux) {
+      host = environment.getOrDefault("COMPUTERNAME", environment.getOrDefault("HOSTNAME", "java"));
+    }
+    return host + "/pid-" + ProcessHandle.current().pid();
+  }
+}

@@ -1,0 +1,117 @@
+package dev.fencepost;
+
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
+
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.Map;
+import java.util.OptionalInt;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicBoolean;
+
+/** Keeps a worker's claims equal to its share, and runs the work on each shard. The user's code never has the lock. */
+final class Shards {
+  private static final int MAX_OPEN = 16;
+  private static final long RESTART_MS = 200;
+  private static final long MAX_RESTART_MS = 30_000;
+
+  /** Work may swallow its interrupt, so {@code stopping} also records the stop. */
+  private record Shard(int number, Lease lease, Task<?> task, AtomicBoolean stopping) {}
+
+  private final Group group;
+  private final Deque<Task<Lease>> acquires = new ArrayDeque<>();
+  private final Deque<Shard> held = new ArrayDeque<>();
+  /** For each shard, the end or the stop timeout of all its earlier work. */
+  private final Map<Integer, CompletableFuture<?>> stopped = new HashMap<>();
+  private final Set<CompletableFuture<?>> releases = new HashSet<>();
+  private int share;
+  private boolean closed;
+
+  Shards(Group group) {
+    this.group = group;
+  }
+
+  synchronized void resize(int wanted) {
+    share = closed ? 0 : wanted;
+    releases.removeIf(CompletableFuture::isDone);
+    while (acquires.size() + held.size() > share) {
+      if (acquires.isEmpty()) stop(held.getLast());
+      else withdraw(acquires.removeLast());
+    }
+    while (acquires.size() + held.size() < share && acquires.size() < MAX_OPEN) {
+      var acquire = group.spawn(group::acquireShard);
+      acquires.add(acquire);
+      acquire.result.thenAcceptAsync(lease -> onGrant(acquire, lease), Task.POOL);
+    }
+  }
+
+  /** Gives up all claims. The future completes when they are released. */
+  synchronized CompletableFuture<Void> close() {
+    closed = true;
+    resize(0);
+    return Task.all(releases);
+  }
+
+  private void withdraw(Task<Lease> acquire) {
+    acquire.interrupt();
+    // The grant may win the race with the interrupt.
+    releases.add(acquire.result.thenCompose(Lease::release).exceptionally(interrupt -> null));
+  }
+
+  private synchronized void onGrant(Task<Lease> acquire, Lease lease) {
+    if (!acquires.remove(acquire)) return;
+    int number = Group.shardNumber(lease.domain());
+    // The grant shows that an earlier lease on this shard has ended, even if no renewal has reported that yet.
+    held.stream().filter(each -> each.number() == number).findAny().ifPresent(this::stop);
+    var earlier = stopped.get(number);
+    var stopping = new AtomicBoolean();
+    var task = new Task<>(() -> {
+      if (earlier != null) earlier.get();
+      work(number, lease, stopping);
+      return null;
+    });
+    var shard = new Shard(number, lease, task, stopping);
+    held.add(shard);
+    lease.onLost(loss -> onLost(shard));
+    resize(share);
+  }
+
+  private synchronized void onLost(Shard shard) {
+    stop(shard);
+    resize(share);
+  }
+
+  private void stop(Shard shard) {
+    if (!held.remove(shard)) return;
+    shard.stopping().set(true);
+    shard.task().interrupt();
+    long timeoutMs = group.options.stopTimeoutMs;
+    var ended = shard.task().result.handle((value, error) -> true).completeOnTimeout(false, timeoutMs, MILLISECONDS);
+    stopped.merge(shard.number(), ended, CompletableFuture::allOf);
+    releases.add(ended.thenCompose(inTime -> {
+      String late = "The work still runs " + timeoutMs + " ms after its interrupt, so its shard is released.";
+      if (!inTime) group.report(new TimeoutException(late), OptionalInt.of(shard.number()));
+      return shard.lease().release();
+    }));
+  }
+
+  private void work(int number, Lease lease, AtomicBoolean stopping) throws InterruptedException {
+    for (long pauseMs = RESTART_MS; !stopping.get(); pauseMs = Math.min(2 * pauseMs, MAX_RESTART_MS)) {
+      long startedAt = Clock.ms();
+      try {
+        group.work.run(number, lease);
+        return;
+      } catch (Throwable error) {
+        if (!(stopping.get() && Elect.isStop(error))) group.report(error, OptionalInt.of(number));
+      }
+      if (Clock.ms() - startedAt >= MAX_RESTART_MS) pauseMs = RESTART_MS;
+      // An interrupt that the work has left behind must not end the restarts.
+      Thread.interrupted();
+      if (!stopping.get()) Thread.sleep(Clock.jitter(pauseMs));
+    }
+  }
+}

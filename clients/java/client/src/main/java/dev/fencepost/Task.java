@@ -1,0 +1,54 @@
+package dev.fencepost;
+
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
+
+import java.lang.System.Logger.Level;
+import java.util.Collection;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.Executors;
+
+/** Work on a thread of its own. All threads of the client are daemons, so that none keeps a program running. */
+final class Task<T> {
+  /** The pool has no limit, so a user's callback that blocks cannot delay a renewal. */
+  static final Executor POOL = Executors.newCachedThreadPool(Task::daemon);
+
+  final CompletableFuture<T> result = new CompletableFuture<>();
+  private final Thread thread;
+
+  Task(Callable<T> work) {
+    thread = daemon(() -> {
+      try {
+        result.complete(work.call());
+      } catch (Throwable error) {
+        result.completeExceptionally(error);
+      }
+    });
+    thread.start();
+  }
+
+  void interrupt() {
+    thread.interrupt();
+  }
+
+  static Thread daemon(Runnable work) {
+    var thread = new Thread(work, "fencepost");
+    thread.setDaemon(true);
+    return thread;
+  }
+
+  /** Waits for the end of a future or for the timeout. An interrupt does not end the wait, and stays set. */
+  static void await(CompletableFuture<?> future, long timeoutMs) {
+    future.handle((value, error) -> null).completeOnTimeout(null, timeoutMs, MILLISECONDS).join();
+  }
+
+  static CompletableFuture<Void> all(Collection<? extends CompletableFuture<?>> futures) {
+    return CompletableFuture.allOf(futures.toArray(CompletableFuture<?>[]::new));
+  }
+
+  /** Logs on another thread, because a log handler may block. The error may be null. */
+  static void warn(String message, Throwable error) {
+    POOL.execute(() -> System.getLogger("dev.fencepost").log(Level.WARNING, message, error));
+  }
+}

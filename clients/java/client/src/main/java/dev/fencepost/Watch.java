@@ -1,0 +1,172 @@
+package dev.fencepost;
+
+import dev.fencepost.v1.Event;
+import dev.fencepost.v1.LeaseServiceGrpc;
+import dev.fencepost.v1.WatchRequest;
+import dev.fencepost.v1.WatchResponse;
+import io.grpc.CallOptions;
+import io.grpc.ClientCall;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+
+/**
+ * The changes under a prefix, each once and in order. After a failure the watch resumes on another node. One thread
+ * reads it, and any thread may close it.
+ */
+public final class Watch implements AutoCloseable {
+  /** A node reports progress at least every 10 s. */
+  private static final long SILENCE_MS = 15_000;
+  private static final long FIRST_MESSAGE_MS = 2_000;
+  private static final long PAUSE_MS = 100;
+  private static final long MAX_PAUSE_MS = 2_000;
+
+  /**
+   * The changes since the previous observation, oldest first.
+   *
+   * @param revision all changes up to this revision have been reported
+   */
+  public record Observation(long revision, List<Change> changes) {}
+
+  private final Settings settings;
+  private final Endpoints endpoints;
+  private final String prefix;
+  private final Consumer<Watch> onClose;
+  private final Scope scope = new Scope();
+  private Reader reader;
+  private int turn;
+  /** The first revision that is not complete, or 0 for the present. */
+  private long next;
+  private String incarnation;
+  private Observation first;
+
+  Watch(Settings settings, Endpoints endpoints, String prefix, long from, Consumer<Watch> onClose) {
+    this.settings = settings;
+    this.endpoints = endpoints;
+    this.prefix = prefix;
+    this.onClose = onClose;
+    next = from;
+    turn = endpoints.all.indexOf(endpoints.choose());
+  }
+
+  /**
+   * Waits for the next observation. An idle watch reports an empty one at its start and at least every 10 s.
+   *
+   * @throws FencepostException with the code COMPACTED if no node has the changes any more, so that the caller must
+   *     list again; with CLOSED after a close; or if no node has served the watch for the call timeout
+   */
+  public Observation next() throws InterruptedException {
+    scope.requireOpen();
+    var observation = first == null ? read() : first;
+    first = null;
+    return observation;
+  }
+
+  /** Ends the watch, and a pending {@link #next}. */
+  @Override
+  public void close() {
+    scope.close();
+    disconnect();
+    onClose.accept(this);
+  }
+
+  void start() throws InterruptedException {
+    first = read();
+  }
+
+  private Observation read() throws InterruptedException {
+    int count = endpoints.all.size();
+    long givesUpAt = Long.MAX_VALUE;
+    FencepostException compacted = null;
+    for (int failures = 0; ; failures++) {
+      int rounds = failures / count + 1;
+      try {
+        var current = connect();
+        return advance(current, current.take(Math.min(rounds * FIRST_MESSAGE_MS, SILENCE_MS)));
+      } catch (InterruptedException error) {
+        disconnect();
+        throw error;
+      } catch (FencepostException error) {
+        disconnect();
+        if (error.is("COMPACTED")) compacted = error;
+        else if (!error.isRetryable() && !error.is(FencepostException.UNEXPECTED)) throw error;
+        // Every endpoint is tried first. A restarted node may have lost changes that another node still retains.
+        if (compacted != null && failures >= count) throw compacted;
+        givesUpAt = Math.min(givesUpAt, Clock.ms() + settings.callTimeoutMs);
+        if (Clock.ms() >= givesUpAt) throw error;
+        scope.pause(Math.min(rounds * PAUSE_MS, MAX_PAUSE_MS));
+      }
+    }
+  }
+
+  private Observation advance(Reader source, WatchResponse message) {
+    var header = message.getHeader();
+    endpoints.learn(source.endpoint, header);
+    // A newer incarnation has no record of how the old leases ended.
+    if (message.hasCompacted() || (incarnation != null && !incarnation.equals(header.getIncarnation()))) {
+      String text = "The changes from revision " + next + " are gone. List the prefix, and observe from there.";
+      throw new FencepostException("COMPACTED", text, false, 0, 0);
+    }
+    var events = message.getEvents().getEventsList();
+    if (header.getRevision() < next - 1 || events.stream().anyMatch(event -> event.getRevision() < next)) {
+      throw FencepostException.unexpected(source.endpoint.address + " reported changes out of order.");
+    }
+    incarnation = header.getIncarnation();
+    next = header.getRevision() + 1;
+    source.parts.addAll(events);
+    List<Change> changes = new ArrayList<>();
+    while (!source.parts.isEmpty() && source.parts.element().getRevision() < next) {
+      Views.change(source.parts.remove()).ifPresent(changes::add);
+    }
+    return new Observation(header.getRevision(), List.copyOf(changes));
+  }
+
+  private synchronized Reader connect() {
+    scope.requireOpen();
+    if (reader == null) reader = new Reader(endpoints.all.get(Math.floorMod(turn++, endpoints.all.size())));
+    return reader;
+  }
+
+  private synchronized void disconnect() {
+    if (reader != null) reader.link.release();
+    reader = null;
+  }
+
+  /** One Watch call. It has its own connection, because unread messages would delay the renewals. */
+  private final class Reader {
+    final Endpoint endpoint;
+    final Link link;
+    /** The events of a revision that continues in the next message. Another reader requests them again. */
+    final Queue<Event> parts = new ArrayDeque<>();
+    private final ClientCall<WatchRequest, WatchResponse> call;
+    private volatile CompletableFuture<WatchResponse> wanted = new CompletableFuture<>();
+    private volatile FencepostException end;
+
+    Reader(Endpoint endpoint) {
+      this.endpoint = endpoint;
+      link = new Link(endpoint.address, settings);
+      call = link.start(LeaseServiceGrpc.getWatchMethod(), CallOptions.DEFAULT, settings.token(),
+          message -> wanted.complete(message), this::onEnd);
+      call.sendMessage(WatchRequest.newBuilder().setPrefix(prefix).setStartRevision(next).build());
+      call.halfClose();
+    }
+
+    /** Requests one message at a time, so that a slow reader buffers nothing. */
+    WatchResponse take(long firstTimeoutMs) throws InterruptedException {
+      wanted = new CompletableFuture<>();
+      if (end != null) throw end;
+      call.request(1);
+      var message = scope.await(wanted, link.respondedAt < 0 ? firstTimeoutMs : SILENCE_MS);
+      if (message == null) throw FencepostException.unreachable(endpoint.address + ": the watch is silent.");
+      return message;
+    }
+
+    private void onEnd(FencepostException error) {
+      end = error;
+      wanted.completeExceptionally(error);
+    }
+  }
+}

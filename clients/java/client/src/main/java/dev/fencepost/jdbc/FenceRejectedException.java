@@ -1,0 +1,23 @@
+package dev.fencepost.jdbc;
+
+import java.sql.SQLException;
+
+/**
+ * The database rejected the token. Stop the work of this lease. The exception is unchecked, because Spring commits a
+ * transaction after a checked one.
+ */
+public final class FenceRejectedException extends RuntimeException {
+  private static final long serialVersionUID = 1;
+
+  private final String reason;
+
+  FenceRejectedException(String reason, SQLException cause) {
+    super(cause.getMessage(), cause);
+    this.reason = reason;
+  }
+
+  /** Returns stale if a newer lease has written. docs/guards explains the others: issuer, incarnation and jump. */
+  public String reason() {
+    return reason;
+  }
+}

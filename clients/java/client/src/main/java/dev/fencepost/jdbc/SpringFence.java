@@ -1,0 +1,66 @@
+package dev.fencepost.jdbc;
+
+import dev.fencepost.Grant;
+import dev.fencepost.Lease;
+import java.sql.SQLException;
+import java.time.Duration;
+import javax.sql.DataSource;
+import org.springframework.jdbc.UncategorizedSQLException;
+import org.springframework.jdbc.datasource.DataSourceUtils;
+import org.springframework.transaction.support.TransactionSynchronization;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
+
+/** Fences the current Spring transaction. Only this class needs spring-jdbc. */
+public final class SpringFence {
+  private SpringFence() {}
+
+  /** Works like {@link #advance(DataSource, Grant, Duration)}, with the lease's TTL as the limit. */
+  public static void advance(DataSource dataSource, Lease lease) {
+    advance(dataSource, lease.grant(), lease.info().ttl());
+  }
+
+  /**
+   * Calls {@link Fence} on the connection of the current transaction. After a failure, the commit throws the same
+   * exception, even if the caller has swallowed it.
+   *
+   * @throws FenceRejectedException if the database rejects the token, now or at the commit
+   * @throws IllegalStateException if no transaction is active on this data source, or the database is not set up
+   * @throws UncategorizedSQLException for any other error of the database
+   */
+  public static void advance(DataSource dataSource, Grant grant, Duration limit) {
+    if (!TransactionSynchronizationManager.isActualTransactionActive()) {
+      throw new IllegalStateException("A fence needs a transaction. Mark the method with @Transactional, and call it "
+          + "from another bean: Spring ignores the annotation on a call within one bean.");
+    }
+    try {
+      fence(dataSource, grant, limit);
+    } catch (RuntimeException error) {
+      beforeCommit(() -> {
+        throw error;
+      });
+      throw error;
+    }
+    // The rollback of a savepoint unlocks the fence, and so does a swallowed deadlock on MySQL.
+    beforeCommit(() -> fence(dataSource, grant, limit));
+  }
+
+  private static void fence(DataSource dataSource, Grant grant, Duration limit) {
+    var connection = DataSourceUtils.getConnection(dataSource);
+    try {
+      Fence.advance(connection, grant, limit);
+    } catch (SQLException error) {
+      throw new UncategorizedSQLException("The fence of " + grant.domain(), null, error);
+    } finally {
+      DataSourceUtils.releaseConnection(connection, dataSource);
+    }
+  }
+
+  private static void beforeCommit(Runnable check) {
+    TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
+      @Override
+      public void beforeCommit(boolean readOnly) {
+        check.run();
+      }
+    });
+  }
+}

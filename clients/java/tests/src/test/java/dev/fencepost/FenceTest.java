@@ -1,0 +1,148 @@
+package dev.fencepost;
+
+import static dev.fencepost.Support.assertFails;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+
+import dev.fencepost.jdbc.Fence;
+import dev.fencepost.jdbc.FenceRejectedException;
+import dev.fencepost.jdbc.SpringFence;
+import java.sql.Connection;
+import java.sql.DriverManager;
+import java.sql.SQLException;
+import java.time.Duration;
+import java.util.Map;
+import java.util.UUID;
+import java.util.stream.Stream;
+import javax.sql.DataSource;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedClass;
+import org.junit.jupiter.params.provider.MethodSource;
+import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.jdbc.datasource.DataSourceTransactionManager;
+import org.springframework.jdbc.datasource.DriverManagerDataSource;
+import org.springframework.transaction.support.TransactionTemplate;
+
+/** Runs on each JDBC URL in TEST_DATABASES. The table is not protected, so only the guard can stop a write. */
+@ParameterizedClass
+@MethodSource("urls")
+final class FenceTest {
+  private static final Duration LIMIT = Duration.ofMinutes(1);
+
+  private final String domain = UUID.randomUUID().toString();
+  private final String insert = "insert into writes values ('" + domain + "')";
+  private final String url;
+  private final DataSource source;
+  private final JdbcTemplate sql;
+  private final TransactionTemplate transaction;
+
+  FenceTest(String url) {
+    this.url = url;
+    source = new DriverManagerDataSource(url);
+    sql = new JdbcTemplate(source);
+    transaction = new TransactionTemplate(new DataSourceTransactionManager(source));
+  }
+
+  static Stream<String> urls() {
+    return System.getenv("TEST_DATABASES").lines();
+  }
+
+  private Grant grant(long token) {
+    return new Grant(domain, 1_796_000_000_000_000L + token, "fencepost:test", "first");
+  }
+
+  private static Connection begin(String target) throws SQLException {
+    var connection = DriverManager.getConnection(target);
+    connection.setAutoCommit(false);
+    return connection;
+  }
+
+  private Void raise(Grant grant) throws SQLException {
+    try (var connection = begin(url)) {
+      Fence.advance(connection, grant, LIMIT);
+      connection.commit();
+      return null;
+    }
+  }
+
+  private int writes() {
+    return sql.queryForObject("select count(*) from writes where domain = ?", Integer.class, domain);
+  }
+
+  @Test
+  void aSwallowedRejectionAllowsNoWrite() throws SQLException {
+    raise(grant(2));
+    try (var connection = begin(url); var statement = connection.createStatement()) {
+      statement.execute(insert);
+      var error = assertThrows(FenceRejectedException.class, () -> Fence.advance(connection, grant(1), LIMIT));
+      assertEquals("stale", error.reason());
+      assertThrows(SQLException.class, () -> statement.execute(insert));
+      assertThrows(SQLException.class, () -> statement.execute(insert));
+      connection.commit();
+      assertEquals(0, writes());
+
+      Fence.advance(connection, grant(2), LIMIT);
+      statement.execute(insert);
+      connection.commit();
+      assertEquals(1, writes());
+    }
+  }
+
+  @Test
+  void theIssuerAndTheIncarnationAreCompared() throws SQLException {
+    var own = grant(1);
+    raise(own);
+    Map.of("issuer", new Grant(domain, own.token(), "fencepost:other", own.incarnation()),
+            "incarnation", new Grant(domain, own.token(), own.issuer(), "second"))
+        .forEach((why, each) ->
+            assertEquals(why, assertThrows(FenceRejectedException.class, () -> raise(each)).reason()));
+  }
+
+  @Test
+  void aWrongSetupNamesTheNextStep() throws SQLException {
+    try (var automatic = source.getConnection(); var bare = begin(url.replaceFirst("/\\w+\\?", "/bare?"))) {
+      assertFails(IllegalStateException.class, "autocommit", () -> Fence.advance(automatic, grant(1), LIMIT));
+      assertFails(IllegalStateException.class, "fence migrate", () -> Fence.advance(bare, grant(1), LIMIT));
+      assertFails(IllegalStateException.class, "another bean", () -> SpringFence.advance(source, grant(1), LIMIT));
+    }
+  }
+
+  @Test
+  @Tag("full")
+  void aPausedHolderCannotBlockItsSuccessor() throws SQLException {
+    try (var paused = begin(url); var statement = paused.createStatement()) {
+      if (!url.contains("postgresql")) statement.execute("call fencing_limit_transaction(3000, @work_ms)");
+      Fence.advance(paused, grant(1), Duration.ofSeconds(3));
+      raise(grant(2));
+      assertThrows(SQLException.class, () -> statement.execute(insert));
+      // MySQL's driver would try a rollback at the close.
+      paused.abort(Runnable::run);
+    }
+  }
+
+  @Test
+  void springCommitsOnlyUnderAnAcceptedToken() {
+    transaction.executeWithoutResult(status -> {
+      SpringFence.advance(source, grant(2), LIMIT);
+      sql.update(insert);
+    });
+    assertThrows(FenceRejectedException.class, () -> transaction.executeWithoutResult(status -> {
+      sql.update(insert);
+      assertThrows(FenceRejectedException.class, () -> SpringFence.advance(source, grant(1), LIMIT));
+    }));
+    assertEquals(1, writes());
+  }
+
+  @Test
+  void springChecksAnUnlockedFenceAgain() {
+    assertThrows(FenceRejectedException.class, () -> transaction.executeWithoutResult(status -> {
+      var savepoint = status.createSavepoint();
+      SpringFence.advance(source, grant(1), LIMIT);
+      status.rollbackToSavepoint(savepoint);
+      new Task<>(() -> raise(grant(2))).result.join();
+      sql.update(insert);
+    }));
+    assertEquals(0, writes());
+  }
+}

@@ -1,0 +1,141 @@
+package dev.fencepost.conformance;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.google.gson.Gson;
+import dev.fencepost.Change;
+import dev.fencepost.FencepostClient;
+import dev.fencepost.GroupOptions;
+import dev.fencepost.Lease;
+import dev.fencepost.LeaseInfo;
+import dev.fencepost.LeaseOptions;
+import dev.fencepost.Names;
+import dev.fencepost.NotGrantedException;
+import java.io.BufferedReader;
+import java.io.InputStreamReader;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+
+/** The adapter of docs/testing/client-conformance.md. Each command has a thread, and a cancel interrupts it. */
+final class Adapter {
+  private record Command(
+      int id, String op, int target, String domain, List<String> domains, String prefix, String name, String key,
+      long ttlMs, long waitMs, int slots, boolean shared, int shards) {
+    LeaseOptions options() {
+      return new LeaseOptions()
+          .withTtl(Duration.ofMillis(ttlMs))
+          .withWait(Duration.ofMillis(waitMs))
+          .withSlots(Math.max(slots, 1))
+          .withShared(shared);
+    }
+  }
+
+  private static final Gson JSON = new Gson();
+  private static final FencepostClient CLIENT = FencepostClient.connect();
+  private static final Map<Integer, Thread> THREADS = new ConcurrentHashMap<>();
+  private static final Map<Integer, AutoCloseable> HELD = new ConcurrentHashMap<>();
+
+  private Adapter() {}
+
+  public static void main(String[] args) {
+    write(Map.of("event", "ready"), Map.of("complete", true));
+    new BufferedReader(new InputStreamReader(System.in, UTF_8)).lines().forEach(line -> {
+      var command = JSON.fromJson(line, Command.class);
+      var thread = new Thread(() -> write(Map.of("id", command.id()), respond(command)));
+      THREADS.put(command.id(), thread);
+      thread.start();
+    });
+    CLIENT.close();
+  }
+
+  private static Map<String, ?> respond(Command command) {
+    try {
+      return run(command);
+    } catch (InterruptedException cancelled) {
+      return command.op().equals("group") ? Map.of() : Map.of("error", "cancelled");
+    } catch (Exception error) {
+      return Map.of("error", error instanceof NotGrantedException ? "not_granted" : "failed", "message", "" + error);
+    }
+  }
+
+  private static Map<String, ?> run(Command command) throws Exception {
+    switch (command.op()) {
+      case "acquire" -> {
+        var lease = CLIENT.acquire(command.domain(), command.options());
+        HELD.put(command.id(), lease);
+        lease.onLost(loss -> event(command, "lost", Map.of()));
+        return ref(lease.info());
+      }
+      case "acquireAll" -> {
+        var several = CLIENT.acquireAll(command.domains(), command.options());
+        HELD.put(command.id(), several);
+        return Map.of("leases", several.leases().stream().map(lease -> ref(lease.info())).toList());
+      }
+      case "check" -> {
+        var lease = (Lease) HELD.get(command.target());
+        return Map.of("valid", lease.isHeld(), "remainingMs", lease.remaining().toMillis(),
+            "state", lease.state().name().toLowerCase(Locale.ROOT));
+      }
+      case "list" -> {
+        var leases = CLIENT.list(command.prefix()).domains().stream().flatMap(domain -> domain.lease().stream());
+        return Map.of("leases", leases.map(Adapter::ref).toList());
+      }
+      case "shardOf" -> {
+        return Map.of("shard", Names.shardOf(command.key(), command.shards()));
+      }
+      case "cancel" -> THREADS.get(command.target()).interrupt();
+      case "release" -> HELD.get(command.target()).close();
+      case "watch" -> watch(command);
+      case "group" -> group(command);
+      default -> throw new IllegalArgumentException(command.op());
+    }
+    return Map.of();
+  }
+
+  private static void watch(Command command) throws InterruptedException {
+    try (var watch = CLIENT.observe(command.prefix())) {
+      write(Map.of("id", command.id()), Map.of());
+      while (true) {
+        for (var change : watch.next().changes()) {
+          if (change instanceof Change.Granted granted) event(command, "granted", ref(granted.lease()));
+          if (change instanceof Change.Ended ended) event(command, "ended", ref(ended.domain(), ended.token()));
+        }
+      }
+    }
+  }
+
+  private static void group(Command command) throws InterruptedException {
+    var options = new GroupOptions(command.shards()).withTtl(Duration.ofMillis(command.ttlMs()));
+    CLIENT.group(command.name(), options, (shard, lease) -> {
+      Map<String, ?> fields = Map.of("shard", shard, "token", Long.toString(lease.token()));
+      event(command, "started", fields);
+      try {
+        Thread.sleep(Long.MAX_VALUE);
+      } finally {
+        event(command, "stopped", fields);
+      }
+    });
+  }
+
+  private static Map<String, String> ref(LeaseInfo lease) {
+    return ref(lease.domain(), lease.token());
+  }
+
+  private static Map<String, String> ref(String domain, long token) {
+    return Map.of("domain", domain, "token", Long.toString(token));
+  }
+
+  private static void event(Command command, String name, Map<String, ?> fields) {
+    write(Map.of("event", name, "target", command.id()), fields);
+  }
+
+  private static void write(Map<String, ?> head, Map<String, ?> fields) {
+    var message = new HashMap<String, Object>(head);
+    message.putAll(fields);
+    System.out.println(JSON.toJson(message));
+  }
+}

@@ -1,0 +1,86 @@
+/** Lints `clients/java`, and runs its JUnit tests and its first example against real servers. */
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { MARIADB_AND_MYSQL, MariadbServer } from '../../servers/mariadb.js';
+import { POSTGRES, PostgresServer } from '../../servers/postgres.js';
+import { FULL_TAG, IN_GATE } from '../../support/gate.js';
+import { blocksIn } from '../../support/snippets.js';
+import { execute } from '../harness/child.js';
+import { ProcessCluster } from '../harness/cluster.js';
+import { commandOf, ENVIRONMENT, ROOT } from '../harness/package.js';
+import { javaCommand, javaMissing, MANUAL } from './toolchain.js';
+
+const TABLES = 'create table writes (domain text); create table stock (sku text, qty integer);';
+const serversMissing =
+  POSTGRES.some(({ bin }) => bin === undefined) || MARIADB_AND_MYSQL.some(({ program }) => program === undefined);
+
+const started: AsyncDisposable[] = [];
+
+function urlOf(driver: string, { connection }: PostgresServer | MariadbServer): string {
+  return `jdbc:${driver}://${connection.host}:${connection.port}/${connection.database}?user=${connection.user}`;
+}
+
+async function startDatabases(): Promise<string[]> {
+  const schema = async (guard: string): Promise<string> =>
+    `${await readFile(join(ROOT, 'src/guard', guard, 'fencing.sql'), 'utf8')}\n${TABLES}`;
+  const urls = [];
+  for (const kind of POSTGRES) {
+    const server = await PostgresServer.start(kind);
+    started.push(server);
+    await server.pool().query(await schema('postgres'));
+    await server.pool().query('create database bare');
+    // With autosave, a transaction survives an error. That is the harder case for the guard.
+    urls.push(`${urlOf('postgresql', server)}&autosave=always&cleanupSavepoints=true`);
+  }
+  for (const kind of MARIADB_AND_MYSQL) {
+    const server = await MariadbServer.start(kind);
+    started.push(server);
+    server.apply(`${await schema('mysql')} create database bare;`);
+    urls.push(urlOf(kind.product.toLowerCase(), server));
+  }
+  return urls;
+}
+
+async function java(words: readonly string[], variables: Record<string, string>): Promise<string> {
+  const [program = '', ...flags] = await javaCommand();
+  const options = { cwd: ROOT, env: { ...ENVIRONMENT, ...variables }, timeout: 280_000 };
+  return (await execute(program, [...flags, ...words], options)).stdout;
+}
+
+describe.skipIf(javaMissing ?? serversMissing)('the Java client (needs a JDK, Maven and the SQL servers)', () => {
+  let folder: string;
+  let urls: string[];
+
+  beforeAll(async () => {
+    await javaCommand();
+    folder = await mkdtemp(join(tmpdir(), 'fencepost-java-'));
+    started.push({ [Symbol.asyncDispose]: () => rm(folder, { recursive: true }) });
+    urls = await startDatabases();
+  });
+
+  afterAll(async () => {
+    for (const each of started.reverse()) await each[Symbol.asyncDispose]();
+  });
+
+  it('passes its tests', async () => {
+    const command = join(folder, 'fencepost');
+    await writeFile(command, `#!/bin/sh\nexec '${process.execPath}' '${commandOf()}' "$@"`, { mode: 0o755 });
+    const words = [
+      ...['org.junit.platform.console.ConsoleLauncher', 'execute', '--select-package=dev.fencepost'],
+      ...['--fail-if-no-tests', '--disable-ansi-colors', '--config=junit.jupiter.execution.timeout.default=90s'],
+      ...(IN_GATE ? [`--exclude-tag=${FULL_TAG}`] : []),
+    ];
+    const report = await java(words, { FENCEPOST_TEST_COMMAND: command, TEST_DATABASES: urls.join('\n') });
+    expect(report).toMatch(/ (\d+) tests found.* \1 tests successful/s);
+  });
+
+  it('runs the first example, which exits without closing its client', { tags: [FULL_TAG] }, async () => {
+    await using cluster = await ProcessCluster.started();
+    const file = join(folder, 'Example.java');
+    await writeFile(file, blocksIn(MANUAL, 'java')[0] ?? '');
+    const output = await java([file, urls[0] ?? ''], { FENCEPOST_ENDPOINTS: cluster.endpoints.join() });
+    expect(output).toMatch(/^wrote under token \d{16}\n$/);
+  });
+});

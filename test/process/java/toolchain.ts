@@ -1,0 +1,59 @@
+/** Builds `clients/java` with the JDK and the Maven on the path. */
+import { spawnSync } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { mkdirSync, readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { execute } from '../harness/child.js';
+import { ROOT } from '../harness/package.js';
+
+const SOURCES = ['clients/java', 'cluster/examples/java', 'proto'];
+
+/** Why the tests that need Java must be skipped, or undefined if they can run. */
+export const javaMissing =
+  spawnSync('bash', ['-c', 'hash javac mvn flock']).status === 0
+    ? undefined
+    : 'no Java: apt-get install default-jdk-headless maven util-linux';
+
+/** Turns off the optimising JIT compiler, which takes half of the CPU time of a program that runs for seconds. */
+export const QUICK_JAVA = { JAVA_TOOL_OPTIONS: '-XX:TieredStopAtLevel=1 -XX:+UseSerialGC' };
+
+export const MANUAL = readFileSync(join(ROOT, 'clients/java/README.md'), 'utf8');
+
+function sourceHash(): string {
+  const hash = createHash('sha256');
+  const add = (folder: string): void => {
+    for (const entry of readdirSync(folder, { withFileTypes: true })) {
+      const path = join(folder, entry.name);
+      if (entry.isFile()) hash.update(path).update(readFileSync(path));
+      else if (!['target', 'build'].includes(entry.name)) add(path);
+    }
+  };
+  for (const folder of SOURCES) add(join(ROOT, folder));
+  return hash.digest('hex');
+}
+
+/** Builds a fresh copy, unless the last build had the same sources. Several test files may ask at once. */
+const BUILD = `test -e "java/$2" && exit
+rm -rf java && mkdir java
+tar -c -C "$1" --exclude=target --exclude=build ${SOURCES.join(' ')} | tar -x -C java
+cd java/clients/java
+# The example gets the same checks. The linter requires a package.
+sed '1s/^/package dev.fencepost.example; /' ../../cluster/examples/java/Worker.java >tests/src/test/java/Worker.java
+mvn --batch-mode --no-transfer-progress -Pcheck package -DskipTests
+touch "../../$2"`;
+
+/** Compiles and lints all modules and their tests. Returns a `java` command that has them on its class path. */
+export async function javaCommand(): Promise<string[]> {
+  const cwd = join(ROOT, '.cache');
+  mkdirSync(cwd, { recursive: true });
+  const env = { ...process.env, ...QUICK_JAVA };
+  await execute('flock', ['java.lock', 'sh', '-ec', BUILD, 'build', ROOT, sourceHash()], { cwd, env });
+  const target = join(cwd, 'java/clients/java/tests/target');
+  const classPath = `${join(target, 'test-classes')}:${readFileSync(join(target, 'classpath'), 'utf8')}`;
+  return ['java', ...QUICK_JAVA.JAVA_TOOL_OPTIONS.split(' '), '-cp', classPath];
+}
+
+/** Returns the command of the adapter of docs/testing/client-conformance.md. */
+export async function javaAdapter(): Promise<string[]> {
+  return [...(await javaCommand()), 'dev.fencepost.conformance.Adapter'];
+}
