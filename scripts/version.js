@@ -8,14 +8,22 @@ import { version } from './package-version.js';
 import { root } from './prepare.js';
 
 const NUMBER = /\d+\.\d+\.\d+/.source;
+const MAVEN = /<artifactId>fencepost[a-z-]*<\/artifactId>\s*<version>/;
 
 /** The files that hold a copy, each with a pattern for the text before it. */
 const COPIES = {
   'clients/go/version.go': /Version = "/,
+  'clients/java/pom.xml': MAVEN,
+  'clients/java/client/pom.xml': MAVEN,
+  'clients/java/junit/pom.xml': MAVEN,
+  'clients/java/shedlock/pom.xml': MAVEN,
+  'clients/java/tests/pom.xml': MAVEN,
+  'clients/java/README.md': new RegExp(`${MAVEN.source}|:fencepost:`),
   'clients/python/src/fencepost/__init__.py': /__version__ = "/,
   'cluster/Dockerfile': /image\.version="/,
   'cluster/chart/Chart.yaml': /^(?:version|appVersion): /,
   'cluster/chart/values.yaml': /fencepost:/,
+  'cluster/examples/java/pom.xml': MAVEN,
   'cluster/kubernetes/stateful-set.yaml': /fencepost:/,
   'cluster/kubernetes/updater.yaml': /fencepost:/,
   'docs/client.md': /fencepost-/,

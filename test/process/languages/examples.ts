@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { execute } from '../harness/child.js';
+import { javaMissing, QUICK_JAVA } from '../java/toolchain.js';
 import { pythonMissing } from '../python/environment.js';
 
 /** The working directory of all commands. */
@@ -50,12 +51,11 @@ const shellRuns = process.platform === 'linux' && installed('jq');
 const [byReflection, bySchema] = commandsIn('shell');
 
 export const PYTHON = example('python', pythonMissing === undefined, commandsIn('python'));
-export const JAVA = example('java', installed('javac', 'mvn'), commandsIn('java'));
 export const TYPESCRIPT = example('typescript', true, commandsIn('typescript'));
 export const SHELL = { ...example('shell', shellRuns, ['', bySchema]), name: 'shell-schema' };
 export const EXAMPLES: readonly Example[] = [
   PYTHON,
-  JAVA,
+  example('java', javaMissing === undefined, commandsIn('java')),
   TYPESCRIPT,
   SHELL,
   { ...example('shell', shellRuns, ['', byReflection]), name: 'shell-reflection' },
@@ -66,6 +66,3 @@ export async function buildExamples(): Promise<void> {
   for (const folder of ['java/build', 'python/build']) await rm(join(FOLDER, folder), { recursive: true, force: true });
   await Promise.all(EXAMPLES.filter(({ runs }) => runs).map(({ build }) => shell(build, QUICK_JAVA)));
 }
-
-/** Turns off the optimising JIT compiler, which takes half of the CPU time of a program that runs for seconds. */
-const QUICK_JAVA = { JAVA_TOOL_OPTIONS: '-XX:TieredStopAtLevel=1 -XX:+UseSerialGC' };

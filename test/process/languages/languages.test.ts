@@ -8,17 +8,7 @@ import { TcpProxy } from '../../support/tcp-proxy.js';
 import { until } from '../../support/until.js';
 import { ProcessCluster } from '../harness/cluster.js';
 import { pythonMissing } from '../python/environment.js';
-import {
-  buildExamples,
-  type Example,
-  EXAMPLES,
-  installed,
-  JAVA,
-  PYTHON,
-  shell,
-  SHELL,
-  TYPESCRIPT,
-} from './examples.js';
+import { buildExamples, type Example, EXAMPLES, installed, PYTHON, shell, SHELL, TYPESCRIPT } from './examples.js';
 import { respond, type ReceivedCall, noLeader, scriptedNodes, noResponse } from './scripted-nodes.js';
 import { Worker } from './worker.js';
 
@@ -194,64 +184,57 @@ describe.concurrent('when paused past its TTL', () => {
   });
 });
 
-// The tests in test/client and clients/python/tests cover these rules for the packaged clients.
+// The other workers use the packaged clients, whose own tests cover these rules.
 describe.concurrent('the five rules', () => {
-  const BY_HAND = [JAVA, SHELL];
   const live = (ttlMs: number): object => ({ results: [{ live: { ttlMs } }] });
   /** A worker renews twice in a row at one node only if it got a response there and still trusts its lease. */
   const heldOn = (renewals: readonly ReceivedCall[]): boolean =>
     renewals.some(({ node }, at) => node === renewals[at - 1]?.node);
 
-  it.for(BY_HAND)(
-    '$name retries an acquire with the same id, ignores a late grant, and treats "ended" as final',
-    async (example, context) => {
-      need(context, example);
-      const domain = `acquire/${example.name}`;
-      using nodes = await scriptedNodes({
-        Acquire: [
-          noResponse,
-          noLeader,
-          respond({ queued: {} }),
-          respond({ granted: { domain, token: 1, ttlMs: 300 } }, 300),
-          respond({ ended: {} }),
-          respond({ granted: { domain, token: 2, ttlMs: 3_000 } }),
-        ],
-        Renew: [respond({ results: [{ ended: {} }] })],
-      });
-      await using worker = start(example, domain, 10, nodes.endpoints);
-      expect(await worker.ended()).toMatchObject({ code: 3, errors: '' });
-      const calls = nodes.received.Acquire;
-      expect(calls.at(-1)?.line).toBe(5);
-      for (const { line, requestId } of calls) expect(requestId === calls[0]?.requestId).toBe(line < 5);
-      expect(heldOn(nodes.received.Renew)).toBe(false);
-    },
-  );
+  it('the shell worker retries an acquire with the same id, ignores a late grant, and treats "ended" as final', async (context) => {
+    need(context, SHELL);
+    const domain = 'acquire';
+    using nodes = await scriptedNodes({
+      Acquire: [
+        noResponse,
+        noLeader,
+        respond({ queued: {} }),
+        respond({ granted: { domain, token: 1, ttlMs: 300 } }, 300),
+        respond({ ended: {} }),
+        respond({ granted: { domain, token: 2, ttlMs: 3_000 } }),
+      ],
+      Renew: [respond({ results: [{ ended: {} }] })],
+    });
+    await using worker = start(SHELL, domain, 10, nodes.endpoints);
+    expect(await worker.ended()).toMatchObject({ code: 3, errors: '' });
+    const calls = nodes.received.Acquire;
+    expect(calls.at(-1)?.line).toBe(5);
+    for (const { line, requestId } of calls) expect(requestId === calls[0]?.requestId).toBe(line < 5);
+    expect(heldOn(nodes.received.Renew)).toBe(false);
+  });
 
-  it.for(BY_HAND)(
-    '$name renews at the next node after a timeout or an error, and counts the TTL from the send',
-    async (example, context) => {
-      need(context, example);
-      const domain = `renew/${example.name}`;
-      using nodes = await scriptedNodes({
-        Acquire: [respond({ granted: { domain, token: 1, ttlMs: 12_000 } })],
-        // The third reply's TTL has run out when it arrives.
-        Renew: [noResponse, noLeader, respond(live(500), 450)],
-      });
-      await using worker = start(example, domain, 20, nodes.endpoints);
-      expect(await worker.ended()).toMatchObject({ code: 3, errors: '' });
-      expect(nodes.received.Renew.length).toBeGreaterThanOrEqual(3);
-      expect(heldOn(nodes.received.Renew)).toBe(false);
-    },
-  );
+  it('the shell worker renews at the next node after a timeout or an error, and counts the TTL from the send', async (context) => {
+    need(context, SHELL);
+    const domain = 'renew';
+    using nodes = await scriptedNodes({
+      Acquire: [respond({ granted: { domain, token: 1, ttlMs: 12_000 } })],
+      // The third reply's TTL has run out when it arrives.
+      Renew: [noResponse, noLeader, respond(live(500), 450)],
+    });
+    await using worker = start(SHELL, domain, 20, nodes.endpoints);
+    expect(await worker.ended()).toMatchObject({ code: 3, errors: '' });
+    expect(nodes.received.Renew.length).toBeGreaterThanOrEqual(3);
+    expect(heldOn(nodes.received.Renew)).toBe(false);
+  });
 
-  it.for(BY_HAND)('$name ignores a renewal response that arrives after the deadline', async (example, context) => {
-    need(context, example);
-    const domain = `late/${example.name}`;
+  it('the shell worker ignores a renewal response that arrives after the deadline', async (context) => {
+    need(context, SHELL);
+    const domain = 'late';
     using nodes = await scriptedNodes({
       Acquire: [respond({ granted: { domain, token: 1, ttlMs: 3_000 } })],
       Renew: [respond(live(600)), respond(live(60_000), 400)],
     });
-    await using worker = start(example, domain, 10, nodes.endpoints);
+    await using worker = start(SHELL, domain, 10, nodes.endpoints);
     expect(await worker.ended()).toMatchObject({ code: 3, errors: '' });
   });
 
@@ -273,19 +256,19 @@ describe.concurrent('the five rules', () => {
     },
   );
 
-  it.for(BY_HAND)('$name treats an unknown outcome as not granted, and withdraws', async (example, context) => {
-    need(context, example);
+  it('the shell worker treats an unknown outcome as not granted, and withdraws', async (context) => {
+    need(context, SHELL);
     using nodes = await scriptedNodes({ Withdraw: [noLeader, respond({})] });
-    await using worker = start(example, 'unknown', 1, nodes.endpoints);
+    await using worker = start(SHELL, 'unknown', 1, nodes.endpoints);
     const { code, errors } = await worker.ended();
     expect(errors).toMatch(/^not granted: /);
     expect(code).toBe(1);
     expect(nodes.received.Withdraw.at(-1)).toMatchObject({ line: 1, requestId: nodes.received.Acquire[0]?.requestId });
   });
 
-  it.for(BY_HAND)('$name gives up on an invalid request, and prints the reason', async (example, context) => {
-    need(context, example);
-    await using worker = start(example, 'a//b', 1);
+  it('the shell worker gives up on an invalid request, and prints the reason', async (context) => {
+    need(context, SHELL);
+    await using worker = start(SHELL, 'a//b', 1);
     const { code, errors } = await worker.ended();
     expect(errors).toMatch(/^not granted: .*domain must be segments/s);
     expect(code).toBe(1);
