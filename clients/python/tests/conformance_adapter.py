@@ -1,6 +1,7 @@
 """The adapter of docs/testing/client-conformance.md. It uses the synchronous API, or asyncio with that argument."""
 
 import asyncio
+import contextlib
 import json
 import sys
 import threading
@@ -23,13 +24,47 @@ def write(**message):
 
 
 def options_of(command):
-    return {"ttl": command["ttlMs"] / 1000, "wait": command.get("waitMs", 0) / 1000}
+    times = {name: command[f"{name}Ms"] / 1000 for name in ("ttl", "wait") if f"{name}Ms" in command}
+    return times | {name: command[name] for name in ("slots", "shared", "shards") if name in command}
+
+
+def ref_of(lease):
+    return {"domain": lease.domain, "token": str(lease.token)}
 
 
 def on_grant(command, lease):
-    leases[command["id"]] = lease
-    write(id=command["id"], token=str(lease.token))
+    leases[command["id"]] = [lease]
+    write(id=command["id"], **ref_of(lease))
     lease.on_lost(lambda _: write(event="lost", target=command["id"]))
+
+
+def on_grants(command, granted):
+    leases[command["id"]] = granted
+    write(id=command["id"], leases=[ref_of(lease) for lease in granted])
+
+
+def on_list(command, domains):
+    write(id=command["id"], leases=[ref_of(each.lease) for each in domains if each.lease])
+
+
+def on_observation(command, observation):
+    if command.setdefault("first", observation) is observation:
+        write(id=command["id"])
+    for change in observation.changes:
+        if isinstance(change, fencepost.Granted):
+            write(event="granted", target=command["id"], **ref_of(change.lease))
+        elif isinstance(change, fencepost.Ended):
+            write(event="ended", target=command["id"], **ref_of(change))
+
+
+@contextlib.contextmanager
+def reporting(command, shard, lease):
+    fields = {"target": command["id"], "shard": shard, "token": str(lease.token)}
+    write(event="started", **fields)
+    try:
+        yield
+    finally:
+        write(event="stopped", **fields)
 
 
 def on_error(command, error):
@@ -37,32 +72,51 @@ def on_error(command, error):
 
 
 def check(command):
-    remaining = leases[command["target"]].remaining()
-    write(id=command["id"], valid=remaining > 0, remainingMs=remaining * 1000)
+    [lease] = leases[command["target"]]
+    state = "jeopardy" if lease.in_jeopardy() else lease.state
+    write(id=command["id"], valid=state == "held", remainingMs=lease.remaining() * 1000, state=state)
 
 
 def run_threads():
     aborts = {}
 
     def handle(command):
+        abort = aborts[command["id"]]
+
+        def work(shard, lease, stop):
+            with reporting(command, shard, lease):
+                stop.wait()
+
         try:
             match command["op"]:
                 case "acquire":
-                    abort = aborts[command["id"]]
                     on_grant(command, client.acquire(command["domain"], abort=abort, **options_of(command)))
                 case "cancel":
                     aborts[command["target"]].set()
                     write(id=command["id"])
+                case "shardOf":
+                    write(id=command["id"], shard=fencepost.shard_of(command["key"], command["shards"]))
                 case "check":
                     check(command)
                 case "release":
-                    leases[command["target"]].release()
+                    for lease in leases[command["target"]]:
+                        lease.release()
+                    write(id=command["id"])
+                case "acquireAll":
+                    on_grants(command, client.acquire_all(command["domains"], **options_of(command)))
+                case "list":
+                    on_list(command, client.list(command["prefix"]))
+                case "watch":
+                    for observation in client.observe(command["prefix"], abort=abort):
+                        on_observation(command, observation)
+                case "group":
+                    client.group(command["name"], work, abort=abort, **options_of(command))
                     write(id=command["id"])
         except Exception as error:
             on_error(command, error)
 
     with fencepost.Client() as client:
-        write(event="ready")
+        write(event="ready", complete=True)
         for command in map(json.loads, sys.stdin):
             aborts[command["id"]] = threading.Event()
             threading.Thread(target=handle, args=(command,)).start()
@@ -72,6 +126,10 @@ async def run_tasks():
     tasks = {}
 
     async def handle(command):
+        async def work(shard, lease):
+            with reporting(command, shard, lease):
+                await asyncio.Future()
+
         try:
             match command["op"]:
                 case "acquire":
@@ -79,16 +137,30 @@ async def run_tasks():
                 case "cancel":
                     tasks[command["target"]].cancel()
                     write(id=command["id"])
+                case "shardOf":
+                    write(id=command["id"], shard=fencepost.shard_of(command["key"], command["shards"]))
                 case "check":
                     check(command)
                 case "release":
-                    await leases[command["target"]].release()
+                    for lease in leases[command["target"]]:
+                        await lease.release()
+                    write(id=command["id"])
+                case "acquireAll":
+                    on_grants(command, await client.acquire_all(command["domains"], **options_of(command)))
+                case "list":
+                    on_list(command, [each async for each in client.list(command["prefix"])])
+                case "watch":
+                    async for observation in client.observe(command["prefix"]):
+                        on_observation(command, observation)
+                case "group":
+                    with contextlib.suppress(asyncio.CancelledError):
+                        await client.group(command["name"], work, **options_of(command))
                     write(id=command["id"])
         except (Exception, asyncio.CancelledError) as error:
             on_error(command, error)
 
     async with fencepost.AsyncClient() as client:
-        write(event="ready")
+        write(event="ready", complete=True)
         while line := await asyncio.to_thread(sys.stdin.readline):
             command = json.loads(line)
             tasks[command["id"]] = asyncio.create_task(handle(command))

@@ -153,10 +153,18 @@ def process_pools():
         assert client.verify(DOMAIN, lease.token)
 
 
+def is_asleep(engine):
+    return sys._current_frames()[engine.ident].f_code.co_name == "select"
+
+
 def fork_without_handlers():
     hold_briefly("parent")
-    # Such a fork needs the other threads to be outside the interpreter.
-    until(lambda: threading.active_count() == 2)
+    # The child of such a fork hangs if another thread was waiting for the interpreter's lock. The end of the stream and
+    # each timer still wake the engine, so it must have handled them.
+    until(lambda: len(sys._current_frames()) == 2)
+    [engine] = set(threading.enumerate()) - {threading.current_thread()}
+    loop = client._engine()._loop
+    until(lambda: not loop._scheduled and loop._wake_ups.empty() and is_asleep(engine))
     if (pid := ctypes.PyDLL(None).fork()) == 0:
         signal.alarm(LIMIT)
         hold_briefly("child")
@@ -172,6 +180,23 @@ def foreign_channel():
             hold_briefly("child")
             os._exit(0)
         join(pid)
+
+
+def child_resumes_a_watch_and_joins_a_group():
+    done, watch = threading.Event(), client.observe(f"{DOMAIN}/members/")
+    next(watch)
+    changes = (type(change) for each in watch for change in each.changes)
+    worker = threading.Thread(target=lambda: client.group(DOMAIN, lambda *_: None, shards=2, abort=done))
+    worker.start()
+    until(lambda: client.get(f"{DOMAIN}/shards#1").lease)
+    if (pid := fork()) == 0:
+        client.group(DOMAIN, lambda *_: done.set(), shards=2, abort=done)
+    assert [next(changes) for _ in range(3)] == [fencepost.Granted, fencepost.Granted, fencepost.Ended]
+    if pid == 0:
+        sys.exit(0)
+    join(pid)
+    done.set()
+    worker.join()
 
 
 if __name__ == "__main__":

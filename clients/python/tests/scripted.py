@@ -58,6 +58,9 @@ class ScriptedNode:
         handlers["Pipeline"] = grpc.stream_stream_rpc_method_handler(
             lambda *call: self.pipeline(*call), pb.PipelineRequest.FromString, pb.PipelineResponse.SerializeToString
         )
+        handlers["Watch"] = grpc.unary_stream_rpc_method_handler(
+            lambda *call: self._run("Watch", *call), pb.WatchRequest.FromString, pb.WatchResponse.SerializeToString
+        )
         service = grpc.method_handlers_generic_handler("fencepost.v1.LeaseService", handlers)
         self._server = grpc.server(ThreadPoolExecutor(16), [service])
         self.address = f"127.0.0.1:{self._server.add_insecure_port('127.0.0.1:0')}"

@@ -32,6 +32,9 @@ def await_renewal(lease):
     until(moved)
 
 
-def force_release(lease):
-    arguments = ["force-release", lease.domain, str(lease.token), "--note", "by the test"]
+def cli(*arguments: str) -> None:
     subprocess.run([*SERVERS["cli"], *arguments, "--endpoints", ENDPOINTS], check=True, capture_output=True)
+
+
+def force_release(lease):
+    cli("force-release", lease.domain, str(lease.token), "--note", "by the test")

@@ -1,8 +1,10 @@
 """Names, options, endpoints and errors. These tests call no node."""
 
+import asyncio
 import json
 import math
 import pickle
+from datetime import timedelta
 from pathlib import Path
 
 import pytest
@@ -40,6 +42,10 @@ def test_encode_domain_rejects_a_value_without_utf8_form(text):
         ("a", {"wait": True}, "math.inf"),
         ("a", {"cool_down": 601}, "cool_down .* to 600"),
         ("a", {"min_hold": -1}, "min_hold"),
+        ("a", {"ttl": timedelta(days=2)}, "to 86400, or such a timedelta, not .*days=2"),
+        ("a", {"shared": 1}, "True or False"),
+        ("a", {"shared": True, "slots": 2}, "cannot have slots"),
+        ("x" * 248, {"shared": True}, "at most 247"),
         ("a", {"slots": 1.5}, "slots must be an integer"),
         ("a", {"metadata": {"a": 1}}, "strings to strings"),
         ("a", {"metadata": {"a": "ü" * 2048}}, "4096 bytes"),
@@ -49,6 +55,29 @@ def test_encode_domain_rejects_a_value_without_utf8_form(text):
 def test_an_invalid_acquire_is_not_sent(scripted, node, name, options, message):
     with pytest.raises(InvalidOptionsError, match=message):
         scripted.acquire(name, **options)
+    assert not node.received
+
+
+@pytest.mark.parametrize(
+    ("call", "message"),
+    [
+        (lambda client: client.acquire_all("ab"), "list of strings"),
+        (lambda client: client.acquire_all(["a", "b//"]), "encode_domain"),
+        (lambda client: client.acquire_all(["a"], min_hold=1), "Unknown option min_hold"),
+        (lambda client: client.elect("a", print, shared=True), "cannot share"),
+        (lambda client: next(client.list(None)), "prefix must be a string"),
+        (lambda client: next(client.observe(from_revision=-1)), "from_revision"),
+        (lambda client: client.group("x" * 211, print, shards=1), "at most 210"),
+        (lambda client: client.group("a", print, shards=1001), "shards must be"),
+        (lambda client: client.group("a", asyncio.sleep, shards=1), "Use AsyncClient"),
+        (lambda client: client.group("a", print, shards=1, on_error=asyncio.sleep), "on_error"),
+        (lambda _: fencepost.shard_of(42, 2), "must be a string"),
+        (lambda _: fencepost.shard_of("a", 0), "shards must be"),
+    ],
+)
+def test_another_invalid_call_is_not_sent(scripted, node, call, message):
+    with pytest.raises(InvalidOptionsError, match=message):
+        call(scripted)
     assert not node.received
 
 

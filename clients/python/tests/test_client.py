@@ -1,5 +1,6 @@
 """The synchronous API against real nodes."""
 
+import asyncio
 import math
 import queue
 import signal
@@ -185,3 +186,23 @@ def test_a_program_exits_cleanly_with_a_held_lease_and_loads_no_driver(client, d
     done = subprocess.run([sys.executable, "-c", program, ENDPOINTS, domain], capture_output=True, timeout=LIMIT)
     assert (done.returncode, done.stderr) == (0, b"")
     assert client.verify(domain, int(done.stdout))
+
+
+@pytest.mark.parametrize("error", [fencepost.AbortedError, fencepost.LeaseLostError])
+def test_an_interrupted_acquire_all_keeps_nothing(client, other, domain, pool, error):
+    abort, busy = threading.Event(), other.acquire(f"{domain}/c")
+    call = pool.submit(client.acquire_all, [f"{domain}/{name}" for name in "abc"], ttl=6, wait=600, abort=abort)
+    until(lambda: other.get(busy.domain).queue_length)
+    abort.set() if error is fencepost.AbortedError else force_release(other.get(f"{domain}/a").lease)
+    assert isinstance(call.exception(LIMIT), error)
+    until(lambda: [(each.domain, each.queue_length) for each in other.list(domain)] == [(busy.domain, 0)])
+
+
+def test_an_async_block_releases_several_domains(other, domain):
+    async def hold():
+        async with fencepost.AsyncClient(ENDPOINTS) as client:
+            async with client.leases([f"{domain}/b", domain, domain]) as (last, first, again):
+                assert last.token > first.token == again.token
+            assert not list(other.list(domain))
+
+    asyncio.run(hold())

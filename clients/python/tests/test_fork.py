@@ -18,6 +18,7 @@ from support import LIMIT
         "process_pools",
         "fork_without_handlers",
         "foreign_channel",
+        "child_resumes_a_watch_and_joins_a_group",
     ],
 )
 def test_fork(scenario, domain):

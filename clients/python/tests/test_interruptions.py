@@ -47,8 +47,8 @@ def test_release_and_close_return_while_the_engine_is_blocked(node, pool, monkey
     monkeypatch.setattr(_engine, "_CLEANUP_WAIT", 0.1)
     client, unblock = fencepost.Client(node.address), threading.Event()
     lease = client.acquire("a", ttl=3600)
-    client._engine()._call_timeout = 0.1
-    client._engine()._post(unblock.wait)
+    client._engine().call_timeout = 0.1
+    client._engine().post(unblock.wait)
     try:
         pool.submit(lease.release).result(LIMIT)
         pool.submit(client.close).result(LIMIT)
@@ -62,8 +62,8 @@ def test_every_wait_ends_while_the_engine_is_blocked(node, pool, monkeypatch):
     client, other, unblock = fencepost.Client(node.address), fencepost.AsyncClient(node.address), threading.Event()
     leases = client.acquire("a", ttl=3), asyncio.run(other.acquire("b", ttl=3))
     for engine in (client._engine(), other._engine()):
-        engine._call_timeout = 0.1
-        engine._post(unblock.wait)
+        engine.call_timeout = 0.1
+        engine.post(unblock.wait)
     try:
         ends = pool.submit(leases[0].wait_ended), pool.submit(asyncio.run, leases[1].wait_ended())
         for call in (lambda: client.acquire("c", wait=math.inf), lambda: asyncio.run(other.get("c"))):

@@ -31,7 +31,7 @@ def test_calls_and_renewals_use_real_time(node, fake, year):
 
 
 GEVENT = """
-import asyncio, logging, sys, threading, gevent.event
+import asyncio, logging, os, sys, threading, gevent.event
 endpoints, domain = sys.argv[1:]
 client, other = fencepost.Client(endpoints), fencepost.Client(endpoints)
 lease = client.acquire(domain, ttl=6)
@@ -45,6 +45,25 @@ before = lease.remaining()
 while before >= (before := lease.remaining()):
     lease.check()
 lease.release()
+# The work of a group runs in greenlets, and a watch does not block them.
+watch, ran = client.observe(domain + "/g/shards"), []
+next(watch)
+def work(shard, lease, stop):
+    ran.append(threading.get_native_id())
+    ran.append(stop.wait())
+worker = gevent.spawn(client.group, domain + "/g", work, shards=1)
+next(each for each in watch if each.changes)
+while not ran:
+    gevent.sleep(0.01)
+# Greenlets survive a fork, but the child must stop the parent's work.
+if (pid := os.fork()) == 0:
+    gevent.get_hub().NOT_ERROR += (fencepost.ClosedError,)
+    worker.join()
+    gevent.idle()
+    os._exit(len(ran) != 2)
+assert os.waitpid(pid, 0)[1] == 0 and len(ran) == 1
+worker.kill()
+assert ran == [threading.get_native_id(), True] and not list(client.list(domain + "/g"))
 lost, logged = gevent.event.AsyncResult(), gevent.event.AsyncResult()
 logging.getLogger("fencepost").addFilter(lambda _: logged.set(threading.get_native_id()))
 waiter.get().on_lost(lambda _: lost.set(threading.get_native_id()))

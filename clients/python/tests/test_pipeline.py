@@ -10,7 +10,7 @@ from scripted import abort, fail, granted
 from support import ENDPOINTS, LIMIT, await_renewal, until
 
 import fencepost
-from fencepost import _engine, _pipeline_stream, _transport
+from fencepost import _engine, _pipeline_stream, _retry
 from fencepost._window import Window
 from fencepost.v1 import lease_pb2 as pb
 
@@ -18,7 +18,7 @@ from fencepost.v1 import lease_pb2 as pb
 async def burst(client, domains, **options):
     """Starts acquires that reach the engine together."""
     posted = threading.Event()
-    client._engine()._post(posted.wait)
+    client._engine().post(posted.wait)
     acquires = [asyncio.create_task(client.acquire(domain, **options)) for domain in domains]
     await asyncio.sleep(0)
     posted.set()
@@ -69,7 +69,7 @@ def test_a_full_stream_gets_a_sibling(node, monkeypatch):
 
 
 def test_waiters_block_neither_a_renewal_nor_an_acquire_and_are_withdrawn(node, suspend, monkeypatch):
-    monkeypatch.setattr(_transport, "_WINDOW", 2)
+    monkeypatch.setattr(_retry, "_WINDOW", 2)
     monkeypatch.setattr(fencepost._clock, "attempt_timeout", lambda _: 3600)
     over = threading.Event()
     node.script["Acquire"] = lambda request, _: (not request.wait_ms or over.wait(2 * LIMIT)) and granted(request)
@@ -100,7 +100,7 @@ def test_a_renewal_overtakes_the_backlog_of_the_engine(scripted, suspend):
             engine._loop.call_soon(renewed.wait, 0.005)
         suspend(3000)
 
-    engine._post(congest)
+    engine.post(congest)
     try:
         await_renewal(lease)
     finally:
@@ -135,8 +135,8 @@ def test_a_close_waits_again_after_progress(node, scripted, monkeypatch):
         if engine._cleanups:
             await asyncio.wait(engine._cleanups, return_when=asyncio.FIRST_COMPLETED)
 
-    monkeypatch.setattr(_engine.Engine, "_await_cleanups", until_one_ends)
-    monkeypatch.setattr(_transport, "_WINDOW", 1)
+    monkeypatch.setattr(_engine.Engine, "await_cleanups", until_one_ends)
+    monkeypatch.setattr(_retry, "_WINDOW", 1)
     for domain in "abcde":
         scripted.acquire(domain, ttl=3600)
     scripted.close()
@@ -210,3 +210,18 @@ def test_a_stream_ends_even_if_its_node_ignores_the_end_of_the_requests(node, sc
     working, node.pipeline = node.pipeline, lingering
     scripted.acquire("a")
     assert ended.wait(LIMIT)
+
+
+@pytest.mark.parametrize(
+    ("options", "grant", "unordered"),
+    [
+        ({"wait": 60}, {}, [False, False]),
+        ({"slots": 2}, {"domain": "a#1"}, [False, True]),
+        ({"slots": 2, "wait": 60}, {"domain": "a#1"}, [True, True]),
+        ({"shared": True, "wait": 60}, {"share": {"domain": "a#0", "token": 8}}, [True, True]),
+    ],
+)
+def test_slots_and_shares_need_no_order(node, scripted, options, grant, unordered):
+    node.script["Acquire"] = lambda request, _: granted(request, **grant)
+    scripted.acquire("a", **options).release()
+    assert [node.batches[0][0].unordered, node.batches[-1][0].unordered] == unordered

@@ -1,4 +1,4 @@
-"""Runs each Python block of the README as a program."""
+"""Runs each Python block of the README as a program, or with pytest."""
 
 import os
 import re
@@ -15,13 +15,23 @@ OUTPUTS = [
     r"working under token \d{16}\n",
     r"",
     r"(job \d under token \d{16}\n){3}no leader\n",
+    r"accounts/a\naccounts/b\naccounts/a went to .+\n",
+    r"tenant-42 under token \d{16}\n",
+    r"(?s).*\n1 passed in .*",
 ]
 
 
 @pytest.mark.parametrize(("code", "output"), list(zip(BLOCKS, OUTPUTS, strict=True)), ids=range(len(BLOCKS)))
-def test_block(code, output):
+def test_block(code, output, tmp_path):
     database = {f"PG{name.upper()}": str(value) for name, value in SERVERS["postgres"].items()}
     environment = {**os.environ, **database, "FENCEPOST_ENDPOINTS": ENDPOINTS}
-    done = subprocess.run([sys.executable, "-c", code], env=environment, capture_output=True, text=True, timeout=LIMIT)
-    assert (done.returncode, done.stderr) == (0, "")
+    program, runner = tmp_path / "program.py", []
+    program.write_text(code)
+    if "def test_" in code:
+        runner = ["-m", "pytest", "-q", "-Werror"]
+        environment |= {"FENCEPOST_TEST_COMMAND": SERVERS["cli"][-1], "FENCEPOST_CA_FILE": "of-another-cluster"}
+    done = subprocess.run(
+        [sys.executable, *runner, program], cwd=tmp_path, env=environment, capture_output=True, text=True, timeout=LIMIT
+    )
+    assert (done.returncode, done.stderr) == (0, ""), done.stdout
     assert re.fullmatch(output, done.stdout)

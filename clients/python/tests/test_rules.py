@@ -1,6 +1,7 @@
 """The rules of lease.proto, against a scripted node and with a clock that the test moves."""
 
 import threading
+from datetime import timedelta
 
 import pytest
 from scripted import ScriptedNode, fail, granted, live
@@ -208,7 +209,7 @@ def test_a_failure_after_a_possible_effect_has_an_unknown_outcome(node, scripted
 
 
 def test_endpoints_of_two_clusters_get_no_acquire(node, monkeypatch):
-    monkeypatch.setattr(fencepost._transport, "_SURVEY", LIMIT)
+    monkeypatch.setattr(fencepost._retry, "_SURVEY", LIMIT)
     with ScriptedNode() as foreign, fencepost.Client([node.address, foreign.address]) as client:
         foreign.header.update(cluster="other", incarnation="b", revision=900)
         with pytest.raises(fencepost.UnexpectedResponseError, match="two clusters"):
@@ -230,3 +231,35 @@ def test_a_running_client_ignores_another_cluster_and_follows_a_restore(node):
         node.header.update(incarnation="restored", revision=200)
         assert client.acquire("a").incarnation == "restored"
         assert foreign.received["Acquire"] == []
+
+
+def test_a_time_may_be_a_timedelta(node):
+    minute = timedelta(minutes=1)
+    with fencepost.Client(node.address, call_timeout=minute) as client:
+        lease = client.acquire("a", ttl=minute, wait=minute, cool_down=2 * minute)
+        assert not lease.wait_ended(timedelta(milliseconds=1))
+    assert (lease.ttl, node.received["Acquire"][0].cool_down_ms) == (60, 120_000)
+
+
+def test_a_grant_without_a_share_is_withdrawn(node, scripted):
+    with pytest.raises(fencepost.UnexpectedResponseError, match="ignored shared"):
+        scripted.acquire("a", shared=True)
+    assert until(lambda: node.ids("Withdraw")) == node.ids("Acquire")
+
+
+def test_only_a_renewal_after_a_clock_jump_ends_the_jeopardy(node, scripted, suspend, monkeypatch):
+    respond, real = threading.Semaphore(0), fencepost._clock.unix_time
+    monkeypatch.setattr(fencepost._clock, "attempt_timeout", lambda _: LIMIT)
+    node.script["Renew"] = lambda request, _: respond.acquire(timeout=LIMIT) and live(request)
+    lease = scripted.acquire("a", ttl=6000)
+    suspend(1800)
+    until(lambda: node.received["Renew"])
+    assert not lease.in_jeopardy()
+    monkeypatch.setattr(fencepost._clock, "unix_time", lambda: real() + 4000)
+    assert (lease.in_jeopardy(), lease.state, lease.is_held()) == (True, "held", True)
+    respond.release()
+    until(lambda: len(node.received["Renew"]) == 2)
+    assert lease.in_jeopardy()
+    respond.release()
+    until(lambda: not lease.in_jeopardy())
+    lease.check()

@@ -2,6 +2,7 @@
 
 import importlib.metadata
 import os
+import re
 import signal
 import socket
 import subprocess
@@ -9,7 +10,7 @@ import sys
 from pathlib import Path
 
 import pytest
-from support import LIMIT, until
+from support import ENDPOINTS, LIMIT, until
 
 GUNICORN = [sys.executable, "-m", "gunicorn", "--bind=fd://{fd}", "--no-control-socket", "served_app"]
 CELERY = [sys.executable, "-m", "celery", "--app=served_app:tasks", "worker", "--concurrency=1"]
@@ -51,3 +52,32 @@ def test_a_worker_keeps_its_lease_while_it_waits_and_while_it_is_idle(client, do
         finally:
             os.killpg(server.pid, signal.SIGKILL)
             server.wait()
+
+
+FAST_SCHEDULE = """
+app.conf.beat_schedule["report"]["schedule"] = 1
+app.conf.broker_url = "filesystem://"
+app.conf.broker_transport_options = {"data_folder_in": "queue", "data_folder_out": "queue"}
+"""
+
+
+def test_the_celery_beat_recipe_runs_the_task_of_two_schedulers_once(tmp_path):
+    page = (Path(__file__).parents[3] / "docs/coming-from.md").read_text()
+    (tmp_path / "tasks.py").write_text(
+        re.search(r"### Celery beat.*?```python\n(.*?)```", page, re.S)[1] + FAST_SCHEDULE
+    )
+    (tmp_path / "queue").mkdir()
+    command = [sys.executable, "-m", "celery", "--app=tasks", "worker", "--beat", "--concurrency=1", "--loglevel=info"]
+    logs, hosts = [tmp_path / "a.log", tmp_path / "b.log"], []
+    try:
+        for log in logs:
+            log.touch()
+            own = [f"--logfile={log}", f"--schedule={log.stem}", f"--hostname={log.stem}"]
+            environment = {**os.environ, "FENCEPOST_ENDPOINTS": ENDPOINTS}
+            hosts.append(subprocess.Popen([*command, *own], cwd=tmp_path, env=environment, start_new_session=True))
+        until(lambda: all("succeeded" in log.read_text() for log in logs))
+    finally:
+        for host in hosts:
+            os.killpg(host.pid, signal.SIGKILL)
+            host.wait()
+    assert sum(log.read_text().count("report under token") for log in logs) == 1

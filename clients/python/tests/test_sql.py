@@ -2,7 +2,9 @@
 
 import asyncio
 import contextlib
+from datetime import timedelta
 
+import asyncpg
 import django.conf
 import django.db.transaction
 import django.test
@@ -20,6 +22,7 @@ import fencepost
 PG, MY = SERVERS["postgres"], SERVERS["mariadb"]
 DSN = "postgresql://{user}@{host}:{port}/{database}".format(**PG)
 URLS = {
+    "asyncpg": DSN.replace(":", "+asyncpg:", 1),
     "psycopg": DSN.replace(":", "+psycopg:", 1),
     "psycopg2": DSN.replace(":", "+psycopg2:", 1),
     "mariadb": "mysql+pymysql://{user}@{host}:{port}/{database}".format(**MY),
@@ -63,6 +66,16 @@ async def with_psycopg_async(lease, statement, autocommit):
         await db.execute(statement)
 
 
+async def with_asyncpg(lease, statement, autocommit):
+    async with (
+        asyncpg.create_pool(DSN, min_size=1) as pool,
+        pool.acquire() as db,
+        contextlib.nullcontext() if autocommit else db.transaction(),
+    ):
+        await fencepost.fence_async(db, lease, limit=timedelta(minutes=1))
+        await db.execute(statement)
+
+
 def with_psycopg2(lease, statement, autocommit):
     with contextlib.closing(psycopg2.connect(DSN)) as db:
         db.autocommit = autocommit
@@ -87,9 +100,9 @@ def with_sqlalchemy(driver, open_transaction):
     return write
 
 
-def with_sqlalchemy_async(open_transaction):
+def with_sqlalchemy_async(open_transaction, driver="psycopg"):
     async def write(lease, statement, autocommit):
-        async with open_transaction(engine_of(URLS["psycopg"], autocommit, sqlalchemy_async.create_async_engine)) as db:
+        async with open_transaction(engine_of(URLS[driver], autocommit, sqlalchemy_async.create_async_engine)) as db:
             await fencepost.fence_async(db, lease)
             await db.execute(sqlalchemy.text(statement))
 
@@ -117,6 +130,8 @@ WRITERS = {
     "SQLAlchemy AsyncSession": with_sqlalchemy_async(
         lambda engine: sqlalchemy_async.async_sessionmaker(engine).begin()
     ),
+    "asyncpg": with_asyncpg,
+    "asyncpg SQLAlchemy": with_sqlalchemy_async(lambda engine: engine.begin(), "asyncpg"),
     "Django": with_django("default"),
     "MariaDB PyMySQL": with_pymysql,
     "MariaDB SQLAlchemy": with_sqlalchemy("mariadb", lambda engine: engine.begin()),
@@ -168,7 +183,7 @@ def test_autocommit_is_rejected(client, domain, writer):
     assert ledger.tokens(domain) == [lease.token]
 
 
-@pytest.mark.parametrize("writer", [name for name in WRITERS if not name.startswith("MariaDB")])
+@pytest.mark.parametrize("writer", [name for name in WRITERS if not name.startswith(("MariaDB", "asyncpg"))])
 def test_a_fence_takes_one_statement(client, domain, writer, monkeypatch):
     steps, sent = fencepost._sql._postgres_steps, []
 

@@ -1,10 +1,12 @@
 /** Tests the built wheel of `clients/python` against real servers, and checks its source. */
-import { mkdtemp, readFile, rm } from 'node:fs/promises';
+import { cp, mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { installedWheel, output, PACKAGE, pythonMissing, pythonWith } from './environment.js';
 import { serversMissing, startServers } from './servers.js';
+
+const PASSED = /^\d+ passed in /m;
 
 describe.concurrent('the installed wheel', () => {
   const started: AsyncDisposable[] = [];
@@ -32,7 +34,7 @@ describe.concurrent('the installed wheel', () => {
     const typed = await output([installed.python, '-c', marker], PACKAGE);
     expect(typed).toContain('/venv/lib/');
     expect(await readFile(typed, 'utf8')).toBe('');
-    expect(await pytest(installed.python, '--ignore=tests/test_servers.py')).toMatch(/^\d+ passed in /m);
+    expect(await pytest(installed.python, '--ignore=tests/test_servers.py')).toMatch(PASSED);
   });
 
   it('passes the tests without a database on the oldest dependencies', { tags: ['full'] }, async (context) => {
@@ -40,14 +42,35 @@ describe.concurrent('the installed wheel', () => {
     if (missing !== undefined) context.skip(missing);
     await using installed = await installedWheel('requirements-oldest.txt');
     const ignored = ['sql', 'readme', 'patches', 'servers'].map((name) => `--ignore=tests/test_${name}.py`);
-    expect(await pytest(installed.python, ...ignored)).toMatch(/^\d+ passed in /m);
+    expect(await pytest(installed.python, ...ignored)).toMatch(PASSED);
   });
 
   it('holds leases under Gunicorn, uWSGI and Celery', { tags: ['full'] }, async (context) => {
     const missing = pythonMissing ?? serversMissing;
     if (missing !== undefined) context.skip(missing);
     await using installed = await installedWheel('requirements-servers.txt');
-    expect(await pytest(installed.python, 'tests/test_servers.py')).toMatch(/^\d+ passed in /m);
+    expect(await pytest(installed.python, 'tests/test_servers.py')).toMatch(PASSED);
+  });
+
+  // The README's blocks use fixed domains, so this test runs alone.
+  it('works from a git URL, on the newest dependencies', { tags: ['full'], concurrent: false }, async (context) => {
+    const missing = pythonMissing ?? serversMissing;
+    if (missing !== undefined) context.skip(missing);
+    const home = await mkdtemp(join(tmpdir(), 'fencepost-git-'));
+    context.onTestFinished(() => rm(home, { recursive: true }));
+    // A repository of its own also has the uncommitted changes.
+    await cp(PACKAGE, join(home, 'clients/python'), { recursive: true });
+    const [install = 'false'] = /pip install "git\+.*/.exec(await readFile(join(PACKAGE, 'README.md'), 'utf8')) ?? [];
+    const script = `git init
+      git add .
+      git -c user.name=test -c user.email=test@example.com commit -m test
+      python3 -m venv venv
+      . venv/bin/activate
+      ${install.replace('/path/to/fencepost', '$PWD')}
+      pip install pytest 'psycopg[binary]'`;
+    await output(['sh', '-ec', script], home);
+    const files = ['readme', 'client', 'pipeline'].map((name) => `tests/test_${name}.py`);
+    expect(await pytest(join(home, 'venv/bin/python'), ...files)).toMatch(PASSED);
   });
 });
 

@@ -6,6 +6,7 @@ from ._errors import (
     AbortedError,
     ClosedError,
     ClusterError,
+    CompactedError,
     FencepostError,
     FenceRejectedError,
     FenceSetupError,
@@ -19,27 +20,34 @@ from ._errors import (
     UnreachableError,
 )
 from ._lease import AsyncLease, Lease
-from ._names import encode_domain
-from ._options import AcquireOptions, LeaseOptions
+from ._names import encode_domain, shard_of
+from ._options import AcquireAllOptions, AcquireOptions, GroupOptions, LeaseOptions
 from ._settings import Tls
 from ._sql import fence, fence_async
-from ._views import DomainInfo, LeaseInfo
+from ._views import Change, DomainInfo, DomainSummary, Ended, Granted, LeaseInfo, Observation, QueueChanged, Successor
 
 __version__ = "0.3.0"
 
 __all__ = [
     "AbortedError",
+    "AcquireAllOptions",
     "AcquireOptions",
     "AsyncClient",
     "AsyncLease",
+    "Change",
     "Client",
     "ClosedError",
     "ClusterError",
+    "CompactedError",
     "DomainInfo",
+    "DomainSummary",
+    "Ended",
     "FenceRejectedError",
     "FenceSetupError",
     "FencepostError",
     "ForkError",
+    "Granted",
+    "GroupOptions",
     "InvalidOptionsError",
     "Lease",
     "LeaseInfo",
@@ -47,11 +55,15 @@ __all__ = [
     "LeaseOptions",
     "NoTransactionError",
     "NotGrantedError",
+    "Observation",
+    "QueueChanged",
     "StaleTokenError",
+    "Successor",
     "Tls",
     "UnexpectedResponseError",
     "UnreachableError",
     "encode_domain",
     "fence",
     "fence_async",
+    "shard_of",
 ]

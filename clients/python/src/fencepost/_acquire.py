@@ -8,9 +8,9 @@ from collections.abc import Callable
 from . import _clock
 from ._errors import ClusterError, FencepostError, NotGrantedError, UnexpectedResponseError
 from ._options import DAY, LeaseRequest, milliseconds
-from ._transport import Reply, Transport, pause
-from ._views import optional_lease_info, reason_of
-from ._warnings import WaitWarnings
+from ._retry import Reply, Transport, pause
+from ._views import optional_lease_info, reason_of, ref_of
+from ._warnings import WaitWarnings, Warn
 from .v1 import lease_pb2 as pb
 
 _PAUSE = 0.2
@@ -31,6 +31,7 @@ class Acquisition:
         holder: str,
         call_timeout: float,
         withdraw: Callable[[str, str], object],
+        warn: Warn | None,
     ) -> None:
         self._transport = transport
         self._wanted = wanted
@@ -44,7 +45,7 @@ class Acquisition:
         """Whether the current request id may hold a lease or a queue position, now or through a delayed call."""
         self._withdrawn = False
         """Whether any request id needed a withdrawal."""
-        self._warnings = WaitWarnings(wanted.domain)
+        self._warn = warn or WaitWarnings(wanted.domain).warn
 
     async def run(self) -> Reply[pb.AcquireResponse]:
         """Returns the grant, with the send time of the call that last confirmed it."""
@@ -112,6 +113,7 @@ class Acquisition:
             slots=wanted.slots,
             seen_revision=max(self._seen_revision, self._transport.seen_revision),
             min_hold_ms=milliseconds(wanted.min_hold),
+            shared=wanted.shared,
         )
 
     async def _poll(self, request: pb.AcquireRequest) -> Reply[pb.AcquireResponse] | None:
@@ -160,16 +162,17 @@ class Acquisition:
         name = lease.domain if request.slots == 1 else lease.domain.partition("#")[0]
         if response.request_id != request.request_id or name != request.domain:
             raise UnexpectedResponseError(f"The response to the acquire of {request.domain} belongs to another call.")
-        if lease.min_hold_ms != request.min_hold_ms:
+        if lease.min_hold_ms != request.min_hold_ms or (request.shared and not lease.HasField("share")):
+            option = "shared" if request.shared else "min_hold"
             raise UnexpectedResponseError(
-                f"{request.domain}: a node ignored min_hold, so the grant was withdrawn. Upgrade all members first."
+                f"{request.domain}: a node ignored {option}, so the grant was withdrawn. Upgrade all members first."
             )
 
     async def _confirm(self, grant: Reply[pb.AcquireResponse]) -> Reply[pb.AcquireResponse] | None:
         """Renews a grant that took over a third of the TTL to arrive. Returns None if it is no longer usable."""
         lease = grant.response.granted
         ttl, sent_at = lease.ttl_ms / 1000, grant.sent_at
-        request = pb.RenewRequest(leases=[pb.LeaseRef(domain=lease.domain, token=lease.token)])
+        request = pb.RenewRequest(leases=[ref_of(lease)])
         while _clock.now() - sent_at > ttl / 3:
             deadline = _clock.safe_deadline(sent_at, ttl)
             left = min(deadline, self._ends_at) - _clock.now()
@@ -196,7 +199,7 @@ class Acquisition:
     async def _pause_or_raise(self, error: FencepostError) -> None:
         if not error.retryable or _clock.now() >= self._wait_ends_at:
             raise error
-        self._warnings.warn(error)
+        self._warn(error)
         await pause(_PAUSE)
 
     def _time_for_call(self) -> float:

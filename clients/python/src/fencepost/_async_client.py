@@ -4,14 +4,18 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Iterable
 from typing import TYPE_CHECKING, TypeVar
 
 from ._base_client import BaseClient
+from ._elect import campaign_job, next_leader
 from ._errors import LeaseLostError, NotGrantedError, StaleTokenError
+from ._group.runners import TaskRunner
 from ._lease import AsyncLease
-from ._options import AcquireOptions, LeaseOptions, campaign_request, lease_request
-from ._views import DomainInfo, LeaseInfo
+from ._observe import Observer, list_page
+from ._options import AcquireAllOptions, AcquireOptions, GroupOptions, LeaseOptions, campaign_request, lease_request
+from ._several import acquire_all
+from ._views import DomainInfo, DomainSummary, LeaseInfo, Observation, domain_summary
 from ._work import check_work, checked_decorator, run_work_async
 
 if TYPE_CHECKING:
@@ -44,6 +48,20 @@ class AsyncClient(BaseClient):
                 raise
             return None
 
+    @checked_decorator
+    @contextlib.asynccontextmanager
+    async def leases(
+        self, domains: Iterable[str], **options: Unpack[AcquireAllOptions]
+    ) -> AsyncIterator[tuple[AsyncLease, ...]]:
+        """Works like `lease`, for the leases of `acquire_all`."""
+        async with contextlib.AsyncExitStack() as stack:
+            yield tuple(map(stack.push_async_exit, await self.acquire_all(domains, **options)))
+
+    async def acquire_all(self, domains: Iterable[str], **options: Unpack[AcquireAllOptions]) -> tuple[AsyncLease, ...]:
+        """Works like `Client.acquire_all`. A cancellation gives up all domains."""
+        engine = self._engine()
+        return tuple(AsyncLease(engine, each) for each in await engine.run_async(acquire_all(engine, domains, options)))
+
     async def elect(
         self, domain: str, lead: Callable[[AsyncLease], Awaitable[T]], **options: Unpack[LeaseOptions]
     ) -> T:
@@ -55,7 +73,7 @@ class AsyncClient(BaseClient):
         wanted = campaign_request(domain, options)
         while True:
             engine = self._engine()
-            lease = AsyncLease(engine, await engine.run_async(engine.campaign(wanted)))
+            lease = AsyncLease(engine, await engine.run_async(campaign_job(engine, wanted)))
             try:
                 async with lease:
                     return await self._lead_while_held(lease, lead)
@@ -64,13 +82,45 @@ class AsyncClient(BaseClient):
                 if not lease._was_deposed():
                     raise
 
+    async def group(
+        self,
+        name: str,
+        work: Callable[[int, AsyncLease], Awaitable[object]],
+        *,
+        shards: int,
+        **options: Unpack[GroupOptions],
+    ) -> None:
+        """Works like `Client.group`, but runs `work(shard, lease)` as a task, and cancels that task to stop it.
+
+        Cancel this call to leave the group. The cancellation is raised after the shards are released.
+        """
+        check_work(work, awaited=True)
+        await TaskRunner(self._engine(), name, shards, options, work).run()
+
+    async def list(self, prefix: str = "") -> AsyncIterator[DomainSummary]:
+        """Works like `Client.list`, for `async for`."""
+        page = None
+        while page is None or page.next_page_token:
+            engine = self._engine()
+            page = await engine.run_async(list_page(engine, prefix, page))
+            for domain in page.domains:
+                yield domain_summary(domain)
+
+    async def observe(self, prefix: str = "", *, from_revision: int = 0) -> AsyncGenerator[Observation, None]:
+        """Works like `Client.observe`, for `async for`. A cancellation ends the watch."""
+        with contextlib.closing(Observer(prefix, from_revision)) as observer:
+            while True:
+                engine = self._engine()
+                for observation in await engine.run_async(observer.read(engine)):
+                    yield observation
+
     async def observe_leader(self, domain: str) -> AsyncIterator[LeaseInfo | None]:
         """Works like `Client.observe_leader`, for `async for`."""
         leader = (await self.get(domain)).lease
         while True:
             yield leader
             engine = self._engine()
-            leader = await engine.run_async(engine.next_leader(domain, leader))
+            leader = await engine.run_async(next_leader(engine, domain, leader))
 
     async def get(self, domain: str) -> DomainInfo:
         """Works like `Client.get`."""

@@ -3,6 +3,7 @@
 import atexit
 import weakref
 from collections.abc import Sequence
+from datetime import timedelta
 
 from ._engine import Engine
 from ._errors import ClosedError
@@ -23,7 +24,7 @@ class BaseClient:
         tls: Tls | None = None,
         bearer_token: str | None = None,
         bearer_token_file: FilePath | None = None,
-        call_timeout: float = 30,
+        call_timeout: float | timedelta = 30,
     ) -> None:
         """Validates the arguments, or raises `InvalidOptionsError`. The client connects at its first call.
 

@@ -11,7 +11,6 @@ import grpc
 
 from . import _clock
 from ._errors import Outcome
-from .v1 import lease_pb2 as pb
 
 _SERVICE = "/fencepost.v1.LeaseService"
 _OPTIONS = (
@@ -55,6 +54,7 @@ class Failure:
 
 
 TIMED_OUT = Failure("DEADLINE_EXCEEDED", "no response in time")
+UNREADABLE = Failure("INTERNAL", "the response cannot be decoded")
 DENIED = {"UNAUTHENTICATED", "PERMISSION_DENIED"}
 
 Done = Callable[[bytes | Failure], None]
@@ -63,13 +63,12 @@ Write = Callable[[bytes | None], object]
 
 class Channel(Protocol):
     def start(self, call: Call, done: Done) -> Callable[[], object]:
-        """Starts a call and returns a function that cancels it. `done` runs at most once, on any thread.
+        """Starts a call and returns a function that cancels it. `done` runs at most once, on any thread."""
 
-        The result of a Watch is its first message that may concern the lease whose domain is the watched prefix.
-        """
+    def open_stream(self, token: str | None, receive: Done, watch: bytes | None = None) -> Write:
+        """Starts a Pipeline, or a Watch with the request `watch`.
 
-    def open_pipeline(self, token: str | None, receive: Done) -> Write:
-        """Starts a Pipeline stream, and returns a function that writes a message without blocking. None cancels it.
+        The returned function writes a message without blocking. None cancels the stream, and must be the last write.
 
         `receive` runs on any thread, with each message and then with one `Failure`.
         """
@@ -99,20 +98,16 @@ class GrpcChannel:
 
     def start(self, call: Call, done: Done) -> Callable[[], object]:
         path, metadata = f"{_SERVICE}/{call.method}", _metadata(call.token)
-        if call.method == "Watch":
-            rpc = self._channel.unary_stream(path)(call.request, _Timeout(call.timeout), metadata)
-            domain = pb.WatchRequest.FromString(call.request).prefix
-            threading.Thread(
-                target=lambda: done(_first_change(rpc, domain)), name="fencepost-watch", daemon=True
-            ).start()
-        else:
-            rpc = self._channel.unary_unary(path).future(call.request, _Timeout(call.timeout), metadata)
-            rpc.add_done_callback(lambda _: done(rpc.result() if rpc.code() == grpc.StatusCode.OK else _failure(rpc)))
+        rpc = self._channel.unary_unary(path).future(call.request, _Timeout(call.timeout), metadata)
+        rpc.add_done_callback(lambda _: done(rpc.result() if rpc.code() == grpc.StatusCode.OK else _failure(rpc)))
         return lambda: rpc.cancel()
 
-    def open_pipeline(self, token: str | None, receive: Done) -> Write:
+    def open_stream(self, token: str | None, receive: Done, watch: bytes | None = None) -> Write:
         outbox: queue.SimpleQueue[bytes | None] = queue.SimpleQueue()
-        rpc = self._channel.stream_stream(f"{_SERVICE}/Pipeline")(iter(outbox.get, None), None, _metadata(token))
+        if watch is None:
+            rpc = self._channel.stream_stream(f"{_SERVICE}/Pipeline")(iter(outbox.get, None), None, _metadata(token))
+        else:
+            rpc = self._channel.unary_stream(f"{_SERVICE}/Watch")(watch, None, _metadata(token))
 
         def read() -> None:
             # gRPC raises ValueError for a read on a closed channel.
@@ -132,7 +127,9 @@ class GrpcChannel:
                 rpc.cancel()
 
         self._streams.add(rpc)
-        threading.Thread(target=read, name="fencepost-pipeline", daemon=True).start()
+        threading.Thread(
+            target=read, name="fencepost-pipeline" if watch is None else "fencepost-watch", daemon=True
+        ).start()
         return write
 
     def close(self) -> None:
@@ -141,21 +138,6 @@ class GrpcChannel:
 
 def _metadata(token: str | None) -> tuple[tuple[str, str], ...]:
     return () if token is None else (("authorization", f"Bearer {token}"),)
-
-
-def _first_change(stream: Any, domain: str) -> bytes | Failure:
-    try:
-        for data in stream:
-            message = pb.WatchResponse.FromString(data)
-            changed = {
-                name for each in message.events.events for name in (each.granted.domain, each.ended.lease.domain)
-            }
-            if domain in changed or message.HasField("compacted"):
-                return bytes(data)
-    except (grpc.RpcError, ValueError):
-        # gRPC raises ValueError for a read on a closed channel.
-        pass
-    return _failure(stream)
 
 
 def _failure(rpc: Any) -> Failure:

@@ -4,14 +4,18 @@ from __future__ import annotations
 
 import contextlib
 import threading
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Generator, Iterable, Iterator
 from typing import TYPE_CHECKING, TypeVar
 
 from ._base_client import BaseClient
-from ._errors import LeaseLostError, NotGrantedError, StaleTokenError
+from ._elect import campaign_job, next_leader
+from ._errors import AbortedError, LeaseLostError, NotGrantedError, StaleTokenError
+from ._group.runners import ThreadRunner
 from ._lease import Lease
-from ._options import AcquireOptions, LeaseOptions, campaign_request, lease_request
-from ._views import DomainInfo, LeaseInfo
+from ._observe import Observer, list_page
+from ._options import AcquireAllOptions, AcquireOptions, GroupOptions, LeaseOptions, campaign_request, lease_request
+from ._several import acquire_all
+from ._views import DomainInfo, DomainSummary, LeaseInfo, Observation, domain_summary
 from ._work import check_work, checked_decorator, run_work
 
 if TYPE_CHECKING:
@@ -62,6 +66,26 @@ class Client(BaseClient):
                 raise
             return None
 
+    @checked_decorator
+    @contextlib.contextmanager
+    def leases(
+        self, domains: Iterable[str], *, abort: threading.Event | None = None, **options: Unpack[AcquireAllOptions]
+    ) -> Iterator[tuple[Lease, ...]]:
+        """Works like `lease`, for the leases of `acquire_all`."""
+        with contextlib.ExitStack() as stack:
+            yield tuple(map(stack.enter_context, self.acquire_all(domains, abort=abort, **options)))
+
+    def acquire_all(
+        self, domains: Iterable[str], *, abort: threading.Event | None = None, **options: Unpack[AcquireAllOptions]
+    ) -> tuple[Lease, ...]:
+        """Returns a lease for each domain, in the given order. The caller must release each one.
+
+        It takes the domains in byte order, so such calls cannot deadlock. After an error it holds none. It raises the
+        errors of `acquire`, or `LeaseLostError` if one lease is lost during the wait for another.
+        """
+        engine = self._engine()
+        return tuple(Lease(engine, each) for each in engine.run(acquire_all(engine, domains, options), abort))
+
     def elect(
         self,
         domain: str,
@@ -80,7 +104,7 @@ class Client(BaseClient):
         wanted = campaign_request(domain, options)
         while True:
             engine = self._engine()
-            lease = Lease(engine, engine.run(engine.campaign(wanted), abort))
+            lease = Lease(engine, engine.run(campaign_job(engine, wanted), abort))
             try:
                 with lease:
                     return run_work(lead, lease)
@@ -88,6 +112,50 @@ class Client(BaseClient):
                 lease._raise_if_closed()
                 if not lease._was_deposed():
                     raise
+
+    def group(
+        self,
+        name: str,
+        work: Callable[[int, Lease, threading.Event], object],
+        *,
+        shards: int,
+        abort: threading.Event | None = None,
+        **options: Unpack[GroupOptions],
+    ) -> None:
+        """Joins a group, and calls `work(shard, lease, stop)` in a new thread for each shard that this worker gets.
+
+        The work must return once `stop` is set. Work that raises starts again after a pause. The name is a domain of
+        up to 210 bytes, and `shards` is from 1 to 1 000. Another number than the group's raises `InvalidOptionsError`.
+
+        After `abort` the worker stops its work, releases its shards and returns. An interrupt, such as Ctrl-C, is
+        raised after the same steps. `close` does not wait for the work, and ends this call with `ClosedError`.
+        """
+        check_work(work, awaited=False)
+        ThreadRunner(self._engine(), name, shards, options, work).run(abort)
+
+    def list(self, prefix: str = "") -> Iterator[DomainSummary]:
+        """Yields the domains under a prefix that are held, in cool-down or have waiters, in byte order.
+
+        Each page of up to 1 000 domains is a linearizable read. The pages do not form one snapshot.
+        """
+        page = None
+        while page is None or page.next_page_token:
+            engine = self._engine()
+            page = engine.run(list_page(engine, prefix, page))
+            yield from map(domain_summary, page.domains)
+
+    def observe(
+        self, prefix: str = "", *, from_revision: int = 0, abort: threading.Event | None = None
+    ) -> Generator[Observation, None, None]:
+        """Yields the changes under a prefix, each once and in order, until `abort` is set or the generator is closed.
+
+        The watch starts at `from_revision`, or by default with its first item. It resumes on any node, and fails after
+        none has served it for `call_timeout`. It raises `CompactedError` if no node retains the next changes.
+        """
+        with contextlib.closing(Observer(prefix, from_revision)) as observer, contextlib.suppress(AbortedError):
+            while True:
+                engine = self._engine()
+                yield from engine.run(observer.read(engine), abort)
 
     def observe_leader(self, domain: str) -> Iterator[LeaseInfo | None]:
         """Yields the domain's lease, or None if it has none: first the current one, then after each change.
@@ -98,7 +166,7 @@ class Client(BaseClient):
         while True:
             yield leader
             engine = self._engine()
-            leader = engine.run(engine.next_leader(domain, leader))
+            leader = engine.run(next_leader(engine, domain, leader))
 
     def get(self, domain: str) -> DomainInfo:
         """Reads the lease and the queue length of a domain. The read is linearizable."""

@@ -32,6 +32,11 @@ def unix_time() -> float:
     return _read("CLOCK_REALTIME", "time")
 
 
+def skew() -> float:
+    """Returns the wall clock's lead over `now`. It changes if either jumps, as after a virtual machine's pause."""
+    return unix_time() - now()
+
+
 def safe_deadline(sent_at: float, ttl: float) -> float:
     """Returns the time until which the holder may act, if the cluster confirmed a call that was sent at `sent_at`.
 

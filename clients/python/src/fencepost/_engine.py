@@ -11,16 +11,17 @@ import threading
 from collections.abc import Callable, Coroutine, Iterable, Iterator
 from typing import Any, Generic, TypeVar
 
+from . import _clock
 from ._acquire import Acquisition
 from ._errors import AbortedError, ClosedError, FencepostError, InvalidOptionsError, LeaseLostError, UnreachableError
 from ._holding import Holding
 from ._options import LeaseRequest, valid_domain
 from ._renewer import Renewer
+from ._retry import Transport
 from ._settings import Settings
 from ._threads import Latch, Loop, native, resolve, start_thread
-from ._transport import Transport, pause
-from ._views import DomainInfo, LeaseInfo, domain_info, optional_lease_info
-from ._warnings import WaitWarnings
+from ._views import DomainInfo, domain_info
+from ._warnings import Warn
 from .v1 import lease_pb2 as pb
 
 T = TypeVar("T")
@@ -28,9 +29,8 @@ T = TypeVar("T")
 # An interrupt or the exit waits this many seconds for releases and withdrawals. A close waits again after progress.
 _CLEANUP_WAIT = 2.0
 _WITHDRAW_TIMEOUT = 30.0
-_CAMPAIGN_PAUSE = 1.0
 # A blocked caller wakes this often, in seconds. An event has no callbacks, and a signal may reach another thread.
-_POLL_INTERVAL = 0.1
+POLL_INTERVAL = 0.1
 # A task wakes only to notice a stall, this many times within its limit. Thousands of tasks may wait.
 _STALL_CHECKS = 4
 
@@ -51,7 +51,7 @@ class Job(Generic[T]):
 
 
 class Engine:
-    """Any thread may call the public methods. Jobs run on the engine.
+    """Any thread may create, run and post jobs. Only jobs use `transport` and the methods from `hold` on.
 
     No wait relies on the engine's thread to end it. That thread may need a lock, such as that of a log handler, which
     the code under a signal handler holds, or which a fork has copied in its locked state.
@@ -59,16 +59,16 @@ class Engine:
 
     def __init__(self, settings: Settings) -> None:
         self.closed = Latch()
-        self._call_timeout = settings.call_timeout
+        self.call_timeout = settings.call_timeout
         self._holder = settings.holder or f"{socket.gethostname()[:200]}/pid-{os.getpid()}"
-        self._transport = Transport(settings)
+        self.transport = Transport(settings)
         self._tasks: set[asyncio.Task[Any]] = set()
         self._cleanups: set[asyncio.Task[Any]] = set()
         self._flushes: set[asyncio.Future[None]] = set()
         """These futures are resolved when no cleanup is left."""
         self._cleaned = 0
         """Counts the releases and withdrawals that the cluster has confirmed."""
-        self._renewer = Renewer(self._transport, lambda work: self._spawn(work, self._tasks))
+        self._renewer = Renewer(self.transport, self.spawn)
         self._loop = Loop()
         self._lock = native("_thread", "RLock")()
         self._pid = os.getpid()
@@ -81,8 +81,8 @@ class Engine:
         if abort is not None and abort.is_set():
             raise AbortedError
         try:
-            self._post(self._start, job)
-            for duration in self._while_running(_POLL_INTERVAL):
+            self.post(self.start, job)
+            for duration in self.while_running(POLL_INTERVAL):
                 done = job.done.wait(duration)
                 if abort is not None and abort.is_set():
                     raise AbortedError
@@ -100,9 +100,9 @@ class Engine:
         loop = asyncio.get_running_loop()
         # A task of a closed loop never resumes. This callback is the first, so the task cannot have the result yet.
         job.done.listen(lambda: self._abandon(job) if loop.is_closed() else None)
-        self._post(self._start, job)
+        self.post(self.start, job)
         try:
-            for duration in self._while_running(self._stall_limit() / _STALL_CHECKS):
+            for duration in self.while_running(self._stall_limit() / _STALL_CHECKS):
                 if await job.done.wait_async(duration):
                     break
         except BaseException:
@@ -113,7 +113,7 @@ class Engine:
     def release_and_wait(self, holding: Holding) -> LeaseLostError | None:
         """Runs the job of `release`, and blocks for a limited time. An interrupt does not stop the Release."""
         job = self.release(holding)
-        self._post(self._start, job)
+        self.post(self.start, job)
         # The garbage collector may end a generator's `with` block on the engine's thread, which cannot wait for itself.
         if asyncio._get_running_loop() is self._loop:
             return None
@@ -121,9 +121,9 @@ class Engine:
 
     def flush(self) -> None:
         """Waits briefly for the releases and withdrawals in flight."""
-        job = Job(self._await_cleanups)
+        job = Job(self.await_cleanups)
         try:
-            self._post(self._start, job)
+            self.post(self.start, job)
         except ClosedError:
             return
         job.done.wait(_CLEANUP_WAIT)
@@ -142,39 +142,23 @@ class Engine:
         self._loop.post(self._close_if_unused)
 
     def acquire(self, wanted: LeaseRequest) -> Job[Holding]:
-        return Job(lambda: self._acquire(wanted), lambda holding: self._give_back(wanted, holding))
-
-    def campaign(self, wanted: LeaseRequest) -> Job[Holding]:
-        """Acquires, and starts over after every error that may pass."""
-
-        async def campaign() -> Holding:
-            warnings = WaitWarnings(wanted.domain)
-            while True:
-                try:
-                    return await self._acquire(wanted)
-                except FencepostError as error:
-                    if not error.retryable:
-                        raise
-                    warnings.warn(error)
-                await pause(_CAMPAIGN_PAUSE)
-
-        return Job(campaign, lambda holding: self._give_back(wanted, holding))
+        return Job(lambda: self.hold(wanted), lambda holding: self.give_back(wanted, holding))
 
     def release(self, holding: Holding) -> Job[LeaseLostError | None]:
         """Sends the Release of a lease that is marked as released. The result is a loss that the response reveals."""
 
         async def wait_for(sending: asyncio.Task[LeaseLostError | None]) -> LeaseLostError | None:
-            await asyncio.wait([sending], timeout=self._call_timeout)
+            await asyncio.wait([sending], timeout=self.call_timeout)
             return sending.result() if sending.done() else None
 
         # The Release has its own task, so neither a timeout nor a cancellation stops it.
-        return Job(lambda: wait_for(self._start_release(holding)))
+        return Job(lambda: wait_for(self.start_release(holding)))
 
     def get(self, domain: str) -> Job[DomainInfo]:
         request = pb.GetRequest(domain=valid_domain(domain))
 
         async def get() -> DomainInfo:
-            reply = await self._transport.call(request, pb.GetResponse, self._call_timeout)
+            reply = await self.transport.call(request, pb.GetResponse, self.call_timeout)
             return domain_info(reply.response.domain)
 
         return Job(get)
@@ -185,80 +169,12 @@ class Engine:
         request = pb.VerifyRequest(lease=pb.LeaseRef(domain=valid_domain(domain), token=token))
 
         async def verify() -> bool:
-            reply = await self._transport.call(request, pb.VerifyResponse, self._call_timeout)
+            reply = await self.transport.call(request, pb.VerifyResponse, self.call_timeout)
             return reply.response.HasField("current")
 
         return Job(verify)
 
-    def next_leader(self, domain: str, known: LeaseInfo | None) -> Job[LeaseInfo | None]:
-        """Waits until the domain's lease differs from `known`."""
-        request = pb.GetRequest(domain=domain)
-
-        async def next_leader() -> LeaseInfo | None:
-            while True:
-                response = (await self._transport.call(request, pb.GetResponse, self._call_timeout)).response
-                if response.domain.lease.token != (known.token if known else 0):
-                    return optional_lease_info(response.domain.lease)
-                await self._transport.await_change(domain, response.header.revision)
-
-        return Job(next_leader)
-
-    async def _acquire(self, wanted: LeaseRequest) -> Holding:
-        grant = await Acquisition(self._transport, wanted, self._holder, self._call_timeout, self._withdraw).run()
-        holding = Holding(grant.response, grant.sent_at)
-
-        def on_end() -> None:
-            if holding.state() == "lost":
-                with contextlib.suppress(ClosedError):
-                    self._post(on_loss)
-
-        def on_loss() -> None:
-            self._renewer.remove(holding)
-            error = holding.error()
-            # The last renewal may have succeeded without a response, so a release spares the next holder the wait. A
-            # lease with a cool-down must expire instead, because only an expiry starts the cool-down.
-            if error is not None and error.reason == "deadline" and wanted.cool_down == 0:
-                self._start_release(holding)
-            self._close_if_unused()
-
-        self._renewer.add(holding, grant.sent_at)
-        holding.listen(on_end)
-        return holding
-
-    def _give_back(self, wanted: LeaseRequest, holding: Holding) -> None:
-        """Ends a lease that the caller never got. Unlike a release, a withdrawal starts no minimum hold."""
-        holding.mark_released()
-        self._renewer.remove(holding)
-        self._withdraw(wanted.domain, holding.request_id)
-
-    def _withdraw(self, domain: str, request_id: str) -> None:
-        async def withdraw() -> None:
-            request = pb.WithdrawRequest(domain=domain, request_id=request_id)
-            with contextlib.suppress(FencepostError):
-                await self._transport.call(request, pb.WithdrawResponse, _WITHDRAW_TIMEOUT)
-                self._cleaned += 1
-
-        self._spawn(withdraw(), self._cleanups)
-
-    def _start_release(self, holding: Holding) -> asyncio.Task[LeaseLostError | None]:
-        async def release() -> LeaseLostError | None:
-            info = holding.info
-            # After one TTL the lease has expired anyway.
-            with contextlib.suppress(FencepostError):
-                reply = await self._transport.call(pb.ReleaseRequest(lease=holding.ref), pb.ReleaseResponse, info.ttl)
-                self._cleaned += 1
-                # An expiry is no loss here, because the work ended before the safe deadline.
-                if reply.response.ended.reason == pb.END_REASON_FORCE_RELEASED:
-                    return LeaseLostError(info.domain, info.token, "force_released", reply.response.ended.note)
-            return None
-
-        self._renewer.remove(holding)
-        return self._spawn(release(), self._cleanups)
-
-    def _stall_limit(self) -> float:
-        return self._call_timeout + 2 * _CLEANUP_WAIT
-
-    def _while_running(self, interval: float) -> Iterator[float]:
+    def while_running(self, interval: float) -> Iterator[float]:
         """Yields the steps of a wait. It counts steps instead of time, so a pause of the whole process is no stall."""
         stalled, limit = 0.0, self._stall_limit()
         while stalled < limit:
@@ -272,11 +188,7 @@ class Engine:
             f"The client's thread has not run for {limit:g} s. Check that no handler of the logger `fencepost` blocks."
         )
 
-    def _close_if_unused(self) -> None:
-        if self._dropped and not self._tasks and not self._cleanups and self._renewer.is_empty():
-            self.close()
-
-    def _post(self, action: Callable[..., object], *arguments: object) -> None:
+    def post(self, action: Callable[..., object], *arguments: object) -> None:
         if self._pid != os.getpid():
             raise ClosedError
         with self._lock:
@@ -286,6 +198,71 @@ class Engine:
             # A signal handler on this thread may have closed the client since the check.
             if self._loop.is_closed():
                 raise ClosedError
+
+    async def hold(self, wanted: LeaseRequest, warn: Warn | None = None) -> Holding:
+        """Acquires a lease and starts its renewals. `warn` gets the errors after which the wait continues."""
+        skew = _clock.skew()
+        grant = await Acquisition(self.transport, wanted, self._holder, self.call_timeout, self._withdraw, warn).run()
+        holding = Holding(grant.response, grant.sent_at, skew)
+
+        def on_end() -> None:
+            if holding.state() == "lost":
+                with contextlib.suppress(ClosedError):
+                    self.post(on_loss)
+
+        def on_loss() -> None:
+            self._renewer.remove(holding)
+            error = holding.error()
+            # The last renewal may have succeeded without a response, so a release spares the next holder the wait. A
+            # lease with a cool-down must expire instead, because only an expiry starts the cool-down.
+            if error is not None and error.reason == "deadline" and wanted.cool_down == 0:
+                self.start_release(holding)
+            self._close_if_unused()
+
+        self._renewer.add(holding, grant.sent_at)
+        holding.listen(on_end)
+        return holding
+
+    def give_back(self, wanted: LeaseRequest, holding: Holding) -> None:
+        """Ends a lease that the caller never got. Unlike a release, a withdrawal starts no minimum hold."""
+        holding.mark_released()
+        self._renewer.remove(holding)
+        self._withdraw(wanted.domain, holding.request_id)
+
+    def _withdraw(self, domain: str, request_id: str) -> None:
+        async def withdraw() -> None:
+            request = pb.WithdrawRequest(domain=domain, request_id=request_id)
+            with contextlib.suppress(FencepostError):
+                await self.transport.call(request, pb.WithdrawResponse, _WITHDRAW_TIMEOUT)
+                self._cleaned += 1
+
+        self._spawn(withdraw(), self._cleanups)
+
+    def start_release(self, holding: Holding) -> asyncio.Task[LeaseLostError | None]:
+        async def release() -> LeaseLostError | None:
+            info = holding.info
+            # After one TTL the lease has expired anyway.
+            with contextlib.suppress(FencepostError):
+                reply = await self.transport.call(pb.ReleaseRequest(lease=holding.ref), pb.ReleaseResponse, info.ttl)
+                self._cleaned += 1
+                # An expiry is no loss here, because the work ended before the safe deadline.
+                if reply.response.ended.reason == pb.END_REASON_FORCE_RELEASED:
+                    return LeaseLostError(info.domain, info.token, "force_released", reply.response.ended.note)
+            return None
+
+        self._renewer.remove(holding)
+        return self._spawn(release(), self._cleanups)
+
+    def _stall_limit(self) -> float:
+        return self.call_timeout + 2 * _CLEANUP_WAIT
+
+    def _close_if_unused(self) -> None:
+        if self._dropped and not self._tasks and not self._cleanups and self._renewer.is_empty():
+            self.close()
+
+    def spawn(self, work: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
+        """Starts a task that a close cancels."""
+        return self._spawn(work, self._tasks)
 
     def _spawn(self, work: Coroutine[Any, Any, T], group: set[asyncio.Task[Any]]) -> asyncio.Task[T]:
         task = self._loop.create_task(work)
@@ -300,7 +277,7 @@ class Engine:
             resolve(self._flushes.pop(), None)
         self._close_if_unused()
 
-    def _start(self, job: Job[T]) -> None:
+    def start(self, job: Job[T]) -> None:
         def report(task: asyncio.Task[T]) -> None:
             self._forget(task)
             # asyncio would log the error of an abandoned job as never retrieved.
@@ -325,9 +302,9 @@ class Engine:
 
         # A close ends every operation and every lease itself.
         with contextlib.suppress(ClosedError):
-            self._post(abandon)
+            self.post(abandon)
 
-    async def _await_cleanups(self) -> None:
+    async def await_cleanups(self) -> None:
         if self._cleanups:
             flushed = self._loop.create_future()
             self._flushes.add(flushed)
@@ -345,7 +322,7 @@ class Engine:
         self._loop.run_forever()
         try:
             self._loop.run_until_complete(self._shut_down())
-            self._transport.close()
+            self.transport.close()
             self._loop.close()
         finally:
             self.closed.set()
@@ -355,9 +332,9 @@ class Engine:
         for holding in self._renewer.holdings():
             holding.mark_closed()
             if holding.state() == "released":
-                self._start_release(holding)
+                self.start_release(holding)
         for _ in self._while_cleaning(_CLEANUP_WAIT):
-            await self._await_cleanups()
+            await self.await_cleanups()
         await _cancel_all(asyncio.all_tasks() - {asyncio.current_task()})
 
 

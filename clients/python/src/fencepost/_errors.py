@@ -106,6 +106,18 @@ class LeaseLostError(FencepostError):
         """`deadline`, `forked`, `released`, or the cluster's reason, such as `expired` or `force_released`."""
 
 
+class CompactedError(FencepostError):
+    """No node retains the changes that a watch needs next."""
+
+    def __init__(self, revision: int, oldest_revision: int, cause: str) -> None:
+        super().__init__(
+            f"The changes from revision {revision} are not available, because {cause}. "
+            "Observe without from_revision, and then list the domains."
+        )
+        self.oldest_revision = oldest_revision
+        """The oldest revision from which a watch can start."""
+
+
 class FenceRejectedError(FencepostError):
     """The database rejected the lease. Roll the transaction back, and stop the work of this lease."""
 

@@ -8,10 +8,13 @@ from typing import Literal
 from . import _clock
 from ._errors import FencepostError, LeaseLostError
 from ._threads import Latch, log
-from ._views import lease_info, reason_of
+from ._views import lease_info, reason_of, ref_of
 from .v1 import lease_pb2 as pb
 
 State = Literal["held", "lost", "released"]
+
+# The event loop's timers stop during a suspend, so the renewer reads the clocks at least this often, in seconds.
+CHECK_INTERVAL = 1.0
 
 # The end of a lease is its reason and an explanation.
 _RELEASED = ("released", "")
@@ -26,9 +29,9 @@ class Holding:
     wait for that lock. Each change that threads race for is a single, atomic dict operation instead.
     """
 
-    def __init__(self, grant: pb.AcquireResponse, sent_at: float) -> None:
+    def __init__(self, grant: pb.AcquireResponse, sent_at: float, skew: float) -> None:
         self.info = lease_info(grant.granted)
-        self.ref = pb.LeaseRef(domain=self.info.domain, token=self.info.token)
+        self.ref = ref_of(grant.granted)
         self.cluster: str = grant.header.cluster
         self.incarnation: str = grant.header.incarnation
         self.request_id: str = grant.request_id
@@ -36,6 +39,8 @@ class Holding:
         """The latest error since the last successful renewal."""
         self._pid = os.getpid()
         self._deadline = _clock.safe_deadline(sent_at, self.info.ttl)
+        self._checked_at, self._skew = sent_at, skew
+        self._jeopardy_since: float | None = None
         self._outcome: dict[str, list[tuple[str, str]]] = {}
         self.ended = Latch()
 
@@ -80,11 +85,35 @@ class Holding:
         end = _FORKED if self.inherited else self._end
         return None if end is None else LeaseLostError(self.info.domain, self.info.token, *end)
 
-    def confirm(self, sent_at: float) -> None:
-        """Moves the deadline. A response that arrives after the deadline does not revive the lease."""
-        if _clock.now() < self._deadline:
-            self._deadline = max(self._deadline, _clock.safe_deadline(sent_at, self.info.ttl))
-            self.renewal_error = None
+    def in_jeopardy(self) -> bool:
+        # `check_clocks` records a jeopardy before it forgets the cause, so the cause is read first.
+        doubtful = self._clocks_jumped(_clock.now(), _clock.skew()) or self._jeopardy_since is not None
+        return doubtful and self.remaining() > 0
+
+    def check_clocks(self, now: float, skew: float) -> bool:
+        """Returns whether a jeopardy begins. Only the renewer calls this method."""
+        if jumped := self._clocks_jumped(now, skew):
+            self._jeopardy_since = now
+            self._skew = skew
+            log(logging.WARNING, "The lease on %s is in jeopardy after a pause or a clock jump.", self.info.domain)
+        self._checked_at = now
+        return jumped
+
+    def confirm(self, sent_at: float, skew: float) -> bool:
+        """Moves the deadline, and returns False if the lease is lost or still in jeopardy.
+
+        A response that arrives after the deadline does not revive the lease.
+        """
+        if (now := _clock.now()) >= self._deadline:
+            return False
+        self._deadline = max(self._deadline, _clock.safe_deadline(sent_at, self.info.ttl))
+        self.renewal_error = None
+        self.check_clocks(now, skew)
+        # A renewal from before the jeopardy says nothing about the time that the clock may have missed.
+        if self._jeopardy_since is not None and sent_at < self._jeopardy_since:
+            return False
+        self._jeopardy_since, self._skew = None, skew
+        return True
 
     def mark_ended(self, ended: pb.Ended) -> None:
         """Records that the cluster has ended the lease."""
@@ -105,6 +134,10 @@ class Holding:
             listener()
         else:
             self.ended.listen(listener)
+
+    def _clocks_jumped(self, now: float, skew: float) -> bool:
+        paused = now - self._checked_at - CHECK_INTERVAL
+        return max(paused, abs(skew - self._skew)) > self.info.ttl / 3
 
     def _finish(self, end: tuple[str, str]) -> bool:
         # Two callers may pass the same constant, so the dict records the first caller's own wrapper.

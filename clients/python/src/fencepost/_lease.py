@@ -5,6 +5,7 @@ import contextlib
 import math
 import threading
 from collections.abc import Callable, Iterator
+from datetime import timedelta
 from types import TracebackType
 from typing import NoReturn
 
@@ -13,10 +14,7 @@ from ._engine import Engine
 from ._errors import ClosedError, LeaseLostError, UnreachableError
 from ._holding import Holding, State
 from ._threads import on_this_loop, under_gevent
-from ._work import check_work
-
-# An event loop keeps only weak references to its tasks.
-_callbacks: set[asyncio.Task[object]] = set()
+from ._work import check_work, start_task
 
 
 class BaseLease:
@@ -38,7 +36,10 @@ class BaseLease:
 
     @property
     def token(self) -> int:
-        """The fencing token. It never changes, and is higher than that of every earlier lease on the domain."""
+        """The fencing token. It never changes, and is higher than that of every earlier lease on the domain.
+
+        Shared leases that overlap have the same token.
+        """
         return self._holding.info.token
 
     @property
@@ -70,6 +71,14 @@ class BaseLease:
         """Reads the clock and returns whether the state is `held`."""
         return self._holding.remaining() > 0
 
+    def in_jeopardy(self) -> bool:
+        """Reads the clocks and returns whether the lease is held, but its safe deadline is unreliable.
+
+        A pause or a clock jump of over a third of the TTL starts a jeopardy. Suspend the work until a renewal or the
+        loss ends it. `state` stays `held`, because programs take any other state as final.
+        """
+        return self._holding.in_jeopardy()
+
     def remaining(self) -> float:
         """Returns the seconds until the safe deadline, assuming no further renewal, or 0 if the lease has ended."""
         return self._holding.remaining()
@@ -85,8 +94,10 @@ class BaseLease:
     def __reduce__(self) -> NoReturn:
         raise TypeError("A lease belongs to one process and cannot be pickled. Acquire a lease in the other process.")
 
-    def _waits(self, timeout: float | None) -> Iterator[float]:
+    def _waits(self, timeout: float | timedelta | None) -> Iterator[float]:
         """Splits a wait at the safe deadline, so that it ends even if the engine has stalled."""
+        if isinstance(timeout, timedelta):
+            timeout = timeout.total_seconds()
         ends_at = _clock.monotonic() + (math.inf if timeout is None else timeout)
         while remaining := self.remaining():
             yield min(remaining, max(ends_at - _clock.monotonic(), 0))
@@ -125,7 +136,7 @@ class Lease(BaseLease):
             with contextlib.suppress(ClosedError):
                 self._loss_at_release = self._engine.release_and_wait(self._holding)
 
-    def wait_ended(self, timeout: float | None = None) -> bool:
+    def wait_ended(self, timeout: float | timedelta | None = None) -> bool:
         """Blocks until the lease is lost or released, or for `timeout` seconds. Returns whether it has ended."""
         for duration in self._waits(timeout):
             self._holding.ended.wait(duration)
@@ -171,7 +182,7 @@ class AsyncLease(BaseLease):
             with contextlib.suppress(ClosedError, UnreachableError):
                 self._loss_at_release = await self._engine.run_async(self._engine.release(self._holding))
 
-    async def wait_ended(self, timeout: float | None = None) -> bool:
+    async def wait_ended(self, timeout: float | timedelta | None = None) -> bool:
         """Waits until the lease is lost or released, or for `timeout` seconds. Returns whether it has ended."""
         for duration in self._waits(timeout):
             await self._holding.ended.wait_async(duration)
@@ -183,9 +194,7 @@ class AsyncLease(BaseLease):
 
         def on_end() -> None:
             if self.state == "lost" and (error := self._loss()) and asyncio.iscoroutine(result := callback(error)):
-                task = asyncio.create_task(result)
-                _callbacks.add(task)
-                task.add_done_callback(_callbacks.discard)
+                start_task(result)
 
         self._listen(on_end)
 

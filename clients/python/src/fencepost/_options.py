@@ -1,26 +1,30 @@
-"""The options of an acquire."""
+"""The options of an acquire, and the checks of other arguments."""
 
 import math
 import re
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass
+from datetime import timedelta
 from typing import Any, TypedDict
 
 from ._errors import InvalidOptionsError
 
 DAY = 86_400
+DEFAULT_TTL = 15
+MAX_SLOTS = 1_000
+_MAX_SHARED_BYTES = 247
 _MAX_METADATA_BYTES = 4_096
 _DOMAIN = re.compile(r"[A-Za-z0-9._~:@+=-]+(/[A-Za-z0-9._~:@+=-]+)*(?P<slot>#[0-9]+)?")
 
 
 class LeaseOptions(TypedDict, total=False):
-    """The keyword arguments that describe a lease. Times are in seconds."""
+    """The keyword arguments that describe a lease. A time is a number of seconds or a `timedelta`."""
 
-    ttl: float
+    ttl: float | timedelta
     """How long the lease lasts after its last renewal, from the cluster's minimum (3) to 86 400. Default: 15."""
-    cool_down: float
+    cool_down: float | timedelta
     """How long the domain stays unavailable if the lease expires, up to 600. Default: 0."""
-    min_hold: float
+    min_hold: float | timedelta
     """How long after the grant the domain stays unavailable even if the lease ends, up to 86 400. Default: 0."""
     slots: int
     """The number of concurrent holders, up to 1 000. Each gets one slot, such as `gpu#2`. Default: 1."""
@@ -31,8 +35,36 @@ class LeaseOptions(TypedDict, total=False):
 class AcquireOptions(LeaseOptions, total=False):
     """The keyword arguments of an acquire."""
 
-    wait: float
+    wait: float | timedelta
     """How long to wait in the queue, in seconds: up to 86 400, or `math.inf`. Default: 0."""
+    shared: bool
+    """Shares the domain with up to 999 other readers. It excludes `slots`, `cool_down` and `min_hold`. Default: no."""
+
+
+class AcquireAllOptions(TypedDict, total=False):
+    """The `AcquireOptions` for several domains. They apply to each lease, but `wait` covers all of them together."""
+
+    ttl: float | timedelta
+    wait: float | timedelta
+    cool_down: float | timedelta
+    shared: bool
+    metadata: Mapping[str, str]
+
+
+class GroupOptions(TypedDict, total=False):
+    """The optional arguments of a group's worker. A time is a number of seconds or a `timedelta`."""
+
+    ttl: float | timedelta
+    """The TTL of the worker's leases. A dead worker's shards run again after about this time. Default: 15."""
+    rebalance_delay: float | timedelta
+    """How long the shards of a worker that has left wait for a replacement, up to 3 600. Default: 0."""
+    stop_timeout: float | timedelta
+    """How long the work may take to stop before its shard is released anyway, 0.001 to 3 600. Default: 4."""
+    on_error: Callable[[BaseException, int | None], object]
+    """Gets each error after which the worker continues, with its shard, or None for a failed call. Default: a warning.
+
+    It runs in the caller of `group`, and must neither block nor be async. If it raises, so does `group`.
+    """
 
 
 @dataclass(frozen=True)
@@ -45,34 +77,51 @@ class LeaseRequest:
     cool_down: float
     min_hold: float
     slots: int
+    shared: bool
     metadata: Mapping[str, str]
 
 
 def lease_request(domain: str, options: Mapping[str, Any]) -> LeaseRequest:
     """Validates the arguments of an acquire. The cluster checks its own minimum TTL."""
-    known = AcquireOptions.__optional_keys__
-    if unknown := sorted(options.keys() - known):
-        raise InvalidOptionsError(f"Unknown option {', '.join(unknown)}. The options are {', '.join(sorted(known))}.")
-    slots = options.get("slots", 1)
-    if type(slots) is not int or not 1 <= slots <= 1_000:
-        raise InvalidOptionsError(f"slots must be an integer from 1 to 1000, not {slots!r}.")
-    wait = options.get("wait", 0)
-    return LeaseRequest(
+    reject_unknown(options, AcquireOptions.__optional_keys__)
+    wait, shared = options.get("wait", 0), options.get("shared", False)
+    if type(shared) is not bool:
+        raise InvalidOptionsError(f"shared must be True or False, not {shared!r}.")
+    wanted = LeaseRequest(
         domain=valid_domain(domain, allow_slot=False),
-        ttl=seconds("ttl", options.get("ttl", 15), 0.001, DAY, "the cluster's minimum (3 s by default)"),
+        ttl=seconds("ttl", options.get("ttl", DEFAULT_TTL), 0.001, DAY, "the cluster's minimum (3 s by default)"),
         wait=math.inf if wait == math.inf else seconds("wait, unless it is math.inf,", wait, 0, DAY),
         cool_down=seconds("cool_down", options.get("cool_down", 0), 0, 600),
         min_hold=seconds("min_hold", options.get("min_hold", 0), 0, DAY),
-        slots=slots,
+        slots=integer("slots", options.get("slots", 1), 1, MAX_SLOTS),
+        shared=shared,
         metadata=_valid_metadata(options.get("metadata", {})),
     )
+    if shared and (wanted.slots > 1 or wanted.cool_down or wanted.min_hold):
+        raise InvalidOptionsError("A shared lease cannot have slots, cool_down or min_hold. Leave them out.")
+    if shared and len(domain) > _MAX_SHARED_BYTES:
+        raise InvalidOptionsError(f"A shared domain has at most {_MAX_SHARED_BYTES} bytes, not {len(domain)}.")
+    return wanted
 
 
 def campaign_request(domain: str, options: Mapping[str, Any]) -> LeaseRequest:
     """Validates the arguments of an election."""
     if "wait" in options:
         raise InvalidOptionsError("elect takes no wait option, because a candidate waits without a time limit.")
+    if options.get("shared"):
+        raise InvalidOptionsError("A leader cannot share its lease. Use lease() instead of elect().")
     return lease_request(domain, {**options, "wait": math.inf})
+
+
+def reject_unknown(options: Mapping[str, Any], known: frozenset[str]) -> None:
+    if unknown := sorted(options.keys() - known):
+        raise InvalidOptionsError(f"Unknown option {', '.join(unknown)}. The options are {', '.join(sorted(known))}.")
+
+
+def valid_prefix(prefix: str) -> str:
+    if utf8_length(prefix) > 255:
+        raise InvalidOptionsError(f"The prefix must be a string of at most 255 bytes, not {prefix!r:.300}.")
+    return prefix
 
 
 def valid_domain(domain: object, *, allow_slot: bool = True) -> str:
@@ -86,12 +135,19 @@ def valid_domain(domain: object, *, allow_slot: bool = True) -> str:
     )
 
 
-def seconds(name: str, value: object, low: float, high: float, low_text: str = "") -> float:
-    if isinstance(value, bool) or not isinstance(value, int | float) or not low <= value <= high:
-        raise InvalidOptionsError(
-            f"{name} must be a number of seconds from {low_text or low} to {high}, not {value!r}."
-        )
+def integer(name: str, value: object, low: int, high: int) -> int:
+    if type(value) is not int or not low <= value <= high:
+        raise InvalidOptionsError(f"{name} must be an integer from {low} to {high}, not {value!r}.")
     return value
+
+
+def seconds(name: str, value: object, low: float, high: float, low_text: str = "") -> float:
+    number = value.total_seconds() if isinstance(value, timedelta) else value
+    if isinstance(number, bool) or not isinstance(number, int | float) or not low <= number <= high:
+        raise InvalidOptionsError(
+            f"{name} must be a number of seconds from {low_text or low} to {high}, or such a timedelta, not {value!r}."
+        )
+    return number
 
 
 def milliseconds(duration: float) -> int:

@@ -1,11 +1,12 @@
 """Sends each call of one connection on a Pipeline stream, or as a unary call."""
 
 import asyncio
+from collections.abc import Callable
 from typing import Any, TypeVar
 
 from google.protobuf.message import DecodeError, Message
 
-from ._channel import TIMED_OUT, Call, Channel, Failure
+from ._channel import TIMED_OUT, UNREADABLE, Call, Channel, Failure
 from ._pipeline_stream import FIELDS, PipelineStream
 from ._threads import on_this_loop, resolve
 from .v1 import lease_pb2 as pb
@@ -22,6 +23,8 @@ _MAX_PER_NAME = 8
 _MAX_UNARY = 2_048
 # The channel enforces the timeout of a unary call. If it fails to, the call ends this many seconds later.
 _BACKSTOP = 1.0
+# A node sends a message on each watch at least every ten seconds. A watch fails after this many without one.
+_WATCH_SILENCE = 15.0
 # Every release has Pipeline, but a proxy may forward only the methods on its list.
 _NOT_FORWARDED = {"UNIMPLEMENTED", "PERMISSION_DENIED"}
 
@@ -41,12 +44,35 @@ class PipelineChannel:
     ) -> M | Failure:
         if not unary and self._has_pipeline and type(request) in FIELDS and not self._take_lone_call():
             stream, name = self._stream_for(token), _name_of(request)
-            if stream.names.get(name, 0) < _MAX_PER_NAME or self._unary_calls >= _MAX_UNARY:
+            if name is None or stream.names.get(name, 0) < _MAX_PER_NAME or self._unary_calls >= _MAX_UNARY:
                 result: M | Failure = await stream.send(request, name, timeout)
                 if not isinstance(result, Failure) or result.reason or result.status not in _NOT_FORWARDED:
                     return result
                 self._has_pipeline = False
         return await self._send_unary(request, kind, timeout, token)
+
+    async def watch(
+        self, request: pb.WatchRequest, token: str | None, receive: Callable[[pb.WatchResponse], bool]
+    ) -> Failure | None:
+        """Reads a watch until it fails or `receive` returns False."""
+        loop = asyncio.get_running_loop()
+        inbox: asyncio.Queue[bytes | Failure] = asyncio.Queue()
+        write = self._channel.open_stream(token, on_this_loop(inbox.put_nowait), request.SerializeToString())
+        try:
+            while True:
+                silence = loop.call_later(_WATCH_SILENCE, inbox.put_nowait, TIMED_OUT)
+                data = await inbox.get()
+                silence.cancel()
+                if isinstance(data, Failure):
+                    return data
+                if not receive(pb.WatchResponse.FromString(data)):
+                    return None
+                # A backlog of messages must not delay the renewals.
+                await asyncio.sleep(0)
+        except DecodeError:
+            return UNREADABLE
+        finally:
+            write(None)
 
     def close(self) -> None:
         self._channel.close()
@@ -84,10 +110,18 @@ class PipelineChannel:
             cancel()
 
 
-def _name_of(request: Any) -> str:
-    """Returns the domain or semaphore by which a node orders the operation."""
-    if isinstance(request, pb.ReleaseRequest):
+def _name_of(request: Any) -> str | None:
+    """Returns the domain or semaphore by which a node orders the operation, or None if it needs no order.
+
+    In order, each slot of a semaphore and each reader of a domain would cost a commit of its own.
+    """
+    if isinstance(request, pb.AcquireRequest):
+        if request.wait_ms and (request.slots > 1 or request.shared):
+            return None
+    elif isinstance(request, pb.ReleaseRequest):
         request = request.lease
+        if "#" in request.domain:
+            return None
     elif isinstance(request, pb.RenewRequest):
         request = request.leases[0]
     return str(request.domain).partition("#")[0]

@@ -8,7 +8,7 @@ from typing import Any
 
 from google.protobuf.message import DecodeError, Message
 
-from ._channel import DENIED, TIMED_OUT, Channel, Failure
+from ._channel import DENIED, TIMED_OUT, UNREADABLE, Channel, Failure
 from ._errors import Outcome
 from ._threads import on_this_loop, resolve
 from .v1 import lease_pb2 as pb
@@ -35,13 +35,12 @@ _MAX_CHECK = 0.1
 # Operations get `_GRACE` more seconds, unless the client has listened for `_QUIET` seconds and heard nothing.
 _GRACE = 1.0
 _QUIET = 0.25
-_UNREADABLE = Failure("INTERNAL", "the response cannot be decoded")
 
 
 @dataclass(slots=True)
 class _Operation:
     request: Message
-    name: str
+    name: str | None
     deadline: float
     result: asyncio.Future[Any]
 
@@ -50,8 +49,8 @@ class PipelineStream:
     """Sends the operations that start together as one message. Only the engine's thread uses a stream."""
 
     def __init__(self, channel: Channel, token: str | None, on_end: Callable[["PipelineStream"], object]) -> None:
-        self.names: dict[str, int] = {}
-        """The number of open operations on each domain or semaphore."""
+        self.names: dict[str | None, int] = {}
+        """The number of open operations on each domain or semaphore. Unordered ones have no name."""
         self._token = token
         self._on_end = on_end
         self._loop = asyncio.get_running_loop()
@@ -62,14 +61,14 @@ class PipelineStream:
         self._busy_at = -math.inf
         self._responded = False
         self._retired = False
-        self._write = channel.open_pipeline(token, on_this_loop(self._receive))
+        self._write = channel.open_stream(token, on_this_loop(self._receive))
         self._loop.call_later(_MAX_CHECK, self._check)
 
     def accepts(self, token: str | None) -> bool:
         """Whether the stream takes another operation. A stream keeps the identity with which it was opened."""
         return not self._retired and token == self._token and len(self._open) < _MAX_OPEN and self._last_id < _MAX_ID
 
-    def send(self, request: Message, name: str, timeout: float) -> asyncio.Future[Any]:
+    def send(self, request: Message, name: str | None, timeout: float) -> asyncio.Future[Any]:
         """Returns the future response or `Failure`. After the send, a cancellation only discards the result."""
         if self._last_id == self._flushed_id:
             self._loop.call_soon(self._flush)
@@ -89,6 +88,8 @@ class PipelineStream:
                 continue
             added = batch.operations.add(id=number, timeout_ms=max(1, math.ceil(1000 * (operation.deadline - now))))
             getattr(added, FIELDS[type(operation.request)]).CopyFrom(operation.request)
+            if operation.name is None:
+                added.unordered = True
             size += added.ByteSize()
             if size >= _BATCH_BYTES or len(batch.operations) == _MAX_BATCH:
                 self._write(batch.SerializeToString())
@@ -106,7 +107,7 @@ class PipelineStream:
         try:
             message = pb.PipelineResponse.FromString(data)
         except DecodeError:
-            self._fail_all(_UNREADABLE)
+            self._fail_all(UNREADABLE)
             return
         header = message.header
         for result in message.results:
@@ -118,7 +119,7 @@ class PipelineStream:
                 response.header.CopyFrom(header)
                 self._finish(result.id, response)
             else:
-                self._finish(result.id, _failure(result.error) if result.HasField("error") else _UNREADABLE)
+                self._finish(result.id, _failure(result.error) if result.HasField("error") else UNREADABLE)
 
     def _fail_all(self, failure: Failure) -> None:
         self._retired = True

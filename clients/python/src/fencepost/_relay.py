@@ -82,7 +82,7 @@ class Relay:
     def _send(self, action: str, *arguments: object, done: Done | None = None) -> int:
         number = next(self._ids)
         if done is not None:
-            (self._streams if action == "pipeline" else self._waiting)[number] = done
+            (self._streams if action == "stream" else self._waiting)[number] = done
         if self.exited:
             self._finish(number, _EXITED)
         else:
@@ -131,8 +131,8 @@ class _RelayedChannel:
         number = self._relay._send("start", self._number, call, done=done)
         return lambda: self._relay._send("cancel", number)
 
-    def open_pipeline(self, token: str | None, receive: Done) -> Write:
-        number = self._relay._send("pipeline", self._number, token, done=receive)
+    def open_stream(self, token: str | None, receive: Done, watch: bytes | None = None) -> Write:
+        number = self._relay._send("stream", self._number, token, watch, done=receive)
         return lambda data: self._relay._send("write", self._number, number, data)
 
     def close(self) -> None:
@@ -166,8 +166,8 @@ def serve() -> NoReturn:
                     cancels[number] = channels[channel].start(call, respond_to(number))
                 case ("cancel", _, call):
                     cancels.pop(call)()
-                case ("pipeline", number, channel, token):
-                    writers[channel][number] = channels[channel].open_pipeline(token, respond_to(number))
+                case ("stream", number, channel, token, watch):
+                    writers[channel][number] = channels[channel].open_stream(token, respond_to(number), watch)
                 case ("write", _, channel, stream, data) if channel in writers:
                     writers[channel][stream](data)
                     if data is None:

@@ -9,16 +9,14 @@ from typing import Any
 
 from . import _clock
 from ._errors import ClusterError, FencepostError, UnexpectedResponseError
-from ._holding import Holding
+from ._holding import CHECK_INTERVAL, Holding
+from ._retry import Transport
 from ._threads import urgent_context
-from ._transport import Transport
 from .v1 import lease_pb2 as pb
 
 _MAX_BATCH = 1_000
 # Leases that are due within this fraction of their TTL join the same call.
 _BATCH_WINDOW = 1 / 24
-# The event loop's timers stop during a suspend, so the clock is read at least this often, in seconds.
-_CHECK_INTERVAL = 1.0
 # The delay after the second failure in a row, in seconds. It then doubles. The first is retried at once.
 _BACKOFF = 0.05
 _MAX_BACKOFF = 1.0
@@ -60,8 +58,11 @@ class Renewer:
 
     def _wake(self) -> None:
         self._timer, self._timer_due_at = None, math.inf
-        now = _clock.now()
+        now, skew = _clock.now(), _clock.skew()
         held = [entry for entry in list(self._entries.values()) if entry.holding.remaining() > 0]
+        for entry in held:
+            if entry.holding.check_clocks(now, skew) and entry.due_at < math.inf:
+                entry.due_at = now
         due = [
             entry
             for entry in held
@@ -91,11 +92,12 @@ class Renewer:
         if len(results) != len(batch) or not all(result.WhichOneof("outcome") for result in results):
             self._on_error(batch, UnexpectedResponseError("The response to a renewal lacks a result for some leases."))
             return
-        jitter = random.random()
+        jitter, skew = random.random(), _clock.skew()
         for entry, result in zip(batch, results, strict=True):
             if result.HasField("live"):
-                entry.holding.confirm(reply.sent_at)
-                entry.due_at, entry.failures, entry.denied = _due_after(reply.sent_at, entry.holding, jitter), 0, False
+                certain = entry.holding.confirm(reply.sent_at, skew)
+                entry.due_at = _due_after(reply.sent_at, entry.holding, jitter) if certain else reply.sent_at
+                entry.failures, entry.denied = 0, False
             else:
                 entry.holding.mark_ended(result.ended)
         self._schedule(batch)
@@ -123,7 +125,7 @@ class Renewer:
         due_at = math.inf
         for entry in entries:
             if left := entry.holding.remaining():
-                due_at = min(due_at, entry.due_at, now + left, now + _CHECK_INTERVAL)
+                due_at = min(due_at, entry.due_at, now + left, now + CHECK_INTERVAL)
         if due_at < self._timer_due_at:
             if self._timer is not None:
                 self._timer.cancel()

@@ -7,6 +7,7 @@ import re
 import ssl
 from collections.abc import Sequence
 from dataclasses import dataclass
+from datetime import timedelta
 from pathlib import Path
 
 from . import _clock
@@ -71,7 +72,7 @@ def resolve_settings(
     tls: Tls | None,
     token: str | None,
     token_file: FilePath | None,
-    call_timeout: float,
+    call_timeout: float | timedelta,
 ) -> Settings:
     # The environment counts only without `endpoints`, because its credentials belong to the cluster that it names.
     source, default_endpoints = "endpoints", False

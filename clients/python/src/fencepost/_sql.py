@@ -3,6 +3,7 @@
 import contextlib
 import sys
 from collections.abc import Callable, Iterator, Mapping
+from datetime import timedelta
 from typing import Any
 
 from ._errors import (
@@ -14,7 +15,8 @@ from ._errors import (
     StaleTokenError,
 )
 from ._lease import BaseLease
-from ._options import DAY, milliseconds, seconds
+from ._options import DAY, DEFAULT_TTL, milliseconds, seconds
+from ._views import Successor
 
 # Each library has its own autocommit settings, so the server decides: this mark lasts until its transaction ends, and
 # the next statement returns a row only if it still sees the mark.
@@ -47,7 +49,7 @@ _MYSQL_SIGNAL_STATES = {
 _MYSQL_STATES = {1305: "42883", 1370: "42501"}
 
 
-def fence(connection: Any, lease: BaseLease, *, limit: float | None = None) -> None:
+def fence(connection: Any, lease: BaseLease | Successor, *, limit: float | timedelta | None = None) -> None:
     """Checks and raises the fence of the lease's domain, and locks it until the transaction ends.
 
     Call it first in the transaction. The database decides, so a lost lease passes until a higher token has arrived.
@@ -80,8 +82,8 @@ def fence(connection: Any, lease: BaseLease, *, limit: float | None = None) -> N
             _fence_cursor(connection, _vendor_of(connection), values, nested)
 
 
-async def fence_async(connection: Any, lease: BaseLease, *, limit: float | None = None) -> None:
-    """Works like `fence`, for an `AsyncConnection` of psycopg 3 or SQLAlchemy, or an `AsyncSession`."""
+async def fence_async(connection: Any, lease: BaseLease | Successor, *, limit: float | timedelta | None = None) -> None:
+    """Works like `fence`, for an asynchronous connection of asyncpg, psycopg 3 or SQLAlchemy, or an `AsyncSession`."""
     values, nested = _values(lease, limit), _is_nested(connection)
     with _typed_errors():
         if _is(connection, "sqlalchemy.ext.asyncio", "AsyncSession", "async_scoped_session"):
@@ -93,25 +95,32 @@ async def fence_async(connection: Any, lease: BaseLease, *, limit: float | None 
                 for statement, require in _postgres_steps(connection, nested):
                     await cursor.execute(statement, values)
                     require(await cursor.fetchone())
+        elif _is(connection, "asyncpg", "Connection"):
+            # asyncpg never begins a transaction by itself, and this is the status in the server's last response.
+            if not connection.is_in_transaction():
+                raise NoTransactionError
+            numbers = {name: f"${number}" for number, name in enumerate(values, 1)}
+            await connection.execute(_MARK_AND_ADVANCE % numbers, *values.values())
         else:
             raise InvalidOptionsError(
-                "fence_async needs an AsyncConnection of psycopg 3 or SQLAlchemy, or an AsyncSession, "
+                "fence_async needs an asynchronous connection of asyncpg, psycopg 3 or SQLAlchemy, or an AsyncSession, "
                 f"not {type(connection)}. Use fence for a synchronous connection."
             )
 
 
-def _values(lease: BaseLease, limit: float | None) -> dict[str, object]:
-    if not isinstance(lease, BaseLease):
+def _values(lease: BaseLease | Successor, limit: float | timedelta | None) -> dict[str, object]:
+    if not isinstance(lease, BaseLease | Successor):
         raise InvalidOptionsError(f"The second argument must be a lease, not {type(lease)}.")
     # A fence cannot tell two processes with one token apart.
-    if lease._holding.inherited:
+    if isinstance(lease, BaseLease) and lease._holding.inherited:
         lease.check()
+    ttl = lease.ttl if isinstance(lease, BaseLease) else DEFAULT_TTL
     return {
         "domain": lease.domain,
         "token": lease.token,
         "issuer": lease.issuer,
         "incarnation": lease.incarnation,
-        "limit": milliseconds(lease.ttl if limit is None else seconds("limit", limit, 0.1, DAY)),
+        "limit": milliseconds(ttl if limit is None else seconds("limit", limit, 0.1, DAY)),
     }
 
 

@@ -23,6 +23,8 @@ class LeaseInfo:
     """The TTL in seconds."""
     granted_at: datetime
     """The leader's wall clock time at the grant, for display only."""
+    shared: bool = False
+    """Whether readers share the lease and its token. Lists and watches also show each reader, as `name#k`."""
 
 
 @dataclass(frozen=True)
@@ -37,9 +39,81 @@ class DomainInfo:
     """The remaining cool-down in seconds."""
 
 
+@dataclass(frozen=True)
+class DomainSummary(DomainInfo):
+    """A domain in a list."""
+
+    domain: str
+    """The name of the domain, semaphore or slot."""
+
+
+@dataclass(frozen=True)
+class Change:
+    """One change in a watch: a `Granted`, an `Ended` or a `QueueChanged`."""
+
+    revision: int
+    """The revision of the log entry that made the change."""
+    domain: str
+    """The name of the domain, semaphore or slot."""
+
+
+@dataclass(frozen=True)
+class Granted(Change):
+    """A lease was granted."""
+
+    lease: LeaseInfo
+    """The new lease."""
+
+
+@dataclass(frozen=True)
+class Ended(Change):
+    """A lease ended."""
+
+    token: int
+    """The token of that lease."""
+    reason: str
+    """The cluster's reason, such as `released`, `expired` or `force_released`."""
+
+
+@dataclass(frozen=True)
+class QueueChanged(Change):
+    """The number of waiters changed."""
+
+    queue_length: int
+    """The new number."""
+
+
+@dataclass(frozen=True)
+class Observation:
+    """One item of a watch."""
+
+    revision: int
+    """All changes up to this revision have been reported. To resume later, observe from `revision + 1`."""
+    changes: tuple[Change, ...]
+    """The changes since the previous item, oldest first. An idle watch reports none, at its start and every 10 s."""
+
+
+@dataclass(frozen=True)
+class Successor:
+    """The lease with which a test cluster has superseded a holder. `fence` accepts it. See `Lease` for the fields."""
+
+    domain: str
+    token: int
+    issuer: str
+    incarnation: str
+
+
+def ref_of(lease: pb.Lease) -> pb.LeaseRef:
+    """Returns what Renew and Release name. A reader names its own share."""
+    own = lease.share if lease.HasField("share") else lease
+    return pb.LeaseRef(domain=own.domain, token=own.token)
+
+
 def lease_info(lease: pb.Lease) -> LeaseInfo:
     granted_at = datetime.fromtimestamp(lease.granted_at_unix_ms / 1000, timezone.utc)
-    return LeaseInfo(lease.domain, lease.token, lease.holder, dict(lease.metadata), lease.ttl_ms / 1000, granted_at)
+    return LeaseInfo(
+        lease.domain, lease.token, lease.holder, dict(lease.metadata), lease.ttl_ms / 1000, granted_at, lease.shared
+    )
 
 
 def optional_lease_info(lease: pb.Lease) -> LeaseInfo | None:
@@ -49,6 +123,22 @@ def optional_lease_info(lease: pb.Lease) -> LeaseInfo | None:
 
 def domain_info(domain: pb.Domain) -> DomainInfo:
     return DomainInfo(optional_lease_info(domain.lease), domain.queue_length, domain.cool_down_left_ms / 1000)
+
+
+def domain_summary(domain: pb.Domain) -> DomainSummary:
+    return DomainSummary(**vars(domain_info(domain)), domain=domain.name)
+
+
+def change_of(event: pb.Event) -> Change | None:
+    """Returns None for a kind of change that only a newer server knows."""
+    match event.WhichOneof("change"):
+        case "granted":
+            return Granted(event.revision, event.granted.domain, lease_info(event.granted))
+        case "ended":
+            return Ended(event.revision, event.ended.lease.domain, event.ended.lease.token, reason_of(event.ended))
+        case "queue_changed":
+            return QueueChanged(event.revision, event.queue_changed.domain, event.queue_changed.queue_length)
+    return None
 
 
 def reason_of(message: pb.Ended | pb.NotGranted) -> str:

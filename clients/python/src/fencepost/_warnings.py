@@ -1,9 +1,12 @@
 """The warnings of a wait."""
 
 import logging
+from collections.abc import Callable
 
 from . import _clock
 from ._threads import log
+
+Warn = Callable[[Exception], object]
 
 _REPEAT_SECONDS = 60.0
 
@@ -15,7 +18,7 @@ class WaitWarnings:
         self._domain = domain
         self._logged_at: dict[str, float] = {}
 
-    def warn(self, error: Exception) -> None:
+    def warn(self, error: BaseException) -> None:
         now, message = _clock.now(), str(error)
         self._logged_at = {text: at for text, at in self._logged_at.items() if now - at < _REPEAT_SECONDS}
         if message not in self._logged_at:

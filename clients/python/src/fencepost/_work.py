@@ -5,7 +5,7 @@ import concurrent.futures
 import contextlib
 import functools
 import inspect
-from collections.abc import Callable
+from collections.abc import Callable, Coroutine
 from typing import Any, TypeVar, cast
 
 from ._errors import InvalidOptionsError
@@ -15,6 +15,9 @@ F = TypeVar("F", bound=Callable[..., Any])
 
 _ASYNC = "Use AsyncClient for asynchronous work."
 _GENERATOR = "Hold the lease in a `with` block inside the generator, or around the loop that reads it."
+
+# An event loop keeps only weak references to its tasks.
+_tasks: set[asyncio.Task[object]] = set()
 
 
 def check_work(work: object, *, awaited: bool) -> None:
@@ -39,6 +42,13 @@ async def run_work_async(work: Callable[..., Any], /, *args: Any, **kwargs: Any)
     while inspect.iscoroutine(result):
         result = await result
     return _finished(work, result)
+
+
+def start_task(work: Coroutine[Any, Any, object]) -> asyncio.Task[object]:
+    task = asyncio.create_task(work)
+    _tasks.add(task)
+    task.add_done_callback(_tasks.discard)
+    return task
 
 
 def checked_decorator(method: F) -> F:

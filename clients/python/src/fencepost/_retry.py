@@ -10,7 +10,7 @@ from typing import Generic, TypeVar
 from google.protobuf.message import Message
 
 from . import _clock
-from ._endpoint import Endpoint
+from ._endpoints import Endpoint
 from ._errors import ClusterError, FencepostError, UnexpectedResponseError
 from ._settings import Settings
 from ._window import Window
@@ -23,6 +23,7 @@ Response = TypeVar(
     pb.ReleaseResponse,
     pb.WithdrawResponse,
     pb.GetResponse,
+    pb.ListResponse,
     pb.VerifyResponse,
 )
 
@@ -33,8 +34,6 @@ _MAX_ATTEMPT = 8.0
 _MIN_ATTEMPT = 0.15
 _ROUND_PAUSE = 0.1
 _AVOID_WRONG = 60.0
-# A watch is given up after this time, because a hung node looks like an idle one.
-_WATCH = 5.0
 # The first acquire waits at most this long for the cluster names behind all endpoints.
 _SURVEY = 0.5
 # This many attempts of each method are in flight at a time. A larger burst would spend its timeouts in the node's
@@ -158,18 +157,10 @@ class Transport:
         """Makes a single attempt. The request is a batch already, and a unary call waits behind no other operation."""
         return await self._attempt(self._choose(), request, pb.RenewResponse, timeout, unary=True)
 
-    async def await_change(self, domain: str, revision: int) -> None:
-        """Returns when the domain's lease may have changed after `revision`, and at the latest after a few seconds."""
-        request = pb.WatchRequest(prefix=domain, start_revision=revision + 1)
-        watch = asyncio.ensure_future(self._choose().send(request, pb.WatchResponse, 2 * _WATCH))
-        try:
-            await asyncio.wait([watch], timeout=_WATCH)
-        finally:
-            watch.cancel()
-            # The caller's next read reports a lasting error. The pause keeps it from spinning until then.
-            failed = watch.done() and watch.exception() is not None
-        if failed:
-            await pause(2 * _ROUND_PAUSE)
+    def rotation(self) -> list[Endpoint]:
+        """Returns all endpoints, the most promising one first."""
+        start = self._endpoints.index(self._choose())
+        return self._endpoints[start:] + self._endpoints[:start]
 
     def close(self) -> None:
         for endpoint in self._endpoints:
@@ -185,10 +176,10 @@ class Transport:
             timeout = max(timeout - (_clock.now() - started_at), 0.001)
         sent_at = _clock.now()
         response = await endpoint.send(request, kind, timeout, unary)
-        self._learn(endpoint, response.header)
+        self.learn(endpoint, response.header)
         return Reply(response, sent_at)
 
-    def _learn(self, endpoint: Endpoint, header: pb.ResponseHeader) -> None:
+    def learn(self, endpoint: Endpoint, header: pb.ResponseHeader) -> None:
         """Records a response header, or rejects one from a superseded cluster, whose tokens are stale."""
         if not header.incarnation:
             endpoint.avoid(_AVOID_WRONG)

@@ -3,6 +3,7 @@
 import math
 import re
 from collections import Counter
+from collections.abc import Callable
 from pathlib import Path
 
 from google.protobuf.message import Message
@@ -13,6 +14,7 @@ from ._errors import ClusterError, FencepostError, UnexpectedResponseError, Unre
 from ._fork import open_channel
 from ._pipeline_channel import M, PipelineChannel
 from ._settings import Settings
+from .v1 import lease_pb2 as pb
 
 # An unresponsive endpoint is avoided for this many seconds. Each further failure doubles the time.
 _AVOID = 0.5
@@ -67,6 +69,23 @@ class Endpoint:
         self._failures = 0
         self.avoid_until = -math.inf
         return result
+
+    async def watch(self, request: pb.WatchRequest, receive: Callable[[pb.WatchResponse], bool]) -> None:
+        """Reads one watch until `receive` returns False, or raises the error that ends it."""
+        channel, sent_at, bearer = self._channel or self._connect(), _clock.now(), self._settings.bearer
+
+        def on_message(message: pb.WatchResponse) -> bool:
+            self._on_response(channel)
+            return receive(message)
+
+        self._calls[channel] += 1
+        try:
+            failure = await channel.watch(request, bearer.current() if bearer else None, on_message)
+        finally:
+            self._calls[channel] -= 1
+            self._close_replaced()
+        if failure is not None:
+            raise self._on_failure(failure, channel, sent_at)
 
     def avoid(self, duration: float) -> None:
         self.avoid_until = _clock.now() + duration

@@ -1,0 +1,72 @@
+"""Campaigns for a lease, and waits for another leader."""
+
+import asyncio
+from collections.abc import Awaitable, Callable
+from typing import TypeVar
+
+from ._engine import Engine, Job
+from ._errors import FencepostError
+from ._holding import Holding
+from ._observe import Position, Watch
+from ._options import LeaseRequest
+from ._retry import pause
+from ._views import LeaseInfo, Observation, QueueChanged, optional_lease_info
+from ._warnings import WaitWarnings, Warn
+from .v1 import lease_pb2 as pb
+
+T = TypeVar("T")
+
+# All times are in seconds.
+RETRY_PAUSE = 1.0
+# The leader is read again after this time, because a hung node looks like an idle one.
+_WATCH = 5.0
+_WATCH_PAUSE = 0.2
+
+
+async def persist(attempt: Callable[[], Awaitable[T]], warn: Warn) -> T:
+    """Starts over after every error that may pass."""
+    while True:
+        try:
+            return await attempt()
+        except FencepostError as error:
+            if not error.retryable:
+                raise
+            warn(error)
+        await pause(RETRY_PAUSE)
+
+
+async def campaign(engine: Engine, wanted: LeaseRequest, warn: Warn) -> Holding:
+    return await persist(lambda: engine.hold(wanted, warn), warn)
+
+
+def campaign_job(engine: Engine, wanted: LeaseRequest) -> Job[Holding]:
+    warn = WaitWarnings(wanted.domain).warn
+    return Job(lambda: campaign(engine, wanted, warn), lambda holding: engine.give_back(wanted, holding))
+
+
+def next_leader(engine: Engine, domain: str, known: LeaseInfo | None) -> Job[LeaseInfo | None]:
+    """Waits until the domain's lease differs from `known`."""
+    request = pb.GetRequest(domain=domain)
+
+    def is_unchanged(seen: Observation) -> bool:
+        return all(change.domain != domain or isinstance(change, QueueChanged) for change in seen.changes)
+
+    async def await_change(header: pb.ResponseHeader) -> None:
+        try:
+            await Watch(engine, domain, Position.after(header), is_unchanged).run()
+        except FencepostError:
+            # The next read reports a lasting error. The pause keeps it from spinning until then.
+            await pause(_WATCH_PAUSE)
+
+    async def read() -> LeaseInfo | None:
+        while True:
+            response = (await engine.transport.call(request, pb.GetResponse, engine.call_timeout)).response
+            if response.domain.lease.token != (known.token if known else 0):
+                return optional_lease_info(response.domain.lease)
+            watch = engine.spawn(await_change(response.header))
+            try:
+                await asyncio.wait([watch], timeout=_WATCH)
+            finally:
+                watch.cancel()
+
+    return Job(read)

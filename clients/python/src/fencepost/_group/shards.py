@@ -1,0 +1,160 @@
+"""Acquires, runs and releases the shards under one member lease. It runs on the engine."""
+
+import asyncio
+import random
+from typing import Any
+
+from .. import _clock
+from .._elect import RETRY_PAUSE, campaign
+from .._errors import AbortedError, InvalidOptionsError, LeaseLostError, NotGrantedError
+from .._holding import Holding
+from .._retry import pause
+from .._threads import on_this_loop, resolve
+from .._views import LeaseInfo
+from .worker import Worker
+
+# The limit of open acquires. Without it, the first of many starting workers would ask for every shard at once.
+_MAX_WAITING = 16
+# The pause after the work's first failure, in seconds. It doubles, and starts over after a run of the longest pause.
+_BACKOFF = 0.2
+_MAX_BACKOFF = 30.0
+
+Claim = asyncio.Future[Any]
+"""The task of an open acquire, or the stop signal of a held shard. A cancellation gives either up."""
+
+
+def shard_number(lease: LeaseInfo) -> int:
+    """The only shard of a group has no slot number."""
+    return int(lease.domain.partition("#")[2] or 0)
+
+
+def this_task() -> asyncio.Task[Any]:
+    task = asyncio.current_task()
+    assert task is not None
+    return task
+
+
+class Shards:
+    """Keeps as many claims as the share. Only the close of the client cancels the task of a held shard."""
+
+    def __init__(self, worker: Worker) -> None:
+        self._worker = worker
+        self._share = 0
+        # These dicts are sets that keep the oldest claim first.
+        self._waiting: dict[Claim, None] = {}
+        self._held: dict[Claim, None] = {}
+        self._unfinished: set[asyncio.Task[None]] = set()
+        self._latest: dict[int, asyncio.Task[None]] = {}
+        """The last task that got each shard."""
+
+    def resize(self, share: int) -> None:
+        """Sets the number of shards to hold. Open acquires are given up first, and then the newest shards."""
+        self._share = share
+        for claim in [*self._held, *self._waiting][share:]:
+            self._drop(claim)
+        self._fill()
+
+    async def ended(self) -> None:
+        """Waits until all shards are released. The share must be 0."""
+        if self._unfinished:
+            await asyncio.wait(self._unfinished)
+
+    def _drop(self, claim: Claim) -> None:
+        claim.cancel()
+        self._waiting.pop(claim, None)
+        self._held.pop(claim, None)
+        self._fill()
+
+    def _fill(self) -> None:
+        while len(self._waiting) < min(_MAX_WAITING, self._share - len(self._held)):
+            task = self._worker.engine.spawn(self._claim())
+            self._waiting[task] = None
+            self._unfinished.add(task)
+            task.add_done_callback(self._unfinished.discard)
+
+    async def _claim(self) -> None:
+        worker = self._worker
+        try:
+            while True:
+                holding = await campaign(worker.engine, worker.shard_request, worker.report)
+                if shard_number(holding.info) < worker.shards:
+                    break
+                # A semaphore that an operator has grown has slots that are not shards. The lowest free slot is granted
+                # first, so a later attempt gets a shard once one is free.
+                await self._release(holding)
+                await pause(RETRY_PAUSE)
+            await self._hold(holding)
+        except Exception as error:
+            resized = isinstance(error, NotGrantedError) and error.reason == "slots_differ"
+            worker.leave(_resized(worker) if resized else error)
+
+    async def _hold(self, holding: Holding) -> None:
+        loop, shard = asyncio.get_running_loop(), shard_number(holding.info)
+        stop = loop.create_future()
+        del self._waiting[this_task()]
+        self._held[stop] = None
+        self._fill()
+
+        def on_end() -> None:
+            # Work may release its own lease. The pause keeps such work from spinning.
+            loop.call_later(0 if holding.state() == "lost" else RETRY_PAUSE, self._drop, stop)
+
+        holding.listen(on_this_loop(on_end))
+        # A lost shard may come back while its earlier work is still stopping.
+        earlier, self._latest[shard] = self._latest.get(shard), this_task()
+        if earlier is not None:
+            await asyncio.wait([earlier])
+        await _run_work(self._worker, shard, holding, stop)
+        await self._release(holding)
+
+    async def _release(self, holding: Holding) -> None:
+        if holding.mark_released():
+            await self._worker.engine.release(holding).work()
+
+
+async def _run_work(worker: Worker, shard: int, holding: Holding, stop: Claim) -> None:
+    """Returns once the shard must go, and the work has ended or has exceeded the stop timeout."""
+    backoff, returned = _BACKOFF, None
+    while not stop.done() and holding.remaining():
+        started_at, returned = _clock.now(), _start_work(worker, shard, holding, stop)
+        await asyncio.wait([returned, stop], return_when=asyncio.FIRST_COMPLETED)
+        if stop.done() or returned.result():
+            break
+        if _clock.now() - started_at >= _MAX_BACKOFF:
+            backoff = _BACKOFF
+        await asyncio.wait([stop], timeout=backoff * random.uniform(0.5, 1))
+        backoff = min(2 * backoff, _MAX_BACKOFF)
+    await asyncio.wait([stop])
+    if returned is None:
+        return
+    worker.tell(lambda: worker.stop_work(holding))
+    await asyncio.wait([returned], timeout=worker.stop_timeout)
+    if not returned.done():
+        problem = f"The work still runs {worker.stop_timeout:g} s after its stop signal, and its shard is released."
+        worker.report(TimeoutError(f"{problem} Make the work end at that signal, or raise stop_timeout."), shard)
+
+
+def _start_work(worker: Worker, shard: int, holding: Holding, stop: Claim) -> asyncio.Future[bool]:
+    """The future tells whether the work has returned rather than raised."""
+    returned: asyncio.Future[bool] = asyncio.get_running_loop().create_future()
+
+    def must_stop() -> bool:
+        return stop.done() or worker.leaving or not holding.remaining()
+
+    @on_this_loop
+    def done(error: BaseException | None) -> None:
+        obeyed = must_stop() and isinstance(error, asyncio.CancelledError | AbortedError | LeaseLostError)
+        if error is not None and not obeyed:
+            worker.report(error, shard)
+        resolve(returned, error is None)
+
+    worker.tell(lambda: done(None) if must_stop() else worker.start_work(shard, holding, done))
+    return returned
+
+
+def _resized(worker: Worker) -> InvalidOptionsError:
+    return InvalidOptionsError(
+        f"group {worker.name}: this worker has shards={worker.shards}, but the group was created with another number. "
+        "Use the number that `fencepost semaphore list` shows, or stop all workers and run "
+        f"`fencepost semaphore delete {worker.shard_request.domain}`."
+    )

@@ -1,0 +1,96 @@
+"""The settings of a worker, and the link between its two sides.
+
+The engine's thread follows the protocol. The caller of `group` starts and stops the work, because only it can create a
+greenlet or a task of its event loop, and because the program's code must never block the renewals.
+"""
+
+import abc
+import asyncio
+import inspect
+import logging
+import uuid
+from collections import deque
+from collections.abc import Callable, Mapping
+from typing import Any
+
+from .._engine import Engine
+from .._errors import InvalidOptionsError
+from .._holding import Holding
+from .._options import (
+    DEFAULT_TTL,
+    MAX_SLOTS,
+    GroupOptions,
+    campaign_request,
+    integer,
+    reject_unknown,
+    seconds,
+    valid_domain,
+)
+from .._threads import Latch
+from .._warnings import WaitWarnings
+from .._work import run_work
+
+Done = Callable[[BaseException | None], object]
+
+_MAX_NAME_BYTES = 210
+_MAX_DELAY = 3_600
+
+
+class Worker(abc.ABC):
+    """One call of `group`."""
+
+    def __init__(self, engine: Engine, name: str, shards: int, options: Mapping[str, Any]) -> None:
+        reject_unknown(options, GroupOptions.__optional_keys__)
+        if len(valid_domain(name, allow_slot=False)) > _MAX_NAME_BYTES:
+            raise InvalidOptionsError(f"The name of a group has at most {_MAX_NAME_BYTES} bytes, not {len(name)}.")
+        self.engine = engine
+        self.name = name
+        self.shards = integer("shards", shards, 1, MAX_SLOTS)
+        self.rebalance_delay = seconds("rebalance_delay", options.get("rebalance_delay", 0), 0, _MAX_DELAY)
+        self.stop_timeout = seconds("stop_timeout", options.get("stop_timeout", 4), 0.001, _MAX_DELAY)
+        member = str(uuid.uuid4())
+        terms = {"ttl": options.get("ttl", DEFAULT_TTL), "metadata": {"member": member, "shards": str(shards)}}
+        self.members_prefix = f"{name}/members/"
+        self.member_request = campaign_request(self.members_prefix + member, terms)
+        self.shard_request = campaign_request(f"{name}/shards", {**terms, "slots": shards})
+        self._on_error = options.get("on_error", self._warn)
+        if not callable(self._on_error) or inspect.iscoroutinefunction(self._on_error):
+            raise InvalidOptionsError("on_error must be a function of (error, shard) that is not async.")
+        self._warnings = WaitWarnings(f"the group {name}")
+        self.leaving = False
+        self.failure: BaseException | None = None
+        self.step: asyncio.Task[None] | None = None
+        """The part of the protocol that a leave cancels."""
+        self._orders: deque[Callable[[], object]] = deque()
+        self._woken = Latch()
+
+    @abc.abstractmethod
+    def start_work(self, shard: int, holding: Holding, done: Done) -> None:
+        """Runs in the caller. `done` gets the work's error or None, on any thread."""
+
+    @abc.abstractmethod
+    def stop_work(self, holding: Holding) -> None:
+        """Runs in the caller, and does not wait for the work."""
+
+    def tell(self, order: Callable[[], object]) -> None:
+        """Makes the caller run `order`."""
+        self._orders.append(order)
+        self._woken.set()
+
+    def report(self, error: BaseException, shard: int | None = None) -> None:
+        """Reports an error after which the worker continues."""
+        self.tell(lambda: run_work(self._on_error, error, shard))
+
+    def leave(self, failure: BaseException | None = None) -> None:
+        """Runs on the engine. `group` raises the first failure."""
+        if failure is not None and self.failure is None:
+            self.failure = failure
+        self.leaving = True
+        if self.step is not None:
+            self.step.cancel()
+
+    def _warn(self, error: BaseException, shard: int | None) -> None:
+        if shard is None:
+            self._warnings.warn(error)
+        else:
+            logging.getLogger("fencepost").warning("Group %s, shard %d: %s", self.name, shard, error, exc_info=error)
