@@ -33,7 +33,12 @@ function acquireOf(domain: string): Call {
 }
 
 test('a call is unordered only if it waits for a slot or a share, or releases one', () => {
-  const acquires = [{ waitMs: 1 }, { slots: 2, waitMs: 0 }, { slots: 2, waitMs: 1 }, { shared: true, waitMs: 1 }];
+  const acquires = [
+    { slots: 1, waitMs: 1 },
+    { slots: 2, waitMs: 0 },
+    { slots: 2, waitMs: 1 },
+    { slots: 1, shared: true, waitMs: 1 },
+  ];
   const releases = ['d', 'd#0'].map((domain) => ({ type: 'release', lease: { domain, token: 1 } }));
   expect(acquires.map((terms) => needsNoOrder({ ...ACQUIRE, ...terms } as never))).toEqual([false, false, true, true]);
   expect(releases.map((call) => needsNoOrder(call as never))).toEqual([false, true]);
