@@ -3,6 +3,7 @@ package sqlfence
 import (
 	"context"
 	"database/sql"
+	"errors"
 	"fmt"
 	"reflect"
 )
@@ -29,6 +30,13 @@ func Gorm[DB gormDB[DB]](db DB) (*GuardOf[DB], error) {
 	return &GuardOf[DB]{dialect: gorm[DB]{newGuard(pool).dialect, db}}, nil
 }
 
+// gormTx hides the pool. GORM finds it behind a bare *sql.Tx, and tx.Connection would then write outside the fence.
+type gormTx struct{ *sql.Tx }
+
+func (*gormTx) GetDBConn() (*sql.DB, error) {
+	return nil, errors.New("sqlfence: DB and Connection would leave the guarded transaction, so use tx itself")
+}
+
 type gorm[DB gormDB[DB]] struct {
 	dialect[*sql.Tx]
 	db DB
@@ -42,6 +50,6 @@ func (g gorm[DB]) begin(ctx context.Context, r request) (*transaction[DB], error
 	// GORM's own Begin does the same: it copies the Statement, and replaces its exported field ConnPool.
 	session := g.db.WithContext(ctx)
 	statement := reflect.ValueOf(session).Elem().FieldByName("Statement").Elem()
-	statement.FieldByName("ConnPool").Set(reflect.ValueOf(open.tx))
+	statement.FieldByName("ConnPool").Set(reflect.ValueOf(&gormTx{open.tx}))
 	return &transaction[DB]{session, open.workLimit, open.commit, open.release}, nil
 }

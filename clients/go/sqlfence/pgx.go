@@ -3,6 +3,7 @@ package sqlfence
 import (
 	"context"
 	"database/sql"
+	"errors"
 	"net"
 	"reflect"
 	"sync"
@@ -20,16 +21,25 @@ type (
 		Conn() Conn
 	}
 	pgxConn[Wire any] interface{ PgConn() Wire }
-	pgxWire           interface{ Conn() net.Conn }
+	pgxWire           interface {
+		Conn() net.Conn
+		IsClosed() bool
+		TxStatus() byte
+	}
 )
 
 // Pgx returns a guard for a *pgxpool.Pool or a *pgx.Conn of pgx 5, whose work gets a pgx.Tx. The compiler infers the type
 // parameters: sqlfence.Pgx(pool) is a *GuardOf[pgx.Tx].
 //
 // If the context ends or the work exceeds its time, the guard closes the connection. A pool replaces it. A guard for a
-// *pgx.Conn then stays unusable, and is not safe for concurrent use.
+// *pgx.Conn then stays unusable, and is not safe for concurrent use. It fails while that connection is in a transaction.
 func Pgx[Tx pgxTx[Row, Conn], Options any, Row row, Conn pgxConn[Wire], Wire pgxWire](pool pgxPool[Tx, Options]) *GuardOf[Tx] {
 	start := func(ctx context.Context, r request, isolation sql.IsolationLevel) (*transaction[Tx], row, error) {
+		// PostgreSQL ignores a second BEGIN. The guard would end the outer transaction, whose later writes would then
+		// commit without a fence.
+		if inTransaction[Conn](pool) {
+			return nil, nil, errors.New("sqlfence: the connection is already in a transaction: end that first, or give Pgx a pool")
+		}
 		var options Options
 		reflect.ValueOf(&options).Elem().FieldByName("IsoLevel").SetString(isolationNames[isolation])
 		tx, err := pool.BeginTx(ctx, options)
@@ -53,6 +63,16 @@ func Pgx[Tx pgxTx[Row, Conn], Options any, Row row, Conn pgxConn[Wire], Wire pgx
 		return &transaction[Tx]{tx: tx, commit: commit, release: release}, tx.QueryRow(ctx, enterCall, r.enterArguments()...), nil
 	}
 	return &GuardOf[Tx]{dialect: postgres[Tx]{start}}
+}
+
+// inTransaction reports whether source is a *pgx.Conn or a *pgxpool.Conn that has an open transaction.
+func inTransaction[Conn pgxConn[Wire], Wire pgxWire](source any) bool {
+	if pooled, ok := source.(interface{ Conn() Conn }); ok {
+		source = pooled.Conn()
+	}
+	const idle = 'I'
+	conn, ok := source.(pgxConn[Wire])
+	return ok && !conn.PgConn().IsClosed() && conn.PgConn().TxStatus() != idle
 }
 
 // closeWith closes the socket when ctx ends. Once detach has returned, the socket is closed or is safe to reuse.

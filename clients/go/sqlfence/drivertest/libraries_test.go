@@ -118,6 +118,32 @@ func TestLibraryPgx(t *testing.T) {
 	})
 }
 
+func TestLibraryPgxJoinsNoTransaction(t *testing.T) {
+	onEachServer(t, func(d *database) {
+		if d.Driver == "mysql" {
+			return
+		}
+		ctx, failed := context.Background(), errors.New("the work failed")
+		pool, err := pgxpool.New(ctx, d.App)
+		d.is(err, nil)
+		defer pool.Close()
+		pooled, err := pool.Acquire(ctx)
+		d.is(err, nil)
+		defer pooled.Release()
+		for _, guard := range []*sqlfence.GuardOf[pgx.Tx]{sqlfence.Pgx(pooled), sqlfence.Pgx(pooled.Conn())} {
+			d.is(guard.Run(ctx, d.lease(1), func(ctx context.Context, tx pgx.Tx) error {
+				if err := guard.Open(ctx, d.lease(1)); err == nil || !strings.Contains(err.Error(), "already in a transaction") {
+					d.Errorf("got %v for a nested call", err)
+				}
+				_, err := tx.Exec(ctx, "insert into ledger values ($1, 'unfenced')", d.domain)
+				d.is(err, nil)
+				return failed
+			}), failed)
+		}
+		d.expectLedger("")
+	})
+}
+
 type ledger struct{ Domain, Entry string }
 
 func (ledger) TableName() string { return "ledger" }
@@ -149,6 +175,7 @@ func TestLibraryGorm(t *testing.T) {
 			ctx, failed := context.Background(), errors.New("the work failed")
 			testLibrary(d, guard, func(tx *gorm.DB, statement string) error { return tx.WithContext(ctx).Exec(statement).Error })
 
+			pool.SetMaxOpenConns(2)
 			for _, result := range []error{failed, nil} {
 				d.is(guard.Run(ctx, d.lease(3), func(_ context.Context, tx *gorm.DB) error {
 					d.is(tx.Create(&ledger{d.domain, "e"}).Error, nil)
@@ -156,7 +183,10 @@ func TestLibraryGorm(t *testing.T) {
 						d.is(nested.Create(&ledger{d.domain, "nested"}).Error, nil)
 						return failed
 					}), failed)
-					d.is(tx.Session(&gorm.Session{NewDB: true}).Create(&ledger{d.domain, "f"}).Error, nil)
+					d.is(tx.Session(&gorm.Session{NewDB: true, PrepareStmt: prepare}).Create(&ledger{d.domain, "f"}).Error, nil)
+					if tx.Connection(func(other *gorm.DB) error { return other.Create(&ledger{d.domain, "unfenced"}).Error }) == nil {
+						d.Error("the work got a connection outside its transaction")
+					}
 					return result
 				}), result)
 			}
