@@ -7,9 +7,12 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import dev.fencepost.jdbc.Fence;
 import dev.fencepost.jdbc.FenceRejectedException;
 import dev.fencepost.jdbc.SpringFence;
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.Proxy;
 import java.sql.Connection;
 import java.sql.DriverManager;
 import java.sql.SQLException;
+import java.sql.Statement;
 import java.time.Duration;
 import java.util.Map;
 import java.util.UUID;
@@ -22,6 +25,8 @@ import org.junit.jupiter.params.provider.MethodSource;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.DataSourceTransactionManager;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
+import org.springframework.jdbc.datasource.SingleConnectionDataSource;
+import org.springframework.jdbc.datasource.TransactionAwareDataSourceProxy;
 import org.springframework.transaction.support.TransactionTemplate;
 
 /** Runs on each JDBC URL in TEST_DATABASES. The table is not protected, so only the guard can stop a write. */
@@ -58,6 +63,10 @@ final class FenceTest {
     return connection;
   }
 
+  private static <T> T proxy(Class<T> type, InvocationHandler handler) {
+    return type.cast(Proxy.newProxyInstance(type.getClassLoader(), new Class<?>[] {type}, handler));
+  }
+
   private Void raise(Grant grant) throws SQLException {
     try (var connection = begin(url)) {
       Fence.advance(connection, grant, LIMIT);
@@ -86,6 +95,22 @@ final class FenceTest {
       statement.execute(insert);
       connection.commit();
       assertEquals(1, writes());
+    }
+  }
+
+  @Test
+  void aDriverThatUndoesReadOnlyAllowsNoWrite() throws SQLException {
+    raise(grant(2));
+    try (var connection = begin(url); var statement = connection.createStatement()) {
+      // Like pgjdbc 42.7.4 with autosave, this statement runs every SET in a savepoint, and then releases that.
+      var wrapping = proxy(Statement.class, (self, method, args) -> {
+        if (args != null && args[0].toString().startsWith("set ")) args[0] = "savepoint a; " + args[0] + "; release a";
+        return method.invoke(statement, args);
+      });
+      var old = proxy(Connection.class, (self, method, args) ->
+          method.getName().equals("createStatement") ? wrapping : method.invoke(connection, args));
+      assertThrows(FenceRejectedException.class, () -> Fence.advance(old, grant(1), LIMIT));
+      assertThrows(SQLException.class, () -> connection.createStatement().execute(insert));
     }
   }
 
@@ -132,6 +157,21 @@ final class FenceTest {
       assertThrows(FenceRejectedException.class, () -> SpringFence.advance(source, grant(1), LIMIT));
     }));
     assertEquals(1, writes());
+  }
+
+  @Test
+  void springRejectsADataSourceOutsideItsTransaction() throws SQLException {
+    // Like a pool with autocommit off, this source has a transaction that Spring would never commit.
+    try (var connection = begin(url)) {
+      var outside = new SingleConnectionDataSource(connection, true);
+      assertFails(IllegalStateException.class, "transaction manager", () -> transaction.executeWithoutResult(status -> {
+        SpringFence.advance(outside, grant(1), LIMIT);
+        sql.update(insert);
+      }));
+    }
+    var proxy = new TransactionAwareDataSourceProxy(source);
+    transaction.executeWithoutResult(status -> SpringFence.advance(proxy, grant(2), LIMIT));
+    assertThrows(FenceRejectedException.class, () -> raise(grant(1)));
   }
 
   @Test

@@ -4,6 +4,7 @@ import dev.fencepost.Grant;
 import dev.fencepost.Lease;
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.sql.Statement;
 import java.time.Duration;
 import java.util.Map;
 import java.util.Set;
@@ -30,7 +31,8 @@ public final class Fence {
    * transaction, before any savepoint. The database decides, so a lost lease passes until a higher token has arrived.
    *
    * <p>If the database fails the call, the transaction is rolled back and replaced by a read-only one. A caller that
-   * swallows the exception therefore cannot write until it has ended that transaction.
+   * swallows the exception therefore cannot write until it has ended that transaction. If the replacement fails, the
+   * connection is closed.
    *
    * @param limit how long the transaction may block the next holder, from 100 ms to a day. Before PostgreSQL 17, each
    *     statement and each idle period gets a third of it. MySQL and MariaDB ignore it.
@@ -77,14 +79,22 @@ public final class Fence {
     try (var statement = connection.createStatement()) {
       connection.rollback();
       statement.execute(postgres ? "set transaction read only" : "start transaction read only");
+      if (postgres) requireReadOnly(statement);
     } catch (SQLException failed) {
       cause.addSuppressed(failed);
       try {
-        // A connection of a distributed transaction rejects the rollback.
+        // For example, a connection of a distributed transaction rejects the rollback.
         connection.abort(Runnable::run);
       } catch (SQLException broken) {
         cause.addSuppressed(broken);
       }
+    }
+  }
+
+  /** With autosave and cleanupSavepoints, an older pgjdbc sets the mode in a savepoint, whose release undoes it. */
+  private static void requireReadOnly(Statement statement) throws SQLException {
+    try (var mode = statement.executeQuery("show transaction_read_only")) {
+      if (!mode.next() || !mode.getString(1).equals("on")) throw new SQLException("The transaction stayed writable.");
     }
   }
 }

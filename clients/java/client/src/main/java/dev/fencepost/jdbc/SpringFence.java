@@ -7,6 +7,7 @@ import java.time.Duration;
 import javax.sql.DataSource;
 import org.springframework.jdbc.UncategorizedSQLException;
 import org.springframework.jdbc.datasource.DataSourceUtils;
+import org.springframework.jdbc.datasource.TransactionAwareDataSourceProxy;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
@@ -33,6 +34,7 @@ public final class SpringFence {
           + "from another bean: Spring ignores the annotation on a call within one bean.");
     }
     try {
+      requireManaged(dataSource);
       fence(dataSource, grant, limit);
     } catch (RuntimeException error) {
       beforeCommit(() -> {
@@ -42,6 +44,14 @@ public final class SpringFence {
     }
     // The rollback of a savepoint unlocks the fence, and so does a swallowed deadlock on MySQL.
     beforeCommit(() -> fence(dataSource, grant, limit));
+  }
+
+  /** Any other source gives a second connection. With autocommit off, its fence would pass but never be committed. */
+  private static void requireManaged(DataSource dataSource) {
+    var target = dataSource instanceof TransactionAwareDataSourceProxy proxy ? proxy.getTargetDataSource() : dataSource;
+    if (TransactionSynchronizationManager.hasResource(target)) return;
+    throw new IllegalStateException("The current transaction has no connection of this data source. Pass the data "
+        + "source of its transaction manager. With JTA, call Fence.advance on the enlisted connection.");
   }
 
   private static void fence(DataSource dataSource, Grant grant, Duration limit) {
