@@ -54,9 +54,14 @@ final class Renewer {
   }
 
   private void run() {
-    do {
+    while (true) {
       LockSupport.parkNanos(MILLISECONDS.toNanos(TICK_MS));
-    } while (tick());
+      try {
+        if (!tick()) return;
+      } catch (OutOfMemoryError ignored) {
+        // A JVM survives a lack of heap or threads. Without this thread, no lease would be renewed or report its loss.
+      }
+    }
   }
 
   /** Returns whether any lease is left. */

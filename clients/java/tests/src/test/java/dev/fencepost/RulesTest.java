@@ -75,6 +75,16 @@ final class RulesTest {
   }
 
   @Test
+  void theRenewerOutlastsALackOfMemory() throws Exception {
+    var loss = new CompletableFuture<LeaseLostException>();
+    client.acquire("a", HOUR).onLost(loss::complete);
+    clock.failsOnce.set(true);
+    until(() -> !clock.failsOnce.get());
+    clock.pass(60);
+    assertEquals("deadline", loss.get().reason());
+  }
+
+  @Test
   void aSlowGrantIsRenewedFirst() throws Exception {
     node.onAcquire = request -> clock.pass(30);
     assertEquals(58, client.acquire("a", HOUR).remaining().toMinutes());
@@ -84,6 +94,22 @@ final class RulesTest {
   void aGrantPastItsDeadlineIsWithdrawnAndReplaced() throws Exception {
     node.onAcquire = request -> clock.pass(request.equals(node.acquires.get(0)) ? 60 : 0);
     assertTrue(client.acquire("a", HOUR).isHeld());
+    assertEquals(node.acquires.get(0).getRequestId(), node.withdrawals.take());
+  }
+
+  @Test
+  void aRequestThatHasEndedIsReplaced() throws Exception {
+    node.editGrant = response -> {
+      if (response.getRequestId().equals(node.acquires.get(0).getRequestId())) response.getEndedBuilder();
+    };
+    assertTrue(client.acquire("a").isHeld());
+    assertEquals(2, node.acquires.stream().map(AcquireRequest::getRequestId).distinct().count());
+  }
+
+  @Test
+  void anOutcomeOfANewerNodeIsWithdrawn() throws Exception {
+    node.editGrant = response -> response.clearOutcome();
+    assertFails(FencepostException.class, "Upgrade this client", () -> client.tryAcquire("a", HOUR));
     assertEquals(node.acquires.get(0).getRequestId(), node.withdrawals.take());
   }
 

@@ -48,6 +48,7 @@ final class ScriptedNode extends LeaseServiceGrpc.LeaseServiceImplBase implement
   volatile boolean hasPipeline;
   volatile ResponseHeader header = header("test", "first", 100);
   volatile Consumer<AcquireRequest> onAcquire = request -> {};
+  volatile Consumer<AcquireResponse.Builder> editGrant = response -> {};
   volatile Consumer<RenewRequest> onRenew = request -> {};
   private final Server server;
 
@@ -147,6 +148,7 @@ final class ScriptedNode extends LeaseServiceGrpc.LeaseServiceImplBase implement
     onAcquire.accept(request);
     var response = AcquireResponse.newBuilder().setHeader(header).setRequestId(request.getRequestId());
     response.getGrantedBuilder().setDomain(request.getDomain()).setToken(1).setTtlMs(request.getTtlMs());
+    editGrant.accept(response);
     return response.build();
   }
 

@@ -7,6 +7,7 @@ import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
 import org.junit.jupiter.api.function.Executable;
 
@@ -31,10 +32,12 @@ final class Support {
 
   /** A clock that only the test moves. The cluster still sees real time, so a long lease survives there. */
   static final class FakeClock implements Supplier<Clock.Moment> {
+    final AtomicBoolean failsOnce = new AtomicBoolean();
     private Clock.Moment now = new Clock.Moment(0, 1, 0);
 
     @Override
     public synchronized Clock.Moment get() {
+      if (failsOnce.getAndSet(false)) throw new OutOfMemoryError("expected");
       return now;
     }
 
