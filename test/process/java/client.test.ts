@@ -68,6 +68,8 @@ describe.skipIf(javaMissing ?? serversMissing)('the Java client (needs a JDK, Ma
     const command = join(folder, 'fencepost');
     await writeFile(command, `#!/bin/sh\nexec '${process.execPath}' '${commandOf()}' "$@"`, { mode: 0o755 });
     const words = [
+      // On two cores, futures would not use the common pool, as they do on a server.
+      '-Djava.util.concurrent.ForkJoinPool.common.parallelism=2',
       ...['org.junit.platform.console.ConsoleLauncher', 'execute', '--select-package=dev.fencepost'],
       ...['--fail-if-no-tests', '--disable-ansi-colors', '--config=junit.jupiter.execution.timeout.default=90s'],
       ...(IN_GATE ? [`--exclude-tag=${FULL_TAG}`] : []),

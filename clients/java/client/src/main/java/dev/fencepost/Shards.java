@@ -72,15 +72,20 @@ final class Shards {
     var task = new Task<>(() -> {
       if (earlier != null) earlier.get();
       work(number, lease, stopping);
+      // Work may close its lease, as try-with-resources does. The shard must then be acquired again.
+      if (isReleased(lease) && !stopping.get()) Elect.pause();
       return null;
     });
     var shard = new Shard(number, lease, task, stopping);
     held.add(shard);
-    lease.onLost(loss -> onLost(shard));
+    lease.onLost(loss -> onEnded(shard));
+    task.result.whenCompleteAsync((value, error) -> {
+      if (isReleased(lease)) onEnded(shard);
+    }, Task.POOL);
     resize(share);
   }
 
-  private synchronized void onLost(Shard shard) {
+  private synchronized void onEnded(Shard shard) {
     stop(shard);
     resize(share);
   }
@@ -111,7 +116,12 @@ final class Shards {
       if (Clock.ms() - startedAt >= MAX_RESTART_MS) pauseMs = RESTART_MS;
       // An interrupt that the work has left behind must not end the restarts.
       Thread.interrupted();
+      if (isReleased(lease)) return;
       if (!stopping.get()) Thread.sleep(Clock.jitter(pauseMs));
     }
+  }
+
+  private static boolean isReleased(Lease lease) {
+    return lease.state() == Lease.State.RELEASED;
   }
 }

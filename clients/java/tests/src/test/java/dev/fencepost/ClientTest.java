@@ -23,7 +23,9 @@ import java.util.UUID;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ForkJoinPool;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
@@ -190,6 +192,19 @@ final class ClientTest {
     }
 
     @Test
+    void workThatClosesItsLeaseGetsANewOne() throws Exception {
+      var runs = new AtomicInteger();
+      join(options, (shard, lease) -> {
+        try (lease) {
+          started.add(lease);
+          if (runs.incrementAndGet() == 1) throw new IOException("expected");
+        }
+      });
+      var leases = List.of(started.take(), started.take(), started.take());
+      assertEquals(3, leases.stream().map(Lease::token).distinct().count());
+    }
+
+    @Test
     void aHandlerThatThrowsEndsTheWorker() throws Exception {
       var strict = options.withErrorHandler((error, shard) -> {
         throw new IllegalStateException("shard " + shard.orElseThrow());
@@ -232,10 +247,19 @@ final class ClientTest {
 
     @Test
     void aJobThatHangsGivesUpItsLock() throws Throwable {
-      assertTrue(ran(lock("hung", 50, 0), () -> {
-        other.acquire("shedlock/hung", HOUR.withEndlessWait());
-        assertFalse(FencepostLockProvider.currentLease().isHeld());
-      }));
+      // A job that hangs in a parallel stream occupies the whole common pool.
+      var gate = new Semaphore(0);
+      int threads = ForkJoinPool.getCommonPoolParallelism();
+      for (int count = 0; count < threads; count++) ForkJoinPool.commonPool().execute(gate::acquireUninterruptibly);
+      try {
+        until(() -> gate.getQueueLength() == threads);
+        assertTrue(ran(lock("hung", 50, 0), () -> {
+          other.acquire("shedlock/hung", HOUR.withEndlessWait());
+          assertFalse(FencepostLockProvider.currentLease().isHeld());
+        }));
+      } finally {
+        gate.release(threads);
+      }
     }
   }
 }

@@ -67,7 +67,8 @@ public final class FencepostLockProvider implements LockProvider {
     var leases = LEASES.get();
     leases.push(lease);
     var overdue = new CompletableFuture<Void>().completeOnTimeout(null, limitMs, MILLISECONDS);
-    overdue.thenRunAsync(lease::close);
+    // The job that hangs may occupy the common pool, so the release gets a thread of its own.
+    overdue.thenRun(() -> new Thread(lease::close, "fencepost").start());
     return () -> {
       overdue.cancel(false);
       leases.remove(lease);
