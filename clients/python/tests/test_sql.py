@@ -15,7 +15,7 @@ import pytest
 import sqlalchemy
 from sqlalchemy import orm
 from sqlalchemy.ext import asyncio as sqlalchemy_async
-from support import SERVERS
+from support import SERVERS, until
 
 import fencepost
 
@@ -202,6 +202,25 @@ def test_a_commit_that_the_driver_missed_is_rejected(client, domain):
         db.cursor().execute("commit")
         with pytest.raises(fencepost.NoTransactionError):
             fencepost.fence(db, client.acquire(domain))
+
+
+def test_asyncpg_is_rejected_after_a_cancelled_commit(client, domain):
+    async def main():
+        async with asyncpg.create_pool(DSN, min_size=1) as pool, pool.acquire() as db:
+            lease = client.acquire(domain)
+            await db.execute("begin")
+            commit = asyncio.create_task(db.execute("commit"))
+            await asyncio.sleep(0)
+            # This wait blocks the event loop, so the driver does not read the response before the fence starts.
+            state = f"select state from pg_stat_activity where pid = {db.get_server_pid()}"
+            until(lambda: Ledger("psycopg").sql(state) == ["idle"])
+            commit.cancel()
+            await asyncio.sleep(0)
+            assert db.is_in_transaction()
+            with pytest.raises(fencepost.NoTransactionError):
+                await fencepost.fence_async(db, lease)
+
+    asyncio.run(main())
 
 
 @pytest.mark.parametrize("writer", ["psycopg", "MariaDB PyMySQL"])

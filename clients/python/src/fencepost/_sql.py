@@ -101,6 +101,9 @@ async def fence_async(connection: Any, lease: BaseLease | Successor, *, limit: f
                 raise NoTransactionError
             numbers = {name: f"${number}" for number, name in enumerate(values, 1)}
             await connection.execute(_MARK_AND_ADVANCE % numbers, *values.values())
+            # The earlier status was out of date if the response to a cancelled commit or rollback was still unread.
+            if not connection.is_in_transaction():
+                raise NoTransactionError
         else:
             raise InvalidOptionsError(
                 "fence_async needs an asynchronous connection of asyncpg, psycopg 3 or SQLAlchemy, or an AsyncSession, "
