@@ -40,7 +40,7 @@ test('a call is unordered only if it waits for a slot or a share, or releases on
     { slots: 1, shared: true, waitMs: 1 },
   ];
   const releases = ['d', 'd#0'].map((domain) => ({ type: 'release', lease: { domain, token: 1 } }));
-  expect(acquires.map((terms) => needsNoOrder({ ...ACQUIRE, ...terms } as never))).toEqual([false, false, true, true]);
+  expect(acquires.map((terms) => needsNoOrder({ ...ACQUIRE, ...terms }))).toEqual([false, false, true, true]);
   expect(releases.map((call) => needsNoOrder(call as never))).toEqual([false, true]);
 });
 
