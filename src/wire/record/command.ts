@@ -25,6 +25,7 @@ export function decodeCommand(bytes: Uint8Array): Command {
   if (format !== formatOf(command))
     throw new CorruptBytes(`command ${command.type}`, `has format ${format} instead of ${formatOf(command)}`);
   if (command.type === 'changeSemaphore') return readSemaphoreChange(command);
+  if (command.type === 'forceRelease' && command.coolDown === false) return { ...command, coolDown: undefined };
   return command.type === 'limits' ? readLimitsChange(command) : command;
 }
 
