@@ -1,4 +1,5 @@
 /** The pages that the API port serves for GET and HEAD. */
+import { OPENAPI } from '../../wire/generated/openapi.js';
 import type { Admission } from '../admission/admission.js';
 import { UNEXPECTED } from '../admission/call.js';
 import type { Exchange } from './exchange.js';
@@ -44,11 +45,11 @@ export function healthPage(serving: () => boolean): ApiPage {
   };
 }
 
-/** The description of the JSON API. Few nodes are ever asked for it, so it loads on demand. */
+/** The description of the JSON API. */
 export const OPENAPI_PAGE: ApiPage = {
   contentType: 'application/json',
   restricted: false,
-  body: async () => JSON.stringify((await import('../../wire/generated/openapi.js')).OPENAPI),
+  body: () => JSON.stringify(OPENAPI),
 };
 
 /** Responds with `page`. If its body throws, the error is reported and the response is INTERNAL. */

@@ -164,7 +164,7 @@ describe('the work', () => {
     expect(new Set(fleet.starts.map(({ token }) => token)).size).toBe(1);
   });
 
-  it('keeps its shard if it returns, and gets it anew if it has released the lease', async () => {
+  it('keeps its shard if it returns, and gets it again if it has released the lease', async () => {
     const fleet = await Fleet.of(0, { shards: 2 });
     fleet.join({}, (shard, lease) => (shard === 1 && fleet.starts.length <= 2 ? lease.release() : undefined));
     expect(await fleet.run(5_000)).toEqual([0, 1, 1]);
