@@ -1,12 +1,12 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { AcquireAnswer } from '../../base/api.js';
+import type { AcquireAnswer, LeaseView } from '../../base/api.js';
 import type { Domain, RequestId } from '../../base/ids.js';
 import { DEFAULT_TTL_MS, MAX_WAIT_MS } from '../../base/limits.js';
 import { type Revision, ZERO_REVISION } from '../../base/revision.js';
 import type { ErrorCode } from '../../client/error-codes.js';
-import { FencepostError, rewrapError } from '../../client/errors.js';
-import { ignoredOptionError } from '../../client/lease/acquire.js';
+import { FencepostError, rewrapError, UnexpectedAnswerError } from '../../client/errors.js';
+import { ignoredOption, ignoredOptionError } from '../../client/lease/acquire.js';
 import { dieBy, onStopSignals } from '../../node/process/signals.js';
 import type { CommandSpec } from '../arguments/command.js';
 import type { Input } from '../arguments/input.js';
@@ -99,11 +99,13 @@ async function request(
       mayWithdraw = true;
       outcome = await ask();
     }
-    const ignored =
-      outcome.type === 'granted' && args.requestId === undefined && ignoredOptionError(args, outcome.lease);
-    if (ignored) {
-      await cluster.call({ type: 'withdraw', domain: args.domain, requestId });
-      throw ignored;
+    if (outcome.type === 'granted') {
+      const ignored = ignoredOption(args, outcome.lease);
+      if (ignored !== undefined) {
+        if (!mayWithdraw) return printFailure(io, format === 'json', 'acquire', keptGrantError(ignored, outcome.lease));
+        await cluster.call({ type: 'withdraw', domain: args.domain, requestId });
+        throw ignoredOptionError(ignored, outcome.lease);
+      }
     }
     if (args.waitMs === Infinity && outcome.type === 'notGranted' && outcome.reason === 'wait_over') return undefined;
     if (format !== 'token') return show(requestId, outcome, seenRevision, format === 'json', io);
@@ -125,6 +127,14 @@ async function request(
   } finally {
     offSignals();
   }
+}
+
+/** Returns the error for a grant that lacks a requested option, but that only the caller may end. */
+function keptGrantError(option: string, { domain, token }: LeaseView): FencepostError {
+  return new UnexpectedAnswerError(
+    `This request id was granted without the ${option}, which an older node ignores. Unless the lease is in use, ` +
+      `end it with \`fencepost release ${domain} ${token}\`. Upgrade all members, and use a new request id.`,
+  );
 }
 
 function read(input: Input) {

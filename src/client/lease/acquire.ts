@@ -185,10 +185,10 @@ async function acquireWithId(
             `The response to the acquire of ${settings.domain} belongs to another call, or has no header.`,
           );
         }
-        const ignored = ignoredOptionError(settings, lease);
+        const ignored = ignoredOption(settings, lease);
         if (ignored !== undefined) {
           giveBack();
-          throw ignored;
+          throw ignoredOptionError(ignored, lease);
         }
         try {
           // The results of one message share its header.
@@ -231,13 +231,16 @@ function endedBeforeGrantError(domain: Domain, reason: EndReason): FencepostErro
   });
 }
 
-/** Returns the error for a grant without a requested option, which a node of an older release has dropped. */
-export function ignoredOptionError(asked: LeaseOptions, lease: LeaseView): FencepostError | undefined {
-  const lacksShare = asked.shared === true && lease.share === undefined;
-  if (!lacksShare && (lease.minHoldMs ?? 0) === (asked.minHoldMs ?? 0)) return undefined;
-  const option = lacksShare ? 'shared mode' : 'minimum hold';
+/** Returns the error for a grant that was withdrawn because of its {@link ignoredOption}. */
+export function ignoredOptionError(option: string, lease: LeaseView): FencepostError {
   const text = `${nameOf(lease.domain)}: a node ignored the ${option}, so the grant was withdrawn. Upgrade all members first.`;
   return new UnexpectedAnswerError(text, { outcome: 'not-done' });
+}
+
+/** Names the requested option that a grant lacks, if a node of an older release has dropped one. */
+export function ignoredOption(asked: LeaseOptions, lease: LeaseView): string | undefined {
+  if (asked.shared === true && lease.share === undefined) return 'shared mode';
+  return (asked.minHoldMs ?? 0) > 0 && (lease.minHoldMs ?? 0) === 0 ? 'minimum hold' : undefined;
 }
 
 function isRecentlyConfirmed({ ttlMs }: LeaseView, sentAt: Moment, now: Moment): boolean {

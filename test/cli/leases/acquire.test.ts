@@ -1,4 +1,5 @@
 /** `fencepost acquire` with a queue, cool-downs and slots. */
+import { randomUUID } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import type { AcquireAnswer, Call, NotGrantedReason } from '../../../src/base/api.js';
 import type { Domain } from '../../../src/base/ids.js';
@@ -116,6 +117,20 @@ describe('acquire --slots --cool-down-ms', () => {
     expect(result).toMatchObject({ code: 2, calls: [] });
     expect(result.err).toContain(flag.split(' ')[0]);
     expect(result.err).toContain(limit);
+  });
+});
+
+describe.each(['--shared', '--min-hold 5s'])('a grant from a node that ignored %s', (flag) => {
+  it('is withdrawn', async () => {
+    const result = await run(`acquire orders/eu ${flag}`, answers(GRANTED));
+    expect(result).toMatchObject({ code: 3, out: '' });
+    expect(result.calls.at(-1)?.type).toBe('withdraw');
+  });
+
+  it('fails but stays if the caller gave the request id, because the lease may be in use', async () => {
+    const result = await run(`acquire orders/eu ${flag} --request-id ${randomUUID()}`, answers(GRANTED));
+    expect(result).toMatchObject({ code: 3, out: '', calls: [{ type: 'acquire' }] });
+    expect(result.err).toContain(`fencepost release orders/eu ${LEASE.token}`);
   });
 });
 
