@@ -81,6 +81,9 @@ func (e *NotGrantedError) Error() string {
 	switch {
 	case e.Reason == "slots_differ":
 		return text + ": the name is in use with another number of slots, so correct Options.Slots"
+	case e.Current != nil && e.Current.Shared:
+		return fmt.Sprintf("%s: %q holds it with token %d; up to 1000 readers share it, and none overtakes a waiting writer",
+			text, e.Current.Holder, e.Current.Token)
 	case e.Current != nil:
 		return fmt.Sprintf("%s: %q holds it with token %d", text, e.Current.Holder, e.Current.Token)
 	case e.CoolDownLeft > 0:

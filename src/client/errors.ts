@@ -1,6 +1,7 @@
 /** The client's errors: one hierarchy of classes under {@link FencepostError}, one stable code each. */
 import type { NotGrantedReason } from '../base/api.js';
 import { assert } from '../base/assert.js';
+import { MAX_SLOTS } from '../base/domain.js';
 import { brandError } from '../base/error-brand.js';
 import { ERRORS, type Failure, type Outcome, type Reason } from '../base/errors.js';
 import { stringifyBigints } from '../base/json.js';
@@ -226,7 +227,8 @@ export class NotGrantedError extends FencepostError {
     super(
       'NOT_GRANTED',
       CLIENT_ERRORS.NOT_GRANTED,
-      `${domain} was not granted${waited(reason, waitMs)}: ${own ? HELD_BY_THIS_CLIENT : why(reason, current)}.`,
+      `${domain} was not granted${waited(reason, waitMs)}: ${own ? HELD_BY_THIS_CLIENT : why(reason, current)}.` +
+        (current?.shared === true ? ` ${READER_RULES}` : ''),
       {
         retryable: reason !== 'slots_differ',
       },
@@ -236,6 +238,9 @@ export class NotGrantedError extends FencepostError {
     this.current = current;
   }
 }
+
+/** Why even a reader may be rejected by a domain that readers hold. */
+export const READER_RULES = `Up to ${MAX_SLOTS} readers share it, and none overtakes a waiting writer.`;
 
 const HELD_BY_THIS_CLIENT =
   'this client already holds it, and leases are not re-entrant. Pass the lease to nested code, or wait for its release';

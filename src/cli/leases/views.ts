@@ -3,6 +3,7 @@ import type { EndedView, LeaseRef, LeaseState, LeaseView, NotGrantedReason, Wait
 import { nameOf } from '../../base/domain.js';
 import type { Domain } from '../../base/ids.js';
 import type { Revision } from '../../base/revision.js';
+import { READER_RULES } from '../../client/errors.js';
 import type { LeaseInfo } from '../../client/views.js';
 import { EXIT, type Io } from '../io.js';
 import { print } from '../output/print.js';
@@ -70,7 +71,7 @@ export function holderRows(lease: LeaseView): (readonly [string, Cell])[] {
 
 function sharingRows({ domain, shared, share }: LeaseView): (readonly [string, Cell])[] {
   if (share !== undefined) return [['share', `${share.domain} ${share.token} (give these to renew and release)`]];
-  return shared ? [['shared', `yes; fencepost list '${nameOf(domain)}#' shows all readers`]] : [];
+  return shared ? [['shared', `yes; fencepost list '${nameOf(domain)}#' shows all readers. ${READER_RULES}`]] : [];
 }
 
 /** Describes an ended lease as rows for `pairs`. */

@@ -4,7 +4,7 @@ import { constants } from 'node:os';
 import { isatty } from 'node:tty';
 import { DEFAULT_TTL_MS } from '../../base/limits.js';
 import type { Client } from '../../client/client.js';
-import { FencepostError, type LeaseLostError, NotGrantedError } from '../../client/errors.js';
+import { FencepostError, type LeaseLostError, NotGrantedError, READER_RULES } from '../../client/errors.js';
 import { type Lease, renewalDenialOf } from '../../client/lease/lease.js';
 import { connectClient } from '../connection/connect-client.js';
 import type { ConnectionSettings } from '../connection/options.js';
@@ -189,6 +189,7 @@ export class Session {
         this.#io.err(
           `held by ${printable(current.holder)}, token ${current.token}, since ${current.grantedAt.toISOString()}`,
         );
+      if (current?.shared === true) this.#io.err(READER_RULES);
     }
     return RUN_EXIT.notGranted;
   }

@@ -86,6 +86,8 @@ class NotGrantedError(FencepostError):
 
     def __init__(self, domain: str, reason: str, current: LeaseInfo | None) -> None:
         holder = f" {current.holder!r} holds it with token {current.token}." if current else ""
+        if current and current.shared:
+            holder += " Up to 1000 readers share it, and none overtakes a waiting writer."
         super().__init__(f"{domain} was not granted ({reason}).{holder}")
         self.domain = domain
         self.reason = reason

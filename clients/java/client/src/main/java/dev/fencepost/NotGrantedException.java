@@ -26,7 +26,9 @@ public final class NotGrantedException extends FencepostException {
   }
 
   private static String describe(String domain, String reason, Optional<LeaseInfo> current) {
+    boolean shared = current.isPresent() && current.get().shared();
     return domain + " was not granted (" + reason + ")."
-        + current.map(lease -> " \"" + lease.holder() + "\" holds it with token " + lease.token() + ".").orElse("");
+        + current.map(lease -> " \"" + lease.holder() + "\" holds it with token " + lease.token() + ".").orElse("")
+        + (shared ? " Up to 1000 readers share it, and none overtakes a waiting writer." : "");
   }
 }
