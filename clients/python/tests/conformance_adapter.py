@@ -87,6 +87,11 @@ def run_threads():
             with reporting(command, shard, lease):
                 stop.wait()
 
+        def lead(lease):
+            with reporting(command, None, lease):
+                while lease.is_held() and not abort.wait(0.05):
+                    pass
+
         try:
             match command["op"]:
                 case "acquire":
@@ -111,6 +116,9 @@ def run_threads():
                         on_observation(command, observation)
                 case "group":
                     client.group(command["name"], work, abort=abort, **options_of(command))
+                    write(id=command["id"])
+                case "elect":
+                    client.elect(command["domain"], lead, abort=abort, **options_of(command))
                     write(id=command["id"])
         except Exception as error:
             on_error(command, error)
@@ -155,6 +163,10 @@ async def run_tasks():
                 case "group":
                     with contextlib.suppress(asyncio.CancelledError):
                         await client.group(command["name"], work, **options_of(command))
+                    write(id=command["id"])
+                case "elect":
+                    with contextlib.suppress(asyncio.CancelledError):
+                        await client.elect(command["domain"], lambda lease: work(None, lease), **options_of(command))
                     write(id=command["id"])
         except (Exception, asyncio.CancelledError) as error:
             on_error(command, error)

@@ -58,7 +58,7 @@ export class Adapter extends Child {
     return this.#find(({ event }) => event === 'ready')?.complete === true;
   }
 
-  /** The events of a watch or a group, oldest first. */
+  /** The events of a watch, a group or an election, oldest first. */
   events({ id }: Pending): Message[] {
     return this.lines.map((line) => JSON.parse(line) as Message).filter(({ target }) => target === id);
   }

@@ -99,7 +99,8 @@ async function startSecure() {
   const bearerToken = `fpbt_${randomBytes(32).toString('base64url')}`;
   const tokenHashes = [`sha256:${createHash('sha256').update(bearerToken).digest('hex')}`];
   const accessFile = join(folder, 'access.json');
-  writeFileSync(accessFile, JSON.stringify({ principals: [{ name: 'app', tokenHashes, holder: ['conformance/'] }] }));
+  const app = { name: 'app', tokenHashes, operator: true };
+  writeFileSync(accessFile, JSON.stringify({ principals: [app] }));
   const nodes = await ProcessCluster.create({
     nodes: 1,
     config: { clientCertFile: certFile, clientKeyFile: keyFile, accessFile },

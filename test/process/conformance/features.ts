@@ -79,7 +79,35 @@ export async function sharedLease(stage: Stage): Promise<void> {
   await stage.untilRenewed(await granted(acquire), ttlMs);
   await adapter.release(acquire);
   expect([await stage.token(`${domain}#1`), await stage.token()]).toEqual([undefined, other.token]);
+  const writer = observer.acquire(domain, { ...HOUR, waitMs: HOUR.ttlMs });
+  await stage.untilQueued();
+  const late = await adapter.send('acquire', { ...HOUR, domain, shared: true }).result();
   await other.release();
+  await (await writer).release();
+  expect(late).toMatchObject({ error: 'not_granted', message: expect.stringContaining('1000 readers') as string });
+}
+
+/** A leader that loses its lease must stop its work, and lead again only under a new token. */
+export async function election(stage: Stage): Promise<void> {
+  const { adapter, observer } = stage;
+  const domain = `${stage.domain}/leader`;
+  const campaign = adapter.send('elect', { domain, ttlMs: 9_000 });
+  const untilEvent = (index: number) => adapter.until(`event ${index}`, () => adapter.events(campaign)[index]);
+  const first = await untilEvent(0);
+  const waiting = observer.acquire(domain, { ...HOUR, waitMs: HOUR.ttlMs });
+  await stage.untilQueued(domain);
+  await observer.forceRelease(domain, BigInt(first.token ?? 0), 'conformance');
+  const rival = await waiting;
+  expect(await untilEvent(1)).toEqual({ ...first, event: 'stopped' });
+  await stage.untilQueued(domain);
+  await rival.release();
+  const second = await untilEvent(2);
+  expect(second).toMatchObject({ event: 'started', token: String(await stage.token(domain)) });
+  expect(BigInt(second.token ?? 0)).toBeGreaterThan(rival.token);
+  adapter.send('cancel', { target: campaign.id });
+  expect(await campaign.result()).toEqual({ id: campaign.id });
+  expect(adapter.events(campaign).slice(3)).toEqual([{ ...second, event: 'stopped' }]);
+  await stage.untilFree(domain);
 }
 
 /** The renewal is due after a third of the TTL, and the pause makes it late by more than another third. */

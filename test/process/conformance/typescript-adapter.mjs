@@ -24,6 +24,12 @@ async function report(observations, target) {
       if (change.type !== 'queueChanged') write({ event: change.type, target, ...refOf(change.lease ?? change) });
 }
 
+async function work(fields, { token }, stop) {
+  write({ event: 'started', ...fields, token: String(token) });
+  if (!stop.aborted) await once(stop, 'abort');
+  write({ event: 'stopped', ...fields, token: String(token) });
+}
+
 const OPERATIONS = {
   async acquire({ id, domain, ttlMs, waitMs, slots, shared }) {
     const lease = await client.acquire(domain, { ttlMs, waitMs, slots, shared, signal: signalOf(id) });
@@ -54,11 +60,11 @@ const OPERATIONS = {
     report(observations, id);
   },
   group: ({ id, name, shards, ttlMs }) =>
-    client.group(name, { shards, ttlMs, signal: signalOf(id) }, async (shard, { token }, stop) => {
-      write({ event: 'started', target: id, shard, token: String(token) });
-      if (!stop.aborted) await once(stop, 'abort');
-      write({ event: 'stopped', target: id, shard, token: String(token) });
-    }),
+    client.group(name, { shards, ttlMs, signal: signalOf(id) }, (shard, lease, stop) =>
+      work({ target: id, shard }, lease, stop),
+    ),
+  elect: ({ id, domain, ttlMs }) =>
+    client.elect(domain, { ttlMs, signal: signalOf(id) }, (lease, stop) => work({ target: id }, lease, stop)),
   shardOf: ({ key, shards }) => ({ shard: shardOf(key, shards) }),
 };
 

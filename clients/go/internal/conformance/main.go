@@ -85,6 +85,8 @@ func (a *adapter) start(c command) {
 		go a.watch(ctx, c)
 	case c.Op == "group":
 		go a.group(ctx, c)
+	case c.Op == "elect":
+		go a.elect(ctx, c)
 	case c.Op == "shardOf":
 		shard, err := fencepost.ShardOf(c.Key, c.Shards)
 		go a.respond(c, message{"shard": shard}, err)
@@ -166,12 +168,23 @@ func (a *adapter) watch(ctx context.Context, c command) {
 func (a *adapter) group(ctx context.Context, c command) {
 	options := fencepost.GroupOptions{Shards: c.Shards, TTL: c.options().TTL}
 	err := a.client.Group(ctx, c.Name, options, func(ctx context.Context, shard int, lease *fencepost.Lease) error {
-		a.write(message{"event": "started", "target": c.ID, "shard": shard, "token": fmt.Sprint(lease.Token)})
-		<-ctx.Done()
-		a.write(message{"event": "stopped", "target": c.ID, "shard": shard, "token": fmt.Sprint(lease.Token)})
-		return nil
+		return a.work(ctx, c, shard, lease)
 	})
 	a.respond(c, message{}, err)
+}
+
+func (a *adapter) elect(ctx context.Context, c command) {
+	err := a.client.Elect(ctx, c.Domain, c.options(), func(ctx context.Context, lease *fencepost.Lease) error {
+		return a.work(ctx, c, 0, lease)
+	})
+	a.respond(c, message{}, err)
+}
+
+func (a *adapter) work(ctx context.Context, c command, shard int, lease *fencepost.Lease) error {
+	a.write(message{"event": "started", "target": c.ID, "shard": shard, "token": fmt.Sprint(lease.Token)})
+	<-ctx.Done()
+	a.write(message{"event": "stopped", "target": c.ID, "shard": shard, "token": fmt.Sprint(lease.Token)})
+	return nil
 }
 
 func (a *adapter) release(leases []*fencepost.Lease, c command) {

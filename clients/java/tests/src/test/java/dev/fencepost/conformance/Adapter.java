@@ -56,7 +56,7 @@ final class Adapter {
     try {
       return run(command);
     } catch (InterruptedException cancelled) {
-      return command.op().equals("group") ? Map.of() : Map.of("error", "cancelled");
+      return List.of("group", "elect").contains(command.op()) ? Map.of() : Map.of("error", "cancelled");
     } catch (Exception error) {
       return Map.of("error", error instanceof NotGrantedException ? "not_granted" : "failed", "message", "" + error);
     }
@@ -91,6 +91,7 @@ final class Adapter {
       case "release" -> HELD.get(command.target()).close();
       case "watch" -> watch(command);
       case "group" -> group(command);
+      case "elect" -> CLIENT.elect(command.domain(), command.options(), lease -> work(command, 0, lease));
       default -> throw new IllegalArgumentException(command.op());
     }
     return Map.of();
@@ -110,15 +111,18 @@ final class Adapter {
 
   private static void group(Command command) throws InterruptedException {
     var options = new GroupOptions(command.shards()).withTtl(Duration.ofMillis(command.ttlMs()));
-    CLIENT.group(command.name(), options, (shard, lease) -> {
-      Map<String, ?> fields = Map.of("shard", shard, "token", Long.toString(lease.token()));
-      event(command, "started", fields);
-      try {
-        Thread.sleep(Long.MAX_VALUE);
-      } finally {
-        event(command, "stopped", fields);
-      }
-    });
+    CLIENT.group(command.name(), options, (shard, lease) -> work(command, shard, lease));
+  }
+
+  private static Void work(Command command, int shard, Lease lease) throws InterruptedException {
+    Map<String, ?> fields = Map.of("shard", shard, "token", Long.toString(lease.token()));
+    event(command, "started", fields);
+    try {
+      Thread.sleep(Long.MAX_VALUE);
+      return null;
+    } finally {
+      event(command, "stopped", fields);
+    }
   }
 
   private static Map<String, String> ref(LeaseInfo lease) {
