@@ -1,5 +1,6 @@
 """The rules of lease.proto, against a scripted node and with a clock that the test moves."""
 
+import asyncio
 import threading
 from datetime import timedelta
 
@@ -18,6 +19,32 @@ def test_the_deadline_counts_from_the_send(node, scripted, suspend):
 
     node.script["Acquire"] = slow
     assert 0 < scripted.acquire("a", ttl=600, wait=600).remaining() <= 600 * 0.97 - 20
+
+
+@pytest.mark.parametrize("asynchronous", [False, True])
+def test_a_slow_release_loses_no_other_lease_of_its_block(node, scripted, suspend, asynchronous):
+    def slow(*_):
+        suspend(600)
+        return pb.ReleaseResponse(released=True)
+
+    def hold():
+        with scripted.leases(["a", "b"], ttl=600) as leases:
+            return leases
+
+    async def hold_async():
+        async with fencepost.AsyncClient(node.address) as client, client.leases(["a", "b"], ttl=600) as leases:
+            return leases
+
+    node.script["Release"] = slow
+    assert [lease.state for lease in (asyncio.run(hold_async()) if asynchronous else hold())] == ["released"] * 2
+
+
+@pytest.mark.parametrize("lost", ["a", "b"])
+def test_a_block_reports_a_loss_that_any_release_reveals(node, scripted, lost):
+    forced = pb.ReleaseResponse(ended={"reason": pb.END_REASON_FORCE_RELEASED})
+    node.script["Release"] = lambda request, _: forced if request.lease.domain == lost else pb.ReleaseResponse()
+    with pytest.raises(fencepost.LeaseLostError, match=f"on {lost} with"), scripted.leases(["a", "b"]):
+        pass
 
 
 def test_a_suspend_past_the_deadline_loses_the_lease_at_once(node, scripted, suspend):

@@ -11,7 +11,7 @@ from ._base_client import BaseClient
 from ._elect import campaign_job, next_leader
 from ._errors import LeaseLostError, NotGrantedError, StaleTokenError
 from ._group.runners import TaskRunner
-from ._lease import AsyncLease
+from ._lease import AsyncLease, release_all_async
 from ._observe import Observer, list_page
 from ._options import AcquireAllOptions, AcquireOptions, GroupOptions, LeaseOptions, campaign_request, lease_request
 from ._several import acquire_all
@@ -54,8 +54,13 @@ class AsyncClient(BaseClient):
         self, domains: Iterable[str], **options: Unpack[AcquireAllOptions]
     ) -> AsyncIterator[tuple[AsyncLease, ...]]:
         """Works like `lease`, for the leases of `acquire_all`."""
-        async with contextlib.AsyncExitStack() as stack:
-            yield tuple(map(stack.push_async_exit, await self.acquire_all(domains, **options)))
+        leases = await self.acquire_all(domains, **options)
+        try:
+            yield leases
+        finally:
+            await release_all_async(leases)
+        for lease in leases:
+            lease._raise_if_interrupted()
 
     async def acquire_all(self, domains: Iterable[str], **options: Unpack[AcquireAllOptions]) -> tuple[AsyncLease, ...]:
         """Works like `Client.acquire_all`. A cancellation gives up all domains."""

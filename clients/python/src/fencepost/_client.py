@@ -11,7 +11,7 @@ from ._base_client import BaseClient
 from ._elect import campaign_job, next_leader
 from ._errors import AbortedError, LeaseLostError, NotGrantedError, StaleTokenError
 from ._group.runners import ThreadRunner
-from ._lease import Lease
+from ._lease import Lease, release_all
 from ._observe import Observer, list_page
 from ._options import AcquireAllOptions, AcquireOptions, GroupOptions, LeaseOptions, campaign_request, lease_request
 from ._several import acquire_all
@@ -72,8 +72,13 @@ class Client(BaseClient):
         self, domains: Iterable[str], *, abort: threading.Event | None = None, **options: Unpack[AcquireAllOptions]
     ) -> Iterator[tuple[Lease, ...]]:
         """Works like `lease`, for the leases of `acquire_all`."""
-        with contextlib.ExitStack() as stack:
-            yield tuple(map(stack.enter_context, self.acquire_all(domains, abort=abort, **options)))
+        leases = self.acquire_all(domains, abort=abort, **options)
+        try:
+            yield leases
+        finally:
+            release_all(leases)
+        for lease in leases:
+            lease._raise_if_interrupted()
 
     def acquire_all(
         self, domains: Iterable[str], *, abort: threading.Event | None = None, **options: Unpack[AcquireAllOptions]

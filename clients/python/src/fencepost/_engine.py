@@ -110,14 +110,14 @@ class Engine:
             raise
         return job.result()
 
-    def release_and_wait(self, holding: Holding) -> LeaseLostError | None:
+    def release_and_wait(self, holdings: list[Holding]) -> list[LeaseLostError | None]:
         """Runs the job of `release`, and blocks for a limited time. An interrupt does not stop the Release."""
-        job = self.release(holding)
+        job = self.release(holdings)
         self.post(self.start, job)
         # The garbage collector may end a generator's `with` block on the engine's thread, which cannot wait for itself.
         if asyncio._get_running_loop() is self._loop:
-            return None
-        return job.result() if job.done.wait(self._stall_limit()) else None
+            return []
+        return job.result() if job.done.wait(self._stall_limit()) else []
 
     def flush(self) -> None:
         """Waits briefly for the releases and withdrawals in flight."""
@@ -144,15 +144,15 @@ class Engine:
     def acquire(self, wanted: LeaseRequest) -> Job[Holding]:
         return Job(lambda: self.hold(wanted), lambda holding: self.give_back(wanted, holding))
 
-    def release(self, holding: Holding) -> Job[LeaseLostError | None]:
-        """Sends the Release of a lease that is marked as released. The result is a loss that the response reveals."""
+    def release(self, holdings: list[Holding]) -> Job[list[LeaseLostError | None]]:
+        """Sends the Releases of leases that are marked as released. Each result is a loss that a response reveals."""
 
-        async def wait_for(sending: asyncio.Task[LeaseLostError | None]) -> LeaseLostError | None:
-            await asyncio.wait([sending], timeout=self.call_timeout)
-            return sending.result() if sending.done() else None
+        async def wait_for(sending: list[asyncio.Task[LeaseLostError | None]]) -> list[LeaseLostError | None]:
+            await asyncio.wait(sending, timeout=self.call_timeout)
+            return [each.result() if each.done() else None for each in sending]
 
-        # The Release has its own task, so neither a timeout nor a cancellation stops it.
-        return Job(lambda: wait_for(self.start_release(holding)))
+        # Each Release has its own task, so neither a timeout nor a cancellation stops it.
+        return Job(lambda: wait_for([self.start_release(each) for each in holdings]))
 
     def get(self, domain: str) -> Job[DomainInfo]:
         request = pb.GetRequest(domain=valid_domain(domain))

@@ -4,7 +4,7 @@ import asyncio
 import contextlib
 import math
 import threading
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from datetime import timedelta
 from types import TracebackType
 from typing import NoReturn
@@ -132,9 +132,7 @@ class Lease(BaseLease):
 
         It waits for up to `call_timeout`, and raises no error of the cluster, because an unreleased lease expires.
         """
-        if self._holding.mark_released():
-            with contextlib.suppress(ClosedError):
-                self._loss_at_release = self._engine.release_and_wait(self._holding)
+        release_all([self])
 
     def wait_ended(self, timeout: float | timedelta | None = None) -> bool:
         """Blocks until the lease is lost or released, or for `timeout` seconds. Returns whether it has ended."""
@@ -178,9 +176,7 @@ class AsyncLease(BaseLease):
 
     async def release(self) -> None:
         """Works like `Lease.release`. The release continues if the task is cancelled."""
-        if self._holding.mark_released():
-            with contextlib.suppress(ClosedError, UnreachableError):
-                self._loss_at_release = await self._engine.run_async(self._engine.release(self._holding))
+        await release_all_async([self])
 
     async def wait_ended(self, timeout: float | timedelta | None = None) -> bool:
         """Waits until the lease is lost or released, or for `timeout` seconds. Returns whether it has ended."""
@@ -210,3 +206,23 @@ class AsyncLease(BaseLease):
 
     def _listen(self, on_end: Callable[[], object]) -> None:
         self._holding.listen(on_this_loop(on_end))
+
+
+def release_all(leases: Iterable[Lease]) -> None:
+    """Releases leases of one client together. One after another, a slow release could make the next count as lost."""
+    if ending := [each for each in leases if each._holding.mark_released()]:
+        with contextlib.suppress(ClosedError):
+            _record_losses(ending, ending[0]._engine.release_and_wait([each._holding for each in ending]))
+
+
+async def release_all_async(leases: Iterable[AsyncLease]) -> None:
+    if ending := [each for each in leases if each._holding.mark_released()]:
+        engine = ending[0]._engine
+        with contextlib.suppress(ClosedError, UnreachableError):
+            _record_losses(ending, await engine.run_async(engine.release([each._holding for each in ending])))
+
+
+def _record_losses(leases: Iterable[BaseLease], losses: list[LeaseLostError | None]) -> None:
+    # A wait that was given up has no results.
+    for lease, loss in zip(leases, losses, strict=False):
+        lease._loss_at_release = loss

@@ -109,7 +109,7 @@ class Shards:
 
     async def _release(self, holding: Holding) -> None:
         if holding.mark_released():
-            await self._worker.engine.release(holding).work()
+            await self._worker.engine.release([holding]).work()
 
 
 async def _run_work(worker: Worker, shard: int, holding: Holding, stop: Claim) -> None:
