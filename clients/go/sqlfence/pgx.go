@@ -28,6 +28,9 @@ type (
 	}
 )
 
+// idle is PostgreSQL's status of a connection outside a transaction.
+const idle = 'I'
+
 // Pgx returns a guard for a *pgxpool.Pool or a *pgx.Conn of pgx 5, whose work gets a pgx.Tx. The compiler infers the type
 // parameters: sqlfence.Pgx(pool) is a *GuardOf[pgx.Tx].
 //
@@ -51,7 +54,13 @@ func Pgx[Tx pgxTx[Row, Conn], Options any, Row row, Conn pgxConn[Wire], Wire pgx
 		detach := closeWith(ctx, tx.Conn().PgConn().Conn())
 		commit := func() error {
 			detach()
-			return tx.Commit(ctx)
+			// Outside a transaction, PostgreSQL only warns of a COMMIT, and pgx reports success.
+			ended := tx.Conn().PgConn().TxStatus() == idle
+			if err := tx.Commit(ctx); err != nil || !ended {
+				return err
+			}
+			return errors.New("sqlfence: a statement of the work ended the transaction early, and any later writes were " +
+				"committed without the fence: send no COMMIT or ROLLBACK in the work")
 		}
 		release := func() {
 			detach()
@@ -70,7 +79,6 @@ func inTransaction[Conn pgxConn[Wire], Wire pgxWire](source any) bool {
 	if pooled, ok := source.(interface{ Conn() Conn }); ok {
 		source = pooled.Conn()
 	}
-	const idle = 'I'
 	conn, ok := source.(pgxConn[Wire])
 	return ok && !conn.PgConn().IsClosed() && conn.PgConn().TxStatus() != idle
 }

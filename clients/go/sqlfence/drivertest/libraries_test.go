@@ -96,6 +96,16 @@ func TestLibraryPgx(t *testing.T) {
 			return err
 		})
 
+		for _, statement := range []string{"rollback", "commit"} {
+			err := sqlfence.Pgx(pool).Run(ctx, d.lease(3), func(ctx context.Context, tx pgx.Tx) error {
+				_, err := tx.Exec(ctx, statement)
+				return err
+			})
+			if err == nil || !strings.Contains(err.Error(), "ended the transaction early") {
+				d.Fatalf("got %v after a %s of the work", err, statement)
+			}
+		}
+
 		connect := func(source string) *sqlfence.GuardOf[pgx.Tx] {
 			conn, err := pgx.Connect(ctx, source)
 			d.is(err, nil)
