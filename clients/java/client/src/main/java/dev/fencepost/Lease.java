@@ -22,7 +22,7 @@ public final class Lease implements AutoCloseable {
     HELD,
     /** The process was paused, or its clocks disagree, by over a third of the TTL. The next renewal decides. */
     JEOPARDY,
-    /** The safe deadline passed, the cluster ended the lease, or the client was closed. */
+    /** The safe deadline passed, the cluster ended the lease, it was abandoned, or the client was closed. */
     LOST,
     /** The holder released the lease. */
     RELEASED
@@ -130,6 +130,14 @@ public final class Lease implements AutoCloseable {
     release().join();
   }
 
+  /**
+   * Releases the lease although its holder may still be working, as a watchdog would. The holder sees a loss with the
+   * reason {@code abandoned}, and with {@code why} in its message. It does not wait, and ignores an ended lease.
+   */
+  public void abandon(String why) {
+    revoke("abandoned", why);
+  }
+
   @Override
   public String toString() {
     return "lease on " + domain() + " with token " + token();
@@ -153,12 +161,12 @@ public final class Lease implements AutoCloseable {
     }
   }
 
-  /** Releases the lease for a closing client. Its holder may still be working, so it sees a loss. */
-  void revoke() {
+  /** Releases the lease for someone other than its holder, who therefore sees a loss. */
+  void revoke(String reason, String detail) {
     synchronized (lock) {
       update(clock.get());
       if (!isAlive()) return;
-      lose("closed", "The client was closed.");
+      lose(reason, detail);
       sendRelease();
     }
   }

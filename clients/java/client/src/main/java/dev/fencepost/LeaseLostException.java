@@ -13,7 +13,7 @@ public final class LeaseLostException extends FencepostException {
     this.detail = detail;
   }
 
-  /** Returns deadline, jeopardy, released, closed, or the cluster's reason, such as expired or force_released. */
+  /** Returns deadline, jeopardy, released, closed, abandoned, or the cluster's reason, such as force_released. */
   public String reason() {
     return reason;
   }

@@ -50,7 +50,7 @@ final class Renewer {
   }
 
   synchronized void revokeAll() {
-    entries.forEach(entry -> entry.lease.revoke());
+    entries.forEach(entry -> entry.lease.revoke("closed", "The client was closed."));
   }
 
   private void run() {

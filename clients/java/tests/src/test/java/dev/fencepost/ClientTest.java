@@ -238,7 +238,12 @@ final class ClientTest {
       var inner = lock("inner", 600_000, 600_000);
       assertTrue(ran(outer, () -> {
         assertEquals(Optional.empty(), provider.lock(outer));
-        assertTrue(ran(inner, () -> assertEquals("shedlock/inner", FencepostLockProvider.currentLease().domain())));
+        var lease = FencepostLockProvider.currentLease();
+        assertTrue(ran(inner, () -> {
+          assertEquals("shedlock/inner", FencepostLockProvider.currentLease().domain());
+          assertTrue(ran(outer, () -> assertEquals(lease, FencepostLockProvider.currentLease("daily report"))));
+        }));
+        assertFails(IllegalStateException.class, "inner", () -> FencepostLockProvider.currentLease("inner"));
         assertEquals("shedlock/daily=20report", FencepostLockProvider.currentLease().domain());
       }));
       assertFails(IllegalStateException.class, "@SchedulerLock", FencepostLockProvider::currentLease);
@@ -255,7 +260,9 @@ final class ClientTest {
         until(() -> gate.getQueueLength() == threads);
         assertTrue(ran(lock("hung", 50, 0), () -> {
           other.acquire("shedlock/hung", HOUR.withEndlessWait());
-          assertFalse(FencepostLockProvider.currentLease().isHeld());
+          var lease = FencepostLockProvider.currentLease();
+          assertEquals(Lease.State.LOST, lease.state());
+          assertFails(LeaseLostException.class, "lockAtMostFor", lease::check);
         }));
       } finally {
         gate.release(threads);

@@ -2,6 +2,7 @@ package dev.fencepost;
 
 import static dev.fencepost.Support.assertFails;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import dev.fencepost.jdbc.Fence;
@@ -14,14 +15,18 @@ import java.sql.DriverManager;
 import java.sql.SQLException;
 import java.sql.Statement;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.UUID;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.Phaser;
 import java.util.stream.Stream;
 import javax.sql.DataSource;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.provider.MethodSource;
+import org.springframework.dao.ConcurrencyFailureException;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.DataSourceTransactionManager;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
@@ -172,6 +177,25 @@ final class FenceTest {
     var proxy = new TransactionAwareDataSourceProxy(source);
     transaction.executeWithoutResult(status -> SpringFence.advance(proxy, grant(2), LIMIT));
     assertThrows(FenceRejectedException.class, () -> raise(grant(1)));
+  }
+
+  @Test
+  void springCanRetryADeadlock() throws SQLException {
+    var first = grant(1);
+    var second = new Grant(domain + "/second", first.token(), first.issuer(), first.incarnation());
+    raise(first);
+    raise(second);
+    var locked = new Phaser(2);
+    var tasks = Stream.of(List.of(first, second), List.of(second, first))
+        .map(order -> new Task<>(() -> transaction.execute(status -> {
+          for (var each : order) {
+            SpringFence.advance(source, new Grant(each.domain(), grant(2).token(), each.issuer(), "first"), LIMIT);
+            if (each.equals(order.get(0))) locked.arriveAndAwaitAdvance();
+          }
+          return null;
+        })).result).toList();
+    var error = assertThrows(CompletionException.class, Task.all(tasks)::join);
+    assertInstanceOf(ConcurrencyFailureException.class, error.getCause());
   }
 
   @Test

@@ -5,9 +5,11 @@ import dev.fencepost.Lease;
 import java.sql.SQLException;
 import java.time.Duration;
 import javax.sql.DataSource;
+import org.springframework.dao.ConcurrencyFailureException;
 import org.springframework.jdbc.UncategorizedSQLException;
 import org.springframework.jdbc.datasource.DataSourceUtils;
 import org.springframework.jdbc.datasource.TransactionAwareDataSourceProxy;
+import org.springframework.jdbc.support.SQLExceptionSubclassTranslator;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
@@ -26,6 +28,7 @@ public final class SpringFence {
    *
    * @throws FenceRejectedException if the database rejects the token, now or at the commit
    * @throws IllegalStateException if no transaction is active on this data source, or the database is not set up
+   * @throws ConcurrencyFailureException after a deadlock or a serialization failure; repeat the transaction
    * @throws UncategorizedSQLException for any other error of the database
    */
   public static void advance(DataSource dataSource, Grant grant, Duration limit) {
@@ -59,7 +62,10 @@ public final class SpringFence {
     try {
       Fence.advance(connection, grant, limit);
     } catch (SQLException error) {
-      throw new UncategorizedSQLException("The fence of " + grant.domain(), null, error);
+      String task = "The fence of " + grant.domain();
+      var translated = new SQLExceptionSubclassTranslator().translate(task, null, error);
+      if (translated instanceof ConcurrencyFailureException) throw translated;
+      throw new UncategorizedSQLException(task, null, error);
     } finally {
       DataSourceUtils.releaseConnection(connection, dataSource);
     }

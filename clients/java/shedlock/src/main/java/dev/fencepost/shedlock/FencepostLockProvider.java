@@ -39,7 +39,7 @@ public final class FencepostLockProvider implements LockProvider {
   }
 
   /**
-   * Returns the lease of the innermost locked job on this thread. Pass it to a guard.
+   * Returns the lease of the lock that this thread's job took last. Pass it to a guard.
    *
    * @throws IllegalStateException outside such a job
    */
@@ -50,10 +50,23 @@ public final class FencepostLockProvider implements LockProvider {
         + "and check that the application has @EnableSchedulerLock.");
   }
 
+  /**
+   * Returns the lease of one of this thread's locks. Methods that nest locks need it: ShedLock tells no provider when
+   * a method enters an outer lock again, so {@link #currentLease()} then still returns the inner one.
+   *
+   * @throws IllegalStateException unless this thread has the lock
+   */
+  public static Lease currentLease(String name) {
+    for (var lease : LEASES.get()) {
+      if (lease.domain().equals(domainOf(name))) return lease;
+    }
+    throw new IllegalStateException("This thread has no lock \"" + name + "\". Pass the name of its @SchedulerLock.");
+  }
+
   /** Returns nothing if the lock is taken or the thread is interrupted. A failed call throws its error. */
   @Override
   public Optional<SimpleLock> lock(LockConfiguration lock) {
-    String domain = Names.encodeDomain("shedlock/" + lock.getName());
+    String domain = domainOf(lock.getName());
     long limitMs = MILLISECONDS.convert(lock.getLockAtMostFor());
     try {
       return client.tryAcquire(domain, options.withMinHold(lock.getLockAtLeastFor())).map(each -> hold(each, limitMs));
@@ -63,12 +76,15 @@ public final class FencepostLockProvider implements LockProvider {
     }
   }
 
+  private static String domainOf(String name) {
+    return Names.encodeDomain("shedlock/" + name);
+  }
+
   private static SimpleLock hold(Lease lease, long limitMs) {
     var leases = LEASES.get();
     leases.push(lease);
     var overdue = new CompletableFuture<Void>().completeOnTimeout(null, limitMs, MILLISECONDS);
-    // The job that hangs may occupy the common pool, so the release gets a thread of its own.
-    overdue.thenRun(() -> new Thread(lease::close, "fencepost").start());
+    overdue.thenRun(() -> lease.abandon("The job exceeded its lockAtMostFor of " + limitMs + " ms."));
     return () -> {
       overdue.cancel(false);
       leases.remove(lease);
