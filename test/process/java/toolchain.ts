@@ -53,6 +53,12 @@ export async function javaCommand(): Promise<string[]> {
   return ['java', ...QUICK_JAVA.JAVA_TOOL_OPTIONS.split(' '), '-cp', classPath];
 }
 
+/** Builds like {@link javaCommand}, and returns the folders with the classes that users get. */
+export async function javaClasses(): Promise<string[]> {
+  await javaCommand();
+  return ['client', 'junit', 'shedlock'].map((name) => join(ROOT, '.cache/java/clients/java', name, 'target/classes'));
+}
+
 /** Returns the command of the adapter of docs/testing/client-conformance.md. */
 export async function javaAdapter(): Promise<string[]> {
   return [...(await javaCommand()), 'dev.fencepost.conformance.Adapter'];

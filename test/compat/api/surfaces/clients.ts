@@ -1,6 +1,8 @@
-/** The public declarations of the Python and Go clients. Each language's own parser reads them from the source. */
+/** The public declarations of the other clients. Each language's own tools read them. */
+import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { execute } from '../../../process/harness/child.js';
+import { javaClasses } from '../../../process/java/toolchain.js';
 
 /** The folder of the programs that print the facts. */
 export const READERS = join(import.meta.dirname, 'clients');
@@ -11,6 +13,22 @@ export function observePython(root: string): Promise<string[]> {
 
 export function observeGo(root: string): Promise<string[]> {
   return linesOf('go', 'run', 'declarations.go', join(root, 'clients/go'));
+}
+
+/** Reads the compiled classes of this checkout. The proto checks cover the generated ones. */
+export async function observeJava(): Promise<string[]> {
+  const files = (await javaClasses()).flatMap((folder) =>
+    readdirSync(folder, { recursive: true, encoding: 'utf8' })
+      .filter((file) => file.endsWith('.class') && !file.includes('/v1/'))
+      .map((file) => join(folder, file)),
+  );
+  const text = (await linesOf('javap', '-protected', ...files)).join('\n').replaceAll('java.lang.', '');
+  return [...text.matchAll(/^(public .*?(?:class|interface) ([\w.$]+).*) \{\n([^}]*)/gm)].flatMap(
+    ([, header = '', name, body = '']) => [
+      header,
+      ...(body.match(/\S.*(?=;)/g) ?? []).map((member) => `${name}: ${member}`),
+    ],
+  );
 }
 
 async function linesOf(program: string, ...args: string[]): Promise<string[]> {
