@@ -27,6 +27,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.springframework.dao.ConcurrencyFailureException;
+import org.springframework.jdbc.UncategorizedSQLException;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.DataSourceTransactionManager;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
@@ -78,6 +79,10 @@ final class FenceTest {
       connection.commit();
       return null;
     }
+  }
+
+  private void fenceIn(TransactionTemplate template) {
+    template.executeWithoutResult(status -> SpringFence.advance(source, grant(1), LIMIT));
   }
 
   private int writes() {
@@ -196,6 +201,34 @@ final class FenceTest {
         })).result).toList();
     var error = assertThrows(CompletionException.class, Task.all(tasks)::join);
     assertInstanceOf(ConcurrencyFailureException.class, error.getCause());
+  }
+
+  @Test
+  void springDoesNotWaitForItsOwnOuterTransaction() {
+    var inner = new TransactionTemplate(transaction.getTransactionManager());
+    inner.setPropagationBehaviorName("PROPAGATION_REQUIRES_NEW");
+    transaction.executeWithoutResult(status -> {
+      SpringFence.advance(source, grant(1), LIMIT);
+      assertFails(UncategorizedSQLException.class, "REQUIRES_NEW", () -> fenceIn(inner));
+      sql.update(insert);
+    });
+    assertEquals(1, writes());
+  }
+
+  @Test
+  void springsTimeoutEndsTheWaitForAFence() throws SQLException {
+    try (var holder = begin(url)) {
+      Fence.advance(holder, grant(1), LIMIT);
+      transaction.setTimeout(2);
+      // MySQL's own lock wait timeout would be a ConcurrencyFailureException.
+      assertThrows(UncategorizedSQLException.class, () -> fenceIn(transaction));
+    }
+  }
+
+  @Test
+  void springNamesAReadOnlyTransaction() {
+    transaction.setReadOnly(true);
+    assertFails(UncategorizedSQLException.class, "omit readOnly", () -> fenceIn(transaction));
   }
 
   @Test

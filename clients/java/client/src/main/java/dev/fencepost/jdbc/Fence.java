@@ -41,6 +41,11 @@ public final class Fence {
    * @throws IllegalArgumentException for another database, or a limit outside its range
    */
   public static void advance(Connection connection, Grant grant, Duration limit) throws SQLException {
+    advance(connection, grant, limit, 0);
+  }
+
+  /** Waits for a locked fence for at most {@code waitSeconds}. With 0, the connection's own limits apply. */
+  static void advance(Connection connection, Grant grant, Duration limit, int waitSeconds) throws SQLException {
     if (limit.compareTo(Duration.ofMillis(100)) < 0 || limit.compareTo(Duration.ofDays(1)) > 0) {
       throw new IllegalArgumentException("The limit must be from 100 ms to a day, not " + limit + ".");
     }
@@ -55,6 +60,7 @@ public final class Fence {
       statement.setString(3, grant.issuer());
       statement.setString(4, grant.incarnation());
       if (postgres) statement.setInt(5, (int) limit.toMillis());
+      if (waitSeconds > 0) statement.setQueryTimeout(waitSeconds);
       statement.execute();
     } catch (SQLException error) {
       forbidWrites(connection, postgres, error);
