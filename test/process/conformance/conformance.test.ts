@@ -96,11 +96,16 @@ describe.concurrent.each([
 async function startSecure() {
   const folder = dirname(cluster.node().dataDir);
   const { caFile, certFile, keyFile } = writeCertificateFiles(await issuedIn(0, SERVER), undefined, filesIn(folder));
-  const bearerToken = `fpbt_${randomBytes(32).toString('base64url')}`;
-  const tokenHashes = [`sha256:${createHash('sha256').update(bearerToken).digest('hex')}`];
+  const newToken = () => `fpbt_${randomBytes(32).toString('base64url')}`;
+  const hashesOf = (token: string) => [`sha256:${createHash('sha256').update(token).digest('hex')}`];
+  const [bearerToken, observerToken] = [newToken(), newToken()];
   const accessFile = join(folder, 'access.json');
-  const app = { name: 'app', tokenHashes, operator: true };
-  writeFileSync(accessFile, JSON.stringify({ principals: [app] }));
+  // Every feature must work with the holder role alone. Only the observer force-releases.
+  const principals = [
+    { name: 'app', tokenHashes: hashesOf(bearerToken), holder: ['conformance/'] },
+    { name: 'observer', tokenHashes: hashesOf(observerToken), operator: true },
+  ];
+  writeFileSync(accessFile, JSON.stringify({ principals }));
   const nodes = await ProcessCluster.create({
     nodes: 1,
     config: { clientCertFile: certFile, clientKeyFile: keyFile, accessFile },
@@ -108,7 +113,7 @@ async function startSecure() {
   built.push(nodes);
   nodes.start(nodes.node());
   await until('a leader', () => nodes.logs().includes('raising the cluster version'), { more: () => nodes.logs() });
-  return { nodes, secure: { caFile, bearerToken } };
+  return { nodes, secure: { caFile, bearerToken, observerToken } };
 }
 
 // The faults above run without TLS, so the gate runs the features only with it.

@@ -19,7 +19,8 @@ interface Setting {
   /** The client knows one address, which sends each new connection to the next node. */
   readonly balanced?: boolean | undefined;
   /** The credentials for a cluster with TLS and an access file. */
-  readonly secure?: { readonly caFile: string; readonly bearerToken: string } | undefined;
+  readonly secure?:
+    { readonly caFile: string; readonly bearerToken: string; readonly observerToken: string } | undefined;
 }
 
 export class Stage implements AsyncDisposable {
@@ -51,7 +52,7 @@ export class Stage implements AsyncDisposable {
     const endpoints = (balancer === undefined ? links : [balancer]).map(({ address }) => address);
     const variables = { FENCEPOST_CA_FILE: secure?.caFile, FENCEPOST_BEARER_TOKEN: secure?.bearerToken };
     const adapter = await Adapter.start(command, endpoints, variables);
-    const credentials = secure && { tls: { caFile: secure.caFile }, bearerToken: secure.bearerToken };
+    const credentials = secure && { tls: { caFile: secure.caFile }, bearerToken: secure.observerToken };
     return new Stage(connect({ endpoints: cluster.endpoints, ...credentials }), adapter, links, balancer);
   }
 
