@@ -173,6 +173,16 @@ module.exports = {
       from: { path: '^src/(?!testcontainers/)' },
       to: { path: '(^src|node_modules)/testcontainers/' },
     },
+    {
+      name: 'unit-tests-stay-in-memory',
+      comment: 'A test that needs a process, a socket or a compiler is named NAME.io.test.ts.',
+      severity: 'error',
+      from: { path: '^test/.*/[^./]+\\.test\\.ts$' },
+      to: {
+        path: '^(child_process|net|tls|http|https|http2)$|node_modules/(typescript|vite|rolldown)/|^test/process/',
+        dependencyTypesNot: ['type-only'],
+      },
+    },
     { name: 'no-cycles', severity: 'error', from: {}, to: { circular: true } },
     { name: 'no-unresolved', severity: 'error', from: {}, to: { couldNotResolve: true } },
   ],

@@ -12,6 +12,13 @@ stop() {
   exit 1
 }
 
+# is_among WORD CANDIDATE… succeeds if the word is one of the candidates.
+is_among() {
+  local candidate
+  for candidate in "${@:2}"; do [ "$candidate" != "$1" ] || return 0; done
+  return 1
+}
+
 # Starts a Docker engine for this run. An engine that already runs belongs to the machine and is left alone.
 start_docker() {
   docker version &>/dev/null && return

@@ -1,13 +1,32 @@
-/** `npm test [-- filter …]`: installs, builds and runs the quick tests, which need only Node and npm. */
-import { build, checkNode, install } from './prepare.js';
-import { vitest } from './vitest.js';
+/**
+ * `npm test`: installs, builds and runs the tiers `unit` and `smoke`, which need only Node and npm.
+ * `npm test -- PATH…` runs the files of any tier whose path contains one of the strings.
+ */
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { checkNode, install, root } from './prepare.js';
+import { prepareServers, vitest } from './vitest.js';
+
+const NEEDS_SERVERS = /\.(system|process|load|container)\.test\.ts$/;
+
+/**
+ * Whether a file that the filters select may need the packages of `test/servers`.
+ * @param {readonly string[]} filters parts of paths, with an optional `:LINE`
+ * @returns {boolean}
+ */
+function needsServers(filters) {
+  const parts = filters.map((filter) => join(filter.replace(/:\d+$/, '')));
+  return readdirSync(join(root, 'test'), { recursive: true, encoding: 'utf8' })
+    .filter((name) => NEEDS_SERVERS.test(name))
+    .some((name) => parts.some((part) => join(root, 'test', name).includes(part)));
+}
 
 checkNode();
 install();
-build();
-const filters = process.argv.slice(2);
-const status = vitest(['--project=quick-*', ...filters]);
-if (status !== 0 && filters.length > 0) {
-  console.error(`If no test file was found, it may be a slow one: npm run test:all -- ${filters.join(' ')}`);
-}
-process.exit(status);
+const args = process.argv.slice(2);
+// The runner's own parser tells a path from the value of a flag. It can be loaded only after the installation.
+const { parseCLI } = await import('vitest/node');
+const { filter } = parseCLI(['vitest', 'run', ...args]);
+if (filter.length === 0) args.push('--project=unit', '--project=smoke');
+else if (needsServers(filter)) prepareServers();
+process.exit(vitest(args));

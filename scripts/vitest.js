@@ -1,7 +1,12 @@
 /** Runs the test runner for `npm test`, `npm run test:all` and `npm run soak`. */
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
-import { root } from './prepare.js';
+import { installServers, root } from './prepare.js';
+
+/** Installs the packages of `test/servers`. A failure leaves the tests that need only Node usable. */
+export function prepareServers() {
+  if (!installServers()) console.error('npm ci failed in test/servers: tests that need its packages will be skipped.');
+}
 
 /**
  * Returns the runner's exit code. Its last line of output is `N passed, N failed, N skipped`.

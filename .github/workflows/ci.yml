@@ -2,6 +2,8 @@ name: CI
 
 on:
   push:
+    branches: [main]
+  pull_request:
   schedule:
     - cron: '17 2 * * *'
 
@@ -10,7 +12,12 @@ permissions:
 
 jobs:
   ci:
-    name: ${{ github.event_name == 'schedule' && 'Full run' || 'Gate' }}
+    name: ${{ matrix.part && format('Full run ({0})', matrix.part) || 'Gate' }}
+    strategy:
+      fail-fast: false
+      matrix:
+        # The gate is one job. The nightly full run has a job for each part.
+        part: ${{ fromJSON(github.event_name == 'schedule' && '["quick","check","sim","io","system","process","load","container"]' || '[""]') }}
     runs-on: ubuntu-24.04
     timeout-minutes: 120
     steps:
@@ -23,7 +30,7 @@ jobs:
         with:
           go-version: '1.26'
           cache: false
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           micromamba-binary-path: ${{ runner.temp }}/bin/micromamba
           init-shell: none
@@ -31,11 +38,11 @@ jobs:
       # would get the runner's engine instead.
       - name: Run in Debian
         env:
-          ALL: ${{ github.event_name == 'schedule' && '--all' || '' }}
+          ARGUMENTS: ${{ matrix.part && format('--all {0}', matrix.part) || '' }}
         run: |
-          docker run --rm --init --privileged --cgroupns host --shm-size 1g --env ALL \
+          docker run --rm --init --privileged --cgroupns host --shm-size 1g --env ARGUMENTS \
             --volume /var/lib/docker \
             --volume "$PWD:/checkout:ro" \
             --volume "$(go env GOROOT):/usr/local/go:ro" \
             --volume "$RUNNER_TEMP/bin/micromamba:/usr/local/bin/micromamba:ro" \
-            node:20-bookworm bash -c 'cp -r /checkout /fencepost && PATH=/usr/local/go/bin:$PATH /fencepost/.ci/run $ALL'
+            node:20-bookworm bash -c 'cp -r /checkout /fencepost && PATH=/usr/local/go/bin:$PATH /fencepost/.ci/run $ARGUMENTS'

@@ -23,8 +23,8 @@ function documentedSkips(guard: string): Map<string, string> {
 }
 
 /**
- * Registers one test per case. For a skipped case, the test checks that `docs/guards/custom.md` lists the case with the
- * same reason. A store with a slow client can lower `rounds`.
+ * Registers one test per case that applies to the guard. A skipped case gets no test, so it cannot count as passed, and
+ * the file fails unless `docs/guards/custom.md` gives its reason. A store with a slow client can lower `rounds`.
  */
 export function describeConformance(subject: GuardSubject, options: ConformanceOptions = {}): void {
   const settings = { limitMs: LIMIT_MS, ...options, ...(IN_GATE && { rounds: GATE_ROUNDS }) };
@@ -32,10 +32,7 @@ export function describeConformance(subject: GuardSubject, options: ConformanceO
     const documented = documentedSkips(subject.name);
     for (const { name, skipped, run } of conformanceCases(subject, settings)) {
       if (skipped === undefined) it(name, run, LIMIT_MS + 1_000);
-      else
-        it(`${name}: is skipped, and the documentation gives the reason`, () => {
-          expect(documented.get(name)).toBe(skipped);
-        });
+      else expect(documented.get(name), `the documented reason to skip "${name}"`).toBe(skipped);
     }
     it('accepts readers that create or raise a fence together, with one token', async () => {
       const store = await subject.create();

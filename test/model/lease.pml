@@ -34,7 +34,7 @@ bool TokensRise;    /* 4: a token is not higher than all earlier tokens, includi
 bool OneLease;      /* 5: the domain has two live leases at one log position */
 bool Durable;       /* 6: a leader lacks a committed entry */
 bool OneLeader;     /* 7: two members lead in the same term */
-bool Reached;       /* Not an invariant: the event REACH has happened (see model.test.ts). */
+bool Reached;       /* Not an invariant: the event REACH has happened (see model.full.system.test.ts). */
 
 /* -DONLY=n checks only property n. That shows a violation which an earlier one would hide. */
 #ifndef ONLY

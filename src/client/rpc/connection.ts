@@ -1,7 +1,7 @@
 /**
  * One gRPC connection to one endpoint, for calls or for a watch. It adds a connect timeout, which grpc-js lacks: a peer
  * that accepts and then sends nothing keeps a channel connecting for ever (grpc-node #2785, seen in 1.14). Remove the
- * watchdog once that is fixed; `test/client/rpc/unary-channel.test.ts` fails without it until then.
+ * watchdog once that is fixed; `test/client/rpc/unary-channel.io.test.ts` fails without it until then.
  */
 import type { ChannelOptions, ClientOptions } from '@grpc/grpc-js';
 import { timeoutReason } from './channel.js';

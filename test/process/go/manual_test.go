@@ -1,4 +1,4 @@
-// client.test.ts appends the functions of the Go client's manual to this file, which has their imports and calls them.
+// client.process.test.ts appends the functions of the Go client's manual to this file, which has their imports and calls them.
 package main
 
 import (

@@ -1,5 +1,5 @@
 /**
- * The two programs of `outbox.test.ts`. The producer updates an order and enqueues a mail, and the dispatcher sends the
+ * The two programs of `outbox.full.process.test.ts`. The producer updates an order and enqueues a mail, and the dispatcher sends the
  * mails. Neither checks whether it still holds its lease.
  */
 import { createRequire } from 'node:module';

@@ -1,5 +1,5 @@
 /**
- * A worker of `lock-set.test.ts`. Under each lease it repeatedly reads the set, waits briefly, and writes the set back
+ * A worker of `lock-set.full.load.test.ts`. Under each lease it repeatedly reads the set, waits briefly, and writes the set back
  * with one more element. It records the status of every write, so that the test knows which elements were acknowledged.
  * It checks its lease before each read, as many programs do. Without the guard, that check is its only protection.
  */

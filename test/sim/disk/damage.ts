@@ -1,7 +1,7 @@
 /**
  * Damages a disk at rest: a byte changes, a write never reached the medium, or another block replaces the one that was
  * written. LevelDB detects most real damage. These functions model the rest, which the startup checks must detect (see
- * also `test/storage/tamper.test.ts`).
+ * also `test/storage/tamper.io.test.ts`).
  */
 import { nextInt, type Random } from '../../../src/base/random.js';
 import type { Loaded } from '../../../src/replica/types.js';

@@ -1,4 +1,4 @@
-/** Simulated forward streams report the same events as the real ones; see `test/transport/forward.test.ts`. */
+/** Simulated forward streams report the same events as the real ones; see `test/transport/forward.io.test.ts`. */
 import { describe, expect, test } from 'vitest';
 import type { AcquireCall, ForwardableCall } from '../../../src/base/api.js';
 import { failure } from '../../../src/base/errors.js';

@@ -1,4 +1,4 @@
-/** Simulated snapshot transfers report the same events as the real ones; see `test/transport/snapshot.test.ts`. */
+/** Simulated snapshot transfers report the same events as the real ones; see `test/transport/snapshot.io.test.ts`. */
 import { describe, expect, test } from 'vitest';
 import type { Domain, RequestId } from '../../../src/base/ids.js';
 import { STATE_LIMITS } from '../../../src/base/limits.js';

@@ -1,4 +1,4 @@
-// Package drivertest tests sqlfence against the servers that test/process/go/client.test.ts starts.
+// Package drivertest tests sqlfence against the servers that test/process/go/client.process.test.ts starts.
 package drivertest
 
 import (
@@ -38,7 +38,7 @@ type database struct {
 func onEachServer(t *testing.T, test func(d *database)) {
 	description := os.Getenv("FENCEPOST_TEST_DATABASES")
 	if description == "" {
-		t.Skip("needs real databases: npm run test:all -- test/process/go")
+		t.Skip("needs real databases: npm test -- test/process/go")
 	}
 	var servers []server
 	if err := json.Unmarshal([]byte(description), &servers); err != nil {

@@ -84,18 +84,26 @@ export function describeStoppedWorker(worker: string, lockTimeout: string, start
       expect(after).toEqual({ qty: 9, by: tokens.first });
     });
 
-    it('inside an open transaction: the server ends it, and the successor gets in without any option set', async () => {
-      const { successor, late, between, after, tokens } = await paused('fence', 'inside');
-      expect([successor.status, late.status]).toEqual(['applied', 'thrown']);
-      expect(between).toEqual({ qty: 9, by: tokens.second });
-      expect(after).toEqual(between);
-    });
+    it(
+      'inside an open transaction: the server ends it, and the successor gets in without any option set',
+      { tags: ['full'] },
+      async () => {
+        const { successor, late, between, after, tokens } = await paused('fence', 'inside');
+        expect([successor.status, late.status]).toEqual(['applied', 'thrown']);
+        expect(between).toEqual({ qty: 9, by: tokens.second });
+        expect(after).toEqual(between);
+      },
+    );
 
-    it('inside an open transaction, without a guard: the successor is kept out, and the stale write is committed', async () => {
-      const { successor, late, between, after, tokens } = await paused('none', 'inside');
-      expect(successor).toMatchObject({ status: 'thrown', code: lockTimeout });
-      expect(between).toEqual({ qty: 10, by: null });
-      expect([late.status, after]).toEqual(['applied', { qty: 9, by: tokens.first }]);
-    });
+    it(
+      'inside an open transaction, without a guard: the successor is kept out, and the stale write is committed',
+      { tags: ['full'] },
+      async () => {
+        const { successor, late, between, after, tokens } = await paused('none', 'inside');
+        expect(successor).toMatchObject({ status: 'thrown', code: lockTimeout });
+        expect(between).toEqual({ qty: 10, by: null });
+        expect([late.status, after]).toEqual(['applied', { qty: 9, by: tokens.first }]);
+      },
+    );
   });
 }

@@ -1,4 +1,4 @@
-/** A worker of `mysql-guard.test.ts`. */
+/** A worker of `mysql-guard.full.process.test.ts`. */
 import { createRequire } from 'node:module';
 import { URL } from 'node:url';
 import { mysqlFence, mysqlRows } from '../../../../dist/guard/mysql/index.js';

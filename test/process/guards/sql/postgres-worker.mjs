@@ -1,4 +1,4 @@
-/** A worker of `postgres-guard.test.ts`. */
+/** A worker of `postgres-guard.process.test.ts`. */
 import { createRequire } from 'node:module';
 import { URL } from 'node:url';
 import { postgresFence, postgresRows } from '../../../../dist/guard/postgres/index.js';

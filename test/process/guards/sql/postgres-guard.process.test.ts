@@ -3,11 +3,16 @@ import { describe } from 'vitest';
 import { FencedDatabase } from '../../../guard/postgres/database.js';
 import { PGBOUNCER, PgBouncer } from '../../../servers/pgbouncer.js';
 import { POSTGRES } from '../../../servers/postgres.js';
+import { inFullRun } from '../../../support/gate.js';
 import { describeStoppedWorker } from './database-guards.js';
 
 const ROUTES = [
   ...POSTGRES.map((kind) => ({ name: kind.name, kind, pooled: false })),
-  ...POSTGRES.slice(0, 1).map((kind) => ({ name: `${kind.name} through ${PGBOUNCER.name}`, kind, pooled: true })),
+  ...inFullRun(...POSTGRES.slice(0, 1)).map((kind) => ({
+    name: `${kind.name} through ${PGBOUNCER.name}`,
+    kind,
+    pooled: true,
+  })),
 ];
 
 describe.each(ROUTES)('$name', ({ kind, pooled }) => {

@@ -1,4 +1,5 @@
 /** The promises of the test tiers, checked against the projects of vitest.config.ts. */
+import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { expect, it } from 'vitest';
@@ -14,7 +15,7 @@ async function filesOf(run: 'gate' | 'full') {
 }
 
 const [listed, gate] = await Promise.all([filesOf('full'), filesOf('gate')]);
-const isQuick = ({ projectName }: { projectName: string }) => projectName.startsWith('quick-');
+const isQuick = ({ projectName }: { projectName: string }) => ['unit', 'smoke'].includes(projectName);
 
 function testFilesIn(folder: string): string[] {
   return readdirSync(folder, { withFileTypes: true }).flatMap((entry) => {
@@ -25,16 +26,35 @@ function testFilesIn(folder: string): string[] {
 }
 
 // The full run filters no tags and fails on a skipped test, so it runs every test of these files.
-it('the full run has every test file in exactly one project, which belongs to a tier', () => {
+it('the full run has every test file in exactly one tier', () => {
   expect(listed.map(({ path }) => path).sort()).toEqual(testFilesIn('test').sort());
-  expect(listed.filter(({ projectName }) => !/^(quick|slow)-/.test(projectName))).toEqual([]);
 });
 
-it('the gate has the quick tier, both promises, every conformance suite, a container test and the chaos run', () => {
-  expect(gate.filter(isQuick)).toEqual(listed.filter(isQuick));
-  const required = /^test\/compat\/(?!runbook)|conformance\.test|container\/attack|chaos\/chaos/;
-  expect(gate).toEqual(expect.arrayContaining(listed.filter(({ path }) => required.test(path))));
-  expect(gate.length).toBeLessThan(listed.length);
+it('.ci/run has a part for each slow tier, and the workflow has a job for each part', () => {
+  const { status, stdout } = spawnSync('bash', ['.ci/run', '--all', 'misspelt'], { encoding: 'utf8' });
+  expect(status).toBe(1);
+  const parts = /Parts: (.*)/.exec(stdout)?.[1]?.split(' ');
+  expect(parts).toEqual(
+    expect.arrayContaining(listed.filter((file) => !isQuick(file)).map((file) => file.projectName)),
+  );
+  expect(readFileSync('.github/workflows/ci.yml', 'utf8')).toContain(JSON.stringify(parts));
+});
+
+it('the gate leaves out exactly the files that are named "full"', () => {
+  expect(gate).toEqual(listed.filter(({ path }) => !path.includes('.full.')));
+});
+
+it.each([
+  ['the smoke tier', /\.smoke\./],
+  ['both promises', /^test\/compat\/(api\/|data|fences|upgrade)/],
+  ['every conformance suite', /conformance\./],
+  ['a paused worker', /guards\/sql\/postgres-guard/],
+  ['a container test', /container\/attack/],
+  ['the chaos run', /chaos\/chaos/],
+])('the gate has %s', (_, pattern) => {
+  const required = listed.filter(({ path }) => pattern.test(path));
+  expect(required).not.toEqual([]);
+  expect(gate).toEqual(expect.arrayContaining(required));
 });
 
 // CI has every server, so a run there cannot show that a quick test depends on one.
@@ -43,5 +63,5 @@ it('no quick test can be skipped or imports from test/servers', () => {
   const offenders = quick.filter(({ path }) =>
     /\.(skip|skipIf|runIf)\(|from '[./]+servers\//.test(readFileSync(path, 'utf8')),
   );
-  expect(offenders, 'move these files to a slow project').toEqual([]);
+  expect(offenders, 'name these files NAME.system.test.ts').toEqual([]);
 });

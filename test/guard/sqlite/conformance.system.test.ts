@@ -73,7 +73,7 @@ class Thread {
         }
         this.#worker.off('message', hear);
         this.#worker.off('error', fail);
-        // The copy between threads drops `toJSON`. `guard.test.ts` checks the guard's own outcome.
+        // The copy between threads drops `toJSON`. `guard.system.test.ts` checks the guard's own outcome.
         if (update.type === 'ended') done(serializable(update.outcome));
         else fail(update.error);
       };

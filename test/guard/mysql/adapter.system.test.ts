@@ -1,4 +1,4 @@
-/** Tests `mysqlTransactions` with an adapter for plain `mysql2`. `orms.test.ts` runs the recipes for real libraries. */
+/** Tests `mysqlTransactions` with an adapter for plain `mysql2`. `orms.full.system.test.ts` runs the recipes for real libraries. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import {
   FenceError,

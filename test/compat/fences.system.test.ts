@@ -1,4 +1,4 @@
-/** The current guards on fences that earlier builds stored in servers and in SQLite. LevelDB is in data.test.ts. */
+/** The current guards on fences that earlier builds stored in servers and in SQLite. LevelDB is in data.io.test.ts. */
 import { describe, expect, test } from 'vitest';
 import { POSTGRES } from '../servers/postgres.js';
 import { checkStore } from './check-fences.js';

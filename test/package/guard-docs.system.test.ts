@@ -44,7 +44,7 @@ const CURRENT = editionOf(
 /** A release runs only if it has a block of its own. All its blocks run then, because they share tables and fences. */
 const EDITIONS = [CURRENT];
 for (const release of RELEASES) {
-  // The README of 0.1.0 was the client's manual, which `test/process/docs/client-docs.test.ts` runs.
+  // The README of 0.1.0 was the client's manual, which `test/process/docs/client-docs.process.test.ts` runs.
   const paths = release.version === '0.1.0' ? ['src/guard/README.md'] : ['docs/guards', 'README.md'];
   const edition = editionOf(release.version, await releasedFiles(release, ...paths));
   const known = EDITIONS.flatMap((each) => blocksOf(each, 'js', 'ts', 'sql'));

@@ -1,4 +1,4 @@
-/** Completes command lines in a real zsh and a real fish. `test/cli/arguments/interactive.test.ts` covers bash. */
+/** Completes command lines in a real zsh and a real fish. `test/cli/arguments/interactive.io.test.ts` covers bash. */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-/** Tests `postgresTransactions` with an adapter for `pg`. `orms.test.ts` runs it with each documented library. */
+/** Tests `postgresTransactions` with an adapter for `pg`. `orms.full.system.test.ts` runs it with each documented library. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import {
   type FencedLease,

@@ -1,4 +1,4 @@
-/** Tests `fencepost/testcontainers` as a user's tests would use it. `attack.test.ts` runs it on an internal network. */
+/** Tests `fencepost/testcontainers` as a user's tests would use it. `attack.container.test.ts` runs it on an internal network. */
 import { readFileSync } from 'node:fs';
 import { connect } from 'fencepost';
 import { FencepostContainer } from 'fencepost/testcontainers';

@@ -19,7 +19,7 @@ const MAX_ROUNDS = 12;
 /** The guarded run must add more elements than this for its result to mean anything. */
 const FEW = 10;
 
-// One version is enough. They differ only in how they abort a paused transaction; see `postgres-guard.test.ts`.
+// One version is enough. They differ only in how they abort a paused transaction; see `postgres-guard.process.test.ts`.
 const kind = POSTGRES.find(({ bin }) => bin !== undefined);
 
 describe(kind?.name ?? POSTGRES.map(({ name }) => name).join('; '), () => {

@@ -1,4 +1,4 @@
-/** The short version of leader-kill.test.ts, for `npm test`. */
+/** The short version of leader-kill.full.load.test.ts, for `npm test`. */
 import { expect, it } from 'vitest';
 import { ProcessCluster } from '../harness/cluster.js';
 import { killRounds } from './kill-rounds.js';

@@ -1,0 +1,9 @@
+import { afterAll, vi } from 'vitest';
+
+// The files of the unit tier share their workers, so a fake must not outlive its file.
+afterAll(() => {
+  vi.useRealTimers();
+  vi.restoreAllMocks();
+  vi.unstubAllEnvs();
+  vi.unstubAllGlobals();
+});
