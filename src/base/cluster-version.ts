@@ -13,11 +13,13 @@ export const MIN_HOLD_VERSION = 3;
 export const SEMAPHORE_CHANGE_VERSION = 3;
 /** From this version on, the leader logs how long minimum holds and cool-downs have lasted. */
 export const HOLD_CHECKPOINT_VERSION = 4;
-/** From this version on, a cool-down counts against quotas, and an operator may end it. */
+/** From this version on, a cool-down records its principal for the quotas, and an operator may end it. */
 export const COOL_DOWN_CONTROL_VERSION = 4;
 /** From this version on, a request that waits during the grant freeze creates its semaphore. */
 export const FROZEN_SEMAPHORE_VERSION = 4;
 /** From this version on, a lease may be shared. */
 export const SHARED_VERSION = 5;
+/** From this version on, cool-downs have a limit of their own. In versions 4 and 5 they count as leases. */
+export const COOL_DOWN_LIMIT_VERSION = 6;
 /** The highest version that this build supports. */
-export const LATEST_CLUSTER_VERSION = 5;
+export const LATEST_CLUSTER_VERSION = 6;

@@ -66,6 +66,11 @@ export const MAX_LEASES_PER_PRINCIPAL = 1_000_000;
 /** The default limit on one principal's waiters. */
 export const MAX_WAITERS_PER_PRINCIPAL = 100_000;
 /**
+ * The limit on the cool-downs of a principal or prefix, unless its quota of leases is higher. `apply` reads it, so
+ * another value needs a new cluster version.
+ */
+export const MIN_COOL_DOWN_LIMIT = 10_000;
+/**
  * The maximum number of semaphores. Only an operator deletes them, so one principal may create no more of them than
  * remain for the other principals.
  */

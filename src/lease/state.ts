@@ -79,6 +79,7 @@ interface Sharing {
 export interface Usage {
   leases: number;
   waiters: number;
+  coolDowns: number;
 }
 
 /** The quota usage by principal and by prefix. */

@@ -76,7 +76,7 @@ export type Result =
 /** The reason why an entry did not grant an Acquire. */
 export type RejectReason = 'held' | 'recovering' | 'queue_full' | 'cool_down' | 'slots_differ';
 /** The resource that a quota counts, as error messages name it. */
-export type QuotaKind = 'leases' | 'leases and waiters' | 'waiters' | 'semaphores';
+export type QuotaKind = 'leases' | 'leases and waiters' | 'waiters' | 'cool-downs' | 'semaphores';
 
 /** The result and all effects of one entry. */
 export interface Applied {

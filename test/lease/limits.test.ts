@@ -86,8 +86,8 @@ describe('a change of limits', () => {
     const quota = { prefix: 'eu/', leases: 4, waiters: 1 };
     next(state, change({ prefixes: [quota, { ...quota, prefix: '' }] }));
     expect(Object.fromEntries(state.counts.prefixes)).toEqual({
-      'eu/': { leases: 3, waiters: 1 },
-      '': { leases: 4, waiters: 1 },
+      'eu/': { leases: 3, waiters: 1, coolDowns: 0 },
+      '': { leases: 4, waiters: 1, coolDowns: 0 },
     });
     next(state, change({ prefixes: [quota] }));
     expect(resultOf(state, acquire(state, 'eu/a', 6, WAITS))).toMatchObject({ what: 'waiters', limit: 1 });
@@ -97,7 +97,7 @@ describe('a change of limits', () => {
     // Saving a snapshot does not change the counts.
     const table = createTable(emptyState());
     saveSnapshot(table, state);
-    expect(state.counts.prefixes.get('eu/')).toEqual({ leases: 4, waiters: 1 });
+    expect(state.counts.prefixes.get('eu/')).toEqual({ leases: 4, waiters: 1, coolDowns: 0 });
   });
 
   it('is in the next snapshot and in the hash, and does not alter an earlier snapshot', () => {

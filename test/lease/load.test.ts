@@ -167,6 +167,6 @@ describe('a state loaded from records', () => {
     const limited = summary({ limits: { queue: 1, leasesPerPrincipal: 0, waitersPerPrincipal: 0, semaphores: 0 } });
     const records = [counts('gpu', 2), held('gpu#0', 1), waits('a', 2, rev(3)), waits('a', 3, rev(4))];
     const state = createState(limited, HISTORY, rev(9), records);
-    expect(state.counts.principals.get('client')).toEqual({ leases: 1, waiters: 2 });
+    expect(state.counts.principals.get('client')).toEqual({ leases: 1, waiters: 2, coolDowns: 0 });
   });
 });

@@ -335,8 +335,9 @@ export class LeaseModel {
     return own >= left ? { type: 'overQuota', of: command.principal, what: 'semaphores', limit: own } : undefined;
   }
 
-  /** A cool-down with a principal counts as the lease that it follows. */
+  /** Below version 6, a cool-down with a principal counts as a lease. No run reaches the later limit of cool-downs. */
   private countedLeases(): Counted[] {
+    if (this.clusterVersion >= 6) return [...this.leases];
     return [...this.leases, ...this.coolDowns.filter(({ principal }) => principal !== undefined)];
   }
 

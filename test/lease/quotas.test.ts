@@ -1,14 +1,16 @@
-/** Tests the quotas on leases and waiters, per principal and per prefix. */
+/** Tests the quotas on leases, waiters and cool-downs, per principal and per prefix. */
 import { describe, expect, it } from 'vitest';
 import { AssertionFailed } from '../../src/base/assert.js';
 import { findRequest, leaseOf, queueOf } from '../../src/lease/lookup.js';
 import { count } from '../../src/lease/quotas.js';
+import type { State } from '../../src/lease/state.js';
 import {
   acquire,
   createTable,
   saveSnapshot,
   domain,
   emptyState,
+  endCoolDown,
   endWait,
   expire,
   granted,
@@ -79,7 +81,7 @@ describe('the lease quota of a principal', () => {
     expect(resultOf(state, acquire(state, 'z', 6, ANN))).toEqual(over);
     next(state, release(a));
     next(state, release(b));
-    expect(state.counts.principals.get('ann')).toEqual({ leases: 2, waiters: 0 });
+    expect(state.counts.principals.get('ann')).toEqual({ leases: 2, waiters: 0, coolDowns: 0 });
     expect(resultOf(state, acquire(state, 'b', 7, ANN))).toEqual(over);
     // A waiter that leaves without a grant frees its share of the quota.
     next(state, withdraw('c', 3));
@@ -181,11 +183,11 @@ describe('the quota counts', () => {
     queued(state, 'gpu', 6, { ...ANN, slots: 2 });
     expect(state.counts.principals).toEqual(
       new Map([
-        ['ann', { leases: 1, waiters: 2 }],
-        ['bob', { leases: 2, waiters: 1 }],
+        ['ann', { leases: 1, waiters: 2, coolDowns: 0 }],
+        ['bob', { leases: 2, waiters: 1, coolDowns: 0 }],
       ]),
     );
-    expect(state.counts.prefixes.get('')).toEqual({ leases: 3, waiters: 3 });
+    expect(state.counts.prefixes.get('')).toEqual({ leases: 3, waiters: 3, coolDowns: 0 });
     const table = createTable(state);
     saveSnapshot(table, state);
     expect(load(table).counts).toEqual(state.counts);
@@ -194,7 +196,7 @@ describe('the quota counts', () => {
     next(state, withdraw('a', 4));
     next(state, endWait([5, 6]));
     expect(state.counts.principals).toEqual(new Map());
-    expect(state.counts.prefixes.get('')).toEqual({ leases: 0, waiters: 0 });
+    expect(state.counts.prefixes.get('')).toEqual({ leases: 0, waiters: 0, coolDowns: 0 });
   });
 
   it('never fall below zero', () => {
@@ -202,5 +204,60 @@ describe('the quota counts', () => {
     expect(() => {
       count(state, 'leases', { domain: 'a', principal: 'ann' }, -1);
     }).toThrow(AssertionFailed);
+  });
+});
+
+describe.each([
+  ['ann', (leases: number) => ({ leasesPerPrincipal: leases })],
+  ['prefix eu/', (leases: number) => ({ prefixes: [{ prefix: 'eu/', leases, waiters: 9 }] })],
+])('the cool-downs of %s', (of, quotaOf) => {
+  const JOB = { ...ANN, minHoldMs: 60_000 };
+  const full = { type: 'overQuota', of, what: 'cool-downs', limit: 10_000 };
+
+  function afterJobs(jobs: number, version: number, limits: object = quotaOf(2)) {
+    const state = emptyState({ limits });
+    const table = createTable(state);
+    next(state, { type: 'raiseVersion', version });
+    for (let job = 1; job <= jobs; job++) next(state, release(granted(state, `eu/${job}`, job, JOB)));
+    saveSnapshot(table, state);
+    return { state, restarted: load(table) };
+  }
+  const nextJob = (state: State, more: object = JOB) => resultOf(state, acquire(state, 'eu/next', 0, more));
+  const setQuota = (state: State, leases: number) => next(state, { type: 'limits', change: quotaOf(leases), by: '' });
+
+  it('have a limit of their own, which rejects only requests that could add one', () => {
+    for (const state of Object.values(afterJobs(10_000, 6))) {
+      expect(nextJob(state)).toEqual(full);
+      expect(nextJob(state, { ...ANN, coolDownMs: 1 })).toEqual(full);
+      expect(resultOf(state, acquire(state, 'eu/1', 0, { ...JOB, waitMs: 9 }))).toEqual(full);
+      granted(state, 'eu/plain', 20_001, ANN);
+      granted(state, 'us/job', 20_002, { ...JOB, ...BOB });
+      next(state, endCoolDown([...state.coolDowns.values()].slice(0, 1)));
+      expect(nextJob(state).type).toBe('granted');
+    }
+  });
+
+  it('count for a quota that is set later, and a higher quota of leases raises their limit', () => {
+    const { state } = afterJobs(10_001, 6, {});
+    setQuota(state, 1);
+    expect(nextJob(state)).toEqual(full);
+    setQuota(state, 10_001);
+    expect(nextJob(state)).toEqual({ ...full, limit: 10_001 });
+    setQuota(state, 10_002);
+    expect(nextJob(state).type).toBe('granted');
+  });
+
+  it.each([4, 5])('count as leases at cluster version %i, until the version rises', (version) => {
+    const limitedLater = afterJobs(2, version, {}).state;
+    setQuota(limitedLater, 2);
+    for (const state of [...Object.values(afterJobs(2, version)), limitedLater]) {
+      expect(nextJob(state, ANN)).toMatchObject({ type: 'overQuota', of, limit: 2 });
+      next(state, { type: 'raiseVersion', version: 6 });
+      expect(nextJob(state).type).toBe('granted');
+    }
+  });
+
+  it('have no limit at cluster version 3', () => {
+    expect(nextJob(afterJobs(10_000, 3).state).type).toBe('granted');
   });
 });

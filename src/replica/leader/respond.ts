@@ -4,7 +4,8 @@ import { assert, violation } from '../../base/assert.js';
 import { failure, type Reason } from '../../base/errors.js';
 import type { NodeId } from '../../base/ids.js';
 import { leaseOf, queueOf } from '../../lease/lookup.js';
-import type { Lease, Result } from '../../lease/types.js';
+import { coolDownsCountAsLeases } from '../../lease/quotas.js';
+import type { Lease, QuotaKind, Result } from '../../lease/types.js';
 import { renewConfirmed } from '../expiry/renewal.js';
 import { coolDownLeftMs } from '../holds/cool-down.js';
 import { sharedLimits } from '../limits.js';
@@ -80,8 +81,7 @@ export function respondWithResult(
       return;
     case 'overQuota': {
       const { of, what, limit } = result;
-      const closed = what.startsWith('leases') && context.lease.coolDowns.size > 0;
-      const hint = closed ? '; a domain counts as a lease until its cool-down or minimum hold ends' : '';
+      const hint = quotaHint(context, what);
       rejectNotDone(context, request, 'QUOTA_EXCEEDED', `${of} has reached its limit of ${what}: ${limit}${hint}`);
       return;
     }
@@ -168,4 +168,14 @@ function rejectNotDone(context: Context, request: LeaderRequest, reason: Reason,
 /** Fails a request. The outcome is `unknown` if an entry was appended for it, and `not-done` otherwise. */
 export function reject(context: Context, request: LeaderRequest, reason: Reason, message: string): void {
   complete(context, request, failed(failure(reason, message, { outcome: request.proposed ? 'unknown' : 'not-done' })));
+}
+
+/** Explains a quota that releasing leases does not free. */
+function quotaHint({ lease }: Context, what: QuotaKind): string {
+  if (what === 'cool-downs')
+    return '; wait until some end, shorten minimum holds and cool-downs, or raise its quota of leases above this limit';
+  const counted = what.startsWith('leases') && lease.coolDowns.size > 0 && coolDownsCountAsLeases(lease);
+  return counted
+    ? '; below cluster version 6, a domain counts as a lease until its cool-down or minimum hold ends'
+    : '';
 }

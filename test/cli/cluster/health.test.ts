@@ -91,7 +91,7 @@ describe('the cluster version in status', () => {
   const at = (current: number, max: number) => ({ clusterVersion: { current, max } });
 
   it.each([
-    [through([up('n2', at(5, 5)), up('n3', at(5, 1))], status('n1', at(5, 5))), '5'],
+    [through([up('n2', at(6, 6)), up('n3', at(6, 1))], status('n1', at(6, 6))), '6'],
     [
       through([up('n2', at(1, 1)), OLDER], status('n1', at(1, 2))),
       '1, held back by n2 (maxClusterVersion), n3 (older release)',

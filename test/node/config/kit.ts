@@ -18,7 +18,7 @@ export function configOf(nodeId: NodeId, dataDir: string, peerAddress: string, c
     form: true,
     floor: ZERO_REVISION,
     holdMs: 0,
-    maxClusterVersion: 5,
+    maxClusterVersion: 6,
     clientCertFile: '',
     clientKeyFile: '',
     clientCaFile: '',

@@ -52,7 +52,7 @@ describe('a valid configuration', () => {
       form: false,
       floor: 0,
       holdMs: 0,
-      maxClusterVersion: 5,
+      maxClusterVersion: 6,
       clientCertFile: '',
       clientKeyFile: '',
       clientCaFile: '',

@@ -125,10 +125,19 @@ it.each([
   }
 });
 
-it.each([{ leasesPerPrincipal: 1 }, { prefixes: [{ prefix: 'd', leases: 1, waiters: 1 }] }])(
-  'a closed domain counts against the quota %j until it opens, also after a restart',
+const ONE_LEASE = [{ leasesPerPrincipal: 1 }, { prefixes: [{ prefix: 'd', leases: 1, waiters: 1 }] }];
+
+it.each(ONE_LEASE)('jobs that run one after another fit the quota %j', async (limits) => {
+  const { cluster, leader } = await scene({ limits });
+  for (const name of ['d1', 'd2', 'd3'])
+    await release(cluster, await granted(cluster, leader, acquireOf(name, WITH_HOLD)));
+  expect(cluster.replica(leader).context.lease.coolDowns.size).toBe(3);
+});
+
+it.each(ONE_LEASE)(
+  'at cluster version 5, a closed domain counts against the quota %j until it opens, also after a restart',
   async (limits) => {
-    const { cluster, leader } = await scene({ limits });
+    const { cluster, leader } = await scene({ limits, options: { maxClusterVersion: 5 } });
     await release(cluster, await granted(cluster, leader, acquireOf('d1', WITH_HOLD)));
     await cluster.run(2_000);
     for (const name of cluster.nodes.keys()) cluster.kill(name);

@@ -67,7 +67,8 @@ export const LIMITS_MUTANTS: readonly Mutant[] = [
     area: 'lease',
     file: 'src/lease/quotas.ts',
     text: 'counts.prefixes.get(prefix) ?? below(state, prefix)',
-    replacement: 'counts.prefixes.get(prefix) ?? { leases: 0, waiters: 0 * below(state, prefix).waiters }',
+    replacement:
+      'counts.prefixes.get(prefix) ?? { leases: 0, coolDowns: 0, waiters: 0 * below(state, prefix).waiters }',
     rule: 'A new prefix quota also counts the leases and waiters that already exist under the prefix.',
     source: SOURCE,
     code: 'REPLAY',
