@@ -289,7 +289,7 @@ $$;
 -- lets every holder of a token at or above the new value write again. `note` gives the reason. Returns the previous
 -- token.
 --
--- The functions for operators run with the rights of their caller, who must be their owner or a member of that role.
+-- This function and the next run with the rights of their caller, who must be their owner or a member of that role.
 -- EXECUTE is not enough: default privileges, or a restore without privileges, give it to the application too.
 create or replace function fencing.reset(
   domain text, token bigint, note text, issuer text default null, incarnation text default null

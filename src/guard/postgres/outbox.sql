@@ -144,12 +144,10 @@ create or replace view fencing.outbox_set_aside as
   where state <> 'pending' order by position;
 
 -- For operators: requeues a parked or cancelled message and resets its attempts. Returns false if there is none.
+-- Unlike fencing.reset, this function changes no fence, so a grant of EXECUTE is enough to call it.
 create or replace function fencing.outbox_retry(id uuid) returns boolean
-language plpgsql set search_path = pg_catalog, pg_temp as $$
+language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
 begin
-  if not pg_has_role((select p.proowner from pg_proc p where p.oid = 'fencing.outbox_retry'::regproc), 'usage') then
-    raise insufficient_privilege using message = 'permission denied: only the owner of fencing.outbox_retry may call it';
-  end if;
   update fencing.outbox o set state = 'pending', attempts = 0, cancel_if_superseded = false, retry_at = clock_timestamp()
     where o.id = outbox_retry.id and o.state <> 'pending';
   return found;

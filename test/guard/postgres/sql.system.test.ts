@@ -64,6 +64,27 @@ describe.each(POSTGRES)('$name', (kind) => {
       await owner.query(postgres.migration().sql);
     });
 
+    // These dumps hold the schemas of releases 0.2.0 and 0.3.0.
+    it.each([4, 6])('honours a grant on outbox_retry after the migration of data format %i', async (format) => {
+      const name = `retry_${format}`;
+      await db.pool.query(`create role ${name} login`);
+      await db.pool.query(`create database ${name}`);
+      const connect = (user: string) => db.server.pool({ database: name, user });
+      const [owner, operator] = [connect('postgres'), connect(name)];
+      await owner.query(readFileSync(`test/compat/fixtures/format-${format}/fences/postgres/dump.sql`, 'utf8'));
+      const id = '4d2b4f0e-8a35-4c5e-9d0b-0c1a7f3b2e61';
+      await owner.query(`
+        grant usage on schema fencing to ${name};
+        grant execute on function fencing.outbox_retry, fencing.reset to ${name};
+        insert into fencing.outbox (id, queue, domain, token, payload, cancel_if_superseded, state)
+          values ('${id}', 'mail', 'a', 1, '1', false, 'parked')`);
+      await owner.query(postgres.migration().sql);
+      await operator.query('select fencing.outbox_retry($1)', [id]);
+      const { rows } = await owner.query('select state from fencing.outbox where id = $1', [id]);
+      expect(rows).toEqual([{ state: 'pending' }]);
+      await refused(operator.query("select fencing.reset('a', 1, 'why')"), '42501');
+    });
+
     it("keeps the operator's functions from a role that has every grant but is not the owner", async () => {
       await db.pool.query('create role keeper login; create role worker login');
       await db.pool.query('create database generous owner keeper');
@@ -73,7 +94,7 @@ describe.each(POSTGRES)('$name', (kind) => {
         ${postgres.migration().sql}
         select fencing.grant_access('worker'), fencing.advance('a', 5)`);
       const worker = db.server.pool({ database: 'generous', user: 'worker' });
-      const calls = ["reset('a', 1, 'why')", "allow_issuer('a', 'other', 'why')", 'outbox_retry(gen_random_uuid())'];
+      const calls = ["reset('a', 1, 'why')", "allow_issuer('a', 'other', 'why')"];
       for (const call of calls) await refused(worker.query(`select fencing.${call}`), '42501');
       await db.pool.query('grant keeper to worker');
       for (const call of calls) await worker.query(`select fencing.${call}`);
