@@ -1,7 +1,7 @@
 # The release name becomes the name of the StatefulSet, its service and its members: NAME-0, NAME-1 and so on.
 
 # Replace this with your pushed image. The placeholder is invalid, so that no stranger's image can be pulled.
-image: YOUR-REGISTRY/YOUR-PROJECT/fencepost:0.3.0
+image: YOUR-REGISTRY/YOUR-PROJECT/fencepost:0.4.0
 imagePullSecrets: []
 
 # The cluster's name. Guards store it with their fences, so it must never change.

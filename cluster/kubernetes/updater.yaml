@@ -60,7 +60,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: fencepost
-          image: "YOUR-REGISTRY/YOUR-PROJECT/fencepost:0.3.0"
+          image: "YOUR-REGISTRY/YOUR-PROJECT/fencepost:0.4.0"
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

@@ -3,16 +3,18 @@ import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { ProcessNode } from '../../src/testing/processes/nodes.js';
 import { ProcessCluster } from '../process/harness/cluster.js';
+import { inFullRun } from '../support/gate.js';
 import { until } from '../support/until.js';
 import { type Build, CURRENT } from './build.js';
 import { buildRelease } from './history.js';
 import { connectWith, Load } from './load.js';
-import { isBefore, RELEASES } from './releases.js';
+import { isBefore, LAST_RELEASE, RELEASES } from './releases.js';
 
 /** The rounds that every worker completes under each leader. */
 const ROUNDS = 5;
+const UPGRADED = [...inFullRun(...RELEASES.slice(0, -1)), LAST_RELEASE];
 
-test.for(RELEASES)('a rolling upgrade from $version loses no lease and fails no call', async (release, context) => {
+test.for(UPGRADED)('a rolling upgrade from $version loses no lease and fails no call', async (release, context) => {
   const old = await buildRelease(release, context);
 
   await using cluster = await ProcessCluster.started({ package: old.root });
@@ -25,7 +27,8 @@ test.for(RELEASES)('a rolling upgrade from $version loses no lease and fails no 
     // The node leads when it is stopped, so an old leader also has to transfer leadership as it shuts down.
     await workUnder(node, cluster, load);
     await callEveryNode(cluster, [old, CURRENT]);
-    await expectNoSharing(cluster);
+    if (isBefore(release.version, '0.3.0')) await expectNoSharing(cluster);
+    else await expectSharing(cluster, [old, CURRENT]);
     cluster.signal(node, 'SIGTERM');
     expect(await node.exited, node.log).toBe(0);
     node.package = CURRENT.root;
@@ -55,7 +58,20 @@ test.for(RELEASES)('a rolling upgrade from $version loses no lease and fails no 
   expect(await oldClient.tryAcquire('catalog')).toBeUndefined();
 });
 
-/** While a member is old, a reader gets an error from every node, and never an exclusive lease. */
+/** Readers of both builds share one token, through old and new nodes. */
+async function expectSharing({ endpoints }: ProcessCluster, builds: readonly Build[]): Promise<void> {
+  const options = { shared: true, ttlMs: 60_000 };
+  await using first = connectWith(CURRENT, { endpoints });
+  const { token } = await first.acquire('readers', options);
+  for (const build of builds) {
+    for (const endpoint of endpoints) {
+      await using client = connectWith(build, { endpoints: [endpoint] });
+      expect((await client.acquire('readers', options)).token).toBe(token);
+    }
+  }
+}
+
+/** While a member is older than 0.3.0, a reader gets an error from every node, and never an exclusive lease. */
 async function expectNoSharing({ endpoints }: ProcessCluster): Promise<void> {
   for (const endpoint of endpoints) {
     await using client = connectWith(CURRENT, { endpoints: [endpoint] });
@@ -65,7 +81,7 @@ async function expectNoSharing({ endpoints }: ProcessCluster): Promise<void> {
   }
 }
 
-const WITH_BACKUPS = RELEASES.filter(({ version }) => !isBefore(version, '0.2.0'));
+const WITH_BACKUPS = UPGRADED.filter(({ version }) => !isBefore(version, '0.2.0'));
 
 test.for(WITH_BACKUPS)('the data directory and a backup of $version open', async (release, context) => {
   const old = await buildRelease(release, context);

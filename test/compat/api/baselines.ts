@@ -20,10 +20,10 @@ export function readBaseline(release: string, file: string): string {
   return readFileSync(join(BASELINES, release, file), 'utf8');
 }
 
-/** Observes a surface of the current build. Returns the facts of any release that it no longer shows. */
-export async function breaksOf(surface: keyof typeof SURFACES): Promise<string[]> {
+/** Returns the facts of any release that a surface of the current build no longer shows. */
+export async function breaksOf(surface: keyof typeof SURFACES, observed?: readonly string[]): Promise<string[]> {
   const { since, observe } = SURFACES[surface];
-  const current = await observe(ROOT);
+  const current = observed ?? (await observe(ROOT));
   return releases().flatMap((release) => {
     if (isBefore(release, since)) return [];
     const released = readBaseline(release, `${surface}.txt`).trimEnd().split(/\r?\n/);

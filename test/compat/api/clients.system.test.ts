@@ -6,31 +6,28 @@ import { goMissing, run } from '../../process/go/toolchain.js';
 import { ROOT } from '../../process/harness/package.js';
 import { javaMissing } from '../../process/java/toolchain.js';
 import { output, PACKAGE, pythonMissing, pythonWith } from '../../process/python/environment.js';
+import { LAST_RELEASE } from '../releases.js';
 import { BASELINES, breaksOf, readBaseline, TEST_LIMIT_MS } from './baselines.js';
 import { lostFacts } from './facts.js';
-import { observeGo, observeJava, observePython, READERS } from './surfaces/clients.js';
+import { READERS } from './surfaces/clients.js';
+import { SURFACES } from './surfaces/index.js';
 
 describe('the current build keeps', { timeout: TEST_LIMIT_MS }, () => {
   it.for([
     ['python', pythonMissing],
     ['go', goMissing],
-  ] as const)('the declarations of the %s client', async ([surface, missing], context) => {
+    ['java', javaMissing],
+  ] as const)('the declarations of the %s client', async ([name, missing], context) => {
     if (missing !== undefined) context.skip(missing);
-    expect(await breaksOf(surface)).toEqual([]);
-  });
+    const current = await SURFACES[name].observe(ROOT);
+    expect(await breaksOf(name, current)).toEqual([]);
 
-  it.for([
-    ['python', pythonMissing, observePython, readBaseline('0.2.0', 'python.txt')],
-    ['go', goMissing, observeGo, readBaseline('0.2.0', 'go.txt')],
-    ['java', javaMissing, observeJava, ''],
-  ] as const)('what the main branch has added to the %s client', async ([name, missing, observe, frozen], context) => {
-    if (missing !== undefined) context.skip(missing);
     const file = join(BASELINES, `unreleased-${name}.txt`);
     const linesOf = (text: string): string[] => text.match(/.+/g) ?? [];
     const recorded = linesOf(readFileSync(file, 'utf8'));
-    const added = lostFacts([...new Set(await observe(ROOT))], linesOf(frozen)).sort();
-    expect(lostFacts(recorded, added), 'programs may use these declarations').toEqual([]);
-    if (process.env['UPDATE_GOLDEN'] === '1') writeFileSync(file, `${added.join('\n')}\n`);
+    const added = lostFacts([...new Set(current)], linesOf(readBaseline(LAST_RELEASE.version, `${name}.txt`))).sort();
+    expect(lostFacts(recorded, current), 'programs may use these declarations').toEqual([]);
+    if (process.env['UPDATE_GOLDEN'] === '1') writeFileSync(file, added.map((fact) => `${fact}\n`).join(''));
     else expect(lostFacts(added, recorded), 'record intended additions with UPDATE_GOLDEN=1').toEqual([]);
   });
 });

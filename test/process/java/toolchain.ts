@@ -19,7 +19,7 @@ export const QUICK_JAVA = { JAVA_TOOL_OPTIONS: '-XX:TieredStopAtLevel=1 -XX:+Use
 
 export const MANUAL = readFileSync(join(ROOT, 'clients/java/README.md'), 'utf8');
 
-function sourceHash(): string {
+function sourceHash(root: string): string {
   const hash = createHash('sha256');
   const add = (folder: string): void => {
     for (const entry of readdirSync(folder, { withFileTypes: true })) {
@@ -28,7 +28,7 @@ function sourceHash(): string {
       else if (!['target', 'build'].includes(entry.name)) add(path);
     }
   };
-  for (const folder of SOURCES) add(join(ROOT, folder));
+  for (const folder of SOURCES) add(join(root, folder));
   return hash.digest('hex');
 }
 
@@ -43,20 +43,20 @@ mvn --batch-mode --no-transfer-progress -Pcheck package -DskipTests
 touch "../../$2"`;
 
 /** Compiles and lints all modules and their tests. Returns a `java` command that has them on its class path. */
-export async function javaCommand(): Promise<string[]> {
-  const cwd = join(ROOT, '.cache');
+export async function javaCommand(root = ROOT): Promise<string[]> {
+  const cwd = join(root, '.cache');
   mkdirSync(cwd, { recursive: true });
   const env = { ...process.env, ...QUICK_JAVA };
-  await execute('flock', ['java.lock', 'sh', '-ec', BUILD, 'build', ROOT, sourceHash()], { cwd, env });
+  await execute('flock', ['java.lock', 'sh', '-ec', BUILD, 'build', root, sourceHash(root)], { cwd, env });
   const target = join(cwd, 'java/clients/java/tests/target');
   const classPath = `${join(target, 'test-classes')}:${readFileSync(join(target, 'classpath'), 'utf8')}`;
   return ['java', ...QUICK_JAVA.JAVA_TOOL_OPTIONS.split(' '), '-cp', classPath];
 }
 
 /** Builds like {@link javaCommand}, and returns the folders with the classes that users get. */
-export async function javaClasses(): Promise<string[]> {
-  await javaCommand();
-  return ['client', 'junit', 'shedlock'].map((name) => join(ROOT, '.cache/java/clients/java', name, 'target/classes'));
+export async function javaClasses(root: string): Promise<string[]> {
+  await javaCommand(root);
+  return ['client', 'junit', 'shedlock'].map((name) => join(root, '.cache/java/clients/java', name, 'target/classes'));
 }
 
 /** Returns the command of the adapter of docs/testing/client-conformance.md. */

@@ -15,9 +15,9 @@ export function observeGo(root: string): Promise<string[]> {
   return linesOf('go', 'run', 'declarations.go', join(root, 'clients/go'));
 }
 
-/** Reads the compiled classes of this checkout. The proto checks cover the generated ones. */
-export async function observeJava(): Promise<string[]> {
-  const files = (await javaClasses()).flatMap((folder) =>
+/** Reads the compiled classes. The proto checks cover the generated ones. */
+export async function observeJava(root: string): Promise<string[]> {
+  const files = (await javaClasses(root)).flatMap((folder) =>
     readdirSync(folder, { recursive: true, encoding: 'utf8' })
       .filter((file) => file.endsWith('.class') && !file.includes('/v1/'))
       .map((file) => join(folder, file)),

@@ -1,6 +1,6 @@
 import type { Version } from '../../releases.js';
 import type { Surface } from '../facts.js';
-import { observeGo, observePython } from './clients.js';
+import { observeGo, observeJava, observePython } from './clients.js';
 import { observeCommands } from './commands.js';
 import { observeConfig } from './config.js';
 import { observeExports } from './exports.js';
@@ -31,4 +31,5 @@ export const SURFACES = {
   json: { since: '0.2.0', observe: observeJson },
   python: { since: '0.2.0', observe: observePython },
   go: { since: '0.2.0', observe: observeGo },
+  java: { since: '0.3.0', observe: observeJava },
 } as const satisfies Record<string, { since: Version; observe: Surface }>;

@@ -98,6 +98,8 @@ export function observeJson(root: string): Promise<string[]> {
     await routes.call(`${CLUSTER}/ChangeLimits`, { queueLimit: 7 });
     await routes.call(`${CLUSTER}/ChangeMembers`, { promote: { nodeId: 'n1' } });
     await routes.call(`${CLUSTER}/TransferLeadership`, { toNodeId: 'n1' });
+    await routes.call(`${LEASE}/Acquire?wait=true`, { ...request, domain: 'catalog', shared: true, waitMs: 1_000 });
+    for (const path of ['health', 'openapi.json']) await (await routes.send(`GET /${path}`, path)).text();
     for (const method of ['Check', 'List']) await routes.call(`grpc.health.v1.Health/${method}`, {});
 
     await routes.call(`${LEASE}/Acquire`, { ...request, domain: '' }, 'of an empty domain');

@@ -7,7 +7,7 @@ import { metricFacts } from '../facts.js';
 import { nodeSettings, request, startNode, untilStatus, writeConfig } from '../harness/node.js';
 import { errorFacts, Rpc } from '../harness/rpc.js';
 import { Transcript, words } from '../harness/transcript.js';
-import { LIMIT_MS, Workspace } from '../harness/workspace.js';
+import { jsonLines, LIMIT_MS, Workspace } from '../harness/workspace.js';
 
 export async function observeLifecycle(root: string): Promise<string[]> {
   const facts: string[] = [];
@@ -77,7 +77,7 @@ async function startExitCodes(workspace: Workspace, transcript: Transcript): Pro
   await transcript.finish('start, after its data directory was deleted', diskless);
 }
 
-/** Both forms find a configuration file, because `dev` would otherwise take the default ports of this machine. */
+/** The first two forms find a configuration file, because `dev` would otherwise take the default ports of this machine. */
 async function dev(workspace: Workspace, transcript: Transcript): Promise<void> {
   const settings = await nodeSettings(workspace);
   const configs = join(workspace.folder, 'config');
@@ -92,4 +92,7 @@ async function dev(workspace: Workspace, transcript: Transcript): Promise<void> 
     run.signal('SIGINT');
     await transcript.finish(name, run);
   }
+  const controlled = workspace.start(words('dev --control --nodes 1'));
+  await transcript.finish('dev --control without input', controlled);
+  transcript.documents('dev --control', jsonLines(controlled.stdout));
 }

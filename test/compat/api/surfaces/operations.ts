@@ -14,6 +14,7 @@ export function observeOperations(root: string): Promise<string[]> {
     await step('version', 'version');
     for (const shell of ['bash', 'zsh', 'fish']) await step(`completion ${shell}`, `completion ${shell}`);
     await step('token create', 'token create app --json --holder jobs/ --reader orders/');
+    await step('token create with an expiry', 'token create saver --json --backup --expires-in-ms 900000');
     await step('token create into a file', 'token create ops --json --operator --out ops.token');
     const secret = readFileSync(join(workspace.folder, 'ops.token'), 'utf8').trim();
     const tokenHashes = [`sha256:${createHash('sha256').update(secret).digest('hex')}`];
@@ -68,6 +69,13 @@ async function holdLeases(workspace: Workspace, transcript: Transcript, cluster:
   transcript.note('lock: FENCING_ISSUER is the issuer', job.stdout === 'fencepost:compat\n');
   await transcript.finish('acquire during a minimum hold', start('acquire --json nightly'));
   await transcript.finish('lock during a minimum hold', start('lock nightly --min-hold 15m'));
+  for (const name of ['end-cool-down', 'end-cool-down of an open domain'])
+    await transcript.finish(name, start('end-cool-down --json nightly --note early'));
+  await transcript.finish('acquire --shared', start('acquire --json --shared catalog --ttl 15m --holder ann'));
+
+  const labels = '--ttl 15m --meta member=a --meta shards=2';
+  await start(`acquire billing/shards --slots 2 ${labels}`).success();
+  await transcript.finish('group', start('group --json billing'));
 
   const lock = await printing(`lock --json gpu --slots 2 --wait forever ${lease}`);
   const leader = await printing(`elect --json scheduler here ${lease}`);
