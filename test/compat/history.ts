@@ -43,6 +43,14 @@ export async function releasedFiles({ commit }: Release, ...paths: string[]): Pr
   return files;
 }
 
+/** Writes the files of a commit into an existing folder. */
+export async function extractCommit(commit: string, folder: string): Promise<void> {
+  const archive = join(folder, 'source.tar');
+  await execute('git', ['archive', '--output', archive, commit], { cwd: ROOT });
+  await execute('tar', ['-xf', archive], { cwd: folder });
+  await rm(archive);
+}
+
 /**
  * Builds a commit with its own lock file, or returns the cached build. `commit` is a result of {@link findCommit}.
  *
@@ -54,11 +62,9 @@ export async function buildCommit(commit: string): Promise<Build> {
   await mkdir(CACHE, { recursive: true });
   const scratch = await mkdtemp(join(CACHE, 'partial-'));
   try {
-    const archive = join(scratch, 'source.tar');
     const cwd = join(scratch, 'package');
     await mkdir(cwd);
-    await execute('git', ['archive', '--output', archive, commit], { cwd: ROOT });
-    await execute('tar', ['-xf', archive], { cwd });
+    await extractCommit(commit, cwd);
     await execute('npm', ['ci', '--include=dev', '--ignore-scripts', '--prefer-offline'], { cwd });
     // `npm run build` would spend most of its time on a type check that does not change the output.
     await execute(process.execPath, ['node_modules/typescript/bin/tsc', '-b', 'src', '--noCheck'], { cwd });

@@ -6,14 +6,12 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it, type TestContext
 import type { ProcessNode } from '../../../src/testing/processes/nodes.js';
 import { buildRelease } from '../../compat/history.js';
 import { RELEASES } from '../../compat/releases.js';
-import { MARIADB, type MariadbKind, MariadbServer, MYSQL } from '../../servers/mariadb.js';
-import { POSTGRES, type PostgresKind, PostgresServer } from '../../servers/postgres.js';
-import { until } from '../../support/until.js';
-import { ProcessCluster } from '../harness/cluster.js';
-import { commandOf, ROOT } from '../harness/package.js';
+import { MARIADB, type MariadbKind, MYSQL } from '../../servers/mariadb.js';
+import { POSTGRES, type PostgresKind } from '../../servers/postgres.js';
+import { executableIn } from '../harness/package.js';
+import { GoServers } from './servers.js';
 import { buildProgram, DRIVER_TESTS, goMissing, goTest, manualBlock, MODULE, run } from './toolchain.js';
 
-const FENCEPOST = [process.execPath, commandOf()];
 const MANY_WAITERS = 'TestClusterQueuesManyWaitersThroughAProxy';
 const MODULE_PATH = 'fencepost.invalid/fencepost';
 /** Git may use only local repositories, whatever the go tool asks it for. */
@@ -27,54 +25,10 @@ allow = always
 `;
 const EVERY_FAULT = 'TestEveryFault';
 const STOCK = "create table stock as select 'a' as sku, 5 as qty; grant all on stock to app";
-const LEDGER = 'create table ledger (domain varchar(255), entry varchar(255))';
 
 let home: string;
 let plain: ProcessNode;
-const started: AsyncDisposable[] = [];
-
-const fencepost = (line: string): Promise<string> => run([...FENCEPOST, ...line.split(' ')], home);
-
-/** Returns a wrapper of the command, because only an installation makes the built script executable. */
-async function executable(): Promise<string> {
-  const path = join(home, 'fencepost');
-  await writeFile(path, `#!/bin/sh\nexec '${FENCEPOST.join("' '")}' "$@"\n`, { mode: 0o700 });
-  return path;
-}
-
-/** Starts a cluster of one node. */
-async function startNode(config: Record<string, unknown> = {}, root = ROOT): Promise<ProcessNode> {
-  const cluster = await ProcessCluster.create({ nodes: 1, config, package: root });
-  started.push(cluster);
-  const node = cluster.node();
-  cluster.start(node, '--api-address', node.apiAddress);
-  await until('the node to serve', () => node.log.includes('"serving"'), { more: () => cluster.logs() });
-  return node;
-}
-
-/** Starts PostgreSQL, and sets it up for the role `app` as the manual says. */
-async function startPostgres(kind: PostgresKind) {
-  const server = await PostgresServer.start(kind);
-  started.push(server);
-  const urlOf = (user: string): string => `postgres://${user}@127.0.0.1:${server.connection.port}/postgres`;
-  const pool = server.pool();
-  await pool.query(`create role app login; create role stranger login; ${LEDGER}; grant all on ledger to app`);
-  await fencepost(`fence migrate --grant app --at ${urlOf('postgres')}`);
-  return { pool, app: `${urlOf('app')}?sslmode=disable`, stranger: `${urlOf('stranger')}?sslmode=disable` };
-}
-
-/** Does the same for MariaDB or MySQL. */
-async function startMysql(kind: MariadbKind) {
-  const server = await MariadbServer.start(kind);
-  started.push(server);
-  const address = `127.0.0.1:${server.connection.port}`;
-  const accounts = ['app', 'stranger'].map(
-    (user) => `create user ${user}@localhost; grant all on ledger to ${user}@localhost`,
-  );
-  server.apply([LEDGER, ...accounts].join(';'));
-  await fencepost(`fence migrate --grant app@localhost --at mysql://root@${address}/app`);
-  return { app: `app@tcp(${address})/app`, stranger: `stranger@tcp(${address})/app` };
-}
+let servers: GoServers;
 
 /** Runs the driver tests on one server of each kind, and returns their names. */
 async function testDrivers(
@@ -85,12 +39,7 @@ async function testDrivers(
 ): Promise<string[]> {
   const missing = [...postgres, ...mysql].find(({ name }) => name.includes('missing'));
   if (missing !== undefined) context.skip(missing.name);
-  const databases = [];
-  for (const kind of postgres) {
-    const { app, stranger } = await startPostgres(kind);
-    databases.push({ name: 'PostgreSQL', driver: 'postgres', app, stranger });
-  }
-  for (const kind of mysql) databases.push({ name: kind.product, driver: 'mysql', ...(await startMysql(kind)) });
+  const databases = await servers.describeDatabases(postgres, mysql);
   const passed = await goTest(DRIVER_TESTS, { FENCEPOST_TEST_DATABASES: JSON.stringify(databases) }, ...flags);
   expect(passed.filter((name) => name.startsWith('TestAStaleTokenWritesNothing/'))).toHaveLength(2);
   return passed;
@@ -98,7 +47,8 @@ async function testDrivers(
 
 beforeAll(async () => {
   home = await mkdtemp(join(tmpdir(), 'fencepost-go-'));
-  if (goMissing === undefined) plain = await startNode();
+  servers = new GoServers(home);
+  if (goMissing === undefined) plain = await servers.startNode();
 });
 
 beforeEach((context) => {
@@ -106,32 +56,13 @@ beforeEach((context) => {
 });
 
 afterAll(async () => {
-  await Promise.all(started.map(async (each) => each[Symbol.asyncDispose]()));
+  await servers[Symbol.asyncDispose]();
   await rm(home, { recursive: true, force: true });
 });
 
 describe('the Go client', () => {
   it('passes go test -race, with plaintext, TLS, bearer tokens and mutual TLS', async () => {
-    await fencepost('cert --dir . --node n1=127.0.0.1 --client alice');
-    const created = await fencepost('token create billing --holder billing/ --out billing.token');
-    const billing = { name: 'billing', tokenHashes: [/sha256:\w+/.exec(created)?.[0]], holder: ['billing/'] };
-    await writeFile(join(home, 'access.json'), JSON.stringify({ principals: [billing] }));
-    const pem = (name: string): string => join(home, `${name}.pem`);
-    const tls = { clientCertFile: pem('n1/server'), clientKeyFile: pem('n1/server-key') };
-    const peer = { peerCertFile: pem('n1/peer'), peerKeyFile: pem('n1/peer-key'), peerCaFile: pem('n1/peer-ca') };
-    const secure = await startNode({ ...tls, accessFile: join(home, 'access.json') });
-    const mutual = await startNode({ ...tls, ...peer, clientCaFile: pem('n1/ca') });
-    const nodes = {
-      plain: plain.apiAddress,
-      tls: secure.apiAddress,
-      mutual: mutual.apiAddress,
-      plainGrpc: plain.clientAddress,
-      tlsGrpc: secure.clientAddress,
-      caFile: pem('alice/ca'),
-      certFile: pem('alice/client'),
-      keyFile: pem('alice/client-key'),
-      bearerTokenFile: join(home, 'billing.token'),
-    };
+    const nodes = await servers.describeNodes(plain);
     const passed = await goTest(
       MODULE,
       { FENCEPOST_TEST_NODES: JSON.stringify(nodes) },
@@ -146,12 +77,12 @@ describe('the Go client', () => {
   });
 
   it('injects every fault with fenceposttest', { tags: ['full'] }, async () => {
-    const variables = { FENCEPOST_TEST_COMMAND: await executable() };
+    const variables = { FENCEPOST_TEST_COMMAND: await executableIn(home) };
     expect(await goTest(join(MODULE, 'fenceposttest'), variables)).toContain(EVERY_FAULT);
   });
 
   it('works with a node of release 0.2.0', { tags: ['full'] }, async (context) => {
-    const old = await startNode({}, (await buildRelease(RELEASES[1], context)).root);
+    const old = await servers.startNode({}, (await buildRelease(RELEASES[1], context)).root);
     const variables = { FENCEPOST_TEST_NODES: JSON.stringify({ plain: old.apiAddress, old: true }) };
     const passed = await goTest(MODULE, variables, '-run=^TestCluster', '-skip=TLS|Certificate|WrongPort');
     expect(passed).toContain(MANY_WAITERS);
@@ -181,7 +112,7 @@ describe('the Go client', () => {
 
   it("runs the manual's examples, installed by the manual's commands", async (context) => {
     const kind = POSTGRES.find(({ bin }) => bin !== undefined) ?? context.skip('apt-get install postgresql');
-    const { pool, app } = await startPostgres(kind);
+    const { pool, app } = await servers.startPostgres(kind);
     await pool.query(STOCK);
     const outputs = [];
     for (const source of ['Hold a lease', 'Fence a transaction', 'Elect a leader'].map(manualBlock)) {
@@ -199,7 +130,7 @@ describe('the Go client', () => {
 
   it("runs the manual's examples when the go tool fetches it from a git URL", { tags: ['full'] }, async (context) => {
     const kind = POSTGRES.find(({ bin }) => bin !== undefined) ?? context.skip('apt-get install postgresql');
-    const { pool, app } = await startPostgres(kind);
+    const { pool, app } = await servers.startPostgres(kind);
     await pool.query(STOCK);
     const [source, project] = [join(home, 'source'), join(home, 'project')];
     const variables = {
@@ -207,7 +138,7 @@ describe('the Go client', () => {
       GIT_CONFIG_GLOBAL: join(home, 'gitconfig'),
       GOENV: join(home, 'goenv'),
       FENCEPOST_API_ENDPOINTS: plain.apiAddress,
-      FENCEPOST_TEST_COMMAND: await executable(),
+      FENCEPOST_TEST_COMMAND: await executableIn(home),
       DATABASE_URL: app,
     };
     await writeFile(variables.GIT_CONFIG_GLOBAL, GIT_CONFIG);

@@ -28,7 +28,7 @@ function findMissing(): string | undefined {
   return undefined;
 }
 
-function start([program = '', ...words]: readonly string[], cwd: string, variables: Variables): Child {
+export function start([program = '', ...words]: readonly string[], cwd: string, variables: Variables): Child {
   return new Child(program, words, { cwd, env: { ...GO_ENVIRONMENT, ...variables } });
 }
 
@@ -41,16 +41,23 @@ export async function run(command: readonly string[], folder = MODULE, variables
 /** A line of `go test -json`. */
 interface TestEvent {
   readonly Action: string;
+  readonly Package?: string;
   readonly Test?: string;
   readonly Output?: string;
 }
 
-/** Runs `go test -race` on a module, and returns the names of the tests. Throws if one fails or is skipped. */
-export async function goTest(folder: string, variables: Variables, ...flags: string[]): Promise<string[]> {
+/** Runs `go test -race` on the packages under a folder, whatever its result. */
+export async function goTestEvents(folder: string, variables: Variables, ...flags: string[]) {
   // The tests mostly wait, so more of them run at once than there are cores.
   const command = ['go', 'test', '-race', '-json', '-count=1', '-parallel=8', '-timeout=240s', ...flags, './...'];
   const { code, stdout, stderr } = await start(command, folder, variables).result();
   const events = stdout.split('\n').flatMap((line) => (line.startsWith('{') ? [JSON.parse(line) as TestEvent] : []));
+  return { code, events, stderr };
+}
+
+/** Runs `go test -race` on a module, and returns the names of the tests. Throws if one fails or is skipped. */
+export async function goTest(folder: string, variables: Variables, ...flags: string[]): Promise<string[]> {
+  const { code, events, stderr } = await goTestEvents(folder, variables, ...flags);
   const passed = events.flatMap(({ Action, Test }) => (Action === 'pass' && Test !== undefined ? [Test] : []));
   const others = events.filter(({ Test }) => Test === undefined || !passed.includes(Test));
   if (code !== 0 || others.some(({ Test }) => Test !== undefined))

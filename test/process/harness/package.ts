@@ -19,6 +19,13 @@ export function commandOf(root = ROOT): string {
   return join(root, bin.fencepost);
 }
 
+/** Writes a wrapper of the command into `folder`, because only an installation makes the built script executable. */
+export async function executableIn(folder: string): Promise<string> {
+  const path = join(folder, 'fencepost');
+  await writeFile(path, `#!/bin/sh\nexec '${process.execPath}' '${commandOf()}' "$@"\n`, { mode: 0o700 });
+  return path;
+}
+
 /** `env` adds to {@link ENVIRONMENT}. */
 export interface CommandOptions extends ChildOptions {
   /** The root of the package. The default is the repository. */

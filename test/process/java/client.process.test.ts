@@ -1,47 +1,17 @@
 /** Lints `clients/java`, and runs its JUnit tests and its first example against real servers. */
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { MARIADB_AND_MYSQL, MariadbServer } from '../../servers/mariadb.js';
-import { POSTGRES, PostgresServer } from '../../servers/postgres.js';
 import { FULL_TAG, IN_GATE } from '../../support/gate.js';
 import { blocksIn } from '../../support/snippets.js';
 import { execute } from '../harness/child.js';
 import { ProcessCluster } from '../harness/cluster.js';
-import { commandOf, ENVIRONMENT, ROOT } from '../harness/package.js';
+import { ENVIRONMENT, executableIn, ROOT } from '../harness/package.js';
+import { serversMissing, startDatabases } from './servers.js';
 import { javaCommand, javaMissing, MANUAL } from './toolchain.js';
 
-const TABLES = 'create table writes (domain text); create table stock (sku text, qty integer);';
-const serversMissing =
-  POSTGRES.some(({ bin }) => bin === undefined) || MARIADB_AND_MYSQL.some(({ program }) => program === undefined);
-
 const started: AsyncDisposable[] = [];
-
-function urlOf(driver: string, { connection }: PostgresServer | MariadbServer): string {
-  return `jdbc:${driver}://${connection.host}:${connection.port}/${connection.database}?user=${connection.user}`;
-}
-
-async function startDatabases(): Promise<string[]> {
-  const schema = async (guard: string): Promise<string> =>
-    `${await readFile(join(ROOT, 'src/guard', guard, 'fencing.sql'), 'utf8')}\n${TABLES}`;
-  const urls = [];
-  for (const kind of POSTGRES) {
-    const server = await PostgresServer.start(kind);
-    started.push(server);
-    await server.pool().query(await schema('postgres'));
-    await server.pool().query('create database bare');
-    // With autosave, a transaction survives an error. That is the harder case for the guard.
-    urls.push(`${urlOf('postgresql', server)}&autosave=always&cleanupSavepoints=true`);
-  }
-  for (const kind of MARIADB_AND_MYSQL) {
-    const server = await MariadbServer.start(kind);
-    started.push(server);
-    server.apply(`${await schema('mysql')} create database bare;`);
-    urls.push(urlOf(kind.product.toLowerCase(), server));
-  }
-  return urls;
-}
 
 async function java(words: readonly string[], variables: Record<string, string>): Promise<string> {
   const [program = '', ...flags] = await javaCommand();
@@ -57,7 +27,7 @@ describe.skipIf(javaMissing ?? serversMissing)('the Java client (needs a JDK, Ma
     await javaCommand();
     folder = await mkdtemp(join(tmpdir(), 'fencepost-java-'));
     started.push({ [Symbol.asyncDispose]: () => rm(folder, { recursive: true }) });
-    urls = await startDatabases();
+    urls = await startDatabases(started);
   });
 
   afterAll(async () => {
@@ -65,8 +35,7 @@ describe.skipIf(javaMissing ?? serversMissing)('the Java client (needs a JDK, Ma
   });
 
   it('passes its tests', async () => {
-    const command = join(folder, 'fencepost');
-    await writeFile(command, `#!/bin/sh\nexec '${process.execPath}' '${commandOf()}' "$@"`, { mode: 0o755 });
+    const command = await executableIn(folder);
     const words = [
       // On two cores, futures would not use the common pool, as they do on a server.
       '-Djava.util.concurrent.ForkJoinPool.common.parallelism=2',
