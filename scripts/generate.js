@@ -6,7 +6,7 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { format, resolveConfig } from 'prettier';
-import { publicDescriptors, reflectionIndex } from './generate/descriptors.js';
+import { publicDescriptors, reflectionIndex, releasedSymbols } from './generate/descriptors.js';
 import { goMessages } from './generate/go.js';
 import { internalCodecs, internalTypes } from './generate/internal.js';
 import { openApi } from './generate/openapi.js';
@@ -28,7 +28,8 @@ const files = {
   'src/wire/generated/grpc.ts': publicCodecs(load('standard/grpc', 'grpc')),
   'src/wire/generated/internal.ts': internalCodecs(internal),
   'src/wire/generated/openapi.ts': openApi(api),
-  'src/wire/generated/v1.ts': publicCodecs(api),
+  // This release never changes: its clients expect its fields in JSON, and may reject any other.
+  'src/wire/generated/v1.ts': publicCodecs(api, releasedSymbols('0.3.0')),
 };
 
 for (const [name, content] of Object.entries(files)) {

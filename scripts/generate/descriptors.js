@@ -3,6 +3,7 @@
  * type names, which strict clients reject (grpc-node #3018).
  */
 import { execFileSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import protobuf from 'protobufjs';
 import descriptor from 'protobufjs/ext/descriptor/index.js';
@@ -37,10 +38,7 @@ export function publicDescriptors() {
  */
 export function reflectionIndex(api) {
   const standard = build('proto/standard', '--as-file-descriptor-set', '--exclude-path', 'grpc/reflection');
-  /** @type {Buffer[]} */
-  const encoded = [api, standard].flatMap((set) => RAW_SET.toObject(RAW_SET.decode(set))['file']);
-  const files = encoded.map((bytes) => {
-    const file = /** @type {FileDescriptor} */ (/** @type {unknown} */ (descriptor.FileDescriptorProto.decode(bytes)));
+  const files = [api, standard].flatMap(filesOf).map(({ bytes, file }) => {
     return {
       name: file.name,
       imports: file.dependency,
@@ -52,6 +50,26 @@ export function reflectionIndex(api) {
   return `export interface ServedFile { name: string; imports: string[]; services: string[]; symbols: string[]; base64: string }
 
     export const FILES: readonly ServedFile[] = ${JSON.stringify(files)};`;
+}
+
+/**
+ * Returns the full names that the public API of a release declares, such as `fencepost.v1.Lease.ttl_ms`.
+ * @param {string} release
+ * @returns {Set<string>}
+ */
+export function releasedSymbols(release) {
+  const set = readFileSync(join(root, `proto/baseline/${release}.binpb`));
+  return new Set(filesOf(set).flatMap(({ file }) => symbolsIn(file.package, file)));
+}
+
+/** @type {(set: Buffer) => { bytes: Buffer, file: FileDescriptor }[]} */
+function filesOf(set) {
+  /** @type {Buffer[]} */
+  const encoded = RAW_SET.toObject(RAW_SET.decode(set))['file'];
+  return encoded.map((bytes) => ({
+    bytes,
+    file: /** @type {FileDescriptor} */ (/** @type {unknown} */ (descriptor.FileDescriptorProto.decode(bytes))),
+  }));
 }
 
 /** @type {(folder: string, ...flags: string[]) => Buffer} */

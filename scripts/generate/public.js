@@ -20,10 +20,12 @@ import {
 /**
  * Returns a module with a type and a `MessageType` for each message, and a table of methods for each service.
  * @param {import('./schema.js').Schema} schema
+ * @param {ReadonlySet<string>} [alwaysInJson] the full names of the fields whose defaults JSON includes; all if absent
  * @returns {string}
  */
-export function publicCodecs({ enums, messages, services }) {
-  return [IMPORTS, ...enums.map(enumCode), ...messages.flatMap(messageCode), ...services.map(serviceCode)].join('\n\n');
+export function publicCodecs({ enums, messages, services }, alwaysInJson) {
+  const types = messages.flatMap((message) => messageCode(message, alwaysInJson));
+  return [IMPORTS, ...enums.map(enumCode), ...types, ...services.map(serviceCode)].join('\n\n');
 }
 
 /**
@@ -68,15 +70,15 @@ function serviceCode({ name, fullName, methodsArray }) {
   return `export const ${name} = { ${methods.join()} } as const;`;
 }
 
-/** @type {(message: protobuf.Type) => string[]} */
-function messageCode(message) {
+/** @type {(message: protobuf.Type, alwaysInJson?: ReadonlySet<string>) => string[]} */
+function messageCode(message, alwaysInJson) {
   const { name, fullName } = message;
   const fields = fieldsOf(message);
   return [
     `export interface ${name} { ${fields.map((field) => `readonly ${nameOf(field)}: ${typeOf(field)};`).join('')} }`,
     `export const ${name}: runtime.MessageType<${name}> = {
       name: '${fullName.slice(1)}',
-      fields: [${fields.map(describe).join()}],
+      fields: [${fields.map((field) => describe(field, alwaysInJson)).join()}],
       read: read${name},
       write: write${name},
     };`,
@@ -116,8 +118,8 @@ function zeroOf(field) {
   return field.resolvedType instanceof protobuf.Enum ? `'${labelsOf(field.resolvedType)[0]}'` : scalarOf(field).zero;
 }
 
-/** @type {(field: protobuf.Field) => string} */
-function describe(field) {
+/** @type {(field: protobuf.Field, alwaysInJson?: ReadonlySet<string>) => string} */
+function describe(field, alwaysInJson) {
   const { id, map, repeated, resolvedType } = field;
   const protoName = field.name.replace(/[A-Z]/g, '_$&').toLowerCase();
   const parts = [`id: ${id}`, `name: '${nameOf(field)}'`, `protoName: '${protoName}'`];
@@ -126,6 +128,8 @@ function describe(field) {
   if (map || repeated) parts.push(`many: '${map ? 'map' : 'list'}'`);
   const oneof = oneofOf(field);
   if (oneof !== undefined) parts.push(`oneof: '${oneof.name}'`);
+  const fullName = `${field.parent?.fullName.slice(1) ?? ''}.${protoName}`;
+  if (alwaysInJson?.has(fullName) === false) parts.push('omitDefault: true');
   return `{ ${parts.join()} }`;
 }
 

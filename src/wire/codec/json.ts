@@ -19,6 +19,7 @@ const RANGES = {
   uint32: [0, 2 ** 32 - 1],
   int64: [-(2n ** 63n), 2n ** 63n - 1n],
 } as const;
+const INT64_DIGITS = 19;
 
 /** An error quotes at most this many characters of a value. */
 const MAX_SHOWN = 100;
@@ -31,12 +32,16 @@ function defaultsOf(type: MessageType): Readonly<Record<string, unknown>> {
   return emptyMessages.get(type) as Record<string, unknown>;
 }
 
-/** Returns the JSON value of a message. Defaults are included, so that scripts need no fallbacks. */
+/**
+ * Returns the JSON value of a message. Scripts rely on the defaults of the fields of 0.3.0, so those are included. A
+ * later field is omitted at its default, because a strict client rejects a field that it does not know.
+ */
 export function toJson(type: MessageType, message: object): unknown {
   if (type.name === 'google.protobuf.Duration') return durationToJson(message as { seconds: Int64; nanos: number });
   const json: Record<string, unknown> = {};
   for (const field of type.fields) {
     const value = (message as Record<string, unknown>)[field.name] ?? defaultsOf(type)[field.name];
+    if (field.omitDefault && isDefault(type, field, value)) continue;
     if (field.many === 'map')
       json[field.name] = Object.fromEntries(
         (value as Pair<unknown>[]).map(([key, each]) => [key, valueToJson(field, each)]),
@@ -45,6 +50,13 @@ export function toJson(type: MessageType, message: object): unknown {
     else if (value !== undefined) json[field.name] = valueToJson(field, value);
   }
   return json;
+}
+
+function isDefault(type: MessageType, field: Field, value: unknown): boolean {
+  if (field.many !== undefined) return (value as unknown[]).length === 0;
+  const zero = defaultsOf(type)[field.name];
+  // A value can have two forms, such as 0 and 0n, but it has only one in JSON.
+  return zero === undefined ? value === undefined : valueToJson(field, value) === valueToJson(field, zero);
 }
 
 function valueToJson(field: Field, value: unknown): unknown {
@@ -126,7 +138,7 @@ function stringFromJson(json: unknown, path: string): string {
 /** An integer may be written as a number or as a string. */
 function integerFromJson(kind: keyof typeof RANGES, json: unknown, path: string): Int64 {
   const [least, most] = RANGES[kind];
-  const value = typeof json === 'string' && json !== '' ? parseInteger(kind, json) : json;
+  const value = typeof json === 'string' && json.trim() !== '' ? parseInteger(kind, json) : json;
   if (typeof value !== 'bigint' && !(typeof value === 'number' && Number.isInteger(value)))
     reject(path, json, 'an integer');
   if (value < least || value > most)
@@ -138,10 +150,23 @@ function integerFromJson(kind: keyof typeof RANGES, json: unknown, path: string)
 function parseInteger(kind: keyof typeof RANGES, text: string): Int64 | undefined {
   if (kind !== 'int64') return text.trim() === text ? Number(text) : undefined;
   try {
+    // Unlike ProtoJSON, this accepts padding and prefixes such as 0x. Every release has, and their value is unambiguous.
     return BigInt(text);
   } catch {
-    return undefined;
+    return parseDecimal(text);
   }
+}
+
+/** Parses an integer that has a fraction or an exponent, such as "1.5e3". `Number` could round it to another token. */
+function parseDecimal(text: string): bigint | undefined {
+  const [, whole, fraction = '', exponent = '0'] = /^(-?\d+)(?:\.(\d+))?(?:e([+-]?\d+))?$/i.exec(text) ?? [];
+  if (whole === undefined) return undefined;
+  const digits = BigInt(whole + fraction);
+  const shift = Number(exponent) - fraction.length;
+  // A huge power would stall the node. Beyond these bounds, every value but 0 is out of range or no integer anyway.
+  if (shift >= 0) return digits * 10n ** BigInt(Math.min(shift, INT64_DIGITS));
+  const divisor = 10n ** BigInt(Math.min(-shift, text.length));
+  return digits % divisor === 0n ? digits / divisor : undefined;
 }
 
 function entriesOf(json: unknown, path: string): [string, unknown][] {
