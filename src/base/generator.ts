@@ -1,5 +1,11 @@
-/** Whether `value` is a generator or a generator function. The body of either runs only when it is iterated. */
+// Unlike `util.types`, the tags also identify a bound function and Babel's generators.
+
+/** Whether `value` is a generator, whose body runs only while it is iterated. */
 export function isGenerator(value: unknown): boolean {
-  // Unlike `util.types`, the tag also identifies a bound function and Babel's generators.
-  return /^\[object (Async)?Generator(Function)?\]$/.test(Object.prototype.toString.call(value));
+  return /^\[object (Async)?Generator\]$/.test(Object.prototype.toString.call(value));
+}
+
+/** Whether `value` is a generator function. A call runs none of its body. */
+export function isGeneratorFunction(value: unknown): boolean {
+  return /^\[object (Async)?GeneratorFunction\]$/.test(Object.prototype.toString.call(value));
 }

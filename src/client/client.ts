@@ -106,8 +106,8 @@ export class Client implements AsyncDisposable {
   /**
    * Acquires a lease like {@link acquire}, runs `work`, and releases the lease when `work` returns or throws. Returns
    * the result of `work`. Losing the lease does not interrupt `work`, which must watch `lease.signal` itself.
-   * Set `options.throwIfLost` to learn of a loss afterwards. Throws {@link InvalidOptionsError} if `work` returns a
-   * generator, whose body would run after the release.
+   * Set `options.throwIfLost` to learn of a loss afterwards. Throws {@link InvalidOptionsError} if `work` is a
+   * generator function, whose body would run after the release. A returned generator causes a process warning.
    */
   async withLease<T>(domain: string, options: WithLeaseOptions, work: (lease: Lease) => Promise<T> | T): Promise<T> {
     checkWork('withLease', work);

@@ -10,7 +10,7 @@ import {
   MAX_SLOTS,
 } from '../base/domain.js';
 import { ENDPOINT_FORM } from '../base/endpoints.js';
-import { isGenerator } from '../base/generator.js';
+import { isGenerator, isGeneratorFunction } from '../base/generator.js';
 import { type Domain, isNodeId, type NodeId } from '../base/ids.js';
 import { sharingProblems } from '../base/lease-options.js';
 import {
@@ -340,9 +340,21 @@ export function checkWork(method: string, work: unknown): void {
   rejectGenerator(method, work);
 }
 
-/** Throws for a generator or a generator function. A wrapper hides such a function, so check its result too. */
+const warnedMethods = new Set<string>();
+
+/** Warns once for each method. An error would be wrong, because finished work may return a generator over loaded data. */
+export function warnOfGenerator(method: string, result: unknown): void {
+  if (!isGenerator(result) || warnedMethods.has(method)) return;
+  warnedMethods.add(method);
+  process.emitWarning(
+    `fencepost: the function of ${method} returned a generator, whose body runs after the release. ` +
+      'If the generator needs the lease, iterate it inside the function.',
+  );
+}
+
+/** Throws for a generator or a generator function. */
 export function rejectGenerator(method: string, value: unknown): void {
-  if (!isGenerator(value)) return;
+  if (!isGenerator(value) && !isGeneratorFunction(value)) return;
   throwIfInvalid(method, [
     'the function returns a generator, whose body would run after the release; ' +
       'iterate it inside the function, or call acquire and release inside the generator',

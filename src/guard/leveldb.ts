@@ -224,7 +224,7 @@ function collectChanges<K, V, T>(
   };
   const call = async (): Promise<T> => {
     try {
-      return finished(await work(data));
+      return finished(work, await work(data));
     } finally {
       stop();
     }

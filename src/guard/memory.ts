@@ -201,7 +201,7 @@ function createGuard<R>(
           'Effects in flight may still complete, and the next run waits for them',
       );
     });
-    return { status: 'applied', value, earlierIncarnation: verdict.earlierIncarnation };
+    return { status: 'applied', value: finished(work, value), earlierIncarnation: verdict.earlierIncarnation };
   };
 
   const run = async <T>(
@@ -248,7 +248,7 @@ class EffectRunner<R> {
 
   async run<T>(work: MemoryWork<R, T>): Promise<T> {
     try {
-      return finished(await work((effect) => this.#act(effect)));
+      return await work((effect) => this.#act(effect));
     } finally {
       this.#open = false;
     }

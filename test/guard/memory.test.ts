@@ -1,4 +1,4 @@
-import { beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { type FencedLease, memoryFence, type MemoryFence } from '../../src/guard/memory.js';
 import { D, lease, PROD } from './lease.js';
 
@@ -241,7 +241,25 @@ describe('the handle', () => {
     const lazy = function* () {
       yield device.done.push('late');
     };
-    await expect(fence.run(lease(5), () => lazy())).rejects.toThrow('returns a generator');
+    await expect(fence.run(lease(5), lazy)).rejects.toThrow('returns a generator');
+  });
+
+  it('has ended for a generator that finished work returns, which causes one warning', async () => {
+    const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
+    onTestFinished(() => {
+      warn.mockRestore();
+    });
+    for (const step of ['first', 'second']) {
+      const outcome = await fence.run(lease(5), async (act) => {
+        await act(({ done }) => done.push(step));
+        return (function* () {
+          yield act(({ done }) => done.push('late'));
+        })();
+      });
+      await expect(outcome.status === 'applied' && outcome.value.next().value).rejects.toThrow('has ended');
+    }
+    expect(device.done).toEqual(['first', 'second']);
+    expect(warn.mock.calls).toEqual([[expect.stringContaining('returned a generator')]]);
   });
 
   it('propagates an error from an effect, and needs a valid lease', async () => {

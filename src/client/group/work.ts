@@ -36,6 +36,7 @@ async function runUntilReturn(worker: Worker, shard: number, lease: Lease, stop:
   do {
     const startMs = runtime.clocks.monotonicMs();
     try {
+      // Nothing reads the result, so a generator would never run.
       rejectGenerator('group', await work(shard, lease, stop));
       return;
     } catch (error) {

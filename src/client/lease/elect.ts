@@ -3,7 +3,7 @@ import { isError } from '../../base/is-error.js';
 import { MAX_WAIT_MS } from '../../base/limits.js';
 import { follow } from '../abort.js';
 import { FencepostError } from '../errors.js';
-import { type AcquireOptions, rejectGenerator } from '../options.js';
+import { type AcquireOptions, warnOfGenerator } from '../options.js';
 import { pause } from '../pause.js';
 import type { Runtime } from '../runtime.js';
 import type { Lease } from './lease.js';
@@ -90,7 +90,7 @@ async function leadOnce<T>(lease: Lease, quit: AbortSignal, lead: Lead<T>): Prom
   const unlink = [follow(lease.signal, stop), follow(quit, stop)];
   try {
     const value = await lead(lease, stop.signal);
-    rejectGenerator('elect', value);
+    warnOfGenerator('elect', value);
     return lease.state === 'lost' && !quit.aborted ? undefined : { value };
   } catch (error) {
     if (!stop.signal.aborted || !isCausedByAbort(error, stop.signal.reason)) throw error;

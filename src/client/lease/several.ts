@@ -1,6 +1,6 @@
 /** Acquires several domains, all or none, and runs work under the leases. */
 import { follow } from '../abort.js';
-import { type AcquireOptions, acquireSettings, rejectGenerator, requireObject, throwIfInvalid } from '../options.js';
+import { type AcquireOptions, acquireSettings, warnOfGenerator, requireObject, throwIfInvalid } from '../options.js';
 import { type Lease, lossBeforeRelease } from './lease.js';
 
 /** The options of {@link Client.withLease}. */
@@ -83,7 +83,7 @@ export async function runAndRelease<T>(
   let wereHeld: readonly boolean[];
   try {
     result = await work();
-    rejectGenerator(method, result);
+    warnOfGenerator(method, result);
     wereHeld = throwIfLost ? leases.map((lease) => lease.isHeld()) : [];
   } finally {
     await releaseAll(leases);

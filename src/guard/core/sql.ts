@@ -58,8 +58,9 @@ export interface ServerTimer {
  * Runs the work of a transaction. Rejects with a {@link WorkTimeoutError} after `workMs`, its share of `limitMs`. The
  * server has the same limit and enforces it first if the event loop is blocked. The caller then gets the same error.
  */
-export function runWork<T>(
-  work: () => Promise<T> | T,
+export function runWork<Tx, T>(
+  work: (tx: Tx) => Promise<T> | T,
+  tx: Tx,
   workMs: number,
   limitMs: number,
   server: ServerTimer,
@@ -72,7 +73,7 @@ export function runWork<T>(
   const call = async (): Promise<T> => {
     let value: T;
     try {
-      value = finished(await work());
+      value = finished(work, await work(tx));
     } catch (error) {
       throwIfTimeout(error);
       throw error;

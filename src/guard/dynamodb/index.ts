@@ -248,7 +248,7 @@ async function collectWrites<W extends DynamoWrite, T>(
     writes.push(action);
   };
   try {
-    return { value: finished(await work({ write })), writes };
+    return { value: finished(work, await work({ write })), writes };
   } finally {
     isOpen = false;
   }

@@ -166,7 +166,7 @@ async function guarded<Tx, T>(
     const joined = await join(adapter, tx, request);
     progress.joined = joined;
     if (joined.status !== 'applied') throw new FenceError(joined);
-    const value = finished(await work(tx));
+    const value = finished(work, await work(tx));
     checkExecuted(value);
     await leave(true).catch((cause: unknown) => {
       if (!hasCode(cause, [DOES_NOT_EXIST])) throw cause;

@@ -203,7 +203,7 @@ async function runAttempt<T>(
       return rejection;
     }
     const workMs = Number(entered.work_ms);
-    const value = await runWork(() => work(handle.tx), workMs, limitMs, timer).finally(() => {
+    const value = await runWork(work, handle.tx, workMs, limitMs, timer).finally(() => {
       handle.close();
     });
     if (handle.failure !== undefined) throw handle.failure;

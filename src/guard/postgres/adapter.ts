@@ -181,7 +181,7 @@ class Transactions<Tx> {
         this.#verified = true;
       }
       if (!entry.current) return;
-      const value = finished(await work(tx));
+      const value = finished(work, await work(tx));
       checkExecuted(value);
       // The commit of a failed transaction silently rolls back, and libraries report that as success.
       await this.#checkInside(tx, entry, 'the guarded work ended its transaction: any later writes were not fenced');

@@ -72,7 +72,7 @@ export async function runAttempt<T>(
       workMs = Math.min(...entered.map(({ work_ms: ms }) => ms));
     }
     begun = true;
-    const value = await runWork(() => work(handle.tx), workMs, limitMs, {
+    const value = await runWork(work, handle.tx, workMs, limitMs, {
       notBefore,
       explains: (error) => codeOf(error) === STATEMENT_TIMEOUT || timedOut(error),
       ping: () => connection.query('select'),

@@ -17,7 +17,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { domainProblem } from '../../base/domain.js';
 import { serializable } from '../../base/json.js';
 import { copyLease } from '../core/fence.js';
-import { finished } from '../core/finished.js';
+import { rejectGenerator } from '../core/finished.js';
 import { observerOf, type ObserverOptions } from '../core/observer.js';
 import { withTimeout, type WorkTimeOptions, workTimeoutOf } from '../core/timeout.js';
 import type { FencedLease, LeaseInput, Outcome, Rejected, Stale } from '../core/types.js';
@@ -161,7 +161,8 @@ export function outboxDispatcher(pool: PostgresPool, options: DispatcherOptions)
     const timeout = new AbortController();
     try {
       const sent = deliver(message, AbortSignal.any([timeout.signal, stop]));
-      await withTimeout(Promise.resolve(sent).then(finished), deliverMs, () => {
+      // Nothing reads the result, so a generator would never run and its message would be lost.
+      await withTimeout(Promise.resolve(sent).then(rejectGenerator), deliverMs, () => {
         const error = new Error(`not delivered within ${deliverMs} ms`);
         timeout.abort(error);
         return error;

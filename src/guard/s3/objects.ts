@@ -72,7 +72,7 @@ export class Objects {
         },
       });
       this.#open = false;
-      finished(value);
+      finished(work, value);
       await Promise.all(this.#uploads);
       return value;
     } finally {

@@ -141,7 +141,7 @@ export function sqliteFence<D extends SqliteDatabase>(db: D, options: ObserverOp
       }
       ({ earlierIncarnation } = verdict);
       for (const { domain, fence } of verdict.raised) store(domain, fence);
-      value = finished(work(db as Fenced<D>));
+      value = finished(work, work(db as Fenced<D>));
       if (isThenable(value)) {
         // Suppress an unhandled rejection. The TypeError below already reports the mistake.
         value.then(undefined, () => undefined);

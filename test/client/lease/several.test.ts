@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { EndReason } from '../../../src/base/api.js';
 import { MAX_WAIT_MS } from '../../../src/base/limits.js';
 import { ZERO_REVISION } from '../../../src/base/revision.js';
@@ -128,17 +128,36 @@ describe('work whose body would run after the release', () => {
     yield await Promise.resolve(1);
   }
 
-  it.each<[string, () => unknown, number]>([
-    ['a generator', steps, 0],
-    ['a bound async generator', asyncSteps.bind(undefined), 0],
-    ['a wrapped generator', () => steps(), 4],
-    ['a promise of an async generator', () => Promise.resolve(asyncSteps()), 4],
-  ])('is rejected by every method: %s', async (_, work, leases) => {
+  it.each<[string, () => unknown]>([
+    ['a generator', steps],
+    ['a bound async generator', asyncSteps.bind(undefined)],
+  ])('is rejected by every method: %s', async (_, work) => {
     const { client, net } = clientWorld();
     await expect(client.withLease('a', {}, work)).rejects.toThrow('returns a generator');
     await expect(client.withLeases(['a'], {}, work)).rejects.toThrow('returns a generator');
     await expect(client.slots('a', 1).withLease({}, work)).rejects.toThrow('returns a generator');
     await expect(client.elect('a', {}, work)).rejects.toThrow('returns a generator');
-    expect([net.of('acquire').length, net.of('release').length]).toEqual([leases, leases]);
+    expect(net.of('acquire')).toEqual([]);
+  });
+
+  it('is returned if it is the result of finished work, with one warning for each method', async () => {
+    const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
+    onTestFinished(() => {
+      warn.mockRestore();
+    });
+    const { client, net } = clientWorld();
+    await client.withLease('a', {}, () => [1].values());
+    expect(warn).not.toHaveBeenCalled();
+    for (const result of [steps(), asyncSteps()]) {
+      const work = () => Promise.resolve(result);
+      expect(await client.withLease('a', {}, work)).toBe(result);
+      expect(await client.withLeases(['a'], {}, work)).toBe(result);
+      expect(await client.slots('a', 1).withLease({}, work)).toBe(result);
+      expect(await client.elect('a', {}, work)).toBe(result);
+      expect(await result.next()).toEqual({ value: 1, done: false });
+    }
+    const methods = warn.mock.calls.map(([line]) => /(\w+) returned a generator/.exec(String(line))?.[1]);
+    expect(methods).toEqual(['withLease', 'withLeases', 'elect']);
+    expect(net.of('release')).toHaveLength(9);
   });
 });

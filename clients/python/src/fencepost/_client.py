@@ -41,7 +41,7 @@ class Client(BaseClient):
         Raises `NotGrantedError` before the block, or `LeaseLostError` after a block that outlasted its lease. If
         `close` released the lease during the block, the block ends with `ClosedError`.
 
-        As a decorator, it holds a lease during each call. It rejects async functions and generators.
+        As a decorator, it holds a lease during each call. It rejects async functions and generator functions.
         """
         with self.acquire(domain, abort=abort, **options) as lease:
             yield lease

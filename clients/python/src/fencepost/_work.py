@@ -5,6 +5,7 @@ import concurrent.futures
 import contextlib
 import functools
 import inspect
+import logging
 from collections.abc import Callable, Coroutine
 from typing import Any, TypeVar, cast
 
@@ -18,6 +19,7 @@ _GENERATOR = "Hold the lease in a `with` block inside the generator, or around t
 
 # An event loop keeps only weak references to its tasks.
 _tasks: set[asyncio.Task[object]] = set()
+_warnings: set[str] = set()
 
 
 def check_work(work: object, *, awaited: bool) -> None:
@@ -31,17 +33,29 @@ def check_work(work: object, *, awaited: bool) -> None:
 
 
 def run_work(work: Callable[..., T], /, *args: Any, **kwargs: Any) -> T:
-    return _finished(work, work(*args, **kwargs))
+    return _finished(work, work(*args, **kwargs), is_read=True)
 
 
 async def run_work_async(work: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Any:
-    result = work(*args, **kwargs)
+    return _finished(work, await _awaited(work(*args, **kwargs)), is_read=True)
+
+
+def run_for_effect(work: Callable[..., object], /, *args: Any) -> None:
+    """Runs work whose result nothing reads. A returned generator would never run, so it is rejected."""
+    _finished(work, work(*args), is_read=False)
+
+
+async def run_for_effect_async(work: Callable[..., object], /, *args: Any) -> None:
+    _finished(work, await _awaited(work(*args)), is_read=False)
+
+
+async def _awaited(result: Any) -> Any:
     if inspect.isawaitable(result):
         result = await result
     # An async wrapper may return its function's coroutine without awaiting it.
     while inspect.iscoroutine(result):
         result = await result
-    return _finished(work, result)
+    return result
 
 
 def start_task(work: Coroutine[Any, Any, object]) -> asyncio.Task[object]:
@@ -92,19 +106,44 @@ class _AsyncBlock:
         return functools.wraps(work)(self._manager(functools.partial(run_work_async, work)))
 
 
-def _finished(work: object, result: T) -> T:
+def _finished(work: Callable[..., Any], result: T, *, is_read: bool) -> T:
+    """Rejects work that has not run. Finished work may return a generator or a future that needs no lease."""
     if inspect.iscoroutine(result):
         result.close()
         raise _runs_later(work, "a coroutine", _ASYNC)
-    if isinstance(result, asyncio.Future | concurrent.futures.Future):
-        result.cancel()
-        raise _runs_later(work, "a future", "Wait for its result in the function.")
+    if isinstance(result, asyncio.Future | concurrent.futures.Future) and not result.done():
+        _warn_once(work, "a pending future", "wait for its result in the function")
     # `contextlib.contextmanager` hides its generator in this attribute.
     manager = isinstance(result, contextlib.ContextDecorator | contextlib.AsyncContextDecorator)
     body = getattr(result, "gen", None) if manager else result
-    if inspect.isgenerator(body) or inspect.isasyncgen(body):
+    if inspect.isgenerator(body):
+        code = body.gi_code
+    elif inspect.isasyncgen(body):
+        code = body.ag_code
+    else:
+        return result
+    # A wrapper may have consumed its function's generator under the lease, so the function's kind is not enough.
+    if not is_read or code is getattr(_innermost(work), "__code__", None):
         raise _runs_later(work, "a generator", _GENERATOR)
+    _warn_once(work, "a generator", "read it in the function")
     return result
+
+
+def _innermost(work: Callable[..., Any]) -> object:
+    """Returns the function behind decorators, partial applications and a callable object."""
+    inner = inspect.unwrap(work)
+    if isinstance(inner, functools.partial):
+        return _innermost(inner.func)
+    return inner if inspect.isroutine(inner) else inspect.unwrap(type(inner).__call__)
+
+
+def _warn_once(work: Callable[..., Any], result: str, next_step: str) -> None:
+    name = getattr(_innermost(work), "__qualname__", "The function")
+    line = f"{name} returned {result}, which may run after the release. If it needs the lease, {next_step}."
+    if line not in _warnings:
+        _warnings.add(line)
+        # A filter of the `warnings` module could turn this into an error, after the work has taken effect.
+        logging.getLogger("fencepost").warning(line)
 
 
 def _runs_later(work: object, result: str, next_step: str) -> InvalidOptionsError:

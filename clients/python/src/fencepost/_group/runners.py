@@ -14,7 +14,7 @@ from .._errors import ClosedError, UnreachableError
 from .._holding import Holding
 from .._lease import AsyncLease, Lease
 from .._threads import Latch, under_gevent
-from .._work import run_work, run_work_async, start_task
+from .._work import run_for_effect, run_for_effect_async, start_task
 from .members import take_part
 from .worker import Done, Worker
 
@@ -92,7 +92,7 @@ class ThreadRunner(_Runner[threading.Event]):
 
         def run() -> None:
             try:
-                context.run(run_work, self._work, shard, Lease(self.engine, holding), stop)
+                context.run(run_for_effect, self._work, shard, Lease(self.engine, holding), stop)
             except BaseException as error:
                 done(error)
             else:
@@ -128,7 +128,9 @@ class TaskRunner(_Runner[asyncio.Task[object]]):
             self._start_leave()
 
     def start_work(self, shard: int, holding: Holding, done: Done) -> None:
-        self._running[holding] = task = start_task(run_work_async(self._work, shard, AsyncLease(self.engine, holding)))
+        self._running[holding] = task = start_task(
+            run_for_effect_async(self._work, shard, AsyncLease(self.engine, holding))
+        )
         task.add_done_callback(lambda _: done(asyncio.CancelledError() if task.cancelled() else task.exception()))
 
     def stop_work(self, holding: Holding) -> None:

@@ -28,7 +28,7 @@ from .._options import (
 )
 from .._threads import Latch
 from .._warnings import WaitWarnings
-from .._work import run_work
+from .._work import run_for_effect
 
 Done = Callable[[BaseException | None], object]
 
@@ -79,7 +79,7 @@ class Worker(abc.ABC):
 
     def report(self, error: BaseException, shard: int | None = None) -> None:
         """Reports an error after which the worker continues."""
-        self.tell(lambda: run_work(self._on_error, error, shard))
+        self.tell(lambda: run_for_effect(self._on_error, error, shard))
 
     def leave(self, failure: BaseException | None = None) -> None:
         """Runs on the engine. `group` raises the first failure."""
