@@ -40,6 +40,14 @@ export interface PostgresTransactionsOptions extends ObserverOptions {
    * a whole transaction. There each statement and each idle period are limited to a third of this value.
    */
   readonly limitMs?: number;
+  /**
+   * Accepts postgres.js 3, which the guard otherwise rejects with a TypeError. Default: false.
+   *
+   * After the server has ended a transaction, that driver can send the transaction's next statement over a new
+   * connection. Protect every table that the work writes. The statement then fails, unless it joins another fenced
+   * transaction of the same pool and domain.
+   */
+  readonly allowPostgresJs3?: boolean;
 }
 
 /** The SQLSTATEs of contention, and the code by which Prisma's models report it. */
@@ -68,10 +76,11 @@ export function postgresTransactions<Tx>(
   options: PostgresTransactionsOptions = {},
 ): TransactionFence<Tx> {
   checkAdapter('postgresTransactions', adapter);
-  const { limitMs = DEFAULT_LIMIT_MS } = options;
+  const { limitMs = DEFAULT_LIMIT_MS, allowPostgresJs3 = false } = options;
   checkOptions(limitMs, 'read committed', MIN_LIMIT_MS);
+  if (typeof allowPostgresJs3 !== 'boolean') throw new TypeError('allowPostgresJs3 must be true or false');
   const observe = observerOf(options);
-  const transactions = new Transactions(adapter, limitMs);
+  const transactions = new Transactions(adapter, limitMs, allowPostgresJs3);
 
   const run = async <T>(
     given: LeaseInput | readonly LeaseInput[],
@@ -106,12 +115,14 @@ interface Progress<T> {
 class Transactions<Tx> {
   readonly #adapter: TransactionAdapter<Tx>;
   readonly #limitMs: number;
+  readonly #allowPostgresJs3: boolean;
   /** Whether the adapter has been seen to keep two statements in one transaction. */
   #verified = false;
 
-  constructor(adapter: TransactionAdapter<Tx>, limitMs: number) {
+  constructor(adapter: TransactionAdapter<Tx>, limitMs: number, allowPostgresJs3: boolean) {
     this.#adapter = adapter;
     this.#limitMs = limitMs;
+    this.#allowPostgresJs3 = allowPostgresJs3;
   }
 
   async attempt<T>(leases: readonly FencedLease[], work: TransactionWork<Tx, T>): Promise<Attempt<T>> {
@@ -223,7 +234,7 @@ class Transactions<Tx> {
   /** Returns the value of an SQL expression of type `json`. */
   async #select(tx: Tx, json: string): Promise<unknown> {
     const result = await this.#adapter.execute(tx, `select '${REPORT_PREFIX}' || ${json}::text as report`);
-    checkDriver(result);
+    if (!this.#allowPostgresJs3) checkDriver(result);
     return reportIn(result);
   }
 }
@@ -238,7 +249,8 @@ class Transactions<Tx> {
 function checkDriver(result: unknown): void {
   if (Array.isArray(result) && ['state', 'statement', 'columns'].every((name) => Object.hasOwn(result, name)))
     throw new TypeError(
-      'postgres.js 3 can send a statement outside its transaction, past the fence: run npm install postgres@4',
+      'postgres.js 3 can send a statement outside its transaction, past the fence. ' +
+        `Protect the tables and set allowPostgresJs3 (see ${RECIPES}), or run npm install postgres@4`,
     );
 }
 

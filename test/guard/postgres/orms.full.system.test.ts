@@ -170,7 +170,7 @@ describe.skipIf(newer?.bin === undefined || !PGBOUNCER.isHere)(
       expect(await stored()).toBe(9);
     });
 
-    it.each([
+    const ON_VERSION_3 = [
       ['directly', blockAfter('### postgres.js\n').replace("'postgres'", "'postgres3'"), 'db'],
       [
         'under Drizzle',
@@ -178,12 +178,29 @@ describe.skipIf(newer?.bin === undefined || !PGBOUNCER.isHere)(
         ${blockAfter('### Drizzle\n').replace('node-postgres', 'postgres-js')}`,
         'pool',
       ],
-    ])('reject postgres.js 3 %s, before the work runs', async (_, recipe, driver) => {
+    ] as const;
+
+    it.each(ON_VERSION_3)('fence postgres.js 3 %s with allowPostgresJs3', async (_, recipe, driver) => {
+      const update = "'update stock set qty = ' + token";
+      const code = `process.env.DATABASE_URL = '${pooler.url('app')}';
+        ${recipe.replace(/\}\);\s*$/, '}, { allowPostgresJs3: true });')}
+        for (const token of [2n, 1n]) {
+          const lease = { domain: 'orders/eu', token, cluster: 'prod', incarnation: 'a' };
+          console.log((await fence.run(lease, (tx) => tx.${driver === 'db' ? 'unsafe' : 'execute'}(${update}))).status);
+        }
+        await ${driver}.end();`;
+      expect(await project.run({ language: 'ts', code })).toBe('applied\nstale\n');
+      expect(await stored()).toBe(2);
+    });
+
+    it.each(ON_VERSION_3)('reject postgres.js 3 %s, before the work runs', async (_, recipe, driver) => {
       const code = `process.env.DATABASE_URL = '${pooler.url('app')}';\n${recipe}
         const lease = { domain: 'orders/eu', token: 1n, cluster: 'prod', incarnation: 'a' };
         await fence.run(lease, () => console.log('ran')).catch((error) => console.log(error.message));
         await ${driver}.end();`;
-      expect(await project.run({ language: 'ts', code })).toMatch(/^postgres.js 3 .*npm install postgres@4\n$/);
+      expect(await project.run({ language: 'ts', code })).toMatch(
+        /^postgres.js 3 .*allowPostgresJs3.*npm install postgres@4\n$/,
+      );
     });
 
     describe.each(LIBRARIES)('$name', ({ name, code }) => {
