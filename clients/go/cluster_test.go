@@ -157,15 +157,15 @@ func proxyTo(t *testing.T, address string, upgrades bool) (string, *atomic.Int64
 
 func TestClusterQueuesManyWaitersThroughAProxy(t *testing.T) {
 	nodes := cluster(t)
-	const domains = 10
+	const domains, longPolls = 10, 128
 	for name, upgrades := range map[string]bool{"upgraded": true, "not-upgraded": false} {
 		t.Run(name, func(t *testing.T) {
 			waiters, most := 950, maxUnary[probes]+int(laneCount)
 			if !upgrades || nodes.Old {
-				waiters, most = 250, maxUnary[joins]+maxUnary[polls]+20
+				waiters, most = 250, maxUnary[joins]+longPolls+20
 			}
 			address, open := proxyTo(t, nodes.Plain, upgrades)
-			client, holder := realClient(t, address, Config{}), realClient(t, nodes.Plain, Config{})
+			client, holder := realClient(t, address, Config{MaxLongPolls: longPolls}), realClient(t, nodes.Plain, Config{})
 			domain := func(at int) string { return fmt.Sprint(name, at%domains) }
 			queued := func() (count int) {
 				time.Sleep(100 * time.Millisecond)

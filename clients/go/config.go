@@ -31,6 +31,10 @@ type Config struct {
 	Holder string
 	// CallTimeout limits one call including its retries, from 100 ms to 1 h. The default is 30 s.
 	CallTimeout time.Duration
+	// MaxLongPolls limits the connections that queued acquires open to one node without WebSockets, from 1 to 100 000.
+	// The default is 500. More waiters than this take turns and can lose their order, and the client then logs one
+	// warning with package slog.
+	MaxLongPolls int
 
 	// CAFile is the path of the PEM certificates that sign the nodes' certificates. It enables TLS. The default is the
 	// system's CAs. The client reads this file and the next two for each new connection. While they are invalid, it
@@ -52,13 +56,15 @@ const (
 	defaultEndpoints  = "127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403"
 	maxEndpoints      = 100
 	maxHolderBytes    = 255
+	mostLongPolls     = 100_000
 )
 
 // settings is a validated [Config].
 type settings struct {
-	addresses   []string
-	holder      string
-	callTimeout time.Duration
+	addresses    []string
+	holder       string
+	callTimeout  time.Duration
+	maxLongPolls int
 	// usesDefaults is true if neither the configuration nor the environment names the endpoints.
 	usesDefaults bool
 	// inBubble is true for a client that was created under testing/synctest.
@@ -83,12 +89,16 @@ func (c Config) resolve(lookup func(string) (string, bool)) (settings, error) {
 		addresses:    addresses,
 		holder:       cmp.Or(c.Holder, defaultHolder()),
 		callTimeout:  cmp.Or(c.CallTimeout, 30*time.Second),
+		maxLongPolls: cmp.Or(c.MaxLongPolls, maxUnary[polls]),
 		usesDefaults: usesDefaults,
 	}
 	if len(resolved.holder) > maxHolderBytes || !utf8.ValidString(resolved.holder) {
 		problems = append(problems, fmt.Sprintf("Holder must be at most %d bytes of UTF-8", maxHolderBytes))
 	}
 	problems = append(problems, rangeProblems("CallTimeout", c.CallTimeout, 100*time.Millisecond, time.Hour)...)
+	if c.MaxLongPolls < 0 || c.MaxLongPolls > mostLongPolls {
+		problems = append(problems, fmt.Sprintf("MaxLongPolls is %d, but must be from 1 to %d", c.MaxLongPolls, mostLongPolls))
+	}
 	var err error
 	if secure || c.hasTLS() {
 		if resolved.tls, err = newReloading(0, c.loadTLS); err != nil {

@@ -63,6 +63,8 @@ func TestInvalidConfigurations(t *testing.T) {
 		`"http://…@n1"`:               {config: Config{Endpoints: []string{"http://user:" + testToken + "@n1"}}},
 		"Holder must be at most 255":  {config: Config{Holder: strings.Repeat("x", 256)}},
 		"CallTimeout is 30ns":         {config: Config{CallTimeout: 30 * time.Nanosecond}},
+		"MaxLongPolls is -1":          {config: Config{MaxLongPolls: -1}},
+		"must be from 1 to 100000":    {config: Config{MaxLongPolls: 100_001}},
 		"CAFile cannot be read":       {config: Config{CAFile: "missing.pem"}},
 		"contains no certificate":     {config: Config{CAFile: "go.mod"}},
 		"give both or neither":        {config: Config{CertFile: "go.mod"}},

@@ -59,11 +59,13 @@ type endpoints struct {
 func newEndpoints(t *transport) *endpoints {
 	// A random start spreads the clients over the nodes.
 	set := &endpoints{preferred: rand.IntN(len(t.addresses))}
+	limits := maxUnary
+	limits[polls] = t.maxLongPolls
 	for _, address := range t.addresses {
 		each := &endpoint{address: address, pipeline: pipeline{transport: t, address: address}}
 		each.pool.Store(newPool(t.settings))
 		each.renewalPool.Store(newPool(t.settings))
-		for l, limit := range maxUnary {
+		for l, limit := range limits {
 			each.unary[l] = newLimiter(limit)
 		}
 		set.all = append(set.all, each)

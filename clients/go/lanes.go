@@ -30,7 +30,9 @@ func (l lane) isPipelined() bool { return l != reads && l != probes }
 func (l lane) mayWait() bool { return l == joins || l == polls }
 
 // maxUnary limits the concurrent unary calls at one endpoint, because each needs its own connection.
-var maxUnary = [laneCount]int{renewals: 16, changes: 64, joins: 64, polls: 128, reads: 64, probes: 2}
+// Config.MaxLongPolls replaces the limit of the polls. By default, the polls and the joins together stay below the 576
+// connections of a node with 1 024 open files.
+var maxUnary = [laneCount]int{renewals: 16, changes: 64, joins: 64, polls: 500, reads: 64, probes: 2}
 
 const (
 	// maxWrites limits the changes in flight, and likewise the joins. A renewal waits at the nodes for the writes before

@@ -2,13 +2,16 @@ package fencepost
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"log"
 	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -273,7 +276,7 @@ func TestUnaryPollsGetShorterWhenWaitersTakeTurns(t *testing.T) {
 	node := newFakeNode(t)
 	node.on("Pipeline", status(http.StatusNotFound, ""))
 	node.on("Acquire", queued, grant, queued, noLeader, noLeader, grant)
-	client := connect(t, Config{}, node)
+	client := connect(t, Config{MaxLongPolls: 128}, node)
 	client.cycle(t)
 	client.transport.endpoints.all[0].unary[polls].waiting.Add(511)
 	client.cycle(t)
@@ -283,6 +286,46 @@ func TestUnaryPollsGetShorterWhenWaitersTakeTurns(t *testing.T) {
 	// Only the second failure of a short poll counts against the node.
 	equal(t, len(connectionsOf(node.received("Acquire")[3:5])), 1)
 	equal(t, len(connectionsOf(node.received("Acquire")[3:])), 2)
+}
+
+// A handoff skips a waiter without an open poll, so the order depends on a poll for each.
+func TestUnaryWaitersAllPollUpToTheLimitAndWarnBeyondIt(t *testing.T) {
+	for name, each := range map[string]struct{ limit, waiters, polling, warnings int }{
+		"default": {0, 500, 500, 0},
+		"raised":  {520, 520, 520, 0},
+		"beyond":  {3, 5, 3, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var logged strings.Builder
+			defer log.SetOutput(log.Writer())
+			log.SetOutput(&logged)
+			node := newFakeNode(t)
+			node.on("Pipeline", status(http.StatusNotFound, ""))
+			var joined sync.Map
+			node.on("Acquire", func(call *received) object {
+				if _, isPoll := joined.LoadOrStore(call.RequestID, true); isPoll {
+					return hang(call)
+				}
+				return queued(call)
+			})
+			client := connect(t, Config{MaxLongPolls: each.limit, CallTimeout: patience}, node)
+			ctx, cancel := context.WithCancel(context.Background())
+			defer cancel()
+			wait := concurrently(t, each.waiters, func(int) error {
+				if _, err := client.Acquire(ctx, "a", Options{Wait: Forever}); !errors.Is(err, context.Canceled) {
+					return fmt.Errorf("the wait ended with %v", err)
+				}
+				return nil
+			})
+			turns := client.transport.endpoints.all[0].unary[polls]
+			until(t, "the polls", func() bool {
+				return len(turns.admitted) == each.polling && int(turns.waiting.Load()) == each.waiters-each.polling
+			})
+			cancel()
+			wait()
+			equal(t, strings.Count(logged.String(), "raise Config.MaxLongPolls"), each.warnings)
+		})
+	}
 }
 
 func TestTheFirstAcquiresShareTheirProbes(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net/http"
 	"sync"
 	"sync/atomic"
@@ -31,6 +32,8 @@ type transport struct {
 	// surveying is a lock whose wait a context can end.
 	surveying chan struct{}
 	agreed    atomic.Bool
+	// warnedOfTurns is true once the client has logged that its waiters take turns.
+	warnedOfTurns atomic.Bool
 }
 
 func newTransport(s settings, now clock) *transport {
@@ -138,6 +141,10 @@ func (t *transport) mayStream(r *rpc) bool { return r.lane.isPipelined() && !t.i
 func unary[R response](ctx context.Context, t *transport, to *endpoint, r *rpc) (result reply[R], failure *Error) {
 	turns := to.unary[r.lane]
 	waited, failure := turns.enter(ctx, r)
+	if waited && r.lane == polls && !t.warnedOfTurns.Swap(true) {
+		slog.Warn("fencepost: there are more waiters than long polls, so the waiters can lose their order: "+
+			"let proxies forward WebSockets, or raise Config.MaxLongPolls", "endpoint", to.address, "limit", t.maxLongPolls)
+	}
 	if failure != nil {
 		return result, failure
 	}
