@@ -40,7 +40,7 @@ func TestOnlyRefusedDefaultEndpointsSuggestACluster(t *testing.T) {
 			_, err = client.Acquire(testContext(t), "a", Options{})
 			return strings.Contains(err.Error(), "refused")
 		})
-		equal(t, strings.Count(err.Error(), `"npx fencepost dev", or set FENCEPOST_API_ENDPOINTS`), hints)
+		equal(t, strings.Count(err.Error(), `"fencepost dev", or set FENCEPOST_API_ENDPOINTS`), hints)
 	}
 }
 

@@ -72,7 +72,7 @@ func call[R response](ctx context.Context, t *transport, r rpc, limits timing) (
 // withNextStep adds advice if a client without any configured endpoint has never found a cluster.
 func (t *transport) withNextStep(failure *Error) *Error {
 	if t.usesDefaults && t.endpoints.seenRevision() == 0 && strings.Contains(failure.Message, "refused") {
-		failure.Message += `: start a cluster with "npx fencepost dev", or set ` + endpointsVariable
+		failure.Message += `: start a cluster with "fencepost dev", or set ` + endpointsVariable
 	}
 	return failure
 }

@@ -74,3 +74,27 @@ it('pages, comments and messages name only files that exist', () => {
   );
   expect(missing).toEqual([]);
 });
+
+// Where the package is not installed, npx downloads and runs whatever a stranger has published under its name.
+it('pages and messages start the command with npx only where the package is installed', () => {
+  /** The words that put the reader into a clone or a project with the package. They must precede the first use. */
+  const installedAfter: Record<string, string> = {
+    'README.md': 'another terminal in the clone',
+    'clients/java/README.md': 'Install the [`fencepost` command]',
+    'cluster/examples/README.md': 'In the root of the clone',
+    'docs/cli.md': 'in a project that depends on the package',
+    'docs/client.md': 'npm install git+',
+    'docs/guards/orms.md': '[Install the package]',
+    'docs/operations/deploy.md': 'in the root of the repository',
+    'docs/three-languages.md': 'npm install "$REPO"',
+    'docs/tutorial.md': 'in the same directory',
+    'scripts/postprepare.js': 'an install script',
+    'src/cli/dev/command-name.ts': 'isInstalledFor(folder) ?',
+  };
+  const unsafe = FILES.filter((file) => !/^test\/.*\.ts$|\.pyc$/.test(file)).filter((file) => {
+    const [before = '', ...uses] = read(file).split(/\b(?:npx|bunx|dlx|npm exec)\s+(?:-\S+\s+)*fencepost\b/);
+    const words = installedAfter[file];
+    return uses.length > 0 && (words === undefined || !before.includes(words));
+  });
+  expect(unsafe).toEqual([]);
+});

@@ -92,7 +92,7 @@ def test_only_refused_default_endpoints_suggest_a_cluster(monkeypatch):
         dead.bind(("127.0.0.1", 0))
         address = f"127.0.0.1:{dead.getsockname()[1]}"
         monkeypatch.setattr(_settings, "_DEFAULT_ENDPOINTS", address)
-        assert "`npx fencepost dev`, or set FENCEPOST_ENDPOINTS" in error_of(fencepost.Client(call_timeout=0.3))
+        assert "`fencepost dev`, or set FENCEPOST_ENDPOINTS" in error_of(fencepost.Client(call_timeout=0.3))
         assert "fencepost dev" not in error_of(fencepost.Client(address, call_timeout=0.3))
 
 

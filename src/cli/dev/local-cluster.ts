@@ -15,6 +15,7 @@ import { withoutSettings } from '../../testing/processes/config.js';
 import { leaderOf, type NodeStatus, queryEndpoints } from '../cluster/survey.js';
 import type { Io } from '../io.js';
 import { type Cell, pairs, toned } from '../output/table.js';
+import { commandName } from './command-name.js';
 import { isRoutine, readableLine, StartupLog } from './log.js';
 
 /** A node's configuration file and its parsed content. */
@@ -132,7 +133,9 @@ function start(node: LocalNode, io: Io, log: StartupLog, stop: AbortSignal): Nod
       resolve(-1);
     });
     child.once('exit', (code, signal) => {
-      const again = stop.aborted ? '' : `; to start it again: npx fencepost start --config ${node.file}`;
+      const again = stop.aborted
+        ? ''
+        : `; to start it again: ${commandName(process.cwd())} start --config ${node.file}`;
       log.important(`${toned(name, 'strong', io.colour)}  ended (${signal ?? `exit code ${code ?? 0}`})${again}`);
       resolve(code ?? -1);
     });
@@ -215,6 +218,7 @@ function nextSteps(
     running.length > 1
       ? `\n  ${windows ? 'Stop-Process' : 'kill -9'} PID   # kill the leader that status shows, then run status and acquire again`
       : '';
+  const command = commandName(process.cwd());
   const { folder } = retention;
   const after =
     folder === undefined
@@ -223,11 +227,11 @@ function nextSteps(
   return `
 ${about}
 
-Try in another terminal:${usual ? '' : `\n  ${setEndpoints}`}
-  npx fencepost status
-  npx fencepost acquire orders/eu --ttl-ms 60000   # prints the fencing token
-  npx fencepost get orders/eu
-  npx fencepost release orders/eu TOKEN${kill}
+Try in another terminal, in this folder:${usual ? '' : `\n  ${setEndpoints}`}
+  ${command} status
+  ${command} acquire orders/eu --ttl-ms 60000   # prints the fencing token
+  ${command} get orders/eu
+  ${command} release orders/eu TOKEN${kill}
 
 Ctrl-C here stops the nodes; ${after}
 `;

@@ -136,7 +136,7 @@ class Endpoint:
         if self._settings.tls is None and _CLOSED_BY_PEER.search(failure.details):
             return f". If the node uses TLS, {_SET_CA}"
         if self._settings.default_endpoints and "connection refused" in failure.details.lower():
-            return ". Start a cluster with `npx fencepost dev`, or set FENCEPOST_ENDPOINTS."
+            return ". Start a cluster with `fencepost dev`, or set FENCEPOST_ENDPOINTS."
         return ""
 
     def _on_cluster_error(self, failure: Failure, channel: PipelineChannel) -> ClusterError:
