@@ -73,7 +73,7 @@ export class FencepostContainer extends GenericContainer {
     try {
       const host = await publishingHost(runtime, network);
       const nodes = await this.#startNodes({ label, network, host });
-      await untilReady(nodes, this.startupTimeoutMs ?? DEFAULT_TIMEOUT_MS);
+      await untilReady(nodes, this.#startupTimeoutMs());
       return new StartedCluster(nodes, host, ownNetwork);
     } catch (cause) {
       const problem = await describeExit(runtime, label).catch(() => undefined);
@@ -89,7 +89,14 @@ export class FencepostContainer extends GenericContainer {
       throw new Error(`The network mode ${this.networkMode} resolves no container names. Use withNetwork() instead.`);
   }
 
+  #startupTimeoutMs(): number {
+    // Testcontainers 10 names the field without its unit.
+    return this.startupTimeoutMs ?? (this as { startupTimeout?: number }).startupTimeout ?? DEFAULT_TIMEOUT_MS;
+  }
+
   async #pullIfMissing(runtime: ContainerRuntimeClient): Promise<void> {
+    // The versions of testcontainers that have this policy report a missing image themselves.
+    if ((this.pullPolicy.shouldPull() as boolean | 'never') === 'never') return;
     try {
       await runtime.image.pull(this.imageName, { force: false, platform: this.createOpts.platform });
     } catch (cause) {
@@ -132,7 +139,11 @@ export class FencepostContainer extends GenericContainer {
     // The nodes accept any caller, so a local engine must not offer them to other machines.
     if (host === LOOPBACK) {
       const bindings = copy.hostConfig.PortBindings as Record<string, object[]>;
-      for (const port of [CLIENT_PORT, API_PORT]) bindings[`${port}/tcp`] = [{ HostIp: LOOPBACK, HostPort: '0' }];
+      for (const port of [CLIENT_PORT, API_PORT]) {
+        // Testcontainers 10 omits the protocol from the key.
+        for (const key of [`${port}`, `${port}/tcp`])
+          if (key in bindings) bindings[key] = [{ HostIp: LOOPBACK, HostPort: '0' }];
+      }
     }
     return copy;
   }
