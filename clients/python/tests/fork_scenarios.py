@@ -16,7 +16,7 @@ import pytest
 from support import ENDPOINTS, LIMIT, SERVERS, await_renewal, until
 
 import fencepost
-from fencepost import _fork, _pipeline_channel
+from fencepost import _fork, _pipeline_channel, _pipeline_stream
 
 # Each fork then meets an open stream, and each child sends one through its helper.
 _pipeline_channel._LONE_CALLS = 0
@@ -98,6 +98,16 @@ def forks_during_calls():
         thread.join()
     assert granted[0].token > lease.token
     assert len(seen) == 1
+
+
+def fork_with_an_idle_stream():
+    _pipeline_stream._IDLE = _fork._MAX_DELAY = LIMIT
+    for _ in range(3):
+        hold_briefly("parent")
+        if (pid := fork()) == 0:
+            hold_briefly("child")
+            os._exit(0)
+        join(pid)
 
 
 def fork_with_a_silent_node():

@@ -30,9 +30,14 @@ def test_fork_with_the_fork_support_of_grpc(domain, monkeypatch):
     run("forks_during_calls", domain)
 
 
+def test_a_fork_right_after_calls_prints_nothing(domain):
+    assert run("fork_with_an_idle_stream", domain) == ""
+
+
 def run(scenario, domain):
     # Python 3.12 and later warn about every fork of a process with threads.
     command = [sys.executable, "-Wignore::DeprecationWarning", Path(__file__).with_name("fork_scenarios.py")]
     done = subprocess.run([*command, scenario, domain], capture_output=True, text=True, timeout=2 * LIMIT)
     assert (done.returncode, done.stdout) == (0, "passed\n"), done.stderr
     assert "Traceback" not in done.stderr
+    return done.stderr

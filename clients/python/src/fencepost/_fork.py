@@ -5,11 +5,14 @@ import os
 from pathlib import Path
 
 from ._channel import Channel, GrpcChannel, Target
+from ._pipeline_stream import end_idle_streams
 from ._relay import Relay
 from ._threads import native, under_gevent
 
 # The prefixes of the names of gRPC's native threads.
 _GRPC_THREADS = (b"grpc", b"event_engine")
+# A fork waits at most this many seconds for idle streams to end.
+_MAX_DELAY = 0.1
 
 
 class Process:
@@ -36,6 +39,12 @@ class Process:
 
     def detect_grpc(self) -> None:
         self._grpc_started = self._grpc_started or _has_grpc_thread(self.pid)
+
+    def before_fork(self) -> None:
+        self.detect_grpc()
+        # While a stream is open in this process, gRPC skips its fork handlers and says so on standard error.
+        if not self._needs_relay and not under_gevent():
+            end_idle_streams(_MAX_DELAY)
 
     def after_fork(self) -> "Process":
         """Returns the state of the child. Threads that race get the same one."""
@@ -75,4 +84,4 @@ _process = Process(needs_relay=os.environ.get("GRPC_ENABLE_FORK_SUPPORT", "").lo
 
 # The parent may have exited by the child's first call.
 if hasattr(os, "register_at_fork"):
-    os.register_at_fork(before=lambda: this_process().detect_grpc(), after_in_child=this_process)
+    os.register_at_fork(before=lambda: this_process().before_fork(), after_in_child=this_process)
