@@ -13,6 +13,7 @@ import { copyLevelFiles } from '../stores/leveldb.js';
 const DAY_MS = 86_400_000;
 const COOL_DOWN_MS = 600_000;
 const QUEUE = 'orders/eu';
+const ORDERS_QUOTA = { prefix: 'orders/', leases: 40, waiters: 30 };
 const SEMAPHORE = { name: 'gpu', slots: 3, freeSlot: 'gpu#2' };
 
 /** Sends the fixture's requests and records them for the manifest. */
@@ -153,7 +154,7 @@ async function writeSnapshotPart(cluster: FixtureCluster, requests: Requests): P
   await cluster.start(['n3']);
   await changeMembers(cluster, { add: { nodeId: 'n3', peerAddress: storedAddress('n3') } });
   await changeMembers(cluster, { promote: { nodeId: 'n3' } });
-  const prefixQuotas = { quotas: [{ prefix: 'orders/', leases: 40, waiters: 30 }] };
+  const prefixQuotas = { quotas: [ORDERS_QUOTA] };
   await api.call('ChangeLimits', { queueLimit: 7, leasesPerPrincipal: 500, prefixQuotas });
   await requests.hold({ domain: QUEUE, metadata: { region: 'eu', city: 'Zürich' } });
   await requests.hold({ domain: SEMAPHORE.name, slots: SEMAPHORE.slots });
@@ -184,6 +185,9 @@ async function writeTail(cluster: FixtureCluster, requests: Requests): Promise<v
   const releaseOpened = await requests.takeWithMinHold('tail/opened');
   await releaseOpened();
   const changeSemaphores = await requests.createSemaphores('tail');
+  // The cool-down of `tail/expired` would fill this quota below cluster version 6, so the replay depends on the version.
+  const quotas = [ORDERS_QUOTA, { prefix: 'tail/expired', leases: 1, waiters: 1 }];
+  await cluster.api('n1').call('ChangeLimits', { prefixQuotas: { quotas } });
   const { appliedRevision: token } = await cluster.api('n1').call('GetStatus');
   // A node saves a snapshot one second after a change, and no command forces one. This lease is checkpointed after
   // three seconds, so the last snapshot is a quiet two seconds old when the expiry begins the tail.
@@ -192,6 +196,7 @@ async function writeTail(cluster: FixtureCluster, requests: Requests): Promise<v
   await Promise.all([
     requests.hold({ domain: 'tail/held', ttlMs: DAY_MS - 1, metadata: { job: '42' } }),
     requests.hold({ domain: SEMAPHORE.name, slots: SEMAPHORE.slots }),
+    requests.hold({ domain: 'tail/expired-sibling' }),
     requests.wait('second waiter', { minHoldMs: 1 }),
     requests.hold({ domain: 'catalog', shared: true }),
     endThree(),
