@@ -22,7 +22,8 @@ class OnVersion10 extends FencepostContainer {
   }
 
   override withStartupTimeout(startupTimeout: number): this {
-    return Object.assign(this, { startupTimeout });
+    Object.assign(this, { startupTimeout });
+    return this;
   }
 }
 
