@@ -1,15 +1,19 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
-import type { AcquireCall, Answer, LeaseRef } from '../../src/base/api.js';
+import type { AcquireCall, Answer, LeaseRef, LeaseView } from '../../src/base/api.js';
 import type { Domain, RequestId } from '../../src/base/ids.js';
 import { nextInt } from '../../src/base/random.js';
 import { PLAIN } from '../support/answers.js';
-import { epochAt } from './child-config.js';
+import { epochAt, SHARED_PREFIX } from './child-config.js';
 import { now } from './clock.js';
+import type { ClientCall } from './events.js';
 import { type CallPorts, RecordedCalls } from './recorded-calls.js';
 
 /** The number of domains that callers compete for in one epoch. */
 const DOMAINS = 6;
+/** Fewer domains make readers overlap. */
+const SHARED_DOMAINS = 3;
+
 /**
  * A client that makes plain gRPC calls to random nodes, without the client library. It retries under the same request
  * id and sometimes sends a call twice at once. Every call is recorded, so the history of its domains is complete.
@@ -17,8 +21,11 @@ const DOMAINS = 6;
 export class Caller {
   readonly #ports: CallPorts;
   readonly #calls: RecordedCalls;
+  readonly #mixed: boolean;
 
-  constructor(ports: CallPorts) {
+  /** A `mixed` caller takes both shared and exclusive leases. */
+  constructor(ports: CallPorts, modes: 'exclusive' | 'mixed') {
+    this.#mixed = modes === 'mixed';
     this.#ports = ports;
     this.#calls = new RecordedCalls(ports);
   }
@@ -33,27 +40,34 @@ export class Caller {
 
   async #runTenure(): Promise<void> {
     const requestId = randomUUID() as RequestId;
+    const [prefix, domains] = this.#mixed ? [SHARED_PREFIX, SHARED_DOMAINS] : ['called/', DOMAINS];
     const call: AcquireCall = {
       type: 'acquire',
-      domain: `called/${epochAt(now())}/${this.#randomInt(1, DOMAINS)}` as Domain,
+      domain: `${prefix}${epochAt(now())}/${this.#randomInt(1, domains)}` as Domain,
       requestId,
       // Responses show a lease's holder but not its request id, so the checker needs a unique holder for each request.
       holder: `${this.#ports.name} ${requestId}`,
       ttlMs: this.#randomInt(3_000, 4_000),
       metadata: [],
       ...PLAIN,
+      ...(this.#mixed && this.#randomInt(0, 2) > 0 && { shared: true }),
       seenRevision: this.#calls.seenRevision,
     };
     const { domain } = call;
-    const lease = grantedLease(await this.#calls.sendWithRetries(call));
-    if (lease === undefined) {
-      if (this.#randomInt(0, 1) === 0) await this.#calls.send({ type: 'get', domain, freshness: 'linearizable' });
+    const grant = grantedLease(await this.#calls.sendWithRetries(call));
+    if (grant === undefined) {
+      // A reader with an unknown outcome could join unseen at any later time, and each one multiplies the search.
+      if (call.shared) await this.#sendUntilResponse({ type: 'withdraw', domain, requestId });
+      else if (this.#randomInt(0, 1) === 0) await this.#calls.send({ type: 'get', domain, freshness: 'linearizable' });
       else await this.#calls.sendWithRetries({ type: 'withdraw', domain, requestId });
       return;
     }
+    const presented = { domain: grant.domain, token: grant.token };
+    const lease = grant.share ?? presented;
     for (let steps = this.#randomInt(0, 8); steps > 0 && !this.#ports.stopped(); steps--) {
-      await pause(this.#randomInt(20, 700));
-      if (!(await this.#use(call, lease))) return;
+      // Short tenures let a domain change its mode often between two faults.
+      await pause(this.#randomInt(20, this.#mixed ? 100 : 700));
+      if (!(await this.#use(call, lease, presented))) return;
     }
     const end = this.#randomInt(0, 9);
     if (end < 8) await this.#calls.sendWithRetries({ type: 'release', lease });
@@ -62,14 +76,18 @@ export class Caller {
     if (this.#randomInt(0, 2) === 0) await this.#calls.sendWithRetries(call);
   }
 
+  async #sendUntilResponse(call: ClientCall): Promise<void> {
+    while (!this.#ports.stopped()) if ((await this.#calls.sendWithRetries(call)) !== undefined) return;
+  }
+
   /** Makes one random call about the lease. Returns false if the lease has ended. */
-  async #use(call: AcquireCall, lease: LeaseRef): Promise<boolean> {
+  async #use(call: AcquireCall, lease: LeaseRef, presented: LeaseRef): Promise<boolean> {
     switch (this.#randomInt(0, 5)) {
       case 0:
-        await this.#calls.send({ type: 'get', domain: lease.domain, freshness: 'linearizable' });
+        await this.#calls.send({ type: 'get', domain: call.domain, freshness: 'linearizable' });
         return true;
       case 1:
-        return mayBeLive(await this.#calls.send({ type: 'verify', lease, freshness: 'linearizable' }));
+        return mayBeLive(await this.#calls.send({ type: 'verify', lease: presented, freshness: 'linearizable' }));
       case 2:
         return mayBeLive(await this.#calls.sendWithRetries(call));
       default:
@@ -82,10 +100,8 @@ export class Caller {
   }
 }
 
-function grantedLease(response: Answer | undefined): LeaseRef | undefined {
-  if (response?.type !== 'acquire' || response.outcome.type !== 'granted') return undefined;
-  const { domain, token } = response.outcome.lease;
-  return { domain, token };
+function grantedLease(response: Answer | undefined): LeaseView | undefined {
+  return response?.type === 'acquire' && response.outcome.type === 'granted' ? response.outcome.lease : undefined;
 }
 
 /** Returns false only if the response shows that the lease has ended. Without a response it may still be live. */

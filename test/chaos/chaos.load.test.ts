@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { goMissing } from '../process/go/toolchain.js';
 import { Child } from '../process/harness/child.js';
 import { ROOT } from '../process/harness/package.js';
 
@@ -18,6 +19,9 @@ it(
     const [, grants = '0', claims = '0', writes = '0'] =
       /grants (\d+), claims (\d+), writes (\d+)/.exec(text) ?? expect.fail(text);
     for (const count of [grants, claims, writes]) expect(Number(count), text).toBeGreaterThan(0);
+    expect(text).toMatch(
+      goMissing === undefined ? /^Porcupine: \d+ calls .* are linearizable/m : /^skipped +Porcupine/m,
+    );
     const made = [...text.matchAll(/^ +(\d+) {2}\S/gm)].reduce((sum, [, count]) => sum + Number(count), 0);
     expect(made, text).toBeGreaterThan(3);
     expect(text, 'a fault with a count of zero').not.toMatch(/^ +0 {2}\S/m);

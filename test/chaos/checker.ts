@@ -1,7 +1,7 @@
 import type { Answer } from '../../src/base/api.js';
 import { slotOf } from '../../src/base/domain.js';
 import type { Domain } from '../../src/base/ids.js';
-import { POOL_SLOTS } from './child-config.js';
+import { POOL_SLOTS, SHARED_PREFIX } from './child-config.js';
 import { DomainFacts, type LeaseFacts } from './domain-facts.js';
 import type { Applied, CallStarted, ClientCall, ClientEvent, CallEnded, Granted, Observed } from './events.js';
 import { DomainHistory } from './history.js';
@@ -57,6 +57,8 @@ export class ChaosChecker {
     undecided: 0,
     losses: new Map(),
   };
+  /** The request ids of the readers that were granted a domain which other readers held. */
+  readonly joinedReaders = new Set<string>();
   readonly #observers = new ObserverChecker((message) => {
     this.violations.add(message);
   });
@@ -73,6 +75,7 @@ export class ChaosChecker {
       case 'began':
         this.counts.calls++;
         this.#pendingCalls.set(event.op, event);
+        if (mayBeShared(event.call)) return;
         this.#historyOf(event.call).began(event);
         this.#onCallStarted(event);
         return;
@@ -185,9 +188,14 @@ export class ChaosChecker {
     const began = this.#pendingCalls.get(event.op);
     if (began === undefined) throw new Error(`call ${event.op} ended but has no start event`);
     this.#pendingCalls.delete(event.op);
-    this.#historyOf(began.call).ended(event);
     if (event.answer === undefined) this.counts.unanswered++;
-    else this.#onResponse(began, event.answer, event.at);
+    if (event.answer?.type === 'acquire' && event.answer.outcome.type === 'granted') {
+      const { share, token } = event.answer.outcome.lease;
+      if (share !== undefined && share.token !== token) this.joinedReaders.add(event.answer.requestId);
+    }
+    if (mayBeShared(began.call)) return;
+    this.#historyOf(began.call).ended(event);
+    if (event.answer !== undefined) this.#onResponse(began, event.answer, event.at);
   }
 
   #onResponse({ call, at: from, actor }: CallStarted, response: Answer, to: number): void {
@@ -266,6 +274,11 @@ export class ChaosChecker {
     this.#histories.set(domain, history);
     return history;
   }
+}
+
+/** The rules of this checker assume one holder at a time, so it leaves domains with readers to Porcupine. */
+function mayBeShared(call: ClientCall): boolean {
+  return domainOf(call).startsWith(SHARED_PREFIX);
 }
 
 /** Returns the domain of a call. A recorded renewal names only one lease. */

@@ -15,6 +15,8 @@ export interface WorkerConfig {
   /** The number of loops that use the client library. `callers` is the number that make plain gRPC calls. */
   readonly holders: number;
   readonly callers: number;
+  /** The number of further callers that mix shared and exclusive leases. Only Porcupine checks their calls. */
+  readonly sharers: number;
 }
 
 /** For `resource.ts`. */
@@ -30,6 +32,9 @@ export interface ResourceConfig {
 
 /** Clients switch to new domains this often, in milliseconds. That keeps each history short enough to check in full. */
 export const EPOCH_MS = 15_000;
+
+/** The prefix of the domains that have shared leases. */
+export const SHARED_PREFIX = 'shared/';
 
 /** The number of slots of every semaphore. */
 export const POOL_SLOTS = 3;

@@ -66,7 +66,7 @@ function report({ violations, counts, faults, skipped, traceDir, tookMs }: Chaos
       `linearizability was decided for only ${counts.searched} calls and undecided for ${counts.undecided}`,
     );
   if (process.env['FENCEPOST_FORBID_SKIPS'] === '1')
-    problems.push(...skipped.map((text) => `FENCEPOST_FORBID_SKIPS=1 forbids skipping a fault: ${text}`));
+    problems.push(...skipped.map((text) => `FENCEPOST_FORBID_SKIPS=1 forbids skipping ${text}`));
   for (const text of problems.slice(0, 20)) console.log(`VIOLATION  ${text}`);
   if (traceDir !== undefined) console.log(`the traces are in ${traceDir}`);
   console.log(

@@ -1,9 +1,11 @@
 /** One chaos run: it injects faults for a while, then heals everything and checks that the cluster works again. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { randomUUID } from 'node:crypto';
+import { join } from 'node:path';
 import type { Domain, RequestId } from '../../src/base/ids.js';
 import { createRandom, nextInt, nextUint32, type Random } from '../../src/base/random.js';
 import { ZERO_REVISION } from '../../src/base/revision.js';
+import { goMissing, run } from '../process/go/toolchain.js';
 import { PLAIN } from '../support/answers.js';
 import { until } from '../support/until.js';
 import { type Counts, ChaosChecker } from './checker.js';
@@ -22,6 +24,7 @@ import { Testbed, type TestbedSettings } from './testbed.js';
 const RECOVERY_TIMEOUT_MS = 120_000;
 /** How long a run may go on past its duration to inject the faults that are still due. */
 const OVERTIME_MS = 600_000;
+const MIN_JOINED_READERS = 20;
 const CHECK_INTERVAL_MS = 2_000;
 const REPORT_MS = 30_000;
 
@@ -41,7 +44,7 @@ export interface ChaosResult {
   readonly counts: Counts;
   /** How often each kind of fault was injected. A kind that never was has a count of zero. */
   readonly faults: ReadonlyMap<string, number>;
-  /** The faults that this machine cannot inject, each with the reason. */
+  /** The faults and checks that this machine cannot run, each with the reason. */
   readonly skipped: readonly string[];
   /** The directory with the traces. Undefined if there was no violation, in which case they are deleted. */
   readonly traceDir: string | undefined;
@@ -63,6 +66,7 @@ export async function runChaos(settings: ChaosSettings): Promise<ChaosResult> {
   const checker = new ChaosChecker();
   const faults = new Map<string, number>();
   const skipped = typeof testbed.disk === 'string' ? [`disk full: ${testbed.disk}`] : [];
+  if (goMissing !== undefined) skipped.push(`Porcupine: ${goMissing}`);
   const found = (): string[] => [...checker.violations, ...testbed.violations()];
   const { end } = settings;
   /** Returns true if `work` succeeds. A failure counts as a violation and ends fault injection. */
@@ -101,11 +105,12 @@ export async function runChaos(settings: ChaosSettings): Promise<ChaosResult> {
     };
     const monitoring = guarded(monitor(testbed, checker, settings.print, checkForEnd, done.signal));
     const succeeded = await Promise.all(injecting);
-    if (succeeded.every((each) => each) && found().length === 0) await guarded(heal(testbed));
+    if (succeeded.every((each) => each) && found().length === 0) await guarded(heal(testbed, checker));
     done.abort();
     await monitoring;
     for (const event of testbed.tail.read(true)) checker.add(event);
     checker.check(Infinity);
+    if (goMissing === undefined && found().length === 0) await guarded(checkWithPorcupine(testbed, settings));
   } finally {
     await testbed.close(found().length > 0);
   }
@@ -115,12 +120,22 @@ export async function runChaos(settings: ChaosSettings): Promise<ChaosResult> {
 }
 
 /** Ends all faults. Then every node must serve, the clients must exit cleanly, and all states must converge. */
-async function heal(testbed: Testbed): Promise<void> {
+async function heal(testbed: Testbed, checker: ChaosChecker): Promise<void> {
   testbed.log('all faults have ended');
   testbed.nodes.heal();
   await untilServing(testbed);
+  // Porcupine needs readers that overlap, and a busy machine may have granted little between the faults.
+  await until(`${MIN_JOINED_READERS} readers to join others`, () => checker.joinedReaders.size >= MIN_JOINED_READERS, {
+    limitMs: RECOVERY_TIMEOUT_MS,
+  });
   await Promise.all(testbed.workers.map((worker) => worker.end(RECOVERY_TIMEOUT_MS)));
   await testbed.nodes.untilEqual(RECOVERY_TIMEOUT_MS);
+}
+
+/** Gives the event logs to Porcupine, an independent linearizability checker. Throws unless it accepts them. */
+async function checkWithPorcupine({ home }: Testbed, settings: ChaosSettings): Promise<void> {
+  const report = await run(['go', 'run', '.', home], join(settings.package, 'test/chaos/porcupine'));
+  settings.print(report.trimEnd());
 }
 
 /** Injects the faults of one lane, with a pause before each, until `end` is aborted. */

@@ -18,6 +18,7 @@ import { Tail } from './tail.js';
 const WORKERS = 4;
 const HOLDERS = 3;
 const CALLERS = 3;
+const SHARERS = 2;
 
 /** The settings of a {@link Testbed}. */
 export interface TestbedSettings {
@@ -81,6 +82,7 @@ export class Testbed {
         package: settings.package,
         holders: HOLDERS,
         callers: CALLERS,
+        sharers: SHARERS,
       };
       let starts = 0;
       const nextConfig = (): WorkerConfig => ({

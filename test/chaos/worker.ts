@@ -34,9 +34,9 @@ for (let at = 1; at <= config.holders; at++) {
   const own = { name: `${config.name}/holder-${at}`, random: createRandom(nextUint32(random)) };
   loops.push(hold({ ...own, client, eventLog, resource: config.resource, stopped }));
 }
-for (let at = 1; at <= config.callers; at++) {
+for (let at = 1; at <= config.callers + config.sharers; at++) {
   const own = { name: `${config.name}/caller-${at}`, random: createRandom(nextUint32(random)) };
-  loops.push(new Caller({ ...own, channels, eventLog, stopped }).run());
+  loops.push(new Caller({ ...own, channels, eventLog, stopped }, at > config.callers ? 'mixed' : 'exclusive').run());
 }
 const own = { name: `${config.name}/keeper`, random: createRandom(nextUint32(random)) };
 loops.push(new BulkHolder({ ...own, channels, eventLog, stopped }).run());

@@ -67,6 +67,7 @@ export class Load {
       eventLog: this.#tail.open(name),
       holders: 4,
       callers: 3,
+      sharers: 0,
     });
     await this.#runInside('inside', programs, 'worker.mjs', {
       ...common('inside'),
