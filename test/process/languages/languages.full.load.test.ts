@@ -1,4 +1,7 @@
-/** Runs the workers of `cluster/examples` side by side, against three real nodes and a real PostgreSQL. */
+/**
+ * Runs the workers of `cluster/examples` side by side, against three real nodes and a real PostgreSQL. The shell workers
+ * start buf for every call, which misses their timeouts when another test takes the CPU.
+ */
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it, type TestContext, vi } from 'vitest';
 import { type Client, connect } from '../../../src/client/index.js';
