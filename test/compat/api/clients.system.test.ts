@@ -36,7 +36,7 @@ describe('the programs that read the declarations', { timeout: TEST_LIMIT_MS }, 
   it('pass ruff', async (context) => {
     if (pythonMissing !== undefined) context.skip(pythonMissing);
     const ruff = [await pythonWith(), '-m', 'ruff'];
-    const args = ['--no-cache', '--config', 'pyproject.toml', READERS];
+    const args = ['--no-cache', '--config', 'pyproject.toml', join(ROOT, 'test/compat')];
     expect(await output([...ruff, 'check', ...args], PACKAGE)).toContain('All checks passed');
     expect(await output([...ruff, 'format', '--check', ...args], PACKAGE)).toContain('already formatted');
   });

@@ -1,0 +1,55 @@
+/** A checkout of the last release, in which the npm package is the current build. */
+import { readdirSync, readFileSync } from 'node:fs';
+import { cp, symlink, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { TestContext } from 'vitest';
+import { ROOT } from '../../process/harness/package.js';
+import { temporaryFolder } from '../../support/cleanup.js';
+import { CURRENT } from '../build.js';
+import { extractCommit, requireRelease } from '../history.js';
+import { LAST_RELEASE } from '../releases.js';
+
+/** Only a broken run of one language's tests takes so long. */
+export const LIMIT_MS = 1_800_000;
+
+export interface Checkout {
+  readonly root: string;
+  /** The source files behind the release's exports, relative to the root. */
+  readonly entryPoints: readonly string[];
+}
+
+interface Manifest {
+  readonly exports: Record<string, string | { readonly default: string }>;
+}
+
+/**
+ * Each entry point in `src` forwards to the current build. The rest of `src` stays as it was released, so that a
+ * refactoring cannot break the release's test harness. The folder is deleted after the test.
+ */
+export async function checkOutLastRelease(context: TestContext): Promise<Checkout> {
+  await requireRelease(LAST_RELEASE, context);
+  const root = temporaryFolder();
+  await extractCommit(LAST_RELEASE.commit, root);
+  const { exports } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as Manifest;
+  const entryPoints = [];
+  for (const [path, target] of Object.entries(exports)) {
+    const specifier = join('fencepost', path);
+    if (typeof target !== 'string') {
+      const source = target.default.replace(/^\.\/dist\/(.*)\.js$/, 'src/$1.ts');
+      await writeFile(join(root, source), `export * from '${specifier}';\n`);
+      entryPoints.push(source);
+    } else if (!path.includes('*')) await cp(CURRENT.resolve(specifier), join(root, target));
+  }
+  for (const name of ['dist', 'proto']) await cp(join(ROOT, name), join(root, name), { recursive: true });
+  for (const name of ['node_modules', 'test/servers/node_modules']) await symlink(join(ROOT, name), join(root, name));
+  return { root, entryPoints };
+}
+
+/** Returns the files under `folder` whose names end with `suffix`. */
+export function filesUnder(folder: string, suffix: string): string[] {
+  return readdirSync(folder, { withFileTypes: true }).flatMap((entry) => {
+    const path = join(folder, entry.name);
+    if (entry.isDirectory()) return filesUnder(path, suffix);
+    return path.endsWith(suffix) ? [path] : [];
+  });
+}

@@ -1,0 +1,74 @@
+/** The last release's tests of the Java client. They are compiled for the release, and run on the current classes. */
+import { cp, readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { Child } from '../../process/harness/child.js';
+import { ENVIRONMENT, executableIn } from '../../process/harness/package.js';
+import { serversMissing, startDatabases } from '../../process/java/servers.js';
+import { javaCommand, javaMissing, QUICK_JAVA } from '../../process/java/toolchain.js';
+import { checkOutLastRelease, filesUnder, LIMIT_MS } from './checkout.js';
+import { prune, rewrite } from './prune.js';
+import { expectCompatible, junitResults } from './results.js';
+import { runConformance } from './vitest.js';
+
+/** Tests use this private class only as a tool, to start threads. */
+const TASK = 'client/src/main/java/dev/fencepost/Task.java';
+/** Replaces a client on the private fake clock, for the tests that never move it. That client's calls never time out. */
+const REAL_CLIENT = 'FencepostClient.builder().endpoints($1).callTimeout(java.time.Duration.ofSeconds(90)).connect();';
+
+/** Moves the tests into the package `released`, prunes them, and returns the folder of their classes. */
+async function compileTests(cwd: string, libraries: string): Promise<string> {
+  const javac = (...words: string[]): Child =>
+    new Child('javac', ['-encoding', 'UTF-8', '-proc:none', '-Xmaxerrs', '9999', ...words], {
+      cwd,
+      env: { ...ENVIRONMENT, ...QUICK_JAVA },
+    });
+  const sources = filesUnder(cwd, '.java').filter((file) => file.includes('/src/main/'));
+  await javac('-cp', libraries, '-d', 'client-classes', ...sources).success();
+
+  await cp(join(cwd, TASK), join(cwd, 'tests/Task.java'));
+  const tests = filesUnder(join(cwd, 'tests'), '.java');
+  for (const file of tests)
+    rewrite(file, (text) =>
+      text
+        .replace(/^package (.*);\n/m, 'package released;\nimport $1.*;')
+        .replaceAll('import static dev.fencepost.', 'import static released.')
+        .replace(/\bclock\.connect\((.*)\);/g, REAL_CLIENT),
+    );
+  await prune(cwd, () => javac('-cp', `client-classes:${libraries}`, '-d', 'test-classes', ...tests));
+  return join(cwd, 'test-classes');
+}
+
+test("the last release's Java tests pass", { timeout: LIMIT_MS }, async (context) => {
+  if (javaMissing !== undefined || serversMissing) context.skip(javaMissing ?? 'needs the SQL servers');
+  const checkout = await checkOutLastRelease(context);
+  const [java = '', ...flags] = await javaCommand();
+  // The last flag is the class path, which starts with the current tests.
+  const current = flags.pop()?.replace(/^.*?:/, '') ?? '';
+  flags.push(`${await compileTests(join(checkout.root, 'clients/java'), current)}:${current}`);
+
+  const started: AsyncDisposable[] = [];
+  context.onTestFinished(async () => {
+    for (const each of started.reverse()) await each[Symbol.asyncDispose]();
+  });
+  const cwd = checkout.root;
+  const env = {
+    ...ENVIRONMENT,
+    FENCEPOST_TEST_COMMAND: await executableIn(cwd),
+    TEST_DATABASES: (await startDatabases(started)).join('\n'),
+  };
+  const words = [
+    '-Djava.util.concurrent.ForkJoinPool.common.parallelism=2',
+    ...['org.junit.platform.console.ConsoleLauncher', 'execute', '--select-package=released', '--reports-dir=.'],
+    '--config=junit.jupiter.execution.timeout.default=90s',
+  ];
+  await using junit = new Child(java, [...flags, ...words], { cwd, env, timeout: LIMIT_MS });
+  const conformance = await runConformance(checkout, 'GRPC', [java, ...flags, 'released.Adapter']);
+  expect((await junit.result()).stdout, junit.output).toContain(' 0 containers failed');
+  const results = junitResults(await readFile(join(cwd, 'TEST-junit-jupiter.xml'), 'utf8'));
+  expectCompatible('java', {
+    client: results.filter(({ name }) => !name.includes('FenceTest')),
+    guards: results.filter(({ name }) => name.includes('FenceTest')),
+    conformance,
+  });
+});

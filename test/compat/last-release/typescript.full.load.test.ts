@@ -1,0 +1,67 @@
+/** The last release's tests of the TypeScript client, the guards and the commands, selected by their imports. */
+import { existsSync, readFileSync } from 'node:fs';
+import { dirname, join, relative } from 'node:path';
+import { test } from 'vitest';
+import { type Checkout, checkOutLastRelease, filesUnder, LIMIT_MS } from './checkout.js';
+import { expectCompatible } from './results.js';
+import { runConformance, runVitest } from './vitest.js';
+
+/** The paths of each suite's candidates. */
+const SUITES = {
+  client: /^test\/(client\/|testing\/cluster)/,
+  guards: /^test\/guard\//,
+  commands: /^test\/(cli\/|testing\/control|process\/(commands\/|drill\/ledger))/,
+};
+const LEFT_OUT = [
+  // The benchmark is no part of the package.
+  '/bench.',
+  // These tests take minutes.
+  '/galera.',
+  '/service-races.',
+  // This test reloads a module, which Vitest can do only with sources.
+  '/two-copies.',
+];
+/** The code under test. All of it is private, except for the entry points. */
+const SUBJECT = /^src\/(client|guard|cli)\//;
+/** Private modules that tests use only as tools. Those tests get the released module. */
+const TOOLS = [
+  'src/cli/dev/local-cluster.ts',
+  'src/cli/supervise/process-table.ts',
+  'src/guard/conformance/check.ts',
+  'src/guard/core/fence.ts',
+  'src/guard/core/mutex.ts',
+  'src/guard/postgres/admin/store.ts',
+];
+
+/** Whether a test file and its helpers import no private code of the subject. */
+function isPublic({ root, entryPoints }: Checkout, file: string): boolean {
+  const reached = new Set([file]);
+  for (const path of reached) {
+    if (!path.startsWith('test/') || !existsSync(join(root, path))) continue;
+    const imports = readFileSync(join(root, path), 'utf8').matchAll(
+      /^(?:import|export) (?!type )[^;]*?'(\.\S+)\.js'/gm,
+    );
+    for (const [, target = ''] of imports) reached.add(join(dirname(path), `${target}.ts`));
+  }
+  return [...reached].every((path) => !SUBJECT.test(path) || entryPoints.includes(path) || TOOLS.includes(path));
+}
+
+test("the last release's TypeScript tests pass", { timeout: LIMIT_MS }, async (context) => {
+  const checkout = await checkOutLastRelease(context);
+  const { root } = checkout;
+  const selected = filesUnder(join(root, 'test'), '.test.ts')
+    .map((path) => relative(root, path))
+    .filter((path) => Object.values(SUITES).some((suite) => suite.test(path)))
+    .filter((path) => !LEFT_OUT.some((name) => path.includes(name)) && isPublic(checkout, path));
+  const adapter = [process.execPath, 'test/process/conformance/typescript-adapter.mjs', root];
+  const [results, conformance] = await Promise.all([
+    runVitest(checkout, selected),
+    runConformance(checkout, 'GRPC', adapter),
+  ]);
+  expectCompatible('typescript', {
+    ...Object.fromEntries(
+      Object.entries(SUITES).map(([suite, paths]) => [suite, results.filter(({ name }) => paths.test(name))]),
+    ),
+    conformance,
+  });
+});
