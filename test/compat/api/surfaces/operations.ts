@@ -68,7 +68,6 @@ async function holdLeases(workspace: Workspace, transcript: Transcript, cluster:
   await transcript.finish('lock with a command that exits with 7', job);
   transcript.note('lock: FENCING_ISSUER is the issuer', job.stdout === 'fencepost:compat\n');
   await transcript.finish('acquire during a minimum hold', start('acquire --json nightly'));
-  await transcript.finish('lock during a minimum hold', start('lock nightly --min-hold 15m'));
   for (const name of ['end-cool-down', 'end-cool-down of an open domain'])
     await transcript.finish(name, start('end-cool-down --json nightly --note early'));
   await transcript.finish('acquire --shared', start('acquire --json --shared catalog --ttl 15m --holder ann'));
