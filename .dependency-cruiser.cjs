@@ -124,7 +124,7 @@ module.exports = {
     only(
       'testing',
       '^src/testing/(?!memory-)',
-      '^src/(testing|node|client|base)/',
+      '^src/(testing|node|client|watchdog|base)/',
       'The test server is an embedded node and a client.',
     ),
     only(
@@ -133,11 +133,12 @@ module.exports = {
       '^src/(testing/memory-|replica|raft|lease|base|wire/record)',
       'The in-memory store depends only on the core and the record codecs.',
     ),
+    only('watchdog', '^src/watchdog/', '^src/watchdog/', 'The watchdog process must start fast.'),
     only('testcontainers', '^src/testcontainers/', '^src/(testcontainers|base)/', 'The nodes run in the image.'),
     only(
       'cli',
       '^src/cli/',
-      '^src/(cli|node|client|guard|testing|base)/',
+      '^src/(cli|node|client|guard|testing|watchdog|base)/',
       'The command line uses the node, the client, the guards and the test cluster.',
     ),
     {

@@ -53,7 +53,7 @@ export const spec: CommandSpec = {
     try {
       return await runLocalCluster(
         await loadOrCreateNodes(temporaryDir, Number(nodes)),
-        { folder: undefined },
+        { folder: temporaryDir, temporary: true },
         io,
         stop,
       );

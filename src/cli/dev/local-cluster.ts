@@ -2,16 +2,16 @@
  * Runs a local cluster for `npm start` and `fencepost dev`. Each node is a `fencepost start` process. This module
  * starts the nodes, prints their logs, suggests commands once there is a leader, and stops the nodes.
  */
-import { type ChildProcess, spawn } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
 import { createServer } from 'node:net';
 import { createInterface } from 'node:readline';
 import { setTimeout as pause } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
 import { parseAddress } from '../../base/address.js';
 import { DEFAULT_ENDPOINTS, ENDPOINTS_VARIABLE } from '../../base/endpoints.js';
 import { NO_HTTP, type NodeConfig } from '../../node/config/types.js';
 import { UsageError } from '../../node/config/usage-error.js';
-import { withoutSettings } from '../../testing/processes/config.js';
+import { packageRoot } from '../../testing/package-root.cjs';
+import { Launcher, spawnNode } from '../../testing/processes/launcher.js';
 import { leaderOf, type NodeStatus, queryEndpoints } from '../cluster/survey.js';
 import type { Io } from '../io.js';
 import { type Cell, pairs, toned } from '../output/table.js';
@@ -33,8 +33,10 @@ const STATUS_TIMEOUT_MS = 1_000;
 
 /** Whether and where the data is kept after the run. */
 export interface DataRetention {
-  /** The directory to delete for a fresh start, or undefined if the data is temporary. */
-  readonly folder: string | undefined;
+  /** The directory to delete for a fresh start. */
+  readonly folder: string;
+  /** Whether the end of the run deletes it. */
+  readonly temporary?: boolean;
 }
 
 interface NodeProcess {
@@ -56,7 +58,9 @@ export async function runLocalCluster(
   const log = new StartupLog((line) => {
     io.out(line);
   });
-  const running = nodes.map((node) => start(node, io, log, stop));
+  const folder = retention.temporary === true ? retention.folder : undefined;
+  const launcher = new Launcher({ stopSignal: 'SIGTERM', killAfterMs: STOP_MS, folder });
+  const running = nodes.map((node) => start(node, launcher, io, log, stop));
   const allEnded = Promise.all(running.map((one) => one.ended));
   const stopped = new Promise<void>((resolve) => {
     stop.addEventListener('abort', () => {
@@ -69,7 +73,10 @@ export async function runLocalCluster(
   await Promise.race([stopped, allEnded]);
   cancelled.abort();
   await announced;
-  const codes = await stopAll(running, allEnded, io);
+  await launcher.close(() => {
+    io.err(`Killing the nodes that did not stop within ${STOP_MS / 1_000} s.`);
+  });
+  const codes = await allEnded;
   return stop.aborted ? 0 : Math.max(...codes.map((code) => (code < 0 ? 1 : code)));
 }
 
@@ -110,35 +117,24 @@ export function isFree(address: string): Promise<boolean> {
   });
 }
 
-function start(node: LocalNode, io: Io, log: StartupLog, stop: AbortSignal): NodeProcess {
-  const main = fileURLToPath(new URL('../main.js', import.meta.url));
-  const preload = new URL('end-with-parent.js', import.meta.url).href;
-  const child = spawn(process.execPath, ['--import', preload, main, 'start', '--config', node.file], {
-    // A separate process group keeps Ctrl-C from reaching the node. This process then shuts the node down cleanly.
-    detached: true,
-    windowsHide: true,
-    stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
-    env: withoutSettings(io.environment),
-  });
+function start(node: LocalNode, launcher: Launcher, io: Io, log: StartupLog, stop: AbortSignal): NodeProcess {
+  const child = spawnNode(packageRoot(), ['start', '--config', node.file], io.environment);
   const name = node.config.nodeId;
-  for (const stream of [child.stdout, child.stderr].filter((each) => each !== null))
-    createInterface({ input: stream }).on('line', (line) => {
+  if (child.stderr !== null)
+    createInterface({ input: child.stderr }).on('line', (line) => {
       const shown = `${toned(name, 'strong', io.colour)}  ${readableLine(line, io.colour)}`;
       if (isRoutine(line)) log.routine(shown);
       else log.important(shown);
     });
-  const ended = new Promise<number>((resolve) => {
-    child.once('error', (error) => {
-      io.err(`${name} could not be started: ${error.message}`);
-      resolve(-1);
-    });
-    child.once('exit', (code, signal) => {
-      const again = stop.aborted
-        ? ''
-        : `; to start it again: ${commandName(process.cwd())} start --config ${node.file}`;
-      log.important(`${toned(name, 'strong', io.colour)}  ended (${signal ?? `exit code ${code ?? 0}`})${again}`);
-      resolve(code ?? -1);
-    });
+  child.once('error', (error) => {
+    io.err(`${name} could not be started: ${error.message}`);
+  });
+  const ended = launcher.adopt(child).then((end) => {
+    const again = stop.aborted ? '' : `; to start it again: ${commandName(process.cwd())} start --config ${node.file}`;
+    log.important(
+      `${toned(name, 'strong', io.colour)}  ended (${typeof end === 'string' ? end : `exit code ${end}`})${again}`,
+    );
+    return typeof end === 'string' ? -1 : end;
   });
   return { node, process: child, ended };
 }
@@ -219,9 +215,9 @@ function nextSteps(
       ? `\n  ${windows ? 'Stop-Process' : 'kill -9'} PID   # kill the leader that status shows, then run status and acquire again`
       : '';
   const command = commandName(process.cwd());
-  const { folder } = retention;
+  const { folder, temporary } = retention;
   const after =
-    folder === undefined
+    temporary === true
       ? 'the data is then deleted (use --data-dir to keep it).'
       : `the data is kept for the next run. To start over, delete ${folder} after stopping them.`;
   return `
@@ -235,17 +231,4 @@ Try in another terminal, in this folder:${usual ? '' : `\n  ${setEndpoints}`}
 
 Ctrl-C here stops the nodes; ${after}
 `;
-}
-
-/** Sends SIGTERM to every node, and SIGKILL to those that are still running after {@link STOP_MS}. */
-async function stopAll(running: readonly NodeProcess[], allEnded: Promise<number[]>, io: Io): Promise<number[]> {
-  for (const one of running) one.process.kill('SIGTERM');
-  const late = new AbortController();
-  const timer = pause(STOP_MS, 'late' as const, { signal: late.signal }).catch(() => 'ended' as const);
-  if ((await Promise.race([allEnded, timer])) === 'late') {
-    io.err(`Killing the nodes that did not stop within ${STOP_MS / 1_000} s.`);
-    for (const one of running) one.process.kill('SIGKILL');
-  }
-  late.abort();
-  return await allEnded;
 }

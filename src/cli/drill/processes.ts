@@ -7,8 +7,8 @@ import { withoutSettings } from '../../testing/processes/config.js';
 import type { Io } from '../io.js';
 import { printable } from '../output/printable.js';
 import { type CommandEnd, endOf, type Launched, withMark } from '../supervise/launch.js';
-import { Members } from '../supervise/members.js';
-import { Watchdog } from '../supervise/watchdog.js';
+import { Members } from '../../watchdog/members.js';
+import { Watchdog } from '../../watchdog/watchdog.js';
 
 /** The longest wait for a killed command's last output. A descendant that has escaped may keep the pipes open. */
 const OUTPUT_MS = 1_000;

@@ -17,7 +17,7 @@ import { inheritedDescriptors } from '../supervise/descriptors.js';
 import { Signals } from '../supervise/signals.js';
 import { type Outcome, supervise } from '../supervise/supervise.js';
 import { readTerminal } from '../supervise/terminal.js';
-import { Watchdog } from '../supervise/watchdog.js';
+import { Watchdog } from '../../watchdog/watchdog.js';
 import { type Job, RUN_EXIT } from './job.js';
 import { showWaiting } from './waiting.js';
 

@@ -1,8 +1,8 @@
 /** Starts the command of `run`. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
-import { MARK_VARIABLE, Members, type Scope } from './members.js';
-import { readProcess } from './process-table.js';
+import { MARK_VARIABLE, Members, type Scope } from '../../watchdog/members.js';
+import { readProcess } from '../../watchdog/process-table.js';
 
 /** How a command ended. */
 export type CommandEnd =

@@ -8,9 +8,9 @@ import { LeaseLostError } from '../../client/errors.js';
 import type { Lease } from '../../client/lease/lease.js';
 import { REASONS } from '../leases/views.js';
 import { type CommandEnd, launch, type LaunchOptions } from './launch.js';
-import type { Scope } from './members.js';
-import { machineMs } from './orders.js';
-import type { Watchdog } from './watchdog.js';
+import type { Scope } from '../../watchdog/members.js';
+import { machineMs } from '../../watchdog/orders.js';
+import type { Watchdog } from '../../watchdog/watchdog.js';
 
 /** The command to run and the way to stop it. */
 export interface SuperviseOptions extends LaunchOptions {

@@ -1,10 +1,12 @@
 /** Node processes on free loopback ports, with their data in a temporary folder. */
-import { type ChildProcess, spawn } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
+import { mkdtempSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
 import { packageRoot } from '../package-root.cjs';
-import { configText, type NodePlace, placeNodes, type Settings, withoutPreloads, withoutSettings } from './config.js';
-import { Janitor } from './janitor.js';
+import { configText, type NodePlace, placeNodes, type Settings, withoutPreloads } from './config.js';
+import { Launcher, spawnNode } from './launcher.js';
 
 /** One node of {@link NodeProcesses}. */
 export interface ProcessNode extends NodePlace {
@@ -26,7 +28,8 @@ export interface LeaderView {
 /** The nodes of one cluster. No process or file outlives the process that owns them. Use with `await using`. */
 export abstract class NodeProcesses implements AsyncDisposable {
   nodes: readonly ProcessNode[] = [];
-  readonly #janitor = new Janitor();
+  readonly #folder = mkdtempSync(resolve(tmpdir(), 'fencepost-'));
+  readonly #launcher = new Launcher({ stopSignal: 'SIGKILL', killAfterMs: 0, folder: this.#folder });
   readonly #settings: Settings;
 
   /** `settings` go into the configuration of every node, and must name the cluster. */
@@ -45,7 +48,7 @@ export abstract class NodeProcesses implements AsyncDisposable {
   /** Chooses the ports and folders of `count` nodes. Each node then needs {@link configure} and {@link start}. */
   protected async place(count: number, root = packageRoot()): Promise<void> {
     const stopped = { package: root, child: undefined, exited: Promise.resolve('never started'), log: '' };
-    this.nodes = (await placeNodes(this.#janitor.folder, count)).map((place) => ({ ...place, ...stopped }));
+    this.nodes = (await placeNodes(this.#folder, count)).map((place) => ({ ...place, ...stopped }));
   }
 
   /** Writes a node's configuration file. `more` overrides the other settings. */
@@ -59,27 +62,18 @@ export abstract class NodeProcesses implements AsyncDisposable {
   start(node: ProcessNode, ...flags: string[]): ChildProcess {
     if (node.child !== undefined) throw new Error(`${node.name} is already running`);
     const child = this.spawn(node, ['start', '--config', this.#configFile(node), ...flags]);
-    this.#janitor.watch(child);
     node.child = child;
     node.log = '';
     child.stderr?.setEncoding('utf8').on('data', (text: string) => (node.log += text));
     child.on('error', ({ message }) => (node.log += `${message}\n`));
-    node.exited = new Promise((done) => {
-      child.once('close', (code, signal) => {
-        node.child = undefined;
-        done(code ?? String(signal));
-      });
-    });
+    child.once('close', () => (node.child = undefined));
+    node.exited = this.#launcher.adopt(child);
     return child;
   }
 
   /** Runs the `fencepost` command of a node's package. */
   protected spawn(node: ProcessNode, words: readonly string[]): ChildProcess {
-    return spawn(process.execPath, [join(node.package, 'dist/cli/main.js'), ...words], {
-      env: withoutPreloads(withoutSettings(process.env)),
-      stdio: ['ignore', 'ignore', 'pipe'],
-      windowsHide: true,
-    });
+    return spawnNode(node.package, words, withoutPreloads(process.env));
   }
 
   /** Sends a signal without waiting for its effect. */
@@ -113,11 +107,10 @@ export abstract class NodeProcesses implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.kill(...this.nodes);
-    await this.#janitor.close();
+    await this.#launcher.close();
   }
 
   #configFile(node: ProcessNode): string {
-    return join(this.#janitor.folder, `${node.name}.json`);
+    return join(this.#folder, `${node.name}.json`);
   }
 }

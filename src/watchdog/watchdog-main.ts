@@ -1,8 +1,10 @@
 /**
- * The watchdog process. It stops the command when `run` cannot. Its standard input closes however `run` dies, and no
- * new deadline arrives while `run` is suspended. Descriptor 3 is the standard error of `run`.
+ * The watchdog process. It stops the command of `run`, the workers of a drill or the nodes of a local cluster when their
+ * owner cannot. Its standard input closes however the owner dies, and no new deadline arrives while the owner is
+ * suspended. Descriptor 3 is the owner's standard error.
  */
 import { write } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import { createInterface } from 'node:readline';
 import { Members } from './members.js';
 import { machineMs, type Orders } from './orders.js';
@@ -41,7 +43,7 @@ try {
     arm(orders);
   }
 } catch {
-  // `run` died in the middle of a line, or with unread input. The previous orders apply.
+  // The owner died in the middle of a line, or with unread input. The previous orders apply.
 }
 
 if (orders !== undefined && !members.isGone()) {
@@ -54,3 +56,4 @@ if (orders !== undefined && !members.isGone()) {
   clearTimeout(grace);
 }
 clearTimeout(deadline);
+if (orders?.folder !== undefined) await rm(orders.folder, { recursive: true, force: true, maxRetries: 10 });

@@ -1,11 +1,12 @@
-/** Starts and instructs the watchdog process, which stops the command if this process dies or is suspended. */
+/** Starts and instructs the watchdog process, which stops other processes if this one dies or is suspended. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { machineMs, type Orders } from './orders.js';
 
-const MAIN = fileURLToPath(new URL('watchdog-main.js', import.meta.url));
+// Tests load this module from `src`, so the path leads through the package's root.
+const MAIN = fileURLToPath(new URL('../../dist/watchdog/watchdog-main.js', import.meta.url));
 
-/** The watchdog has its own session, so a signal to the process group of `run` does not reach it. */
+/** The watchdog has its own session, so a signal to its owner's process group does not reach it. */
 export class Watchdog {
   /** Resolves with undefined when the watchdog runs, or with the reason why it did not start. */
   started: Promise<string | undefined>;
@@ -43,6 +44,7 @@ export class Watchdog {
   #start(): Promise<string | undefined> {
     const child = spawn(process.execPath, [MAIN, this.#name], {
       detached: true,
+      windowsHide: true,
       cwd: '/',
       stdio: ['pipe', 'pipe', 'ignore', 2],
       // Preloaded modules and inspector ports are meant for the user's programs.

@@ -1,6 +1,6 @@
 /** Finds and signals the processes of a command: the command itself and its descendants. */
 import { setTimeout as pause } from 'node:timers/promises';
-import { type ProcessEntry, readProcesses, readVariable } from './process-table.js';
+import { type ProcessEntry, readProcess, readProcesses, readVariable } from './process-table.js';
 
 /** The environment variable that marks the processes of a command. It lists the ids of all enclosing runs. */
 export const MARK_VARIABLE = 'FENCING_RUN';
@@ -32,8 +32,14 @@ interface TreeScope {
   readonly ownGroup?: { readonly id: number; readonly since: number } | undefined;
 }
 
+/** Processes that start no others, such as nodes. This scope works on every system. */
+interface ListScope {
+  readonly type: 'list';
+  readonly pids: readonly number[];
+}
+
 /** Says which processes belong to a command. It is plain data, so that it can be sent to the watchdog. */
-export type Scope = GroupScope | TreeScope;
+export type Scope = GroupScope | TreeScope | ListScope;
 
 /** The first interval between checks for leftover processes, in milliseconds. It doubles up to the maximum. */
 const FIRST_POLL_MS = 20;
@@ -57,6 +63,7 @@ export class Members {
   /** Sends `signal` to every member. */
   signal(signal: NodeJS.Signals): void {
     if (this.#scope?.type === 'group') send(-this.#scope.id, signal);
+    if (this.#scope?.type === 'list') for (const pid of this.#scope.pids) send(pid, signal);
     if (this.#scope?.type !== 'tree') return;
     const { groups = [] } = this.#scope;
     if (signal === 'SIGKILL' || signal === 'SIGSTOP') {
@@ -72,6 +79,11 @@ export class Members {
   isGone(): boolean {
     const scope = this.#scope;
     if (scope === undefined) return true;
+    if (scope.type === 'list') {
+      const pids = scope.pids.filter((pid) => send(pid, 0) && readProcess(pid)?.zombie !== true);
+      this.#scope = { ...scope, pids };
+      return pids.length === 0;
+    }
     // A scan is not atomic. It misses a process that forks and exits meanwhile, and the second scan finds the child.
     const runs =
       scope.type === 'group'
@@ -137,7 +149,7 @@ function groupRuns(id: number): boolean {
 }
 
 /** Returns false if the target is gone or belongs to another user. */
-function send(target: number, signal: NodeJS.Signals): boolean {
+function send(target: number, signal: NodeJS.Signals | 0): boolean {
   try {
     return process.kill(target, signal);
   } catch (error) {
