@@ -6,6 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { TEST_CLUSTER } from '../supersede.js';
 import { Link } from './link.js';
 import { type LeaderView, NodeProcesses, type ProcessNode } from './nodes.js';
+import { freePort } from './ports.js';
 
 /** The limit of a wait for a leader or a starting node, in milliseconds. It allows for a very busy machine. */
 const WAIT_MS = 60_000;
@@ -65,10 +66,17 @@ export class FaultyCluster extends NodeProcesses {
     return this.#until('a leader', quorum, () => this.leader(quorum));
   }
 
+  /** The links to a dead node close first. A follower campaigns early only if its leader's port refuses connections. */
+  override async kill(...nodes: ProcessNode[]): Promise<void> {
+    for (const { to, link } of this.#links) if (nodes.includes(to)) link.close();
+    await super.kill(...nodes);
+  }
+
   /** Starts a node again on its data, after a kill if it still runs, and waits until it responds. */
   async restart(node: ProcessNode): Promise<void> {
     await this.kill(node);
     this.#paused.delete(node);
+    for (const { to, link } of this.#links) if (to === node) await link.open();
     this.start(node);
     await this.#until(`the start of ${node.name}`, [node], () => this.status(node).catch(() => undefined));
   }
@@ -95,9 +103,11 @@ export class FaultyCluster extends NodeProcesses {
   /** Returns the address at which `from` reaches `to`. */
   async #route(from: ProcessNode, to: ProcessNode): Promise<string> {
     if (from === to) return to.peerAddress;
-    const link = new Link();
+    const port = await freePort();
+    const link = new Link(port, to.peerAddress);
     this.#links.push({ from, to, link });
-    return await link.open(to.peerAddress);
+    await link.open();
+    return `127.0.0.1:${port}`;
   }
 
   /** Polls for a value. Fails at once if one of `needed` exits. */

@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
+import { connect, createServer, type Socket } from 'node:net';
 
 /**
  * The proxy through which one node connects to another. A blocked link holds all bytes back and delivers them later,
@@ -9,17 +9,22 @@ export class Link {
   /** Maps each open socket to the one that gets its bytes. */
   readonly #sockets = new Map<Socket, Socket>();
   readonly #server = createServer({ noDelay: true });
+  readonly #port: number;
   #blocked = false;
 
-  /** Starts to forward connections to the loopback address `target`, and returns the link's own address. */
-  async open(target: string): Promise<string> {
+  /** Forwards the connections of the loopback port `port` to the loopback address `target`. */
+  constructor(port: number, target: string) {
+    this.#port = port;
     this.#server.on('connection', (near) => {
       const far = connect({ host: '127.0.0.1', port: Number(target.split(':')[1]), noDelay: true });
       this.#forward(near, far);
       this.#forward(far, near);
     });
-    await once(this.#server.listen(0, '127.0.0.1'), 'listening');
-    return `127.0.0.1:${(this.#server.address() as AddressInfo).port}`;
+  }
+
+  /** Accepts connections, also after {@link close}. */
+  async open(): Promise<void> {
+    await once(this.#server.listen(this.#port, '127.0.0.1'), 'listening');
   }
 
   setBlocked(blocked: boolean): void {
