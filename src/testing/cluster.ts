@@ -48,6 +48,12 @@ export interface TestCluster extends AsyncDisposable {
   partition(ids: readonly string[]): Promise<void>;
   /** Ends the partition. Dead and paused nodes stay so. */
   heal(): Promise<void>;
+  /**
+   * Ends the lease of a domain, slot or shard (`<name>#<k>`) now, with all its readers. The next waiter gets it at once,
+   * without a cool-down or a minimum hold. The holder finds out by its next renewal, with the reason `force_released`.
+   * Rejects if the domain is not held.
+   */
+  expire(domain: string): Promise<void>;
   /** Makes the holder of a domain stale, and returns its successor's lease, like {@link TestServer.supersede}. */
   supersede(domain: string): Promise<Lease>;
   /** Kills the nodes and deletes their folder. Idempotent. */
@@ -95,6 +101,7 @@ export async function startTestCluster(options: TestClusterOptions = {}): Promis
     resume: (node) => inject('resume', { node }),
     partition: (isolated) => inject('partition', { nodes: isolated }),
     heal: () => inject('heal'),
+    expire: (domain) => inject('expire', { domain }),
     async supersede(domain) {
       await leader();
       return await supersede((client ??= connect({ endpoints, holder: SUCCESSOR })), domain);

@@ -10,9 +10,9 @@ export const SUCCESSOR = 'fencepost/testing';
 export async function supersede(client: Client, domain: string): Promise<Lease> {
   const { lease, queueLength } = await client.get(domain);
   if (lease === undefined) throw new Error(`supersede: ${domain} is not held.`);
-  if (domain.includes('#')) throw new Error(`supersede: ${domain} is a slot; a specific slot cannot be acquired.`);
-  if (queueLength > 0)
-    throw new Error(`supersede: ${domain} has waiters; use a client's forceRelease to hand it to the next one.`);
+  if (domain.includes('#'))
+    throw new Error(`supersede: ${domain} is a slot; a specific slot cannot be acquired. Use expire to end its lease.`);
+  if (queueLength > 0) throw new Error(`supersede: ${domain} has waiters; use expire to hand it to the next one.`);
   await client.forceRelease(domain, lease.token, 'superseded by a test');
   return client.acquire(domain, { ttlMs: lease.ttlMs });
 }

@@ -151,7 +151,7 @@ describe('supersede', () => {
     const given = expect(waiting).rejects.toMatchObject({ code: 'ABORTED' });
     await expect.poll(async () => (await client.get('wanted')).queueLength).toBe(1);
     await expect(server.supersede('wanted')).rejects.toThrow(
-      "wanted has waiters; use a client's forceRelease to hand it to the next one",
+      'wanted has waiters; use expire to hand it to the next one',
     );
     abort.abort();
     await given;

@@ -57,6 +57,25 @@ describe.concurrent('side by side', () => {
     expect((await cluster.supersede('orders')).token).toBeGreaterThan(stale.token);
     await lost;
   });
+
+  it('expires a slot, the readers of a domain, and a holder with a waiter', async () => {
+    await using cluster = await startTestCluster({ nodes: 1 });
+    await using client = connect({ endpoints: cluster.endpoints });
+    await client.acquire('read', { shared: true });
+    const leases = [
+      await client.acquire('cpu', { slots: 2 }),
+      await client.acquire('read', { shared: true }),
+      await client.acquire('leader'),
+    ];
+    const standby = client.acquire('leader', { waitMs: 60_000 });
+    await until('the standby', async () => (await client.get('leader')).queueLength === 1);
+    await expect(cluster.expire('cpu')).rejects.toThrow('expire: cpu is not held');
+    for (const { domain, token } of leases) {
+      await cluster.expire(domain);
+      expect((await client.verify(domain, token)).current, domain).toBe(false);
+    }
+    expect((await standby).isHeld()).toBe(true);
+  });
 });
 
 it('five nodes outlive two leaders', { tags: ['full'] }, async () => {

@@ -94,6 +94,13 @@ func (c *Cluster) Heal(t testing.TB) {
 	c.send(t, command{Op: "heal"})
 }
 
+// Expire ends the lease of a domain, slot or shard by force, and the next waiter gets it. The holder learns of the loss
+// by its next renewal. The test fails if the domain is not held.
+func (c *Cluster) Expire(t testing.TB, domain string) {
+	t.Helper()
+	c.send(t, command{Op: "expire", Domain: domain})
+}
+
 // Supersede ends the domain's lease, and grants the domain to a successor until [Cluster.Release]. The holder learns of
 // the loss at its next renewal. Open a guard with the result, so that it rejects the holder's token.
 func (c *Cluster) Supersede(t testing.TB, domain string) fencepost.LeaseInfo {

@@ -61,8 +61,12 @@ func TestEveryFault(t *testing.T) {
 		t.Fatalf("got %v, want a loss", err)
 	}
 	cluster.Release(t, "a")
-	_, err = client.Acquire(ctx, "a", fencepost.Options{})
+	lease, err = client.Acquire(ctx, "a", fencepost.Options{})
 	must(t, err)
+	cluster.Expire(t, lease.Domain)
+	if err := lease.Release(ctx); !errors.Is(err, fencepost.ErrLost) {
+		t.Fatalf("got %v after Expire, want a loss", err)
+	}
 }
 
 func TestTheCommandIsFoundAndItsFailureIsShown(t *testing.T) {

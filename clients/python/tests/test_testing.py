@@ -14,6 +14,8 @@ from fencepost.testing import Cluster, ControlError
 KILLED_RUNNER = """
 import os, pytest, fencepost.testing
 cluster = fencepost.testing.Cluster(nodes=1)
+with pytest.raises(fencepost.testing.ControlError, match="expire: orders is not held"):
+    cluster.expire("orders")
 with pytest.raises(fencepost.testing.ControlError, match="Name one of n1"):
     cluster.restart("n7")
 print(cluster.endpoints[0], flush=True)

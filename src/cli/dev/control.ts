@@ -19,6 +19,7 @@ const ARGUMENT = {
   resume: 'node',
   partition: 'nodes',
   heal: undefined,
+  expire: 'domain',
   supersede: 'domain',
   release: 'domain',
   stop: undefined,
@@ -99,6 +100,9 @@ class Session {
       }
       case 'supersede':
         return { lease: await this.#supersede(domainOf(argument)) };
+      case 'expire':
+        await this.#expire(domainOf(argument));
+        break;
       case 'release':
         await this.#release(domainOf(argument));
         break;
@@ -120,12 +124,24 @@ class Session {
     return {};
   }
 
-  async #supersede(domain: string): Promise<Fields> {
+  async #connected(): Promise<Client> {
     await this.#cluster.untilLeader();
     // Loading the client at the start would delay every cluster.
     const { connect } = await import('../../client/index.js');
-    this.#client ??= connect({ endpoints: this.#cluster.endpoints, holder: SUCCESSOR });
-    const lease = await supersede(this.#client, domain);
+    return (this.#client ??= connect({ endpoints: this.#cluster.endpoints, holder: SUCCESSOR }));
+  }
+
+  /** Production nodes have no way to skip a TTL, so the lease is released by force. */
+  async #expire(domain: string): Promise<void> {
+    const client = await this.#connected();
+    const { lease } = await client.get(domain);
+    if (lease === undefined)
+      throw new Error(`${domain} is not held. Name the domain of the lease, such as "billing/shards#3" for a shard.`);
+    await client.forceRelease(domain, lease.token, 'expired by a test');
+  }
+
+  async #supersede(domain: string): Promise<Fields> {
+    const lease = await supersede(await this.#connected(), domain);
     this.#successors.set(domain, lease);
     const { token, issuer, cluster, incarnation } = lease;
     return { domain, token: String(token), issuer, cluster, incarnation };

@@ -68,6 +68,10 @@ class Cluster:
         """Kills that leader, and returns its id."""
         return str(self._call("killLeader")["node"])
 
+    def expire(self, domain: str) -> None:
+        """Ends the lease of a domain, slot or shard by force, and the next waiter gets it. It must be held."""
+        self._call("expire", domain=domain)
+
     def supersede(self, domain: str) -> Successor:
         """Makes the domain's holder stale, which notices at its next renewal. The new lease lasts until `release`."""
         lease = self._call("supersede", domain=domain)["lease"]

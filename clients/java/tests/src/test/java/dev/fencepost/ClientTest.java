@@ -58,6 +58,13 @@ final class ClientTest {
     clock.pass(20);
   }
 
+  @Test
+  void theTestClusterExpiresSlots() throws InterruptedException {
+    Lease slot = client.acquire(domain, new LeaseOptions().withSlots(2));
+    CLUSTER.expire(slot.domain());
+    assertFalse(client.verify(slot.domain(), slot.token()));
+  }
+
   private Void workUntilInterrupted(Lease lease) throws InterruptedException {
     started.add(lease);
     Thread.sleep(Long.MAX_VALUE);

@@ -87,6 +87,11 @@ public final class FencepostCluster
     send(Map.of("op", "heal"));
   }
 
+  /** Ends the lease of a domain, slot or shard by force, and the next waiter gets it. Throws if it is not held. */
+  public void expire(String domain) {
+    send(Map.of("op", "expire", "domain", domain));
+  }
+
   /** Makes the holder stale, and returns its successor's grant. A guard rejects the holder once it has seen that. */
   public Grant supersede(String domain) {
     return new Gson().fromJson(send(Map.of("op", "supersede", "domain", domain)).get("lease"), Grant.class);
