@@ -137,9 +137,15 @@ module.exports = {
     only('testcontainers', '^src/testcontainers/', '^src/(testcontainers|base)/', 'The nodes run in the image.'),
     only(
       'cli',
-      '^src/cli/',
+      '^src/cli/(?!drill/relay/)',
       '^src/(cli|node|client|guard|testing|watchdog|base)/',
       'The command line uses the node, the client, the guards and the test cluster.',
+    ),
+    only(
+      'drill-relay',
+      '^src/cli/drill/relay/',
+      '^src/(cli/drill/relay/|wire/|server/api/upgrade)',
+      'The relays of a drill speak the public protocols.',
     ),
     {
       name: 'outside-knows-types-of-the-core',

@@ -16,6 +16,7 @@ const NO_SKIPS = { FENCEPOST_FORBID_SKIPS: '1' };
 const PARTS = new Map([
   ['containers', () => vitest(['test/container/attack'], { ...NO_SKIPS, FENCEPOST_LEADER_KILLS: '50' })],
   ['languages', () => vitest(['test/process/languages'], { ...NO_SKIPS, FENCEPOST_HOLD_SECONDS: '60' })],
+  ['drill', () => vitest(['test/process/drill/mistakes'], { ...NO_SKIPS, FENCEPOST_DRILL_TABLE: 'full' })],
   ['model', () => vitest(['test/model'], { ...NO_SKIPS, FENCEPOST_MODEL: 'full' })],
   ['sim', (/** @type {string} */ seed) => script('sim', '--seeds', '10000', '--from', seed, '--all')],
   ['chaos', (/** @type {string} */ seed) => script('chaos', '--minutes', '30', '--seed', seed)],

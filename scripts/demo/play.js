@@ -6,8 +6,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { startStore } from './store.js';
 
-/** This seed kills the leader right after the first pause. */
-const DRILL = ['../../dist/cli/main.js', 'drill', '--seed', '2', '--duration', '13s'];
+/** One long pause is easier to follow than many forced releases. This seed kills the leader right after the first pause. */
+const DRILL = ['../../dist/cli/main.js', 'drill', '--seed', '3', '--duration', '13s', '--expiry-only'];
 
 const directory = mkdtempSync(join(tmpdir(), 'fencepost-demo-'));
 const ending = new AbortController();

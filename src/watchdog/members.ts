@@ -75,6 +75,13 @@ export class Members {
     for (const id of groups) send(-id, signal);
   }
 
+  /** Signals the groups of a tree, and the members that the last scan has found. It takes microseconds, unlike a scan. */
+  signalKnown(signal: 'SIGSTOP' | 'SIGCONT'): void {
+    if (this.#scope?.type !== 'tree') return;
+    for (const id of this.#scope.groups ?? []) send(-id, signal);
+    for (const { pid } of this.#scope.known) send(pid, signal);
+  }
+
   /** Whether all members have exited. */
   isGone(): boolean {
     const scope = this.#scope;

@@ -4,7 +4,7 @@ import { errorMessage } from '../../base/error-message.js';
 import type { Client, Lease } from '../../client/index.js';
 import { FaultyCluster } from '../../testing/processes/faulty-cluster.js';
 import type { ProcessNode } from '../../testing/processes/nodes.js';
-import { SUCCESSOR, supersede } from '../../testing/supersede.js';
+import { forceEnd, SUCCESSOR, supersede } from '../../testing/supersede.js';
 import { EXIT, type Io } from '../io.js';
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -137,7 +137,7 @@ class Session {
     const { lease } = await client.get(domain);
     if (lease === undefined)
       throw new Error(`${domain} is not held. Name the domain of the lease, such as "billing/shards#3" for a shard.`);
-    await client.forceRelease(domain, lease.token, 'expired by a test');
+    await forceEnd(client, domain, lease.token, 'expired by a test');
   }
 
   async #supersede(domain: string): Promise<Fields> {

@@ -15,18 +15,20 @@ export const spec: CommandSpec = {
     {
       flag: 'duration-ms',
       value: 'MS',
-      about: `how long faults are started, from the first grant; allow six TTLs (default ${DEFAULT_DURATION_MS})`,
+      about: `how long faults are started (default ${DEFAULT_DURATION_MS})`,
     },
     { flag: 'seed', value: 'N', about: 'chooses the order and the lengths of the faults (default: random)' },
     { flag: 'workers', value: 'N', about: `copies of the worker, 2 to ${MAX_WORKERS} (default ${DEFAULT_WORKERS})` },
+    { flag: 'expiry-only', about: 'let leases only expire, for a worker that relies on timing and has no guard' },
   ],
-  notes: `Starts a temporary cluster and copies of the worker. Pauses holders past their TTL, kills holders, kills the leader
-and partitions members. Then stops the workers and runs the check. A worker that exits is restarted.
+  notes: `Starts a temporary cluster and copies of the worker. Takes leases from holders in the middle of their work, pauses
+holders past their TTL, kills holders, kills the leader and partitions members. Then stops the workers and runs the
+check. A worker that exits is restarted.
 
 The worker must read FENCEPOST_ENDPOINTS or FENCEPOST_API_ENDPOINTS; other FENCEPOST_ variables are removed.
 Give it scratch data: the drill tries to corrupt what the worker writes.`,
-  exitCodes: `Exit codes: 0 the check passed, and a paused holder woke after a successor's grant; 1 the check failed, or tokens were
-out of order; 2 usage error; 3 no result, for example because no worker took a lease or no holder woke that late.`,
+  exitCodes: `Exit codes: 0 the check passed, and enough holders were overtaken at work; 1 the check failed, or tokens were
+out of order; 2 usage error; 3 no result, for example because no worker took a lease or too few were overtaken.`,
   async run(input, io) {
     const command = input.afterDashes();
     if ((command[0] ?? '') === '')
@@ -37,10 +39,11 @@ out of order; 2 usage error; 3 no result, for example because no worker took a l
     const durationMs = input.integer('duration-ms', 1_000, MAX_DURATION_MS) ?? DEFAULT_DURATION_MS;
     const seed = input.integer('seed', 0, MAX_SEED) ?? randomInt(MAX_SEED);
     const copies = input.integer('workers', 2, MAX_WORKERS) ?? DEFAULT_WORKERS;
+    const forceRelease = !input.has('expiry-only');
     if (process.platform === 'win32') input.addProblem('a drill needs SIGSTOP, which Windows does not have; use WSL');
     input.finish();
     // The client and the cluster load on demand, so that `--help` and usage errors do not wait for them.
     const { runDrill } = await import('./run.js');
-    return await runDrill({ command, check: check ?? '', durationMs, seed, copies }, io);
+    return await runDrill({ command, check: check ?? '', durationMs, seed, copies, forceRelease }, io);
   },
 };

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Io } from '../io.js';
 import { printable } from '../output/printable.js';
 
-/** Short enough to find a lease that is held for a few milliseconds. */
+/** Short enough to follow work that takes a few milliseconds. */
 const POLL_MS = 4;
 
 /** Prints the events of a drill and times its steps. After {@link abort}, every wait throws the reason. */
@@ -41,7 +41,7 @@ export class Timeline {
       const found = find();
       if (found !== undefined && found !== false) return found;
       if (performance.now() >= endMs) return undefined;
-      await this.sleep(POLL_MS);
+      await this.sleep(Math.min(POLL_MS, endMs - performance.now()));
     }
   }
 }

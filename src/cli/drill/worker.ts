@@ -1,44 +1,47 @@
+import { once } from 'node:events';
+import type { AddressInfo, Server, Socket } from 'node:net';
 import { errorMessage } from '../../base/error-message.js';
 import { UsageError } from '../../node/config/usage-error.js';
 import { printable } from '../output/printable.js';
 import type { CommandEnd } from '../supervise/launch.js';
-import type { History, Tenure } from './history.js';
+import { type Holding, Holdings } from './holdings.js';
 import { type Addresses, describeEnd, type Processes, type Started } from './processes.js';
-import { type Grant, startRelay } from './relay.js';
+import { grpcRelay } from './relay/grpc.js';
+import { httpRelay } from './relay/http.js';
+import type { Workload } from './workload.js';
+import type { History } from './history.js';
 import type { Timeline } from './timeline.js';
 
 const RESTART_MS = 500;
 /** The time from SIGTERM to SIGKILL. */
 const SHUTDOWN_MS = 10_000;
+const NEVER_NOTIFIED = new Int32Array(new SharedArrayBuffer(4));
 
 /** One copy of the user's worker. It is restarted whenever it exits, as under a service manager. */
 export class Worker {
   readonly name: string;
   /** How the earlier processes ended. */
   readonly ends: CommandEnd[] = [];
-  readonly #history: History;
+  readonly holdings: Holdings;
   readonly #timeline: Timeline;
-  /** The highest token of each domain that this copy has received. */
-  readonly #tokens = new Map<string, { readonly token: bigint; readonly atMs: number }>();
-  #lastGrant: Grant | undefined;
   #process: Started | undefined;
-  #startedMs = 0;
-  #finishMs: (domain: string) => number = () => 0;
+  #paused = false;
   #phase: 'working' | 'finishing' | 'terminated' = 'working';
 
-  constructor(name: string, history: History, timeline: Timeline) {
+  constructor(name: string, history: History, workload: Workload, timeline: Timeline) {
     this.name = name;
-    this.#history = history;
+    this.holdings = new Holdings(name, history, workload);
     this.#timeline = timeline;
   }
 
   /** Keeps the command running until {@link stop}. */
   async run(command: readonly string[], cluster: Addresses, processes: Processes): Promise<void> {
-    const relay = (endpoint: string): Promise<string> => startRelay(endpoint, this.#receive, this.#timeline.signal);
-    const endpoints = await Promise.all(cluster.endpoints.map(relay));
-    const apiEndpoints = await Promise.all(cluster.apiEndpoints.map(relay));
+    const endpoints = await Promise.all(cluster.endpoints.map((node) => this.#open(grpcRelay(node, this.holdings))));
+    const apiEndpoints = await Promise.all(
+      cluster.apiEndpoints.map((node) => this.#open(httpRelay(node, this.holdings))),
+    );
     while (this.#isWorking()) {
-      this.#startedMs = performance.now();
+      this.#paused = false;
       try {
         this.#process = processes.start(this.name, command, { endpoints, apiEndpoints });
       } catch (error) {
@@ -53,32 +56,32 @@ export class Worker {
       await started.remove();
       this.ends.push(end);
       const succeeded = end.type === 'exited' && end.code === 0;
+      this.holdings.exited(succeeded);
       if (!succeeded && this.#isWorking()) this.#timeline.say(`${this.name} ${describeEnd(end)}, and restarts`);
       await this.#timeline.sleep(RESTART_MS);
     }
   }
 
-  /** The highest token of the domain that this copy has received, or 0. */
-  tokenOf(domain: string): bigint {
-    return this.#tokens.get(domain)?.token ?? 0n;
+  pause(): void {
+    if (!this.#paused) this.#signal('SIGSTOP');
+    this.#paused = true;
   }
 
-  /** The time since that token was received. The watch may report a grant much earlier or later. */
-  ageMs(domain: string): number {
-    return performance.now() - (this.#tokens.get(domain)?.atMs ?? 0);
+  resume(): void {
+    if (this.#paused) this.#process?.members.signalKnown('SIGCONT');
+    this.#paused = false;
   }
 
-  /** The live leases of the running process. */
-  leases(): Tenure[] {
-    if (this.#process === undefined) return [];
-    return [...this.#history.live.values()].filter(({ domain, token }) => {
-      const received = this.#tokens.get(domain);
-      return received?.token === token && received.atMs >= this.#startedMs;
-    });
+  /** Lets a paused worker run for `ms`. This blocks, because a timer cannot wait for less than a millisecond. */
+  step(ms: number): void {
+    if (!this.#paused) return;
+    this.#process?.members.signalKnown('SIGCONT');
+    Atomics.wait(NEVER_NOTIFIED, 0, 0, ms);
+    this.#process?.members.signalKnown('SIGSTOP');
   }
 
-  signal(signal: NodeJS.Signals): void {
-    this.#process?.members.signal(signal);
+  kill(): void {
+    this.#signal('SIGKILL');
   }
 
   /**
@@ -87,32 +90,32 @@ export class Worker {
    */
   async stop(finishMs: (domain: string) => number): Promise<void> {
     this.#phase = 'finishing';
-    this.#finishMs = finishMs;
-    const limitMs = this.#busyDomains().reduce((ms, domain) => Math.max(ms, finishMs(domain)), 0);
-    await this.#timeline.until(limitMs, () => this.#phase === 'terminated' || this.#busyDomains().length === 0);
+    const busy = (): Holding[] => this.holdings.live().filter(({ domain }) => finishMs(domain) > 0);
+    // A tight loop is idle only while its next grant is on the way.
+    this.holdings.on('begin', (next) => {
+      if (busy().every((held) => held === next)) this.#terminate();
+    });
+    const limitMs = Math.max(0, ...busy().map(({ domain }) => finishMs(domain)));
+    await this.#timeline.until(limitMs, () => this.#phase === 'terminated' || busy().length === 0);
     this.#terminate();
     if (await this.#timeline.until(SHUTDOWN_MS, () => this.#process === undefined)) return;
     this.#timeline.say(`${this.name} still runs ${SHUTDOWN_MS} ms after SIGTERM, and is killed`);
     await this.#process?.remove();
   }
 
-  readonly #receive = (grant: Grant): void => {
-    if (grant.token <= this.tokenOf(grant.domain)) return;
-    // A tight loop is idle only while its next grant is on the way.
-    if (this.#phase === 'finishing' && this.#busyDomains().every((held) => held === grant.domain)) this.#terminate();
-    this.#tokens.set(grant.domain, { token: grant.token, atMs: performance.now() });
-    this.#lastGrant = grant;
-  };
+  /** Lets a relay listen on a free port until the drill ends, and returns its address. */
+  async #open(relay: Server): Promise<string> {
+    relay.on('connection', (socket: Socket) => socket.unref());
+    await once(relay.listen({ host: '127.0.0.1', port: 0, signal: this.#timeline.signal }), 'listening');
+    return `127.0.0.1:${(relay.address() as AddressInfo).port}`;
+  }
 
-  /** Includes the latest grant if the watch has not reported it yet. */
-  #busyDomains(): string[] {
-    const last = this.#lastGrant;
-    const unreported = last !== undefined && last.token > this.#history.lastToken(last.domain) ? [last] : [];
-    return [...this.leases(), ...unreported].map(({ domain }) => domain).filter((domain) => this.#finishMs(domain) > 0);
+  #signal(signal: NodeJS.Signals): void {
+    this.#process?.members.signal(signal);
   }
 
   #terminate(): void {
-    if (this.#phase !== 'terminated') this.signal('SIGTERM');
+    if (this.#phase !== 'terminated') this.#signal('SIGTERM');
     this.#phase = 'terminated';
   }
 

@@ -1,5 +1,5 @@
 /** The API port: RPCs over the Connect protocol or a WebSocket, and the dashboard's pages. It speaks HTTP/1.1. */
-import { createServer, IncomingMessage, type ServerResponse } from 'node:http';
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { failure } from '../../base/errors.js';
 import type { Connection } from '../admission/account.js';
@@ -11,6 +11,7 @@ import { type ApiConnection, Exchange } from './exchange.js';
 import { hostProblem, originProblem } from './origin.js';
 import { type ApiPage, healthPage, OPENAPI_PAGE, servePage } from './pages.js';
 import { Rpc } from './rpc.js';
+import { requestsThatUpgrade } from './upgrade.js';
 import { closeVanished } from './vanished.js';
 import { serveWebSocket } from './websocket.js';
 
@@ -165,22 +166,4 @@ export class ApiServer implements Port {
     } else if (target instanceof Rpc) target.serve(exchange);
     else servePage(exchange, target, this.#admission).catch(this.#admission.report);
   }
-}
-
-/**
- * Returns a request class that is upgraded only if `upgrades` says so. A server with an `upgrade` listener otherwise
- * stops parsing at any Upgrade header, and the HTTP client of Java sends one for HTTP/2 with ordinary calls. Node.js 20
- * lacks `shouldUpgradeCallback`.
- */
-function requestsThatUpgrade(upgrades: (request: IncomingMessage) => boolean): typeof IncomingMessage {
-  return class extends IncomingMessage {
-    get upgrade(): boolean {
-      // Node.js closes the connection of a CONNECT request in the same code.
-      return this.method === 'CONNECT' || upgrades(this);
-    }
-
-    set upgrade(_: boolean) {
-      // The parser's own finding is ignored.
-    }
-  };
 }

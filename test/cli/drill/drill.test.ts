@@ -1,11 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { History } from '../../../src/cli/drill/history.js';
-import { type Grant, grantScanner } from '../../../src/cli/drill/relay.js';
-import { type Findings, verdictOf } from '../../../src/cli/drill/run.js';
+import { Holdings } from '../../../src/cli/drill/holdings.js';
+import { unframe } from '../../../src/cli/drill/relay/grpc.js';
+import { type Findings, verdictOf } from '../../../src/cli/drill/verdict.js';
+import { Workload } from '../../../src/cli/drill/workload.js';
 import { type DomainChange, endInfo, leaseInfo } from '../../../src/client/views.js';
-import { encode } from '../../../src/wire/codec/message.js';
-import { AcquireResponse, GetResponse } from '../../../src/wire/generated/v1.js';
-import { ENDED, LEASE, REQUEST, run, TOKEN } from '../kit.js';
+import { decode, encode } from '../../../src/wire/codec/message.js';
+import { Lease } from '../../../src/wire/generated/v1.js';
+import { ENDED, LEASE, run } from '../kit.js';
 
 it.each([
   ['drill', ['the worker is missing', '--check is missing']],
@@ -47,36 +49,56 @@ describe('the token order', () => {
 
 describe('the verdict', () => {
   const history = { violation: undefined, longestTtlMs: 3_000 };
-  const faults = { pauses: 1, staleWakeUps: 0, omitted: new Set<string>() };
-  const passed: Findings = { check: { type: 'exited', code: 0 }, history, faults: { ...faults, staleWakeUps: 1 } };
+  const evidence = { pauses: 12, overtaken: 10, trusting: 9, elapsedMs: 60_000, omitted: [], unreleasedMs: undefined };
+  const passed: Findings = { check: { type: 'exited', code: 0 }, history, evidence };
+  const failed = { check: { type: 'exited', code: 2 } } as const;
+  const seen = (changes: Partial<Findings['evidence']>) => ({ evidence: { ...evidence, ...changes } });
 
-  it.each<[number, string, Partial<Findings>]>([
-    [0, 'no time for a partition', { faults: { ...passed.faults, omitted: new Set(['a partition']) } }],
-    [3, 'The check still ran', { check: undefined }],
+  it.each<[number, string, Partial<Findings>, boolean?]>([
+    [0, 'of its work 10 times, 9 times while it still trusted', {}],
+    [0, 'no time for a partition', seen({ omitted: ['a partition'] })],
+    [0, 'Raise the TTL', seen({ trusting: 0 })],
+    [0, 'A lease was not released within 10 s', seen({ unreleasedMs: 10_000 })],
+    [0, 'Not tested: a stale holder that still trusts', seen({ overtaken: 1, trusting: 0 }), false],
     [1, 'out of order', { history: { ...history, violation: 'a got token 4 after token 5' } }],
-    [1, 'exited with code 2', { check: { type: 'exited', code: 2 }, faults }],
+    [1, 'a read before the fence', failed],
+    [1, '--seed 7', failed],
+    [1, 'a wrong check', { ...failed, ...seen({ overtaken: 0 }) }],
     [1, 'ended by SIGSEGV', { check: { type: 'signalled', signal: 'SIGSEGV' } }],
+    [3, 'The check still ran', { check: undefined }],
     [3, 'Correct --check', { check: { type: 'exited', code: 127 } }],
-    [3, 'compete for a domain', { faults }],
-    [3, 'use --duration 360s', { faults, history: { ...history, longestTtlMs: 60_000 } }],
-  ])('is %i with "%s"', (code, reason, findings) => {
-    expect(verdictOf({ ...passed, ...findings }, 60_000)).toEqual([code, expect.stringContaining(reason)]);
+    [3, '9 times, and a pass needs 10. Use --duration 134s', seen({ overtaken: 9 })],
+    [3, 'compete for a domain', seen({ overtaken: 0 })],
+    [3, 'use --duration 360s', { ...seen({ overtaken: 0 }), history: { ...history, longestTtlMs: 60_000 } }, false],
+  ])('is %i with "%s"', (code, reason, findings, forceRelease = true) => {
+    const verdict = verdictOf({ ...passed, ...findings }, { seed: 7, durationMs: 60_000, forceRelease });
+    expect(verdict).toEqual([code, expect.stringContaining(reason)]);
   });
 });
 
-it('finds a grant once wherever its bytes are split, and ignores the leases of others', () => {
-  const other = { ...LEASE, token: 7 };
-  const bytes = Buffer.concat([
-    encode(AcquireResponse, { requestId: REQUEST, queued: { position: 1, current: other } }),
-    encode(AcquireResponse, { requestId: REQUEST, granted: LEASE }),
-    encode(AcquireResponse, { requestId: REQUEST, notGranted: { current: other } }),
-    encode(GetResponse, { domain: { name: REQUEST, lease: other } }),
-  ]);
+it('the work under a late grant begins with its renewal, and only once', () => {
+  const holdings = new Holdings('worker', new History(), new Workload());
+  const begun: string[] = [];
+  holdings.on('begin', ({ domain }) => begun.push(domain));
+  const lease = decode(Lease, encode(Lease, LEASE));
+  holdings.granted(lease, lease.ttlMs / 2);
+  expect(begun).toEqual([]);
+  holdings.renewed();
+  holdings.granted(lease, 0);
+  holdings.renewed();
+  expect(begun).toEqual([lease.domain]);
+});
+
+it('a relay finds each gRPC message wherever the bytes are split', () => {
+  const bytes = Buffer.from([0, 0, 0, 0, 2, 7, 8, 1, 0, 0, 0, 0]);
   for (let at = 0; at < bytes.length; at++) {
-    const found: Grant[] = [];
-    const scan = grantScanner((grant) => found.push(grant));
-    scan(bytes.subarray(0, at));
-    scan(bytes.subarray(at));
-    expect(found).toEqual([{ domain: LEASE.domain, token: BigInt(TOKEN) }]);
+    const found: unknown[] = [];
+    const take = unframe((message) => found.push([[...message.bytes], message.compressed]));
+    take(bytes.subarray(0, at));
+    take(bytes.subarray(at));
+    expect(found).toEqual([
+      [[7, 8], false],
+      [[], true],
+    ]);
   }
 });

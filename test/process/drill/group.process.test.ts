@@ -6,6 +6,7 @@ import { POSTGRES, PostgresServer } from '../../servers/postgres.js';
 import { FULL_TAG } from '../../support/gate.js';
 import { blocksIn, UserProject } from '../../support/snippets.js';
 import { fencepost } from '../harness/package.js';
+import { scratchDatabase } from './database.js';
 
 const [TABLE = '', EXAMPLE = ''] = blocksIn(readFileSync('docs/groups.md', 'utf8'), 'sql', 'js');
 /** Each payment also logs its token, which shows a stale write even if it loses no update. */
@@ -33,12 +34,8 @@ describe.skipIf(postgres === undefined)('a drill of five workers on 64 shards', 
     await using server = await PostgresServer.start(postgres);
     await using project = await UserProject.create();
     symlinkSync(resolve('node_modules/pg'), join(project.home, 'node_modules/pg'));
-    const pool = server.pool();
-    await pool.query(TABLE + FINDINGS);
-    const { host, port, user, database } = server.connection;
-    const env = { PGHOST: host, PGPORT: String(port), PGUSER: user, PGDATABASE: database };
+    const { pool, env } = await scratchDatabase(server, TABLE + FINDINGS);
     const options = { cwd: project.home, root: join(project.home, 'node_modules/fencepost'), env };
-    await fencepost(['fence', 'migrate', '--at', 'postgres://'], options).success();
 
     const flags = ['--check', CHECK, '--seed', '1', '--workers', '5', '--duration', duration];
     const command = [process.execPath, '--input-type=module', '--eval', worker];

@@ -3,6 +3,7 @@ import { expect, it } from 'vitest';
 import { POSTGRES, PostgresServer } from '../../servers/postgres.js';
 import { FULL_TAG } from '../../support/gate.js';
 import { fencepost, ROOT } from '../harness/package.js';
+import { scratchDatabase } from './database.js';
 
 /** Each pair of reads is recorded twice: as the guard accepted it, and as a reader without a guard would see it. */
 const WORKER = `import { setTimeout as sleep } from 'node:timers/promises';
@@ -25,19 +26,17 @@ const WORKER = `import { setTimeout as sleep } from 'node:timers/promises';
       await fence.run(lease, (tx) => tx.query('update counter set n = n + 1'));
     });
   }`;
+const TABLES = `create table counter as select 0 as n;
+  create table reads (token bigint, first int, second int, unguarded int)`;
 const CHECK = 'test "$(psql -Atc "select bool_and(first = second) from reads")" = t';
 
 const postgres = POSTGRES.find(({ bin }) => bin !== undefined);
 
 it('two accepted reads under one shared lease never differ', { tags: [FULL_TAG] }, async ({ skip }) => {
   await using server = await PostgresServer.start(postgres ?? skip());
-  const pool = server.pool();
-  await pool.query('create table counter as select 0 as n');
-  await pool.query('create table reads (token bigint, first int, second int, unguarded int)');
-  const { host, port, user, database } = server.connection;
-  const options = { cwd: ROOT, env: { PGHOST: host, PGPORT: String(port), PGUSER: user, PGDATABASE: database } };
-  await fencepost(['fence', 'migrate', '--at', 'postgres://'], options).success();
-  const flags = ['--seed', '1', '--workers', '4', '--duration', '90s', '--check', CHECK];
+  const { pool, env } = await scratchDatabase(server, TABLES);
+  const options = { cwd: ROOT, env };
+  const flags = ['--seed', '1', '--workers', '4', '--duration', '45s', '--check', CHECK];
   await using drill = fencepost(
     ['drill', ...flags, '--', process.execPath, '--input-type=module', '--eval', WORKER],
     options,

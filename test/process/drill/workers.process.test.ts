@@ -5,7 +5,6 @@ import { readProcesses, readVariable } from '../../../src/watchdog/process-table
 import { temporaryFolder } from '../../support/cleanup.js';
 import { FULL_TAG } from '../../support/gate.js';
 import { until } from '../../support/until.js';
-import { buildProgram, goMissing } from '../go/toolchain.js';
 import { type Child, execute } from '../harness/child.js';
 import { commandOf, fencepost, ROOT } from '../harness/package.js';
 
@@ -21,16 +20,18 @@ const INHERITED = {
 interface Options {
   readonly check?: string;
   readonly duration?: string;
+  readonly expiryOnly?: boolean;
   readonly meanwhile?: (child: Child) => Promise<void>;
 }
 
 /** Runs a drill to its end. Its commands share the scratch folder `$DATA`. */
 async function drill(
   worker: readonly string[],
-  { check = 'true', duration = '8s', meanwhile }: Options = {},
+  { check = 'true', duration = '8s', expiryOnly = false, meanwhile }: Options = {},
 ): Promise<Child> {
   const env = { ...INHERITED, TMPDIR: temporaryFolder(), DATA: temporaryFolder() };
   const flags = ['--seed', '1', '--duration', duration, '--workers', '2', '--check', check];
+  if (expiryOnly) flags.push('--expiry-only');
   await using child = fencepost(['drill', ...flags, '--', ...worker], { env, cwd: ROOT, detached: true });
   await meanwhile?.(child);
   await child.exited;
@@ -50,8 +51,8 @@ function script(body: string): string[] {
 }
 
 const RUN = [process.execPath, commandOf(), 'run', 'job', '--ttl', '3s', '--wait', '1m', '--'];
-/** Passes only if a stale holder has logged its token after a successor. */
-const STALE_WRITE = 'test -s "$DATA/log" && ! sort -c "$DATA/log"';
+/** Fails if a stale holder has logged its token after a successor. */
+const IN_ORDER = 'LC_ALL=C sort -c "$DATA/log"';
 
 it.each([
   ['is missing', ['./missing'], 2, /cannot start the worker.*missing ENOENT/s],
@@ -67,7 +68,7 @@ describe('a drill', { tags: [FULL_TAG] }, () => {
       await child.untilOutput(/is paused/);
       child.signalGroup(signal);
     };
-    const { exit } = await drill([...RUN, 'env', '-u', 'FENCING_RUN', 'sleep', '600'], { meanwhile });
+    const { exit } = await drill([...RUN, 'env', '-u', 'FENCING_RUN', 'sleep', '600'], { meanwhile, expiryOnly: true });
     expect(exit).toBe(signal);
   });
 
@@ -80,14 +81,13 @@ describe('a drill', { tags: [FULL_TAG] }, () => {
     ['a one-shot job over JSON', '8s', ['sh', '-ec', CURL]],
     [
       'leases of 20 ms beside a lease without a successor',
-      // On a busy machine, a pause can precede the start of such short work.
-      '60s',
+      '8s',
       script(`await client.acquire('members/' + process.pid, options);
         for (;;) await client.withLease('a', options, ({ token }) => sleep(20).then(() => log(token)));`),
     ],
     [
       'work that is much longer than its TTL',
-      '8s',
+      '30s',
       script(`for (;;) await client.withLease('a', options, ({ token }) => sleep(7000).then(() => log(token)));`),
     ],
     [
@@ -107,8 +107,8 @@ describe('a drill', { tags: [FULL_TAG] }, () => {
       }`),
     ],
   ])('provokes a stale write from %s', async (_, duration, worker) => {
-    const { exit, output } = await drill(worker, { check: STALE_WRITE, duration });
-    expect(exit, output).toBe(0);
+    const { exit, output } = await drill(worker, { check: IN_ORDER, duration });
+    expect([exit, output]).toEqual([1, expect.stringContaining('disorder')]);
   });
 
   it('pauses the command of `run`, which has its own process group', async () => {
@@ -116,20 +116,29 @@ describe('a drill', { tags: [FULL_TAG] }, () => {
     // A command that kept running would alternate with its successor dozens of times.
     const { exit, output } = await drill([...RUN, 'sh', '-c', loop], {
       check: 'test "$(uniq "$DATA/log" | wc -l)" -lt 12',
+      expiryOnly: true,
     });
     expect(exit, output).toBe(0);
   });
 
-  it.skipIf(goMissing)('finds the holder among Go workers', async () => {
-    await using program = await buildProgram(`package main
-      import ("context"; "time"; "fencepost.invalid/fencepost")
-      func main() {
-        client, _ := fencepost.NewClient(fencepost.Config{})
-        client.Acquire(context.Background(), "a", fencepost.Options{TTL: 3 * time.Second, Wait: time.Hour})
-        time.Sleep(time.Hour)
-      }`);
-    const { exit, output } = await drill([program.path]);
+  it('keeps the minimum hold of a scheduled job', async () => {
+    const worker = script(`for (; ; await sleep(100)) {
+      const lease = await client.tryAcquire('a', { minHoldMs: 1000 });
+      if (lease) await sleep(100, log(lease.grantedAt.getTime())).then(() => lease.release());
+    }`);
+    const check = `sort -n "$DATA/log" | awk '$1 - last < 900 { exit 1 } { last = $1 }'`;
+    const { exit, output } = await drill(worker, { check, duration: '20s' });
     expect(exit, output).toBe(0);
+  });
+
+  it('takes no lease by force with --expiry-only, and says what that leaves out', async () => {
+    const worker = script(`await client.elect('a', { ttlMs: 3000 }, async (lease) => {
+      while (lease.isHeld()) await sleep(50);
+      log(lease.signal.reason.reason);
+    });`);
+    const check = 'test -s "$DATA/log" && ! grep force "$DATA/log"';
+    const { exit, output } = await drill(worker, { check, expiryOnly: true });
+    expect([exit, output]).toEqual([0, expect.stringContaining('Not tested: a stale holder that still trusts')]);
   });
 
   it('lets a worker behind a shell finish its work and its shutdown, beside a permanent lease', async () => {
@@ -150,7 +159,7 @@ describe('a drill', { tags: [FULL_TAG] }, () => {
     ['compete for a domain', script(`await client.acquire('own/' + process.pid, options); await sleep(600000);`)],
     ['too short for a TTL of 60000 ms', RUN.with(RUN.indexOf('3s'), '1m').concat('sleep', '600')],
   ])('has no result: %s', async (message, worker) => {
-    const { exit, stderr } = await drill(worker);
+    const { exit, stderr } = await drill(worker, { expiryOnly: message.includes('TTL') });
     expect([exit, stderr]).toEqual([3, expect.stringContaining(message)]);
   });
 

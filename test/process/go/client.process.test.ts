@@ -89,7 +89,9 @@ describe('the Go client', () => {
   });
 
   it('passes gofmt and go vet, and requires no other module', async () => {
-    expect(await run(['gofmt', '-l', '.', '../../scripts/bench', import.meta.dirname])).toBe('');
+    expect(
+      await run(['gofmt', '-l', '.', '../../scripts/bench', '../../test/process/drill', import.meta.dirname]),
+    ).toBe('');
     // Otherwise `go vet` would report its downloads.
     await run(['go', 'list', '-test', '-deps', './...'], DRIVER_TESTS);
     for (const folder of [MODULE, DRIVER_TESTS]) expect(await run(['go', 'vet', '-race', './...'], folder)).toBe('');

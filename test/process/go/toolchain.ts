@@ -96,6 +96,7 @@ export async function buildProgram(source: string): Promise<Temporary> {
     await copyFile(join(DRIVER_TESTS, 'go.sum'), join(folder, 'go.sum'));
     await run(['sh', '-ec', manualBlock('Install').replace('/path/to/fencepost/clients/go', `'${MODULE}'`)], folder);
     await run([...BUILD, 'program', '.'], folder);
+    await run(['go', 'vet', '-race', '.'], folder);
   });
 }
 

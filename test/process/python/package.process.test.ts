@@ -76,7 +76,8 @@ describe.concurrent('the installed wheel', () => {
 
 describe('the source', () => {
   const BENCH = '../../scripts/bench/load/child.py';
-  const ALL = ['--no-cache', '--config', 'pyproject.toml', '.', '../../cluster/examples/python', BENCH];
+  const DRILL = '../../test/process/drill/mistakes';
+  const ALL = ['--no-cache', '--config', 'pyproject.toml', '.', '../../cluster/examples/python', BENCH, DRILL];
 
   it.for([
     { tool: 'ruff check', args: ALL, says: 'All checks passed' },

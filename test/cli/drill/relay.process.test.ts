@@ -1,0 +1,98 @@
+/** The relays of a drill pass each protocol through, and report its grants and releases. */
+import { once } from 'node:events';
+import type { Server } from 'node:net';
+import { gzipSync } from 'node:zlib';
+import { afterAll, expect, it, onTestFinished } from 'vitest';
+import { WebSocket } from 'ws';
+import { History } from '../../../src/cli/drill/history.js';
+import { Holdings } from '../../../src/cli/drill/holdings.js';
+import { grpcRelay } from '../../../src/cli/drill/relay/grpc.js';
+import { httpRelay } from '../../../src/cli/drill/relay/http.js';
+import { Workload } from '../../../src/cli/drill/workload.js';
+import { connect } from '../../../src/client/index.js';
+import { freeAddress, freePort } from '../../../src/testing/processes/ports.js';
+import { decode, encode } from '../../../src/wire/codec/message.js';
+import { LeaseService } from '../../../src/wire/generated/v1.js';
+import { ProcessCluster } from '../../process/harness/cluster.js';
+import { until } from '../../support/until.js';
+
+const cluster = await ProcessCluster.started({ nodes: 1 });
+afterAll(() => cluster[Symbol.asyncDispose]());
+const { clientAddress, apiAddress } = cluster.nodes[0] ?? expect.unreachable();
+
+async function relayed(create: (endpoint: string, holdings: Holdings) => Server, endpoint: string) {
+  const holdings = new Holdings('worker', new History(), new Workload());
+  const port = await freePort();
+  const server = create(endpoint, holdings).listen(port, '127.0.0.1');
+  onTestFinished(() => void server.close());
+  await once(server, 'listening');
+  return { holdings, address: `127.0.0.1:${port}`, held: () => holdings.live().map(({ token }) => token) };
+}
+
+it.each(['unary', 'pipelined'] as const)('gRPC, %s', async (transport) => {
+  const { address, held } = await relayed(grpcRelay, clientAddress);
+  await using client = connect({ endpoints: [address], transport });
+  await using other = connect({ endpoints: [clientAddress] });
+  await other.acquire(transport, { shared: true });
+  expect(await client.tryAcquire(transport)).toBeFalsy();
+  await expect(client.acquire('short', { ttlMs: 1_000 })).rejects.toThrow('3000');
+  expect(held()).toEqual([]);
+  const lease = await client.acquire(transport, { shared: true });
+  expect(held()).toEqual([lease.token]);
+  await lease.release();
+  expect(held()).toEqual([]);
+});
+
+it('JSON, with a malformed and a compressed request', async () => {
+  const { address, held } = await relayed(httpRelay, apiAddress);
+  const post = (path: string, body: string | Buffer, headers = {}) =>
+    fetch(`http://${address}${path}`, {
+      method: 'POST',
+      body,
+      headers: { 'content-type': 'application/json', ...headers },
+    });
+  expect((await post(LeaseService.acquire.path, '{')).status).toBe(400);
+  const response = await post(
+    `${LeaseService.acquire.path}?wait=true`,
+    '{"domain":"json","holder":"h","ttl_ms":60000}',
+  );
+  const { token } = ((await response.json()) as { granted: { token: string } }).granted;
+  expect(held()).toEqual([BigInt(token)]);
+  const release = gzipSync(JSON.stringify({ lease: { domain: 'json', token } }));
+  expect((await post(LeaseService.release.path, release, { 'content-encoding': 'gzip' })).status).toBe(200);
+  expect(held()).toEqual([]);
+});
+
+it('a WebSocket, whose responses can be held back', async () => {
+  const { address, held, holdings } = await relayed(httpRelay, apiAddress);
+  const { path, request, response } = LeaseService.pipeline;
+  const socket = new WebSocket(`ws://${address}${path}`);
+  onTestFinished(() => {
+    socket.terminate();
+  });
+  const tokens: bigint[] = [];
+  socket.on('message', (bytes: Buffer) => {
+    for (const { acquire } of decode(response, bytes).results) tokens.push(BigInt(acquire?.granted?.token ?? 0));
+  });
+  await once(socket, 'open');
+  holdings.delayResponses();
+  socket.send(
+    encode(request, {
+      operations: [{ id: 1, timeoutMs: 30_000, acquire: { domain: 'socket', holder: 'h', ttlMs: 60_000 } }],
+    }),
+  );
+  await until('the grant at the relay', () => held().length > 0);
+  socket.ping();
+  await once(socket, 'pong');
+  expect(tokens).toEqual([]);
+  holdings.passResponses();
+  await until('the grant at the worker', () => tokens.length > 0);
+  expect(tokens).toEqual(held());
+});
+
+it('a dead node is unreachable through its relays', async () => {
+  const dead = await freeAddress();
+  await expect(fetch(`http://${(await relayed(httpRelay, dead)).address}/health`)).rejects.toThrow('fetch failed');
+  await using client = connect({ endpoints: [(await relayed(grpcRelay, dead)).address], callTimeoutMs: 1_000 });
+  await expect(client.get('a')).rejects.toMatchObject({ retryable: true });
+});

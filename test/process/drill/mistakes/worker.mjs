@@ -1,0 +1,40 @@
+/** Workers of `table.ts`. The arguments are the mistake, and `wrong` or `twin`. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { connect } from 'fencepost';
+import { postgresFence } from 'fencepost/guard/postgres';
+import pg from 'pg';
+
+const [mistake, variant] = process.argv.slice(2);
+const wrong = variant === 'wrong';
+const client = connect();
+const pool = new pg.Pool();
+const fence = postgresFence(pool);
+
+const read = async () => (await pool.query('select balance from ledger where id = 0')).rows[0].balance;
+const pay = (db, old) => db.query('update ledger set balance = $1, payments = payments + 1 where id = 0', [old + 10]);
+const opens = async (lease) => (await fence.open(lease)).status === 'applied';
+
+const JOBS = {
+  async 'lease-check'(lease) {
+    if (!wrong && !(await opens(lease))) return;
+    const old = await read();
+    await sleep(500);
+    if (lease.isHeld()) await (wrong ? pay(pool, old) : fence.run(lease, (tx) => pay(tx, old)));
+  },
+  async 'early-read'(lease) {
+    const early = await read();
+    if (!(await opens(lease))) return;
+    const old = wrong ? early : await read();
+    await sleep(500);
+    await fence.run(lease, (tx) => pay(tx, old));
+  },
+  async 'ignored-rejection'(lease) {
+    if (!(await opens(lease))) return;
+    const old = await read();
+    await sleep(500);
+    const { status } = await fence.run(lease, (tx) => pay(tx, old));
+    if (wrong || status === 'applied') await pool.query('update ledger set receipts = receipts + 1 where id = 0');
+  },
+};
+
+for (;;) await client.withLease('ledger', { ttlMs: 3_000, waitMs: 60_000 }, JOBS[mistake]);
