@@ -68,8 +68,8 @@ describe('links', () => {
 
 it('pages, comments and messages name only files that exist', () => {
   const mention = /(?<![\w/.-])(?:docs|src|test|scripts)\/[\w./-]+\.(?:md|ts|txt|sql|pml|json|js)\b/g;
-  // Tests invent paths, and a lock file lists those of other packages.
-  const missing = FILES.filter((file) => !/\.test\.ts$|package-lock/.test(file)).flatMap((file) =>
+  // Tests invent paths, a lock file lists those of other packages, and differences.txt those of a release.
+  const missing = FILES.filter((file) => !/\.test\.ts$|package-lock|differences\.txt$/.test(file)).flatMap((file) =>
     (read(file).match(mention) ?? []).filter((path) => !existsSync(path)).map((path) => `${file}: ${path}`),
   );
   expect(missing).toEqual([]);

@@ -1,4 +1,5 @@
 /** Workers of `table.ts`. The arguments are the mistake, and `wrong` or `twin`. */
+import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from 'fencepost';
 import { postgresFence } from 'fencepost/guard/postgres';
