@@ -1,4 +1,4 @@
--- Fencing for MySQL 8.0.29 and later and MariaDB 10.6 and later, with InnoDB, for clients in any language. Version 3.
+-- Fencing for MySQL 8.0.29 and later and MariaDB 10.6 and later, with InnoDB, for clients in any language. Version 4.
 --
 -- `fencepost fence migrate` applies this file to the database that holds the guarded tables. So can any client that
 -- supports `delimiter`. The file is idempotent and keeps existing grants. It fails if a newer version is installed.
@@ -75,10 +75,17 @@ delimiter //
 drop procedure if exists fencing_install //
 create procedure fencing_install()
 begin
-  if exists (select 1 from fencing_settings s where s.version > 3) then
+  -- A replica that replays statements gets the value of a variable, but would call uuid() again.
+  declare v_id char(36) default uuid();
+  if exists (select 1 from fencing_settings s where s.version > 4) then
     signal sqlstate '45000' set message_text = 'this database has a newer version of fencing: apply the newer file';
   end if;
-  insert into fencing_settings (version) values (3) on duplicate key update version = 3;
+  -- `id` tells this database and its replicas from others.
+  if not exists (select 1 from information_schema.columns c
+    where c.table_schema = database() and c.table_name = 'fencing_settings' and c.column_name = 'id') then
+    alter table fencing_settings add id char(36) character set ascii;
+  end if;
+  insert into fencing_settings (version, id) values (4, v_id) on duplicate key update version = 4, id = coalesce(id, v_id);
 end //
 call fencing_install() //
 drop procedure fencing_install //
@@ -266,7 +273,7 @@ begin
   */
 end /*!999999 " */ //
 
--- Ends the transaction of fencing_enter or fencing_join, and restores the settings of the connection. A commit fails
+-- Ends the transaction of fencing_enter, fencing_join or fencing_start, and restores the connection. A commit fails
 -- with error 1305 (no such savepoint) if a statement has already ended that transaction. Later writes are then not
 -- committed.
 create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
@@ -555,6 +562,120 @@ begin
     'incarnation', hex(v_incarnation), 'earlier', hex(v_earlier));
 end /*!999999 " */ //
 
+-- Locks the fences of fencing_start. With `p_raise` it takes exclusive locks and raises the fences.
+-- Otherwise it takes shared locks, and reports `raise` if a fence differs from its lease and is not simply higher.
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_start_locks(
+  p_leases longtext character set utf8mb4, p_raise boolean, out o_status varchar(16),
+  out o_fences longtext character set utf8mb4, out o_message text character set utf8mb4, out o_earlier varbinary(512)
+)
+begin
+  declare v_at integer default 0;
+  declare v_domain varchar(255) character set utf8mb4;
+  declare v_token, v_fence bigint;
+  declare v_issuer, v_incarnation varchar(512) character set utf8mb4;
+  declare v_fence_issuer, v_fence_incarnation varbinary(512);
+  declare v_same boolean;
+  declare v_status varchar(16);
+  declare continue handler for not found set v_fence = 0, v_fence_issuer = null;
+  savepoint fencing_guard;
+  set o_status = 'ready', o_fences = '[]';
+  while v_at < json_length(p_leases) and o_status in ('ready', 'raised') do
+    call fencing_lease_at(p_leases, v_at, v_domain, v_token, v_issuer, v_incarnation);
+    if p_raise then
+      call fencing_try_advance(v_domain, v_token, v_issuer, v_incarnation, v_status, v_fence, v_fence_issuer, v_fence_incarnation);
+      if v_status <> 'applied' then
+        set o_status = v_status;
+      elseif v_fence < v_token then
+        set o_status = 'raised', o_earlier = coalesce(o_earlier, nullif(v_fence_incarnation, cast(v_incarnation as binary)));
+      end if;
+    else
+      select f.token, f.issuer, f.incarnation into v_fence, v_fence_issuer, v_fence_incarnation
+      from fencing_fence f where f.domain = cast(v_domain as binary) lock in share mode;
+      call fencing_same_issuer(v_fence_issuer, v_issuer, v_same);
+      set o_status = case when v_same and v_fence > v_token then 'stale'
+        when v_same and v_fence = v_token and v_fence_incarnation = v_incarnation then 'ready' else 'raise' end;
+    end if;
+    -- Without a claim, the protected tables of a shared lease reject writes beside an exclusive lease too.
+    if o_status = 'ready' and not json_contains(p_leases, 'true', concat('$[', v_at, '].shared')) <=> 1 then
+      call fencing_claim(v_domain, v_token);
+    end if;
+    set o_fences = json_array_append(o_fences, '$', cast(v_fence as char)), v_at = v_at + 1;
+  end while;
+  set o_message = case o_status
+    when 'stale' then concat('token ', v_token, ' of ', v_domain, ' is stale: token ', v_fence,
+      ' has already been accepted. Stop the work of this lease.')
+    when 'issuer' then concat('the fence of ', v_domain, ' belongs to ', convert(v_fence_issuer using utf8mb4),
+      ', but this lease is from ', v_issuer, ', so their tokens are not comparable. If the domain has moved permanently ',
+      'and no holder from the old cluster still writes, call fencing_allow_issuer.')
+    when 'incarnation' then concat('token ', v_token, ' of ', v_domain, ' was accepted from another incarnation: two ',
+      'incarnations are issuing the same tokens. Stop the obsolete cluster and acquire a new lease.')
+    when 'jump' then concat('token ', v_token, ' of ', v_domain, ' is further above its fence than max_jump in ',
+      'fencing_settings allows. If this really is the most recently granted token, call fencing_reset with it.')
+  end;
+end /*!999999 " */ //
+
+-- Begins a transaction of `fenced`, which the client must end with fencing_leave. docs/internals/fenced.md specifies the
+-- arguments, the JSON result and the client's part.
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_start(p_ms integer, p_leases longtext character set utf8mb4, p_isolation varchar(20), p_joined boolean)
+begin
+  declare v_began datetime(6) default utc_timestamp(6);
+  declare v_seconds integer default (p_ms + 999) div 1000;
+  declare v_read_only boolean default
+    not json_contains(coalesce(json_extract(p_leases, '$[*].shared'), '[false]'), 'false');
+  declare v_status varchar(16);
+  declare v_database varchar(600);
+  declare v_fences, v_message longtext character set utf8mb4;
+  declare v_earlier varbinary(512);
+  declare v_work integer;
+  declare exit handler for sqlexception begin call fencing_leave(false); resignal; end;
+  if p_ms is null or p_ms not between 1 and 86400000 or coalesce(json_length(p_leases), 0) = 0 then
+    signal sqlstate '22023' set message_text = 'fencing_start: ms must be 1 to 86400000, and leases must not be empty';
+  end if;
+  if p_joined then call fencing_require_transaction(); end if;
+  call fencing_prepare(p_ms);
+  -- The reason is given in fencing_join.
+  if p_joined then set session completion_type = 'RELEASE', @fencing_joined = true; end if;
+  -- Inside the fenced transaction, this read would fix its snapshot early.
+  select concat_ws('/', max(s.id), hex(database())) into v_database from fencing_settings s;
+  if p_isolation is not null then
+    rollback and no chain no release;
+    if p_isolation = 'serializable' then set transaction isolation level serializable;
+    elseif p_isolation = 'read committed' then set transaction isolation level read committed;
+    else set transaction isolation level repeatable read;
+    end if;
+  end if;
+
+  -- The new transaction has no snapshot yet. It keeps the isolation level of the one that it replaces, except that
+  -- MariaDB gives a read-only one the level of the session.
+  if v_read_only then start transaction read only;
+  elseif p_isolation is null then commit and chain no release;
+  else start transaction;
+  end if;
+  -- With several primaries, only a write of the fence row conflicts with a raise on another server.
+  call fencing_start_locks(p_leases, not (@fencing_local or v_read_only), v_status, v_fences, v_message, v_earlier);
+  if v_status = 'raise' then
+    -- Two raises that kept their shared locks would deadlock.
+    start transaction read write;
+    call fencing_start_locks(p_leases, true, v_status, v_fences, v_message, v_earlier);
+    -- Even if a peer has made the raise meanwhile, the work must not run under the exclusive lock.
+    if v_status = 'ready' then set v_status = 'raised'; end if;
+  end if;
+
+  -- Each statement and each idle period gets the whole limit. The client ends a transaction that stays busy.
+  call fencing_limit_transaction(3000 * v_seconds, v_work);
+  set session net_read_timeout = cast(least(@@session.net_read_timeout, v_seconds) as unsigned),
+    net_write_timeout = cast(least(@@session.net_write_timeout, v_seconds) as unsigned);
+  set @fencing_report = json_object('status', v_status, 'fences', json_extract(v_fences, '$'), 'message', v_message,
+    'earlier', convert(v_earlier using utf8mb4), 'database', v_database,
+    'waited', greatest(timestampdiff(microsecond, v_began, utc_timestamp(6)) div 1000, 0),
+    -- On another server, the same id belongs to another connection.
+    'cancel', concat('kill if(hex(concat(@@hostname, @@port, @@server_id)) = ''',
+      hex(concat(@@hostname, @@port, @@server_id)), ''', ', connection_id(), ', 0)'));
+  if not p_joined then select cast(@fencing_report as char character set utf8mb4) as report; end if;
+end /*!999999 " */ //
+
 -- Returns the fence of a domain, with hex-encoded names. Returns no row if the domain has no fence.
 create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
 fencing_show(p_domain varchar(255) character set utf8mb4)
@@ -626,5 +747,5 @@ alter procedure fencing_allow_issuer sql security invoker;
 set session sql_mode = @fencing_mode;
 
 -- `fencepost fence migrate --grant USER` grants an application what it needs: EXECUTE on fencing_enter, fencing_join,
--- fencing_leave, fencing_advance, fencing_limit_transaction and fencing_show, and SELECT on fencing_fences and
--- fencing_settings. Reserve the other procedures and tables for the owner.
+-- fencing_start, fencing_leave, fencing_advance, fencing_limit_transaction and fencing_show, and SELECT on fencing_fences
+-- and fencing_settings. Reserve the other procedures and tables for the owner.

@@ -25,8 +25,8 @@ begin
   -- The table does not exist if fencing.sql has not been applied.
   declare continue handler for sqlstate '42S02' set v_version = null;
   set v_version = (select max(s.version) from fencing_settings s);
-  if not v_version <=> 3 then
-    signal sqlstate '45000' set message_text = 'this file needs version 3 of fencing: apply fencing.sql of the same package first';
+  if not v_version <=> 4 then
+    signal sqlstate '45000' set message_text = 'this file needs version 4 of fencing: apply fencing.sql of the same package first';
   end if;
 end //
 call fencing_install() //

@@ -1,4 +1,4 @@
--- Fencing for PostgreSQL 14 and later, for clients in any language. Version 4.
+-- Fencing for PostgreSQL 14 and later, for clients in any language. Version 5.
 --
 -- This file is idempotent: it creates missing objects and upgrades older ones. It fails if a newer version is
 -- installed. To make tables reject unfenced writes, also apply protect.sql:
@@ -14,6 +14,7 @@
 --   FT003  The fence belongs to another issuer.
 --   FT004  The token equals the fence but is from another incarnation.
 --   FT005  The token is too far above the fence.
+--   FT008  The work left the transaction of fencing.start.
 
 -- Serializes concurrent runs of this file.
 select pg_catalog.pg_advisory_xact_lock(1718969203, 0);
@@ -29,10 +30,14 @@ create table if not exists fencing.settings (
 );
 do $$
 begin
-  if exists (select from fencing.settings s where s.version > 4) then
+  if exists (select from fencing.settings s where s.version > 5) then
     raise exception 'this database has a newer version of fencing than this file: apply the newer file';
   end if;
-  insert into fencing.settings (version) values (4) on conflict (only_row) do update set version = 4;
+  insert into fencing.settings (version) values (5) on conflict (only_row) do update set version = 5;
+  -- `id` tells this database and its replicas from others. ALTER TABLE would lock the table even if the column exists.
+  if not exists (select from pg_catalog.pg_attribute a where a.attrelid = 'fencing.settings'::regclass and a.attname = 'id') then
+    alter table fencing.settings add id uuid not null default pg_catalog.gen_random_uuid();
+  end if;
 end
 $$;
 
@@ -60,7 +65,7 @@ create table if not exists fencing.history (
 -- Limits how long this transaction can block the next holder to `ms` milliseconds, even if the client hangs.
 -- PostgreSQL 17 and later limit the whole transaction. Older versions allow a third each for one statement (including
 -- lock waits), for one idle period, and for the client's work. Returns the time for the work, which the client must
--- enforce itself. Existing lower limits are kept.
+-- enforce itself. If it does not, a raise ends the transaction (fencing.evict). Existing lower limits are kept.
 create or replace function fencing.limit_transaction(ms integer) returns integer
 language plpgsql set search_path = pg_catalog, pg_temp as $$
 declare
@@ -75,9 +80,10 @@ begin
   if ms is null or ms < 1 then
     raise exception 'limit_transaction: ms must be at least 1' using errcode = '22023';
   end if;
+  wanted := extract(epoch from clock_timestamp()) + ms / 1000.0;
+  running := nullif(current_setting('fencing.deadline', true), '');
   if current_setting('server_version_num')::integer >= 170000 then
-    wanted := extract(epoch from clock_timestamp()) + ms / 1000.0;
-    running := coalesce(nullif(current_setting('fencing.deadline', true), '')::numeric,
+    running := coalesce(running,
       extract(epoch from transaction_timestamp() + nullif(current_setting('transaction_timeout'), '0')::interval));
     if running is null or wanted < running then
       -- A new value does not shorten a timer that is running. Zero stops that timer.
@@ -93,7 +99,57 @@ begin
       was := set_config(each, part::text, true);
     end if;
   end loop;
+  -- Other sessions cannot read this one's settings, but can read its locks. The key holds the deadline's low 32 bits, in
+  -- milliseconds. The margin spares the lock table when many domains give almost the same deadline.
+  if running is null or wanted < running - 0.05 then
+    was := pg_try_advisory_xact_lock_shared((1718969204::bigint << 32) | ((wanted * 1000)::bigint & 4294967295));
+    was := set_config('fencing.deadline', wanted::text, true);
+  end if;
   return part;
+end
+$$;
+
+-- Waits to raise a fence, and ends the sessions that block it beyond their own limit. Before PostgreSQL 17, no timeout
+-- stops a transaction that keeps sending short statements. The caller needs the rights of their role or of
+-- pg_signal_backend. The function returns without the fence's lock if it cannot end any of them.
+create or replace function fencing.evict(domain text) returns void
+language plpgsql set search_path = pg_catalog, pg_temp as $$
+declare
+  key integer := hashtext(evict.domain);
+  timeout text := current_setting('lock_timeout');
+  give_up timestamptz := clock_timestamp() + nullif(timeout, '0')::interval;
+  holder record;
+  wait bigint;
+begin
+  while not pg_try_advisory_xact_lock(1718969203, key) loop
+    wait := null;
+    for holder in
+      with held as materialized (
+        select l.* from pg_locks l join pg_database d on d.oid = l.database
+        where l.locktype = 'advisory' and l.granted and l.pid <> pg_backend_pid() and d.datname = current_database()
+      )
+      select f.pid,
+        min((d.objid::bigint - (extract(epoch from clock_timestamp()) * 1000)::bigint)::bit(32)::integer) as left_ms
+      from held f join held d on d.pid = f.pid and d.classid = 1718969204 and d.objsubid = 1
+      where f.classid = 1718969203 and f.objid = key::oid and f.objsubid = 2 group by f.pid
+    loop
+      begin
+        if holder.left_ms < 0 then perform pg_terminate_backend(holder.pid); end if;
+        -- Each timeout loses the place in the lock's queue, so the wait lasts until the latest deadline.
+        wait := greatest(wait, case when holder.left_ms < 0 then 500 else holder.left_ms::bigint + 2 end);
+      exception when insufficient_privilege then null;
+      end;
+    end loop;
+    exit when wait is null;
+    begin
+      wait := least(wait, 3600000, ceil(extract(epoch from give_up - clock_timestamp()) * 1000));
+      perform set_config('lock_timeout', greatest(wait, 1)::text, true);
+      perform pg_advisory_xact_lock(1718969203, key);
+      perform set_config('lock_timeout', timeout, true);
+    exception when lock_not_available then
+      if clock_timestamp() >= give_up then raise; end if;
+    end;
+  end loop;
 end
 $$;
 
@@ -131,6 +187,19 @@ begin
 
   -- This unlocked read only chooses the lock mode, and rejects stale tokens without waiting.
   select * into old from fencing.fence f where f.domain = try_advance.domain;
+  if (old.token is null or old.token < try_advance.token) and not pg_try_advisory_xact_lock(1718969203, key) then
+    begin
+      perform fencing.evict(try_advance.domain);
+      perform pg_advisory_xact_lock(1718969203, key);
+      select * into old from fencing.fence f where f.domain = try_advance.domain;
+      -- Another transaction has made the raise. Only an error frees the exclusive lock, which would stop its peers.
+      if old.token >= try_advance.token then raise sqlstate 'FT100'; end if;
+      if current_setting('transaction_isolation') in ('repeatable read', 'serializable') then
+        noted := set_config('fencing.old_snapshot', 'on', true);
+      end if;
+    exception when sqlstate 'FT100' then null;
+    end;
+  end if;
   if old.token is null or old.token <= try_advance.token then
     if old.token = try_advance.token and (old.incarnation is not null or try_advance.incarnation is null)
       and (old.issuer is not null or try_advance.issuer is null) then
@@ -139,8 +208,7 @@ begin
       perform pg_advisory_xact_lock(1718969203, key);
     end if;
     -- At read committed, this new statement sees all commits made before the lock was granted. At stricter levels the
-    -- snapshot may be older, so the row lock forces error 40001 if the fence has changed. The caller's own reads can
-    -- also miss commits made during the wait. Such callers should first raise the fence in a separate transaction.
+    -- snapshot may be older, so the row lock forces error 40001 if the fence has changed.
     if current_setting('transaction_isolation') = 'read committed' then
       select * into old from fencing.fence f where f.domain = try_advance.domain;
     else
@@ -203,6 +271,34 @@ begin
   noted := set_config('fencing.claims', format('%s %s', pg_current_xact_id(), coalesce(fencing.claims(), '{}')
     || jsonb_build_object(try_advance.domain, jsonb_build_object('status', status, 'presented', token,
       'highest', fence, 'message', message))), true);
+  -- The previous token, for enter and start. A new column would change the result for existing callers.
+  noted := set_config('fencing.found', coalesce(old.token, 0)::text, true);
+end
+$$;
+
+-- Fails the commit of a transaction that took its snapshot before it waited for earlier holders, and so missed their
+-- last commits. A transaction that has used no table of the application may commit: that is the safe way to raise.
+create or replace function fencing.check_snapshot() returns trigger
+language plpgsql set search_path = pg_catalog, pg_temp as $$
+begin
+  if exists (
+    select from pg_locks l join pg_class c on c.oid = l.relation
+    where l.pid = pg_backend_pid() and c.relkind in ('r', 'p', 'f', 'm')
+      and c.relnamespace not in ('fencing'::regnamespace, 'pg_catalog'::regnamespace)
+  ) then
+    raise serialization_failure using message = format('this transaction''s snapshot may miss the last commit of the '
+      'previous holder of %s. Repeat the transaction, or use fenced, which raises the fence first.', new.domain);
+  end if;
+  return null;
+end
+$$;
+do $$
+begin
+  if not exists (select from pg_catalog.pg_trigger t where t.tgfoid = 'fencing.check_snapshot'::regproc) then
+    create constraint trigger old_snapshot after insert or update on fencing.fence deferrable initially deferred
+      for each row when (pg_catalog.current_setting('fencing.old_snapshot', true) = 'on')
+      execute function fencing.check_snapshot();
+  end if;
 end
 $$;
 
@@ -270,7 +366,81 @@ begin
     was := set_config('fencing.stood', clock_timestamp()::text, true);
   end if;
   return json_build_object('status', done.status, 'fence', done.fence::text, 'earlier', done.earlier_incarnation,
-    'message', done.message, 'work_ms', fencing.limit_transaction(rest));
+    'found', current_setting('fencing.found'), 'message', done.message, 'work_ms', fencing.limit_transaction(rest));
+end
+$$;
+
+-- The first statement of a transaction of `fenced`. docs/internals/fenced.md specifies the arguments, the JSON result and
+-- the client's part. The fences are locked and the limit is set in one statement, because the client may pause.
+create or replace function fencing.start(ms integer, leases text) returns text
+language plpgsql set search_path = pg_catalog, pg_temp as $$
+declare
+  lease record;
+  done record;
+  status text := 'ready';
+  fences text[];
+  earlier text;
+  writes boolean := false;
+  waited bigint;
+  was text := current_setting('lock_timeout');
+  statement_limit text := current_setting('statement_timeout');
+  idle_limit text := current_setting('idle_in_transaction_session_timeout');
+begin
+  if ms is null or ms not between 1 and 86400000 or coalesce(json_array_length(leases::json), 0) = 0 then
+    raise exception 'start: ms must be 1 to 86400000, and leases must not be empty' using errcode = '22023';
+  end if;
+  if was = '0' or extract(epoch from was::interval) * 1000 > ms then was := set_config('lock_timeout', ms::text, true); end if;
+  for lease in
+    select * from json_to_recordset(leases::json) as l(domain text, token bigint, issuer text, incarnation text, shared boolean)
+  loop
+    -- try_advance evicts with the rights of its owner, which the role of a stale holder need not have granted.
+    if coalesce(fencing.highest(lease.domain), 0) < lease.token then
+      begin
+        perform fencing.evict(lease.domain);
+        if fencing.highest(lease.domain) >= lease.token then raise sqlstate 'FT100'; end if;
+      exception when sqlstate 'FT100' then null;
+      end;
+    end if;
+    done := fencing.try_advance(lease.domain, lease.token, lease.issuer, lease.incarnation);
+    fences := fences || current_setting('fencing.found');
+    earlier := coalesce(earlier, done.earlier_incarnation);
+    if done.status <> 'applied' then
+      status := done.status;
+      exit;
+    end if;
+    if current_setting('fencing.found')::bigint < lease.token then status := 'raised'; end if;
+    if lease.shared then
+      -- Beside an exclusive lease the transaction stays writable, so the protected tables of this domain must reject.
+      was := set_config('fencing.claims', format('%s %s', pg_current_xact_id(), fencing.claims() || jsonb_build_object(lease.domain,
+        jsonb_build_object('status', 'shared', 'message', format('the lease on %s is shared, so it cannot write', lease.domain)))), true);
+    else
+      writes := true;
+    end if;
+  end loop;
+
+  waited := floor(extract(epoch from clock_timestamp() - statement_timestamp()) * 1000);
+  was := fencing.limit_transaction(ms);
+  -- The work gets the whole limit, not a third. A raise ends the transaction after that time.
+  if current_setting('server_version_num')::integer < 170000 then
+    was := set_config('statement_timeout', statement_limit, true);
+    was := set_config('idle_in_transaction_session_timeout', idle_limit, true);
+    was := fencing.limit_transaction(3 * ms);
+  end if;
+  if status = 'ready' and not writes then was := set_config('transaction_read_only', 'on', true); end if;
+  return json_build_object('status', status, 'fences', fences, 'message', done.message, 'earlier', earlier, 'waited', waited,
+    'database', concat((select s.id from fencing.settings s), '/', encode(convert_to(current_database(), 'UTF8'), 'hex')),
+    'transaction', set_config('fencing.started', pg_current_xact_id()::text, true));
+end
+$$;
+
+-- The last statement before the commit of `fenced`. `started` is the `transaction` that fencing.start returned. The
+-- setting ends together with the fence's lock: at a commit, a rollback, or a rollback to an earlier savepoint.
+create or replace function fencing.finish(started text) returns boolean
+language plpgsql set search_path = pg_catalog, pg_temp as $$
+begin
+  if current_setting('fencing.started', true) = started then return true; end if;
+  raise sqlstate 'FT008' using message = 'the work left its fenced transaction by a commit or a rollback. Some of its '
+    'writes may be committed: check the data, and let fenced end the transaction.';
 end
 $$;
 
@@ -352,7 +522,7 @@ begin
     select 'usage on schema fencing'
     union all select 'execute on function ' || p.oid::regprocedure from pg_proc p
       where p.pronamespace = 'fencing'::regnamespace and p.proname in ('advance', 'try_advance', 'enter',
-        'limit_transaction', 'highest', 'show', 'outbox_put', 'outbox_claim', 'outbox_mark')
+        'limit_transaction', 'start', 'finish', 'evict', 'claims', 'highest', 'show', 'outbox_put', 'outbox_claim', 'outbox_mark')
     union all select 'select on ' || c.oid::regclass from pg_class c
       where c.relnamespace = 'fencing'::regnamespace
         and c.relname in ('settings', 'fence', 'observation', 'observed', 'protected')
@@ -367,9 +537,18 @@ $$;
 do $$
 declare
   owner regrole := (select p.proowner from pg_catalog.pg_proc p where p.oid = 'fencing.try_advance'::regproc);
+  each text;
 begin
-  execute pg_catalog.format('alter function fencing.full_issuer owner to %s', owner);
-  execute pg_catalog.format('alter function fencing.grant_access owner to %s', owner);
+  foreach each in array array['full_issuer', 'grant_access', 'evict', 'check_snapshot', 'start', 'finish'] loop
+    execute pg_catalog.format('alter function fencing.%I owner to %s', each, owner);
+  end loop;
+  -- A role that was granted an older version may use `fenced` too.
+  for each in
+    select a.grantee::regrole from pg_catalog.pg_proc p, pg_catalog.aclexplode(p.proacl) a
+    where p.oid = 'fencing.enter'::regproc and a.grantee not in (0, p.proowner)
+  loop
+    execute 'grant execute on function fencing.start, fencing.finish, fencing.evict, fencing.claims to ' || each;
+  end loop;
 end
 $$;
 

@@ -19,8 +19,8 @@
 
 do $$
 begin
-  if (select s.version from fencing.settings s) is distinct from 4 then
-    raise exception 'this file needs version 4 of fencing: apply fencing.sql of the same package first';
+  if (select s.version from fencing.settings s) is distinct from 5 then
+    raise exception 'this file needs version 5 of fencing: apply fencing.sql of the same package first';
   end if;
 end
 $$;
