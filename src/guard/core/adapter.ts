@@ -30,6 +30,20 @@ export interface TransactionTenure<Tx> {
  */
 export interface TransactionFence<Tx> {
   /**
+   * Runs `work` in a fenced transaction, commits, and returns the work's value. The work sees every commit of earlier
+   * holders. Under a shared lease it may only read. Contention restarts it, up to four times.
+   *
+   * It rolls back and throws the work's own error, or:
+   *
+   * - a {@link FenceError} for a stale or rejected lease, and a {@link FenceMovedBackError} if the database lost a raise;
+   * - an error with the code `WORK_TIMEOUT` after `limitMs`, whose default here is the lease's TTL;
+   * - a {@link NotAppliedError} after lasting contention or an unmet row condition;
+   * - a {@link SetupError} if the database needs `fencepost fence migrate`.
+   *
+   * It also throws if the work ends the transaction, or if the commit fails. Writes may then have been committed.
+   */
+  fenced<T>(lease: LeaseInput | readonly LeaseInput[], work: TransactionWork<Tx, T>): Promise<T>;
+  /**
    * Starts a tenure by raising the fence to the lease's token. Call it before reading any data. Otherwise the previous
    * holder can still write between your first read and your first write.
    */

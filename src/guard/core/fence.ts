@@ -2,6 +2,7 @@
 import { leasedDomainProblem } from '../../base/domain.js';
 import { clusterIssuer, fullIssuer, isClusterIssuer } from '../../base/issuer.js';
 import { serializable } from '../../base/json.js';
+import { checkReached, type Reached, UNKNOWN } from './moved-back.js';
 import type { FencedLease, LeaseInput, Rejected, Stale } from './types.js';
 
 /** The state that a guard stores for one domain. A fence must outlive the data that it guards. */
@@ -175,17 +176,23 @@ export interface AllAdmitted {
   readonly earlierIncarnation: string | undefined;
 }
 
-/** Applies {@link admit} to every lease of an operation. The first lease that fails rejects the whole operation. */
+/**
+ * Applies {@link admit} to every lease of an operation. The first lease that fails rejects the whole operation. Throws
+ * if a fence is below the token that it had `reached`.
+ */
 export function admitAll(
   leases: readonly FencedLease[],
   stored: (domain: string) => Fence | undefined,
+  reached: Reached = UNKNOWN,
 ): AllAdmitted | Stale | Rejected {
   const raised: { readonly domain: string; readonly fence: Fence }[] = [];
   let earlierIncarnation: string | undefined;
   for (const lease of leases) {
     const { domain } = lease;
-    const verdict = admit(stored(domain), lease);
+    const fence = stored(domain);
+    const verdict = admit(fence, lease);
     if (verdict.status !== 'admitted') return verdict;
+    checkReached(lease, fence?.token, reached);
     if (verdict.fence !== undefined) raised.push({ domain, fence: verdict.fence });
     earlierIncarnation ??= verdict.earlierIncarnation;
   }
@@ -210,5 +217,6 @@ export function copyLease(lease: LeaseInput): FencedLease {
   const token = isToken(presented) ? BigInt(presented) : presented;
   // The issuer of a Fencepost lease follows from its cluster, so the copy omits it.
   const implied = issuer === undefined || (typeof issuer === 'string' && isClusterIssuer(issuer));
-  return implied ? { domain, token, cluster, incarnation } : { domain, token, cluster, incarnation, issuer };
+  const copy = implied ? { domain, token, cluster, incarnation } : { domain, token, cluster, incarnation, issuer };
+  return lease.shared === true ? { ...copy, shared: true } : copy;
 }

@@ -4,13 +4,14 @@ import { serializable } from '../../base/json.js';
 import { admitAll, type Fence, issuerOf, issuerProblem, isToken, leasesOf } from './fence.js';
 import type { FencedLease, LeaseInput, Rejected, Stale } from './types.js';
 
-/** The fields of a lease. A request carries each one in its own header or metadata key. `issuer` is optional. */
+/** The fields of a lease. A request carries each one in its own header or metadata key. The last two are optional. */
 const LEASE_FIELDS = [
   'domain',
   'token',
   'cluster',
   'incarnation',
   'issuer',
+  'shared',
 ] as const satisfies readonly (keyof FencedLease)[];
 
 /** The name of a lease field. */
@@ -65,16 +66,23 @@ const VALIDATORS: Record<LeaseField, (text: string) => string | undefined> = {
   cluster: (text) => (text === '' ? 'must be the name of the cluster' : undefined),
   incarnation: () => undefined,
   issuer: issuerProblem,
+  shared: (text) => (text === 'true' || text === 'false' ? undefined : 'must be true or false'),
 };
 
 /** Returns the fields that a request must carry for these leases, each with one value per lease. */
 export function requestValues(given: LeaseInput | readonly LeaseInput[]): readonly [LeaseField, string[]][] {
   const leases = leasesOf(given);
-  const foreign = leases.some(({ issuer }) => issuer !== undefined);
-  return LEASE_FIELDS.filter((field) => foreign || field !== 'issuer').map((field) => [
+  return LEASE_FIELDS.filter((field) => leases.some((lease) => lease[field] !== undefined)).map((field) => [
     field,
-    leases.map((lease) => (field === 'issuer' ? issuerOf(lease) : `${lease[field]}`)),
+    leases.map((lease) => (field === 'issuer' ? issuerOf(lease) : `${lease[field] ?? false}`)),
   ]);
+}
+
+/** Returns the leases of a request. Throws a TypeError that lists every problem if they are missing or invalid. */
+export function parseLeases(fields: Readonly<Record<LeaseField, RequestField>>): readonly FencedLease[] {
+  const problems = fieldProblems(fields);
+  if (problems.length > 0) throw new TypeError(`not a lease: ${problems.join('; ')}`);
+  return leasesFrom(fields);
 }
 
 /**
@@ -110,7 +118,7 @@ function fieldProblems(fields: Readonly<Record<LeaseField, RequestField>>): stri
   const faults = LEASE_FIELDS.flatMap((field) => {
     const { name, values, problem } = fields[field];
     if (problem !== undefined) return [`${name} ${problem}`];
-    if (values === undefined) return field === 'issuer' ? [] : [`${name} is missing`];
+    if (values === undefined) return field === 'issuer' || field === 'shared' ? [] : [`${name} is missing`];
     return values.flatMap((value) => {
       const wrong = VALIDATORS[field](value);
       return wrong === undefined ? [] : [`${name} ${JSON.stringify(value)} ${wrong}`];
@@ -136,6 +144,7 @@ function leasesFrom(fields: Readonly<Record<LeaseField, RequestField>>): readonl
       token: BigInt(value('token', at)),
       cluster: value('cluster', at),
       incarnation: value('incarnation', at),
+      shared: value('shared', at) === 'true',
       ...(fields.issuer.values === undefined ? {} : { issuer: value('issuer', at) }),
     })),
   ).map(serializable);

@@ -5,7 +5,7 @@ import type { Rejected, Stale } from './types.js';
 
 const STATES = { stale: 'FT001', issuer: 'FT003', incarnation: 'FT004', jump: 'FT005' } as const;
 
-/** The fence did not accept a lease. `advance` throws this error, so that the caller's transaction rolls back. */
+/** The fence did not accept a lease. `fenced` and `advance` throw this error. Nothing was changed. */
 export class FenceError extends Error {
   static {
     brandError(this, 'FenceError');

@@ -1,7 +1,14 @@
 /** The part of `open` that all guards with one fence per domain share. */
 import { serializable } from '../../base/json.js';
 import { copyLease } from './fence.js';
+import type { Rules } from './fenced.js';
+import { UNKNOWN } from './moved-back.js';
 import type { Applied, FencedLease, LeaseInput, Outcome } from './types.js';
+
+/** The rules of a guard's `run`. */
+export const RUN: Rules = { reached: UNKNOWN };
+/** The rules of a tenure's `run`. */
+export const TENURE: Rules = { reached: ({ token }) => token };
 
 /** The outcome of `open`: a tenure whose `run` is `R`, or any outcome of `O` other than `applied`. */
 type Opened<R, O> =
@@ -13,11 +20,11 @@ type Opened<R, O> =
  */
 export async function openTenure<R extends (work: () => undefined) => Promise<Outcome<unknown>>>(
   lease: LeaseInput,
-  bind: (opened: FencedLease) => R,
+  bind: (opened: FencedLease, rules: Rules) => R,
 ): Promise<Opened<R, Awaited<ReturnType<R>>>> {
   const opened = copyLease(lease);
-  const run = bind(opened);
-  return withTenure((await run(() => undefined)) as Awaited<ReturnType<R>>, opened, run);
+  const raised = await bind(opened, RUN)(() => undefined);
+  return withTenure(raised as Awaited<ReturnType<R>>, opened, bind(opened, TENURE));
 }
 
 /** Makes a tenure the value of `raised` if that outcome is `applied`. Returns any other outcome unchanged. */

@@ -16,6 +16,8 @@ export interface FencedLease {
    * followed by `cluster`.
    */
   readonly issuer?: string;
+  /** Whether readers share the token. The work of `fenced` may then only read. */
+  readonly shared?: boolean | undefined;
 }
 
 /** A lease as guards accept it. A lease that went through `JSON.stringify` and `JSON.parse` fits as it is. */

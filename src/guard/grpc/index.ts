@@ -22,3 +22,4 @@ export type { GuardEvent } from '../core/observer.js';
 export type { FenceReader } from '../core/request-leases.js';
 export type { Fence } from '../core/fence.js';
 export type { Applied, FencedLease, LeaseInput, Missing, Outcome, Rejected, Retry, Stale } from '../core/types.js';
+export { outcomeOf } from '../core/fenced.js';

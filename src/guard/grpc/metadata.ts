@@ -16,7 +16,7 @@ const VALUE = /^(?:[\x21-\x2b\x2d-\x7e](?:[\x20-\x2b\x2d-\x7e]*[\x21-\x2b\x2d-\x
 
 /**
  * Returns call metadata for these leases: `fencing-domain`, `fencing-token`, `fencing-cluster` and
- * `fencing-incarnation`. A lease that Fencepost did not grant adds `fencing-issuer`.
+ * `fencing-incarnation`. A lease that Fencepost did not grant adds `fencing-issuer`, and a shared one `fencing-shared`.
  *
  * Throws a TypeError that lists the problems if a lease is invalid, the list is empty, or two leases have the same
  * domain. Also throws one unless each cluster name and incarnation is printable ASCII without commas and without
@@ -35,8 +35,9 @@ export function setFencing(metadata: Metadata, leases: LeaseInput | readonly Lea
   if (invalid.length > 0) {
     throw new TypeError(`invalid lease for gRPC: ${invalid.join(' and ')} must be printable ASCII without commas`);
   }
-  // Reused metadata may still hold the issuer of an earlier lease.
+  // Reused metadata may still hold the optional fields of an earlier lease.
   metadata.remove(keyOf('issuer'));
+  metadata.remove(keyOf('shared'));
   for (const [field, values] of fields) metadata.set(keyOf(field), values.join(','));
 }
 
@@ -59,6 +60,7 @@ export function fieldsOf(metadata: IncomingMetadata): Record<LeaseField, Request
     cluster: field('cluster'),
     incarnation: field('incarnation'),
     issuer: field('issuer'),
+    shared: field('shared'),
   };
 }
 

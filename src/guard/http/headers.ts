@@ -1,6 +1,6 @@
 /** Encodes leases as HTTP headers. Each header is a list of structured-field strings (RFC 9651), one per lease. */
-import { type LeaseField, type RequestField, requestValues } from '../core/request-leases.js';
-import type { LeaseInput } from '../core/types.js';
+import { type LeaseField, parseLeases, type RequestField, requestValues } from '../core/request-leases.js';
+import type { FencedLease, LeaseInput } from '../core/types.js';
 
 /** The request headers. Header names are case-insensitive. */
 const NAMES = {
@@ -9,9 +9,10 @@ const NAMES = {
   cluster: 'Fencing-Cluster',
   incarnation: 'Fencing-Incarnation',
   issuer: 'Fencing-Issuer',
+  shared: 'Fencing-Shared',
 } as const satisfies Record<LeaseField, string>;
 
-/** The header fields of a fenced request. A lease that Fencepost did not grant adds `Fencing-Issuer`. */
+/** The header fields of a fenced request. A foreign lease adds `Fencing-Issuer`, and a shared one `Fencing-Shared`. */
 export type FencingHeaders = Record<
   'Fencing-Domain' | 'Fencing-Token' | 'Fencing-Cluster' | 'Fencing-Incarnation',
   string
@@ -42,6 +43,15 @@ export function fencingHeaders(leases: LeaseInput | readonly LeaseInput[]): Fenc
   return Object.fromEntries(headers) as FencingHeaders;
 }
 
+/**
+ * Returns the leases in headers with lower-case names, such as those of a queue's message. Throws a TypeError that lists
+ * the problems if they are missing or invalid. The sender chooses the domains, so write only to protected tables, or
+ * compare the domains with the addressed resource.
+ */
+export function leasesFromHeaders(headers: IncomingFields): readonly FencedLease[] {
+  return parseLeases(fieldsOf(headers));
+}
+
 /** Parses the fencing headers of a request. Each field has either its values or a syntax error. */
 export function fieldsOf(headers: IncomingFields): Record<LeaseField, RequestField> {
   const field = (fact: LeaseField): RequestField => {
@@ -60,6 +70,7 @@ export function fieldsOf(headers: IncomingFields): Record<LeaseField, RequestFie
     cluster: field('cluster'),
     incarnation: field('incarnation'),
     issuer: field('issuer'),
+    shared: field('shared'),
   };
 }
 

@@ -23,7 +23,8 @@ export type {
 } from './adapters.js';
 export { fencedFetch, FencedRequestError } from './client.js';
 export type { FencedFetch, HttpOutcome } from './client.js';
-export { fencingHeaders } from './headers.js';
+export { outcomeOf } from '../core/fenced.js';
+export { fencingHeaders, leasesFromHeaders } from './headers.js';
 export type { FencingHeaders, IncomingFields } from './headers.js';
 export type { HttpFencing, HttpFencingOptions } from './server.js';
 export type { GuardEvent } from '../core/observer.js';

@@ -3,8 +3,6 @@ import {
   checkAdapter,
   checkExecuted,
   MYSQL_RECIPES,
-  REPORT_PREFIX,
-  reportIn,
   type TransactionAdapter,
   type TransactionFence,
   type TransactionTenure,
@@ -12,21 +10,35 @@ import {
   warnAfterCommit,
 } from '../core/adapter.js';
 import { copyLease, leasesOf } from '../core/fence.js';
+import { fencedSql } from '../core/fenced-sql.js';
 import { finished } from '../core/finished.js';
 import { observerOf, type ObserverOptions } from '../core/observer.js';
 import { type Attempt, withRetries } from '../core/retry.js';
-import { codesOf, FenceError } from '../core/sql-errors.js';
+import { FenceError } from '../core/sql-errors.js';
 import { checkOptions, DEFAULT_LIMIT_MS } from '../core/sql.js';
-import { withTenure } from '../core/tenure.js';
+import { TENURE, withTenure } from '../core/tenure.js';
 import type { Applied, FencedLease, LeaseInput, Outcome, Rejected, Stale } from '../core/types.js';
-import { type EnterResult, leasesLiteral, MIN_LIMIT_MS, rejectionOutcome } from './enter.js';
-import { CONTENTION, decodeHex, DOES_NOT_EXIST, TIMEOUTS, withSetupAdvice } from './transaction.js';
+import {
+  checkFound,
+  commitError,
+  ENDED_EARLY,
+  type EnterResult,
+  hasCode,
+  joinThrough,
+  leasesLiteral,
+  MIN_LIMIT_MS,
+  rejectionOutcome,
+  RETRYABLE,
+} from './enter.js';
+import { adapterDriver } from './fenced.js';
+import { decodeHex, DOES_NOT_EXIST, TIMEOUTS } from './transaction.js';
 
 /** Options for {@link mysqlTransactions}. */
 export interface MysqlTransactionsOptions extends ObserverOptions {
   /**
    * How long a paused holder may block the next one in `run`, in milliseconds: an integer from 2 000 to 3 600 000.
-   * Default: 3 000, the minimum lease TTL. Do not set it above your lease's TTL.
+   * Default: the lease's TTL in `fenced`, and otherwise 3 000.
+   * The work of `fenced` gets all of it. The shares below apply to the other calls.
    *
    * A third of it, rounded down to whole seconds but at least one, limits each idle period of the transaction. Half of
    * the remainder limits each statement; on MySQL, only each `select` and each wait for a lock. The server cannot limit
@@ -63,6 +75,7 @@ export function mysqlTransactions<Tx>(
   };
 
   return {
+    fenced: fencedSql(adapterDriver(adapter), options),
     run: (lease, work) => run(lease, work, false),
     async open(given) {
       const lease = copyLease(given);
@@ -96,15 +109,6 @@ interface Progress<T> {
   /** Set if the work's transaction had already ended when a statement timed out. */
   endedEarly?: boolean;
 }
-
-/** The error numbers of contention, and the code by which Prisma's models report a deadlock. */
-const RETRYABLE = [...CONTENTION, 'P2034'];
-/** The SQLSTATE of a call outside a transaction. */
-const NO_TRANSACTION = 'FT006';
-
-const ENDED_EARLY =
-  'the transaction ended during the guarded work. Either the server rolled it back and nothing was written, or a ' +
-  'statement such as DDL committed some of the writes. Check the data before you retry';
 
 /** Makes one attempt, and appends its progress to `attempts`. */
 async function attempt<Tx, T>(
@@ -168,10 +172,7 @@ async function guarded<Tx, T>(
     if (joined.status !== 'applied') throw new FenceError(joined);
     const value = finished(work, await work(tx));
     checkExecuted(value);
-    await leave(true).catch((cause: unknown) => {
-      if (!hasCode(cause, [DOES_NOT_EXIST])) throw cause;
-      throw new Error(ENDED_EARLY, { cause });
-    });
+    await leave(true).catch(commitError);
     progress.committed = { ...joined, value };
   } catch (error) {
     progress.failure = { error };
@@ -196,21 +197,9 @@ async function join<Tx>(
   tx: Tx,
   { leases, limitMs, raised }: Request,
 ): Promise<Applied<undefined> | Stale | Rejected> {
-  try {
-    await withSetupAdvice(adapter.execute(tx, `call fencing_join(${limitMs}, ${raised}, ${leasesLiteral(leases)})`));
-  } catch (cause) {
-    if (!hasCode(cause, [NO_TRANSACTION])) throw cause;
-    const message = `the adapter's execute must run on the handle of an open transaction, not on the pool: see ${MYSQL_RECIPES}`;
-    throw new TypeError(message, { cause });
-  }
-  // Without the cast, the binary collation of JSON makes some drivers return bytes.
-  const report = `select cast(concat('${REPORT_PREFIX}', @fencing_report) as char) as report`;
-  const result = reportIn(await adapter.execute(tx, report)) as EnterResult;
+  const call = `call fencing_join(${limitMs}, ${raised}, ${leasesLiteral(leases)})`;
+  const result = (await joinThrough(adapter, tx, call)) as EnterResult;
   if (result.status !== 'applied') return rejectionOutcome(result, leases);
+  if (raised) checkFound(result, leases, TENURE.reached);
   return { status: 'applied', value: undefined, earlierIncarnation: decodeHex(result.earlier) ?? undefined };
-}
-
-function hasCode(error: unknown, wanted: readonly (number | string)[]): boolean {
-  const codes = codesOf(error);
-  return wanted.some((code) => codes.has(String(code)));
 }

@@ -1,10 +1,22 @@
-/** The arguments and the result of the procedures that lock the fences: `fencing_enter` and `fencing_join`. */
+/** The arguments, results and errors of the procedures that begin and end a guarded transaction. */
+import { MYSQL_RECIPES, REPORT_PREFIX, reportIn, type TransactionAdapter } from '../core/adapter.js';
 import { admit, issuerOf } from '../core/fence.js';
+import { checkReached, type Reached } from '../core/moved-back.js';
+import { codesOf } from '../core/sql-errors.js';
 import type { FencedLease, Rejected, Stale } from '../core/types.js';
-import { decodeHex, literal } from './transaction.js';
+import { CONTENTION, decodeHex, DOES_NOT_EXIST, literal, withSetupAdvice } from './transaction.js';
 
 /** The lowest `limitMs`. The server counts idle time in whole seconds, and the work needs some time as well. */
 export const MIN_LIMIT_MS = 2_000;
+
+/** The error numbers of contention, and the code by which Prisma's models report a deadlock. */
+export const RETRYABLE = [...CONTENTION, 'P2034'];
+/** The SQLSTATE of a call outside a transaction. */
+const NO_TRANSACTION = 'FT006';
+
+export const ENDED_EARLY =
+  'the transaction ended during the guarded work. Either the server rolled it back and nothing was written, or a ' +
+  'statement such as DDL committed some of the writes. Check the data before you retry';
 
 /** The result of locking the fences. Issuer and incarnations are hex-encoded. */
 export interface EnterResult {
@@ -55,4 +67,34 @@ export function rejectionOutcome(
     return { status: 'rejected', reason: 'issuer', message };
   }
   throw new Error(`fencing_enter rejected the lease of ${lease.domain} (${status}), although its fence allows it`);
+}
+
+/** Throws if the fence of the last lease has moved back. A tenure has only that lease. */
+export function checkFound({ fence }: EnterResult, leases: readonly FencedLease[], reached: Reached): void {
+  for (const lease of leases.slice(-1)) checkReached(lease, BigInt(fence), reached);
+}
+
+/** Calls a procedure in a library's transaction, and returns the result that it has stored in `@fencing_report`. */
+export async function joinThrough<Tx>(adapter: TransactionAdapter<Tx>, tx: Tx, call: string): Promise<unknown> {
+  try {
+    await withSetupAdvice(adapter.execute(tx, call));
+  } catch (cause) {
+    if (!hasCode(cause, [NO_TRANSACTION])) throw cause;
+    const message = `the adapter's execute must run on the handle of an open transaction, not on the pool: see ${MYSQL_RECIPES}`;
+    throw new TypeError(message, { cause });
+  }
+  // Without the cast, the binary collation of JSON makes some drivers return bytes.
+  return reportIn(
+    await adapter.execute(tx, `select cast(concat('${REPORT_PREFIX}', @fencing_report) as char) as report`),
+  );
+}
+
+/** Throws the error of `fencing_leave(true)`, and explains a missing savepoint. */
+export function commitError(cause: unknown): never {
+  throw hasCode(cause, [DOES_NOT_EXIST]) ? new Error(ENDED_EARLY, { cause }) : cause;
+}
+
+export function hasCode(error: unknown, wanted: readonly (number | string)[]): boolean {
+  const codes = codesOf(error);
+  return wanted.some((code) => codes.has(String(code)));
 }

@@ -13,11 +13,14 @@
  * - tables with a non-transactional engine;
  * - two processes that share one token from each other;
  * - a fence that moves back after a database restore, or after failover to an asynchronous or semi-synchronous
- *   replica. Every current holder must then call `open` again.
+ *   replica. Every current holder's `fenced` then throws, and needs a new lease.
  *
  * @packageDocumentation
  */
 import { checkLease, type Fence, issuerOf, leasesOf, namedIssuer } from '../core/fence.js';
+import { FencedCalls } from '../core/fenced.js';
+import { fencedSql } from '../core/fenced-sql.js';
+import type { Reached } from '../core/moved-back.js';
 import { observerOf, type ObserverOptions } from '../core/observer.js';
 import { type Attempt, withRetries } from '../core/retry.js';
 import {
@@ -28,9 +31,10 @@ import {
   storedFence,
   WorkTimeoutError,
 } from '../core/sql.js';
-import { openTenure } from '../core/tenure.js';
+import { openTenure, RUN } from '../core/tenure.js';
 import type { FencedLease, LeaseInput, Outcome } from '../core/types.js';
-import { type EnterResult, leasesLiteral, MIN_LIMIT_MS, rejectionOutcome } from './enter.js';
+import { checkFound, type EnterResult, leasesLiteral, MIN_LIMIT_MS, rejectionOutcome } from './enter.js';
+import { poolDriver } from './fenced.js';
 import { checkPool } from './pool.js';
 import {
   DOES_NOT_EXIST,
@@ -49,6 +53,8 @@ import {
 export type { TransactionAdapter, TransactionFence, TransactionTenure, TransactionWork } from '../core/adapter.js';
 export type { Fence } from '../core/fence.js';
 export type { GuardEvent, ObserverOptions } from '../core/observer.js';
+export { NotAppliedError } from '../core/fenced.js';
+export { FenceMovedBackError } from '../core/moved-back.js';
 export { FenceError, isStale, SetupError } from '../core/sql-errors.js';
 export { mysqlTransactions } from './adapter.js';
 export type { MysqlTransactionsOptions } from './adapter.js';
@@ -69,7 +75,8 @@ export type { Applied, FencedLease, LeaseInput, Missing, Outcome, Rejected, Retr
 export interface MysqlFenceOptions extends ObserverOptions {
   /**
    * How long a transaction may block the next holder once it has locked the fence, in milliseconds: an integer from
-   * 2 000 to 3 600 000. Default: 3 000, the minimum lease TTL. Do not set it above your lease's TTL.
+   * 2 000 to 3 600 000. Default: the lease's TTL in `fenced`, and otherwise 3 000.
+   * The work of `fenced` gets all of it. The shares below apply to the other calls.
    *
    * A third of it, rounded down to whole seconds but at least one, is the idle timeout. The server closes a connection
    * that idles for that long in the transaction, even if this process is paused. Half of the remainder is the limit for
@@ -96,6 +103,20 @@ export interface MysqlTenure {
 
 /** A guard for one MySQL or MariaDB database, with one fence per domain. Create it with {@link mysqlFence}. */
 export interface MysqlFence {
+  /**
+   * Runs `work` in a fenced transaction, commits, and returns the work's value. The work sees every commit of earlier
+   * holders. Under a shared lease it may only read. Contention restarts it, up to four times.
+   *
+   * It rolls back and throws the work's own error, or:
+   *
+   * - a {@link FenceError} for a stale or rejected lease, and a {@link FenceMovedBackError} if the database lost a raise;
+   * - an error with the code `WORK_TIMEOUT` after `limitMs`, whose default here is the lease's TTL;
+   * - a {@link NotAppliedError} after lasting contention or an unmet row condition;
+   * - a {@link SetupError} if the database needs `fencepost fence migrate`.
+   *
+   * It also throws if the work ends the transaction, or if the commit fails. Writes may then have been committed.
+   */
+  fenced<T>(lease: LeaseInput | readonly LeaseInput[], work: MysqlWork<T>): Promise<T>;
   /**
    * Starts a tenure by raising the fence to the lease's token. Call it before reading any data. Otherwise the previous
    * holder can still write between your first read and your first write.
@@ -147,18 +168,24 @@ export function mysqlFence(pool: MysqlPool, options: MysqlFenceOptions = {}): My
   checkOptions(limitMs, isolation, MIN_LIMIT_MS);
   checkPool('mysqlFence', pool, ['getConnection', 'query']);
   const observe = observerOf(options);
+  const calls = new FencedCalls();
 
-  const run = async <T>(given: LeaseInput | readonly LeaseInput[], work: MysqlWork<T>): Promise<Outcome<T>> => {
+  const run = async <T>(
+    given: LeaseInput | readonly LeaseInput[],
+    work: MysqlWork<T>,
+    { reached } = RUN,
+  ): Promise<Outcome<T>> => {
     const leases = leasesOf(given);
     // A single call locks the fences and sets the time limits, so a client that pauses cannot hold a fence without a
     // limit. It waits for the fence up to `limitMs`, the time that an earlier holder may need.
     const begin = `call fencing_enter(${limitMs}, '${isolation}', ${leasesLiteral(leases)})`;
-    return observe(leases, await withRetries(() => runAttempt(pool, leases, begin, work, limitMs)));
+    return observe(leases, await withRetries(() => runAttempt(pool, leases, begin, work, limitMs, reached)));
   };
 
   return {
-    run,
-    open: (lease) => openTenure<MysqlTenure['run']>(lease, (opened) => (work) => run(opened, work)),
+    fenced: fencedSql(poolDriver(pool, isolation), options, calls),
+    run: (lease, work) => run(lease, work),
+    open: (lease) => openTenure<MysqlTenure['run']>(lease, (opened, rules) => (work) => run(opened, work, rules)),
     async fence(domain) {
       const [row] = await rowsOf(pool, `call fencing_show(${literal(domain)})`);
       if (row === undefined) return undefined;
@@ -174,6 +201,7 @@ export function mysqlFence(pool: MysqlPool, options: MysqlFenceOptions = {}): My
       const { domain, token, incarnation } = lease;
       const [of, why, issuer, history] = [domain, note, issuerOf(lease), incarnation].map(literal);
       await rowsOf(pool, `call fencing_reset(${of}, ${token}, ${why}, ${issuer}, ${history})`);
+      calls.forget(domain);
     },
   };
 }
@@ -184,6 +212,7 @@ async function runAttempt<T>(
   begin: string,
   work: MysqlWork<T>,
   limitMs: number,
+  reached: Reached,
 ): Promise<Attempt<T>> {
   const connection = await pool.getConnection();
   const handle = new TransactionHandle(connection);
@@ -202,6 +231,7 @@ async function runAttempt<T>(
       reusable = true;
       return rejection;
     }
+    checkFound(entered, leases, reached);
     const workMs = Number(entered.work_ms);
     const value = await runWork(work, handle.tx, workMs, limitMs, timer).finally(() => {
       handle.close();

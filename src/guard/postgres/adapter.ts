@@ -12,14 +12,17 @@ import {
   warnAfterCommit,
 } from '../core/adapter.js';
 import { leasesOf } from '../core/fence.js';
+import { fencedSql } from '../core/fenced-sql.js';
 import { finished } from '../core/finished.js';
+import type { Reached } from '../core/moved-back.js';
 import { observerOf, type ObserverOptions } from '../core/observer.js';
 import { type Attempt, withRetries } from '../core/retry.js';
 import { codesOf, FenceError } from '../core/sql-errors.js';
 import { checkOptions, DEFAULT_LIMIT_MS } from '../core/sql.js';
-import { openTenure } from '../core/tenure.js';
+import { openTenure, RUN } from '../core/tenure.js';
 import type { Applied, FencedLease, LeaseInput, Outcome, Rejected, Stale } from '../core/types.js';
 import {
+  checkFound,
   earlierIncarnationOf,
   enterCall,
   type EnterResult,
@@ -28,13 +31,15 @@ import {
   MIN_LIMIT_MS,
   rejectionOf,
 } from './enter.js';
-import { CONTENTION, IN_FAILED_TRANSACTION, literal, withSetupAdvice, workContinuedError } from './transaction.js';
+import { adapterDriver, RETRYABLE, type Statements } from './fenced.js';
+import { IN_FAILED_TRANSACTION, literal, withSetupAdvice, workContinuedError } from './transaction.js';
 
 /** Options for {@link postgresTransactions}. */
 export interface PostgresTransactionsOptions extends ObserverOptions {
   /**
    * How long a transaction may block the next holder once it has locked the fence, in milliseconds: an integer from
-   * 100 to 3 600 000. Default: 3 000, the minimum lease TTL. Do not set it above your lease's TTL.
+   * 100 to 3 600 000. Default: the lease's TTL in `fenced`, and otherwise 3 000.
+   * The work of `fenced` gets all of it. The shares below apply to the other calls.
    *
    * The server ends a transaction that takes longer, even if this process is paused. PostgreSQL before 17 cannot limit
    * a whole transaction. There each statement and each idle period are limited to a third of this value.
@@ -49,9 +54,6 @@ export interface PostgresTransactionsOptions extends ObserverOptions {
    */
   readonly allowPostgresJs3?: boolean;
 }
-
-/** The SQLSTATEs of contention, and the code by which Prisma's models report it. */
-const RETRYABLE = [...CONTENTION, 'P2034'];
 
 /** The result of the guard's first statement in a transaction. */
 interface Entry {
@@ -85,14 +87,17 @@ export function postgresTransactions<Tx>(
   const run = async <T>(
     given: LeaseInput | readonly LeaseInput[],
     work: TransactionWork<Tx, T>,
+    { reached } = RUN,
   ): Promise<Outcome<T>> => {
     const leases = leasesOf(given);
-    return observe(leases, await withRetries(() => transactions.attempt(leases, work)));
+    return observe(leases, await withRetries(() => transactions.attempt(leases, work, reached)));
   };
 
   return {
-    run,
-    open: (lease) => openTenure<TransactionTenure<Tx>['run']>(lease, (opened) => (work) => run(opened, work)),
+    fenced: fencedSql(adapterDriver(adapter, transactions), options),
+    run: (lease, work) => run(lease, work),
+    open: (lease) =>
+      openTenure<TransactionTenure<Tx>['run']>(lease, (opened, rules) => (work) => run(opened, work, rules)),
     async advance(tx, given) {
       const leases = leasesOf(given);
       const outcome = observe(leases, await transactions.advance(tx, leases));
@@ -112,7 +117,7 @@ interface Progress<T> {
  * Runs the guard's statements through an adapter. Only the server limits the time. If a timer abandoned the work, the
  * library would release the connection, and the work's next statement would run on it outside the transaction.
  */
-class Transactions<Tx> {
+class Transactions<Tx> implements Statements<Tx> {
   readonly #adapter: TransactionAdapter<Tx>;
   readonly #limitMs: number;
   readonly #allowPostgresJs3: boolean;
@@ -125,12 +130,16 @@ class Transactions<Tx> {
     this.#allowPostgresJs3 = allowPostgresJs3;
   }
 
-  async attempt<T>(leases: readonly FencedLease[], work: TransactionWork<Tx, T>): Promise<Attempt<T>> {
+  async attempt<T>(
+    leases: readonly FencedLease[],
+    work: TransactionWork<Tx, T>,
+    reached: Reached,
+  ): Promise<Attempt<T>> {
     const progress: Progress<T> = {};
     try {
-      await this.#transaction(leases, work, progress);
+      await this.#transaction(leases, work, reached, progress);
       // The first transaction has only committed the raise. The snapshot of the second is taken after it.
-      if (progress.entry?.current === false) await this.#transaction(leases, work, progress);
+      if (progress.entry?.current === false) await this.#transaction(leases, work, reached, progress);
     } catch (error) {
       const rejection = progress.entry && rejectionOf(progress.entry.results);
       if (rejection !== undefined) return rejection;
@@ -140,7 +149,7 @@ class Transactions<Tx> {
         return { status: 'again', cause: error, last: leases.length === 1 };
       if (!RETRYABLE.some((code) => codes.has(code))) throw error;
       // After the work, the error comes either from the commit or from a hook that ran after it.
-      const status = progress.entry && progress.done ? await this.#statusOf(progress.entry) : 'aborted';
+      const status = progress.entry && progress.done ? await this.statusOf(progress.entry.xid) : 'aborted';
       if (status === 'aborted') return { status: 'again', cause: error, last: false };
       if (status !== 'committed') throw error;
       warnAfterCommit(error);
@@ -160,7 +169,7 @@ class Transactions<Tx> {
     if (rejection !== undefined) {
       // A caller that catches the error must not be able to write. This statement fails, which aborts the transaction.
       const calls = leases.map((lease) => `fencing.advance(${leaseArguments(lease)})`);
-      await this.#select(tx, jsonArray(calls)).catch(() => undefined);
+      await this.select(tx, jsonArray(calls)).catch(() => undefined);
       return rejection;
     }
     await this.#checkInside(tx, entry, `advance needs the handle of an open transaction: see ${RECIPES}`);
@@ -176,6 +185,7 @@ class Transactions<Tx> {
   async #transaction<T>(
     leases: readonly FencedLease[],
     work: TransactionWork<Tx, T>,
+    reached: Reached,
     progress: Progress<T>,
   ): Promise<void> {
     await this.#adapter.transaction(async (tx) => {
@@ -187,10 +197,8 @@ class Transactions<Tx> {
       const rejection = rejectionOf(entry.results);
       if (rejection !== undefined) throw new FenceError(rejection);
       progress.earlierIncarnation ??= earlierIncarnationOf(entry.results);
-      if (!this.#verified) {
-        await this.#checkInside(tx, entry, `the adapter's execute must run in the transaction: see ${RECIPES}`);
-        this.#verified = true;
-      }
+      checkFound(leases, entry.results, reached);
+      await this.verify(tx, entry.xid);
       if (!entry.current) return;
       const value = finished(work, await work(tx));
       checkExecuted(value);
@@ -207,15 +215,20 @@ class Transactions<Tx> {
     const current = `current_setting('transaction_isolation') = 'read committed' or coalesce(${raised}, false)`;
     const results = jsonArray(leases.map((lease) => enterCall(lease, this.#limitMs)));
     const entry = `json_build_object('current', ${current}, 'results', ${results}, 'xid', pg_current_xact_id()::text)`;
-    return (await withSetupAdvice(this.#select(tx, entry))) as Entry;
+    return (await withSetupAdvice(this.select(tx, entry))) as Entry;
   }
 
-  /** Returns `committed` or `aborted` for a transaction that has ended, and another value if that is unknown. */
-  async #statusOf({ xid }: Entry): Promise<unknown> {
+  async verify(tx: Tx, xid: string): Promise<void> {
+    if (this.#verified) return;
+    await this.#checkInside(tx, { xid }, `the adapter's execute must run in the transaction: see ${RECIPES}`);
+    this.#verified = true;
+  }
+
+  async statusOf(xid: string): Promise<unknown> {
     let status: unknown;
     try {
       await this.#adapter.transaction(async (tx) => {
-        status = await this.#select(tx, `to_json(pg_xact_status(${literal(xid)}::xid8))`);
+        status = await this.select(tx, `to_json(pg_xact_status(${literal(xid)}::xid8))`);
       });
     } catch {
       // The same hook may fail again, after the status has been read.
@@ -224,15 +237,14 @@ class Transactions<Tx> {
   }
 
   /** Throws unless `tx` is still in the transaction of `entry`, and that transaction can commit. */
-  async #checkInside(tx: Tx, { xid }: Entry, problem: string): Promise<void> {
-    const found = await this.#select(tx, 'to_json(pg_current_xact_id()::text)').catch((error: unknown) => {
+  async #checkInside(tx: Tx, { xid }: Pick<Entry, 'xid'>, problem: string): Promise<void> {
+    const found = await this.select(tx, 'to_json(pg_current_xact_id()::text)').catch((error: unknown) => {
       throw codesOf(error).has(IN_FAILED_TRANSACTION) ? workContinuedError(error) : error;
     });
     if (found !== xid) throw new TypeError(problem);
   }
 
-  /** Returns the value of an SQL expression of type `json`. */
-  async #select(tx: Tx, json: string): Promise<unknown> {
+  async select(tx: Tx, json: string): Promise<unknown> {
     const result = await this.#adapter.execute(tx, `select '${REPORT_PREFIX}' || ${json}::text as report`);
     if (!this.#allowPostgresJs3) checkDriver(result);
     return reportIn(result);

@@ -1,8 +1,9 @@
 /** Runs one attempt of a guarded transaction on a connection from a `pg` pool. */
+import type { Reached } from '../core/moved-back.js';
 import type { Attempt } from '../core/retry.js';
 import { NoRowMatchedError, runWork, workTimeout, WorkTimeoutError } from '../core/sql.js';
 import type { FencedLease } from '../core/types.js';
-import { earlierIncarnationOf, enterCall, type EnterResult, LOCK_TIMEOUT, rejectionOf } from './enter.js';
+import { checkFound, earlierIncarnationOf, enterCall, type EnterResult, LOCK_TIMEOUT, rejectionOf } from './enter.js';
 import {
   codeOf,
   isRetryable,
@@ -21,8 +22,15 @@ const STATEMENT_TIMEOUT = '57014';
 /** The SQLSTATEs of `idle_in_transaction_session_timeout` and `transaction_timeout`, which close the connection. */
 const TRANSACTION_TIMEOUTS = ['25P03', '25P04'];
 
+interface Request {
+  readonly leases: readonly FencedLease[];
+  readonly limitMs: number;
+  readonly isolation: string;
+  readonly reached: Reached;
+}
+
 /** Builds the queries that begin the transaction and lock the fences. */
-export function beginQueries(leases: readonly FencedLease[], limitMs: number, isolation: string): readonly string[] {
+function beginQueries({ leases, limitMs, isolation }: Request): readonly string[] {
   const enter = `select ${leases.map((lease, at) => `${enterCall(lease, limitMs)}::text as e${at}`).join(', ')}`;
   const raise = `begin isolation level read committed; ${enter}`;
   // At stricter levels the snapshot is taken before the wait for the fence, and would miss commits of earlier holders
@@ -30,14 +38,10 @@ export function beginQueries(leases: readonly FencedLease[], limitMs: number, is
   return isolation === 'read committed' ? [raise] : [raise, `commit; begin isolation level ${isolation}; ${enter}`];
 }
 
-/** Runs the queries in `begin`, then `work`, and commits. */
-export async function runAttempt<T>(
-  pool: PostgresPool,
-  begin: readonly string[],
-  work: PostgresWork<T>,
-  limitMs: number,
-  singleDomain: boolean,
-): Promise<Attempt<T>> {
+/** Locks the fences, runs `work`, and commits. */
+export async function runAttempt<T>(pool: PostgresPool, request: Request, work: PostgresWork<T>): Promise<Attempt<T>> {
+  const { leases, limitMs, reached } = request;
+  const begin = beginQueries(request);
   const connection = await pool.connect();
   const handle = new TransactionHandle(connection);
   let loss: Error | undefined;
@@ -68,6 +72,7 @@ export async function runAttempt<T>(
         reusable = true;
         return rejection;
       }
+      checkFound(leases, entered, reached);
       earlier ??= earlierIncarnationOf(entered);
       workMs = Math.min(...entered.map(({ work_ms: ms }) => ms));
     }
@@ -99,7 +104,7 @@ export async function runAttempt<T>(
     if (cause !== undefined) return { status: 'again', cause, last: false };
     // The wait for a single fence used the whole limit, so it is not retried. With several fences the waits are
     // shorter, because the limit of those already locked is running.
-    if (!begun && codeOf(error) === LOCK_TIMEOUT) return { status: 'again', cause: error, last: singleDomain };
+    if (!begun && codeOf(error) === LOCK_TIMEOUT) return { status: 'again', cause: error, last: leases.length === 1 };
     // At the stricter levels, the limit can also expire between the two transactions.
     if (!begun && begin.length > 1 && timedOut(error)) throw workTimeout(workMs, limitMs, { cause: error });
     throw error;
@@ -116,7 +121,7 @@ export async function runAttempt<T>(
  * Destroys a connection and ignores its later errors. The server's own timeout may still be on its way. `pg` would emit
  * that error on the pool, where it ends the process unless the application listens for it.
  */
-function destroy(connection: PostgresConnection): void {
+export function destroy(connection: PostgresConnection): void {
   connection.release(true);
   connection.removeAllListeners?.('error');
   connection.on('error', () => undefined);

@@ -12,22 +12,33 @@
  * - reads outside a guarded transaction, and effects outside the database;
  * - two processes that share one token from each other;
  * - a fence that moves back after a database restore, or after failover to an asynchronous standby. Every current
- *   holder must then call `open` again.
+ *   holder's `fenced` then throws, and needs a new lease.
  *
  * @packageDocumentation
  */
 import { checkLease, type Fence, issuerOf, leasesOf, namedIssuer } from '../core/fence.js';
+import { FencedCalls } from '../core/fenced.js';
+import { fencedSql } from '../core/fenced-sql.js';
 import { observerOf, type ObserverOptions } from '../core/observer.js';
 import { withRetries } from '../core/retry.js';
 import { checkOptions, DEFAULT_LIMIT_MS, storedFence } from '../core/sql.js';
-import { openTenure } from '../core/tenure.js';
+import { openTenure, RUN } from '../core/tenure.js';
 import type { LeaseInput, Outcome } from '../core/types.js';
-import { beginQueries, runAttempt } from './attempt.js';
+import { runAttempt } from './attempt.js';
 import { MIN_LIMIT_MS } from './enter.js';
-import { checkPool, type PostgresPool, type PostgresWork, withSetupAdvice } from './transaction.js';
+import { poolDriver } from './fenced.js';
+import {
+  checkPool,
+  type PostgresPool,
+  type PostgresWork,
+  warnOfLostConnections,
+  withSetupAdvice,
+} from './transaction.js';
 
 export type { TransactionAdapter, TransactionFence, TransactionTenure, TransactionWork } from '../core/adapter.js';
 export type { GuardEvent, ObserverOptions } from '../core/observer.js';
+export { NotAppliedError } from '../core/fenced.js';
+export { FenceMovedBackError } from '../core/moved-back.js';
 export { FenceError, isStale, SetupError } from '../core/sql-errors.js';
 export { postgresTransactions } from './adapter.js';
 export type { PostgresTransactionsOptions } from './adapter.js';
@@ -47,7 +58,8 @@ export type { Applied, FencedLease, LeaseInput, Missing, Outcome, Rejected, Retr
 export interface PostgresFenceOptions extends ObserverOptions {
   /**
    * How long a transaction may block the next holder once it has locked the fence, in milliseconds: an integer from
-   * 100 to 3 600 000. Default: 3 000, the minimum lease TTL. Do not set it above your lease's TTL.
+   * 100 to 3 600 000. Default: the lease's TTL in `fenced`, and otherwise 3 000.
+   * The work of `fenced` gets all of it. The shares below apply to the other calls.
    *
    * The server aborts a transaction that takes longer, even if this process is paused. PostgreSQL before 17 cannot
    * limit a whole transaction. There the work, each statement and each idle period are limited to a third of this
@@ -77,6 +89,20 @@ export interface PostgresTenure {
 
 /** A guard for one PostgreSQL database, with one fence per domain. Create it with {@link postgresFence}. */
 export interface PostgresFence {
+  /**
+   * Runs `work` in a fenced transaction, commits, and returns the work's value. The work sees every commit of earlier
+   * holders. Under a shared lease it may only read. Contention restarts it, up to four times.
+   *
+   * It rolls back and throws the work's own error, or:
+   *
+   * - a {@link FenceError} for a stale or rejected lease, and a {@link FenceMovedBackError} if the database lost a raise;
+   * - an error with the code `WORK_TIMEOUT` after `limitMs`, whose default here is the lease's TTL;
+   * - a {@link NotAppliedError} after lasting contention or an unmet row condition;
+   * - a {@link SetupError} if the database needs `fencepost fence migrate`.
+   *
+   * It also throws if the work ends the transaction, or if the commit fails. Writes may then have been committed.
+   */
+  fenced<T>(lease: LeaseInput | readonly LeaseInput[], work: PostgresWork<T>): Promise<T>;
   /**
    * Starts a tenure by raising the fence to the lease's token. Call it before reading any data. Otherwise the previous
    * holder can still write between your first read and your first write.
@@ -125,16 +151,22 @@ export function postgresFence(pool: PostgresPool, options: PostgresFenceOptions 
   const { limitMs = DEFAULT_LIMIT_MS, isolation = 'read committed' } = options;
   checkOptions(limitMs, isolation, MIN_LIMIT_MS);
   const observe = observerOf(options);
+  warnOfLostConnections(pool);
+  const calls = new FencedCalls();
 
-  const run = async <T>(given: LeaseInput | readonly LeaseInput[], work: PostgresWork<T>): Promise<Outcome<T>> => {
+  const run = async <T>(
+    given: LeaseInput | readonly LeaseInput[],
+    work: PostgresWork<T>,
+    { reached } = RUN,
+  ): Promise<Outcome<T>> => {
     const leases = leasesOf(given);
-    const begin = beginQueries(leases, limitMs, isolation);
-    return observe(leases, await withRetries(() => runAttempt(pool, begin, work, limitMs, leases.length === 1)));
+    return observe(leases, await withRetries(() => runAttempt(pool, { leases, limitMs, isolation, reached }, work)));
   };
 
   return {
-    run,
-    open: (lease) => openTenure<PostgresTenure['run']>(lease, (opened) => (work) => run(opened, work)),
+    fenced: fencedSql(poolDriver(pool, isolation), options, calls),
+    run: (lease, work) => run(lease, work),
+    open: (lease) => openTenure<PostgresTenure['run']>(lease, (opened, rules) => (work) => run(opened, work, rules)),
     async fence(domain) {
       const sql =
         'select s.token::text as token, s.issuer, s.incarnation from fencing.show($1) s where s.token is not null';
@@ -152,6 +184,7 @@ export function postgresFence(pool: PostgresPool, options: PostgresFenceOptions 
       const { domain, token, incarnation } = lease;
       const values = [domain, token.toString(), note, issuerOf(lease), incarnation];
       await withSetupAdvice(pool.query('select fencing.reset($1, $2, $3, $4, $5)', values));
+      calls.forget(domain);
     },
   };
 }

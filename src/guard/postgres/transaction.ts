@@ -1,4 +1,5 @@
 /** The driver interface of the PostgreSQL guards, the transaction handle passed to work, and error classification. */
+import { EventEmitter } from 'node:events';
 import { libraryOf, RECIPES, recipeFor } from '../core/adapter.js';
 import { hasMethod } from '../core/has-method.js';
 import { codesOf, SetupError } from '../core/sql-errors.js';
@@ -44,6 +45,14 @@ export function checkPool(guard: string, pool: unknown, methods: readonly (keyof
     throw new TypeError(`${guard} takes a pg.Pool. For another library, use postgresTransactions: ${recipeFor(pool)}`);
   if (methods.includes('connect') && hasMethod(pool, 'escapeLiteral'))
     throw new TypeError(`${guard} takes a pg.Pool, not a pg.Client. For one connection, use new pg.Pool({ max: 1 })`);
+}
+
+/** Keeps the loss of an idle connection from ending the process, as it does if a `pg` pool has no listener. */
+export function warnOfLostConnections(pool: PostgresPool): void {
+  if (!(pool instanceof EventEmitter) || pool.listenerCount('error') > 0) return;
+  pool.on('error', ({ message }: Error) => {
+    if (pool.listenerCount('error') === 1) process.emitWarning(`an idle PostgreSQL connection was lost: ${message}`);
+  });
 }
 
 declare const FENCED: unique symbol;

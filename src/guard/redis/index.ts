@@ -17,13 +17,15 @@
 import { brandError } from '../../base/error-brand.js';
 import { serializable } from '../../base/json.js';
 import { admit, checkLease, copyLease, type Fence, fenceOf, leasesOf, namedIssuer } from '../core/fence.js';
+import { type FencedCall, FencedCalls, type Rules, sharedLeaseError } from '../core/fenced.js';
+import { FenceMovedBackError } from '../core/moved-back.js';
 import { observerOf, type ObserverOptions } from '../core/observer.js';
 import { retryOnError } from '../core/retry.js';
-import { withTenure } from '../core/tenure.js';
+import { RUN, TENURE, withTenure } from '../core/tenure.js';
 import type { Applied, FencedLease, LeaseInput, Rejected, Retry, Stale } from '../core/types.js';
 import { checkClient } from './client-check.js';
 import { evaluatorOf, isClusterClient, type RedisArgument, type RedisClient, type Script } from './client.js';
-import { isRedirection, isSlotMoving } from './replies.js';
+import { isForbiddenWrite, isRedirection, isSlotMoving } from './replies.js';
 import {
   absentKey,
   ALLOW,
@@ -32,12 +34,17 @@ import {
   preparedCall,
   preparedCommands,
   READ,
+  readOnly,
   type RedisCommand,
   RESET,
   type ScriptCall,
 } from './script.js';
+import { type RedisServer, warnOfSettings } from './server-check.js';
 
 export type { Fence } from '../core/fence.js';
+export { NotAppliedError } from '../core/fenced.js';
+export { FenceMovedBackError } from '../core/moved-back.js';
+export { FenceError, isStale } from '../core/sql-errors.js';
 export type { GuardEvent, ObserverOptions } from '../core/observer.js';
 export type { IoredisClient, NodeRedisClient, RedisArgument, RedisClient } from './client.js';
 export { fenceFaults } from './server-check.js';
@@ -102,6 +109,14 @@ export interface RedisTenure {
 
 /** A guard whose operations never return `retry`. {@link redisFence} creates it. */
 export interface RedisFence {
+  /**
+   * Atomically checks and raises the fence, runs the commands, and returns their replies. Under a shared lease they may
+   * only read. It throws a {@link FenceError} for a stale or rejected lease, a {@link FenceMovedBackError} if the server
+   * lost a raise, and a {@link NotAppliedError} in place of the outcome `retry`. Its other errors are those of `run`.
+   */
+  fenced(lease: LeaseInput | readonly LeaseInput[], commands: readonly RedisCommand[]): Promise<readonly unknown[]>;
+  /** Does the same for a script created by {@link fencedScript}, and returns the script's value. */
+  fenced(lease: LeaseInput | readonly LeaseInput[], call: ScriptCall): Promise<unknown>;
   /**
    * Starts a tenure by raising the fence to the lease's token. Call this before you read. Otherwise the previous holder
    * can still write between your first read and your first write.
@@ -196,6 +211,8 @@ export function redisClusterFence(client: RedisClient, options: ObserverOptions 
   return createGuard(client, options, 'return');
 }
 
+type Work = readonly RedisCommand[] | ScriptCall;
+
 /** A script's reply: a status followed by its details. */
 type Reply = readonly [string, ...unknown[]];
 
@@ -247,13 +264,22 @@ function createGuard(client: RedisClient, options: ObserverOptions, onRetry: 're
     return reply[2];
   };
 
-  const send = async (leases: readonly FencedLease[], work: Prepared): Promise<RedisClusterOutcome<unknown>> => {
-    const fences = leases
-      .map(fenceOf)
-      .flatMap(({ token, issuer, incarnation }) => [String(token), issuer, incarnation]);
+  const send = async (
+    leases: readonly FencedLease[],
+    work: Prepared,
+    rules: Rules,
+  ): Promise<RedisClusterOutcome<unknown>> => {
+    const fences = leases.flatMap((lease) => {
+      const { token, issuer, incarnation } = fenceOf(lease);
+      const reached = rules.reached(lease);
+      return [reached === 0n ? String(token) : `${token}/${reached}`, issuer, incarnation];
+    });
     const domains = leases.map(({ domain }) => domain);
     const keys = work.isEmpty ? [] : [...work.keys, ...barrier(domains[0] ?? '')];
-    const reply = await runScript(domains, work.script, keys, [...fences, ...work.args]);
+    const reply = await runScript(domains, rules.readOnly ? readOnly(work.script) : work.script, keys, [
+      ...fences,
+      ...work.args,
+    ]);
     if ('status' in reply) {
       if (onRetry === 'throw') throw reply.cause;
       return reply;
@@ -265,37 +291,61 @@ function createGuard(client: RedisClient, options: ObserverOptions, onRetry: 're
     }
     const lease = leases[Number(details[0]) - 1];
     if (lease === undefined) throw new Error(`unexpected reply from the guard's script: ${status} ${String(details)}`);
+    if (status === 'moved')
+      throw new FenceMovedBackError(lease.domain, rules.reached(lease), BigInt(String(details[1])));
     const verdict = admit(fenceFrom(details.slice(1)), lease);
     // The script and `admit` apply the same rules. `admit` runs again here to build the outcome and its message.
     if (verdict.status === 'admitted') throw new Error(`the guard's script rejected a valid lease: ${String(details)}`);
     return verdict;
   };
 
-  const sendList = async (
+  const sendWork = async (
     leases: readonly FencedLease[],
-    commands: readonly RedisCommand[],
+    work: Work,
+    rules: Rules,
   ): Promise<RedisClusterOutcome<unknown>> => {
-    const outcome = await send(leases, preparedCommands(commands));
+    if (!isList(work)) return send(leases, preparedCall(work), rules);
+    const outcome = await send(leases, preparedCommands(work), rules);
     if (outcome.status !== 'applied') return outcome;
     const [replies, ...failure] = outcome.value as [readonly unknown[], ...unknown[]];
-    if (failure.length > 0) throw new RedisCommandError(commands, replies, failure.map(String).join());
+    if (failure.length > 0) throw new RedisCommandError(work, replies, failure.map(String).join());
     return { ...outcome, value: replies };
   };
 
   const run = async (
     given: LeaseInput | readonly LeaseInput[],
-    work: readonly RedisCommand[] | ScriptCall,
+    work: Work,
+    rules = RUN,
   ): Promise<RedisClusterOutcome<unknown>> => {
     const leases = leasesOf(given);
-    return observe(leases, await (isList(work) ? sendList(leases, work) : send(leases, preparedCall(work))));
+    return observe(leases, await sendWork(leases, work, rules));
   };
 
+  let settings: Promise<void> | undefined;
+  const checkSettings = (): Promise<void> => (settings ??= warnOfSettings(client as unknown as RedisServer));
+
+  const runFenced = async (call: FencedCall, work: Work): Promise<RedisClusterOutcome<unknown>> => {
+    const { leases, reached } = call;
+    await checkSettings();
+    if (!call.readOnly) return run(leases, work, call);
+    if (leases.some((lease) => reached(lease) === 0n)) {
+      const raised = await sendWork(leases, [], { reached });
+      if (raised.status !== 'applied') return observe(leases, raised);
+      call.remember();
+    }
+    return run(leases, work, call).catch((cause: unknown) => {
+      throw isForbiddenWrite(cause) ? sharedLeaseError({ cause }) : cause;
+    });
+  };
+
+  const calls = new FencedCalls();
   return {
-    run: run as RedisClusterFence['run'],
+    fenced: ((given, work: Work) => calls.call(given, (call) => runFenced(call, work))) as RedisFence['fenced'],
+    run: ((given, work: Work) => run(given, work)) as RedisClusterFence['run'],
     async open(lease) {
       const opened = copyLease(lease);
-      const runOpened = (work: readonly RedisCommand[] | ScriptCall) => run(opened, work);
-      return withTenure(await runOpened([]), opened, runOpened as RedisClusterTenure['run']);
+      const [raised] = await Promise.all([run(opened, []), checkSettings()]);
+      return withTenure(raised, opened, ((work: Work) => run(opened, work, TENURE)) as RedisClusterTenure['run']);
     },
     async fence(domain) {
       const stored = (await operate(domain, READ, [], [])) as readonly unknown[];
@@ -308,11 +358,12 @@ function createGuard(client: RedisClient, options: ObserverOptions, onRetry: 're
       const lease = checkLease(given);
       const { token, issuer, incarnation } = fenceOf(lease);
       await operate(lease.domain, RESET, barrier(lease.domain), [String(token), issuer, incarnation]);
+      calls.forget(lease.domain);
     },
   };
 }
 
-function isList(work: readonly RedisCommand[] | ScriptCall): work is readonly RedisCommand[] {
+function isList(work: Work): work is readonly RedisCommand[] {
   return Array.isArray(work);
 }
 

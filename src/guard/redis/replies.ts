@@ -27,3 +27,8 @@ function lastReply(error: unknown): string {
   if (error.constructor.name === 'MaxCommandRedirectionsError') return lastReply(error.cause);
   return error.message.replace(/^Too many Cluster redirections\. Last error: \w+: /, '');
 }
+
+/** Whether a script with the flag `no-writes` tried to write. */
+export function isForbiddenWrite(error: unknown): boolean {
+  return lastReply(error).includes('not allowed from read-only scripts');
+}

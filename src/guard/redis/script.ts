@@ -43,6 +43,9 @@ export const FENCE_DAMAGE_LUA = `local function fault(stored, ttl)
 end
 `;
 
+/** The first words of the error replies after which some driver sends a script again. */
+const RESENT_ERRORS = 'ASK MOVED TRYAGAIN CLUSTERDOWN LOADING NOSCRIPT READONLY MASTERDOWN';
+
 /**
  * Wraps `work` in the script that checks and raises the fences.
  *
@@ -55,12 +58,20 @@ end
  * KEYS: the fences; the keys of the work; on a cluster, the {@link absentKey} of the first fence.
  *
  * ARGV: the number of leases; the first key without any driver prefix; token, issuer and incarnation of each lease;
- * then the arguments of the work.
+ * then the arguments of the work. A token may be followed by a slash and the token that its fence is known to have reached.
+ *
+ * A driver repeats a script after certain error replies, so the work's own errors of that form get a prefix.
  */
 function guarded(work: string): string {
   return `#!lua
-local work = function(KEYS, ARGV) ${work}
+local throw, error = error, nil; local work = function(KEYS, ARGV) --[[work]] ${work}
+--[[work]] end
+local function own(value)
+  local word = type(value) == 'table' and type(value.err) == 'string' and string.match(value.err, '^%-?(%u+)')
+  if not (word and string.find(' ${RESENT_ERRORS} ', ' ' .. word .. ' ', 1, true)) then return value end
+  return {err = 'ERR the script failed: ' .. value.err}
 end
+error = function(value, level) throw(own(value), level == 0 and 0 or (level or 1) + 1) end
 local count = tonumber(ARGV[1])
 ${KEY_PREFIX_CHECK}
 ${FENCE_DAMAGE_LUA}
@@ -70,9 +81,11 @@ local function halves(token)
 end
 local raised, earlier = {}, {}
 for i = 1, count do
-  local token, issuer, incarnation = ARGV[3 * i], ARGV[3 * i + 1], ARGV[3 * i + 2]
+  local token, reached = string.match(ARGV[3 * i], '^(%d+)/?(%d*)$')
+  local issuer, incarnation = ARGV[3 * i + 1], ARGV[3 * i + 2]
   local ttl = redis.call('PTTL', KEYS[i])
   if ttl == -2 then
+    if reached ~= '' then return {'moved', i, '0'} end
     raised[#raised + 1] = i
   else
     local stored = redis.pcall('HMGET', KEYS[i], 'token', 'issuer', 'incarnation')
@@ -83,9 +96,10 @@ for i = 1, count do
     local step = (high - storedHigh) * 1e10 + (low - storedLow)
     local same = incarnation == stored[3]
     local storedIssuer = string.find(stored[2], ':', 1, true) and stored[2] or '${clusterIssuer('')}' .. stored[2]
-    if issuer ~= storedIssuer or step < 0 or step > ${MAX_JUMP} or (step == 0 and not same) then
-      return {'refused', i, stored[1], stored[2], stored[3]}
-    end
+    local reason = issuer ~= storedIssuer and 'issuer' or step < 0 and 'stale' or step > ${MAX_JUMP} and 'jump'
+      or step == 0 and not same and 'incarnation'
+    if reason then return {'refused', i, stored[1], stored[2], stored[3], reason} end
+    if #stored[1] < #reached or #stored[1] == #reached and stored[1] < reached then return {'moved', i, stored[1]} end
     if step > 0 then
       raised[#raised + 1] = i
       if not same and not earlier[1] then earlier[1] = stored[3] end
@@ -93,14 +107,14 @@ for i = 1, count do
   end
 end
 for _, i in ipairs(raised) do
-  redis.call('HSET', KEYS[i], 'token', ARGV[3 * i], 'issuer', ARGV[3 * i + 1], 'incarnation', ARGV[3 * i + 2])
+  redis.call('HSET', KEYS[i], 'token', string.match(ARGV[3 * i], '%d+'), 'issuer', ARGV[3 * i + 1], 'incarnation', ARGV[3 * i + 2])
 end
 local keys, args = {}, {}
 local last = KEYS[#KEYS] == KEYS[1] .. '${ABSENT_SUFFIX}' and #KEYS - 1 or #KEYS
 for i = count + 1, last do keys[i - count] = KEYS[i] end
 for i = 3 * count + 3, #ARGV do args[i - 3 * count - 2] = ARGV[i] end
 local value = work(keys, args)
-if type(value) == 'table' and value.err then return value end
+if type(value) == 'table' and value.err then return own(value) end
 return {'applied', earlier, value}`;
 }
 
@@ -186,6 +200,11 @@ export type FencedScript = (keys: readonly string[], args?: readonly (string | n
 export function fencedScript(lua: string): FencedScript {
   const script = scriptOf(guarded(lua));
   return (keys, args = []) => ({ script, keys, args });
+}
+
+/** Returns the form of a script in which the server rejects every write. It cannot raise a fence. */
+export function readOnly({ lua }: Script): Script {
+  return scriptOf(lua.replace('#!lua', '#!lua flags=no-writes'));
 }
 
 /** The work of a run, ready to be sent. */

@@ -76,3 +76,10 @@ export async function serverProblems(server: RedisServer): Promise<readonly Serv
 export async function fenceFaults(server: RedisServer): Promise<readonly string[]> {
   return (await serverProblems(server)).map(({ subject, message }) => `${subject} ${message}`);
 }
+
+/** Emits a warning for each setting that can lose fences. A server that hides its settings causes none. */
+export async function warnOfSettings(server: RedisServer): Promise<void> {
+  for (const { code, subject, message } of await serverProblems(server).catch(() => []))
+    if (code === 'evicts-fences' || code === 'not-durable')
+      process.emitWarning(`fencepost: Redis's ${subject} ${message}`);
+}

@@ -1,0 +1,190 @@
+/** The steps of `fenced` on PostgreSQL and MySQL, as `docs/internals/fenced.md` specifies them. */
+import { serializable } from '../../base/json.js';
+import { checkExecuted, RECIPES, type TransactionWork, warnAfterCommit } from './adapter.js';
+import { issuerOf } from './fence.js';
+import { type FencedCall, FencedCalls, sharedLeaseError } from './fenced.js';
+import { finished } from './finished.js';
+import { checkReached } from './moved-back.js';
+import { observerOf, type ObserverOptions } from './observer.js';
+import { type Attempt, withRetries } from './retry.js';
+import { codesOf, FenceError } from './sql-errors.js';
+import { DEFAULT_LIMIT_MS, NoRowMatchedError, WorkTimeoutError } from './sql.js';
+import type { LeaseInput, Rejected, Stale } from './types.js';
+
+/** The result of `fencing.start` and `fencing_start`. */
+export interface Report {
+  readonly status: 'ready' | 'raised' | 'stale' | Rejected['reason'];
+  readonly fences: readonly string[];
+  readonly message: string;
+  readonly earlier: string | null;
+  readonly waited: number;
+  readonly transaction: string;
+  readonly cancel: string;
+}
+
+/** One transaction of a driver or library. */
+export interface Session<Tx> {
+  readonly tx: Tx;
+  /** `leases` is the JSON for the server. */
+  start(limitMs: number, leases: string): Promise<Report>;
+  /** Throws if the work has left the transaction. Resolves to whether it has also committed. */
+  finish(report: Report): Promise<boolean>;
+  /** Ends the transaction at its limit. Returns whether `tx` is revoked, so that the work may be abandoned. */
+  cancel(report: Report): boolean;
+}
+
+/** The part of `fenced` that depends on the server and the library. */
+export interface Driver<Tx> {
+  /** Commits if `body` resolves, and otherwise rolls back. */
+  transaction(body: (session: Session<Tx>) => Promise<void>): PromiseLike<unknown>;
+  /** Whether `error` is contention that has undone the transaction. `worked` is its report if the work has begun. */
+  mayRepeat(error: unknown, worked: Report | undefined): boolean | Promise<boolean>;
+}
+
+/** Returns a guard's `fenced`. The guard has validated the options. */
+export function fencedSql<Tx>(
+  driver: Driver<Tx>,
+  options: ObserverOptions & { readonly limitMs?: number },
+  calls = new FencedCalls(),
+): <T>(given: LeaseInput | readonly LeaseInput[], work: TransactionWork<Tx, T>) => Promise<T> {
+  const observe = observerOf(options);
+  return (given, work) =>
+    calls.call(given, async (call) => {
+      const operation = new Operation(driver, call, options.limitMs ?? call.ttlMs ?? DEFAULT_LIMIT_MS, work);
+      return observe(call.leases, await withRetries(() => operation.attempt()));
+    });
+}
+
+/** The SQLSTATE of a write in a read-only transaction. */
+const READ_ONLY = '25006';
+
+/** The library may wrap or replace an error, so a transaction keeps its own record. */
+interface Progress<T> {
+  rejection?: Stale | Rejected;
+  worked?: Report;
+  /** The `performance.now()` at which the limit ends. It is set while the work runs. */
+  deadline?: number;
+  done?: { readonly value: T };
+  /** Set once `finish` has succeeded. */
+  committed?: boolean;
+  failure?: { readonly error: unknown };
+}
+
+class Operation<Tx, T> {
+  readonly #driver: Driver<Tx>;
+  readonly #call: FencedCall;
+  readonly #limitMs: number;
+  readonly #work: TransactionWork<Tx, T>;
+  #earlierIncarnation: string | undefined;
+  #progress: Progress<T> = {};
+
+  constructor(driver: Driver<Tx>, call: FencedCall, limitMs: number, work: TransactionWork<Tx, T>) {
+    this.#driver = driver;
+    this.#call = call;
+    this.#limitMs = limitMs;
+    this.#work = work;
+  }
+
+  async attempt(): Promise<Attempt<T>> {
+    try {
+      // The first transaction may only raise the fences.
+      const done = (await this.#transaction()) ?? (await this.#transaction());
+      if (done === undefined) return { status: 'again', cause: new Error('the fence changed again'), last: false };
+      return { status: 'applied', value: done.value, earlierIncarnation: this.#earlierIncarnation };
+    } catch (thrown) {
+      const { rejection, failure, worked } = this.#progress;
+      if (rejection !== undefined) return rejection;
+      const cause = failure === undefined ? this.#explained(thrown) : failure.error;
+      if (cause instanceof NoRowMatchedError) return { status: 'missing' };
+      if (cause instanceof WorkTimeoutError || !(await this.#driver.mayRepeat(cause, worked))) throw cause;
+      return { status: 'again', cause, last: false };
+    }
+  }
+
+  async #transaction(): Promise<Progress<T>['done']> {
+    this.#progress = {};
+    try {
+      await this.#driver.transaction(async (session) => {
+        // Some libraries call the body again after an error.
+        if (this.#progress.committed === true) return;
+        const progress: Progress<T> = (this.#progress = {});
+        await this.#body(session, progress).catch((error: unknown) => {
+          progress.failure = { error: this.#explained(error) };
+          throw progress.failure.error;
+        });
+      });
+    } catch (error) {
+      if (this.#progress.committed !== true) throw error;
+      warnAfterCommit(error);
+    }
+    if (this.#progress.committed === undefined)
+      throw new TypeError(`the adapter's transaction must await the work and pass its error on: see ${RECIPES}`);
+    this.#call.remember();
+    return this.#progress.done;
+  }
+
+  async #body(session: Session<Tx>, progress: Progress<T>): Promise<void> {
+    const { leases, reached, remember } = this.#call;
+    const list = leases.map((lease) => {
+      const { domain, token, incarnation, shared = false } = lease;
+      return { domain, token: String(token), issuer: issuerOf(lease), incarnation, shared };
+    });
+    const sent = performance.now();
+    const report = await session.start(this.#limitMs, JSON.stringify(list));
+    const { status, fences, message } = report;
+    if (status !== 'ready' && status !== 'raised') {
+      progress.rejection =
+        status === 'stale'
+          ? serializable({ status, fence: BigInt(fences.at(-1) ?? 0) })
+          : { status: 'rejected', reason: status, message };
+      throw new FenceError(progress.rejection);
+    }
+    for (const [at, lease] of leases.entries()) checkReached(lease, BigInt(fences[at] ?? 0), reached);
+    this.#earlierIncarnation ??= report.earlier ?? undefined;
+    if (status === 'ready') {
+      remember();
+      progress.worked = report;
+      progress.deadline = sent + report.waited + this.#limitMs;
+      progress.done = { value: await this.#runWork(session, report, progress.deadline) };
+      // The limit's message says that nothing was written, which a failed commit does not show.
+      delete progress.deadline;
+    }
+    progress.committed = await session.finish(report);
+  }
+
+  async #runWork(session: Session<Tx>, report: Report, deadline: number): Promise<T> {
+    let timer: ReturnType<typeof setTimeout> | undefined;
+    const abandoned = new Promise<never>((_, reject) => {
+      const expire = (): void => {
+        // A timer counts from the start of its turn of the event loop, and so can fire early.
+        if (performance.now() < deadline) timer = setTimeout(expire, deadline - performance.now());
+        else if (session.cancel(report)) reject(this.#timeout());
+      };
+      timer = setTimeout(expire, Math.max(deadline - performance.now(), 0));
+    });
+    try {
+      const value = finished(this.#work, await Promise.race([this.#work(session.tx), abandoned]));
+      checkExecuted(value);
+      if (performance.now() >= deadline) throw this.#timeout();
+      return value;
+    } finally {
+      clearTimeout(timer);
+    }
+  }
+
+  /** Names the rule behind a driver's error. */
+  #explained(cause: unknown): unknown {
+    const { deadline } = this.#progress;
+    if (deadline === undefined || cause instanceof WorkTimeoutError) return cause;
+    if (performance.now() >= deadline) return this.#timeout({ cause });
+    return this.#call.readOnly && codesOf(cause).has(READ_ONLY) ? sharedLeaseError({ cause }) : cause;
+  }
+
+  #timeout(options?: ErrorOptions): WorkTimeoutError {
+    return new WorkTimeoutError(
+      `the fenced work did not finish within its limit of ${this.#limitMs} ms, and was rolled back. Shorten the work, ` +
+        "or raise the guard's option limitMs, whose default is the lease's TTL",
+      options,
+    );
+  }
+}

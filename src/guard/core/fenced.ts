@@ -1,0 +1,116 @@
+/** The part of `fenced` that all guards share. `docs/internals/fenced.md` has the design. */
+import { brandError } from '../../base/error-brand.js';
+import { issuerOf, leasesOf } from './fence.js';
+import type { Reached } from './moved-back.js';
+import { FenceError } from './sql-errors.js';
+import type { FencedLease, LeaseInput, Missing, Outcome, Retry } from './types.js';
+
+/** The number of domains whose committed token a guard remembers. */
+const REMEMBERED = 10_000;
+
+/** The work of `fenced` changed nothing, although the lease may be valid. */
+export class NotAppliedError extends Error {
+  static {
+    brandError(this, 'NotAppliedError');
+  }
+
+  /** The reason: a row condition matched no row, or contention outlasted all attempts. */
+  readonly outcome: Missing | Retry;
+
+  /** Creates the error for `outcome`. */
+  constructor(outcome: Missing | Retry) {
+    super(
+      outcome.status === 'missing'
+        ? 'a condition of the work matched no row: nothing was written'
+        : `other transactions blocked all ${outcome.attempts} attempts: nothing was written. Try again after a pause`,
+      outcome.status === 'retry' ? { cause: outcome.cause } : {},
+    );
+    this.name = 'NotAppliedError';
+    this.outcome = outcome;
+  }
+}
+
+/** What `fenced` and a tenure require of an operation, beyond `run`. */
+export interface Rules {
+  readonly reached: Reached;
+  /** Whether the work must not write, because all its leases are shared. */
+  readonly readOnly?: boolean;
+  /** The shortest TTL of the leases, if any has one. */
+  readonly ttlMs?: number | undefined;
+}
+
+/** One call of `fenced`. */
+export interface FencedCall extends Rules {
+  readonly leases: readonly FencedLease[];
+  /** Records that the fences have reached the leases' tokens, before the outcome shows it. */
+  readonly remember: () => void;
+}
+
+/** The calls of `fenced` on one guard, and the tokens that they have committed. */
+export class FencedCalls {
+  /** The map keeps its order of insertion, so its first key is the least recently used. */
+  readonly #committed = new Map<string, FencedLease>();
+
+  /** Returns the value of the operation's outcome if it is `applied`, and throws otherwise. */
+  async call<T>(
+    given: LeaseInput | readonly LeaseInput[],
+    operation: (call: FencedCall) => Promise<Outcome<T>>,
+  ): Promise<T> {
+    const leases = leasesOf(given);
+    // A concurrent call may commit a higher token after this one has read the fence, so the tokens are copied now.
+    const known = new Map(leases.map((lease) => [lease.domain, this.#reached(lease)]));
+    const remember = (): void => {
+      for (const lease of leases) known.set(lease.domain, this.#remember(lease));
+    };
+    const outcome = await operation({
+      leases,
+      reached: ({ domain }) => known.get(domain) ?? 0n,
+      readOnly: leases.every(({ shared }) => shared),
+      ttlMs: shortestTtl([given].flat()),
+      remember,
+    });
+    if (outcome.status === 'missing' || outcome.status === 'retry') throw new NotAppliedError(outcome);
+    if (outcome.status !== 'applied') throw new FenceError(outcome);
+    remember();
+    return outcome.value;
+  }
+
+  /** Forgets a domain whose fence an operator has reset. */
+  forget(domain: string): void {
+    this.#committed.delete(domain);
+  }
+
+  /** A lease with a higher token has read nothing yet, so an earlier loss cannot harm it. */
+  #reached(lease: FencedLease): bigint {
+    const last = this.#committed.get(lease.domain);
+    return last !== undefined && last.token >= lease.token && issuerOf(last) === issuerOf(lease) ? last.token : 0n;
+  }
+
+  #remember(lease: FencedLease): bigint {
+    if (this.#reached(lease) > lease.token) return lease.token;
+    this.#committed.delete(lease.domain);
+    this.#committed.set(lease.domain, lease);
+    if (this.#committed.size > REMEMBERED) this.#committed.delete(this.#committed.keys().next().value ?? '');
+    return lease.token;
+  }
+}
+
+function shortestTtl(leases: readonly object[]): number | undefined {
+  const ttls = leases.map((lease) => ('ttlMs' in lease ? Number(lease.ttlMs) : 0)).filter((ttlMs) => ttlMs > 0);
+  return ttls.length === 0 ? undefined : Math.ceil(Math.min(...ttls));
+}
+
+/** Returns the error for a write under shared leases. */
+export function sharedLeaseError(options?: ErrorOptions): TypeError {
+  return new TypeError('the lease is shared, so its work may only read. Acquire an exclusive lease to write', options);
+}
+
+/** Turns the result of `fenced` into an outcome, for `applied`. Rejects with any error that stands for no outcome. */
+export async function outcomeOf<T>(fenced: Promise<T>): Promise<Outcome<T>> {
+  try {
+    return { status: 'applied', value: await fenced, earlierIncarnation: undefined };
+  } catch (error) {
+    if (error instanceof FenceError || error instanceof NotAppliedError) return error.outcome;
+    throw error;
+  }
+}

@@ -1,0 +1,88 @@
+/** The drivers of `fenced` for a `mysql2` pool and for another library. */
+import type { TransactionAdapter } from '../core/adapter.js';
+import type { Driver, Report } from '../core/fenced-sql.js';
+import { commitError, hasCode, joinThrough, RETRYABLE } from './enter.js';
+import { type FencedTransaction, literal, type MysqlPool, rowsOf, TIMEOUTS, TransactionHandle } from './transaction.js';
+
+const ignore = (): undefined => undefined;
+
+/** DDL commits before it waits for a lock, so work that timed out may have committed. */
+function mayRepeat(error: unknown, worked: Report | undefined): boolean {
+  return hasCode(error, TIMEOUTS) ? worked === undefined : hasCode(error, RETRYABLE);
+}
+
+export function poolDriver(pool: MysqlPool, isolation: string): Driver<FencedTransaction> {
+  return {
+    mayRepeat,
+    async transaction(body) {
+      const connection = await pool.getConnection();
+      const handle = new TransactionHandle(connection);
+      const state = { reusable: true };
+      try {
+        await body({
+          tx: handle.tx,
+          async start(limitMs, leases) {
+            const [row] = await rowsOf(
+              connection,
+              `call fencing_start(${limitMs}, ${literal(leases)}, '${isolation}', false)`,
+            );
+            return JSON.parse(String(row?.['report'])) as Report;
+          },
+          async finish() {
+            handle.close();
+            if (handle.failure !== undefined) throw handle.failure;
+            await rowsOf(connection, 'call fencing_leave(true)').catch(commitError);
+            return true;
+          },
+          cancel({ cancel }) {
+            state.reusable = false;
+            // The server would finish a running write even without its client.
+            rowsOf(pool, cancel).catch(ignore);
+            return true;
+          },
+        });
+      } catch (error) {
+        handle.close();
+        if (state.reusable) await rowsOf(connection, 'call fencing_leave(false)').catch(() => (state.reusable = false));
+        throw error;
+      } finally {
+        if (state.reusable) connection.release();
+        else connection.destroy();
+      }
+    },
+  };
+}
+
+export function adapterDriver<Tx>(adapter: TransactionAdapter<Tx>): Driver<Tx> {
+  const execute = async (tx: Tx, sql: string): Promise<void> => {
+    await adapter.execute(tx, sql);
+  };
+  const separately = async (sql: string): Promise<unknown> => adapter.transaction((tx) => execute(tx, sql));
+  return {
+    mayRepeat,
+    transaction: (body) =>
+      adapter.transaction((tx) =>
+        body({
+          tx,
+          start: (limitMs, leases) =>
+            joinThrough(
+              adapter,
+              tx,
+              `call fencing_start(${limitMs}, ${literal(leases)}, null, true)`,
+            ) as Promise<Report>,
+          // If the library committed later, a holder that paused in between would lock the fence without a limit.
+          finish: () => execute(tx, 'call fencing_leave(true)').then(() => true, commitError),
+          cancel({ cancel }) {
+            // This connection may be in a long write, and the pool may have no other.
+            execute(tx, cancel).catch(ignore);
+            separately(cancel).catch(ignore);
+            return false;
+          },
+        }).catch(async (error: unknown) => {
+          // If this fails, the connection is lost or the library's rollback closes it.
+          await execute(tx, 'call fencing_leave(false)').catch(ignore);
+          throw error;
+        }),
+      ),
+  };
+}

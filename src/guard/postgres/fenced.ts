@@ -1,0 +1,119 @@
+/** The drivers of `fenced` for a `pg` pool and for another library. */
+import type { TransactionAdapter } from '../core/adapter.js';
+import type { Driver, Report } from '../core/fenced-sql.js';
+import { codesOf } from '../core/sql-errors.js';
+import { destroy } from './attempt.js';
+import { LOCK_TIMEOUT } from './enter.js';
+import {
+  CONTENTION,
+  type FencedTransaction,
+  IN_FAILED_TRANSACTION,
+  literal,
+  MultiStatementError,
+  type PostgresPool,
+  type PostgresResult,
+  TransactionHandle,
+  withSetupAdvice,
+  workContinuedError,
+} from './transaction.js';
+
+/** The SQLSTATEs of contention, and the code by which Prisma's models report it. */
+export const RETRYABLE = [...CONTENTION, 'P2034'];
+
+const startCall = (limitMs: number, leases: string): string => `fencing.start(${limitMs}, ${literal(leases)})`;
+const finishCall = ({ transaction }: Report): string => `fencing.finish(${literal(transaction)})`;
+
+function isContention(error: unknown, worked: Report | undefined): boolean {
+  const codes = codesOf(error);
+  return RETRYABLE.some((code) => codes.has(code)) || (worked === undefined && codes.has(LOCK_TIMEOUT));
+}
+
+/** `swallowed` is the error that made the transaction fail, if it is known. */
+function finishError(error: unknown, swallowed: unknown = error): unknown {
+  return codesOf(error).has(IN_FAILED_TRANSACTION) ? workContinuedError(swallowed) : error;
+}
+
+export function poolDriver(pool: PostgresPool, isolation: string): Driver<FencedTransaction> {
+  return {
+    mayRepeat: (error, worked) => !(error instanceof MultiStatementError) && isContention(error, worked),
+    async transaction(body) {
+      const connection = await pool.connect();
+      const handle = new TransactionHandle(connection);
+      const lost = (error: Error): void => {
+        handle.failure ??= error;
+      };
+      connection.on('error', lost);
+      const state = { reusable: true };
+      try {
+        await body({
+          tx: handle.tx,
+          async start(limitMs, leases) {
+            const sql = `begin isolation level ${isolation}; select ${startCall(limitMs, leases)} as report`;
+            // The driver returns an array of results for a multi-statement query.
+            const results = (await withSetupAdvice(connection.query(sql))) as unknown as readonly PostgresResult[];
+            return JSON.parse(String(results.at(-1)?.rows[0]?.['report'])) as Report;
+          },
+          async finish(report) {
+            handle.close();
+            if (handle.fatal !== undefined) throw handle.fatal;
+            await connection.query(`select ${finishCall(report)}; commit`).catch((error: unknown) => {
+              throw finishError(error, handle.failure);
+            });
+            return true;
+          },
+          cancel() {
+            // A statement may still be running, and a rollback would queue behind it.
+            state.reusable = false;
+            return true;
+          },
+        });
+      } catch (error) {
+        handle.close();
+        if (state.reusable) await connection.query('rollback').catch(() => (state.reusable = false));
+        throw error;
+      } finally {
+        if (state.reusable) {
+          connection.removeListener('error', lost);
+          connection.release(false);
+        } else destroy(connection);
+      }
+    },
+  };
+}
+
+/** The statements that a guard runs through an adapter. */
+export interface Statements<Tx> {
+  /** Returns the value of an SQL expression of type `json`. */
+  select(tx: Tx, json: string): Promise<unknown>;
+  /** Returns `committed` or `aborted` for a transaction that has ended, and another value if that is unknown. */
+  statusOf(xid: string): Promise<unknown>;
+  /** Throws if the adapter does not keep its statements in the transaction `xid`. */
+  verify(tx: Tx, xid: string): Promise<void>;
+}
+
+export function adapterDriver<Tx>(adapter: TransactionAdapter<Tx>, statements: Statements<Tx>): Driver<Tx> {
+  return {
+    // The work or a hook of the library may have failed after a commit.
+    mayRepeat: async (error, worked) =>
+      isContention(error, worked) && (!worked || (await statements.statusOf(worked.transaction)) === 'aborted'),
+    transaction: (body) =>
+      adapter.transaction((tx) =>
+        body({
+          tx,
+          async start(limitMs, leases) {
+            const report = (await withSetupAdvice(statements.select(tx, startCall(limitMs, leases)))) as Report;
+            await statements.verify(tx, report.transaction);
+            return report;
+          },
+          async finish(report) {
+            await statements.select(tx, finishCall(report)).catch((error: unknown) => {
+              throw finishError(error);
+            });
+            return false;
+          },
+          // If the work were abandoned, its next statement could run outside the transaction. The server ends that.
+          cancel: () => false,
+        }),
+      ),
+  };
+}
