@@ -1,6 +1,7 @@
 /**
  * `npm run generate`: writes the types, codecs and descriptors of the `.proto` files. They are source files, so that a
- * bundle needs no other files. With `--check`, the command writes nothing and fails if a file is stale.
+ * bundle needs no other files. It also copies the guards' SQL and Lua into the other clients.
+ * With `--check`, the command writes nothing and fails if a file is stale.
  */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -8,6 +9,7 @@ import { parseArgs } from 'node:util';
 import { format, resolveConfig } from 'prettier';
 import { publicDescriptors, reflectionIndex, releasedSymbols } from './generate/descriptors.js';
 import { goMessages } from './generate/go.js';
+import { guardFiles } from './generate/guards.js';
 import { internalCodecs, internalTypes } from './generate/internal.js';
 import { openApi } from './generate/openapi.js';
 import { jsonTypes, publicCodecs } from './generate/public.js';
@@ -19,6 +21,7 @@ const api = load('fencepost/v1', 'fencepost');
 const internal = load('fencepost/internal', 'fencepost');
 const descriptors = publicDescriptors();
 const files = {
+  ...(await guardFiles()),
   'clients/go/internal/generated/lease.go': goMessages(api),
   'proto/fencepost-v1.binpb': descriptors,
   'src/base/generated/internal.ts': internalTypes(internal),
@@ -37,7 +40,7 @@ for (const [name, content] of Object.entries(files)) {
   const bytes = typeof content === 'string' ? await sourceFile(path, content) : content;
   if (existsSync(path) && readFileSync(path).equals(bytes)) continue;
   if (check) {
-    console.error(`${name} does not match the .proto files; run npm run generate`);
+    console.error(`${name} does not match its sources; run npm run generate`);
     process.exitCode = 1;
   } else {
     mkdirSync(dirname(path), { recursive: true });

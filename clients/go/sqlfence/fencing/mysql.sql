@@ -1,0 +1,832 @@
+-- Generated from src/guard by `npm run generate`. Do not edit.
+delimiter //
+set @fencing_mode = @@session.sql_mode
+//
+set session sql_mode = if(/*!999999 " */ /*M!100600 true or */ /*!80029 true or */ false /*!999999 " */,
+  'STRICT_ALL_TABLES,NO_ENGINE_SUBSTITUTION,ERROR_FOR_DIVISION_BY_ZERO',
+  'fencing needs MariaDB 10.6 or MySQL 8.0.29 or later and a client that sends version comments')
+//
+create table if not exists fencing_settings (
+  only_row tinyint not null default 1 primary key check (only_row = 1),
+  version integer not null,
+  -- The largest allowed raise. Tokens count microseconds, so this is 20 years: twice the maximum lead of a floor.
+  max_jump bigint not null default 631152000000000 check (max_jump > 0)
+) engine = InnoDB
+//
+create table if not exists fencing_fence (
+  domain varbinary(255) not null primary key check (domain <> ''),
+  token bigint not null check (token >= 0),
+  issuer varbinary(512),
+  incarnation varbinary(512),
+  -- Incremented so that using the fence is a write. Multi-primary replication orders only conflicting writes.
+  writes bigint unsigned not null default 0,
+  raised_at timestamp(6) not null default current_timestamp(6)
+) engine = InnoDB
+//
+create table if not exists fencing_history (
+  id bigint unsigned not null auto_increment primary key,
+  at timestamp(6) not null default current_timestamp(6),
+  account varchar(255) not null,
+  domain varbinary(255) not null,
+  token_before bigint,
+  token_after bigint,
+  issuer_before varbinary(512),
+  issuer_after varbinary(512),
+  note text character set utf8mb4 not null
+) engine = InnoDB
+//
+drop procedure if exists fencing_install
+//
+create procedure fencing_install()
+begin
+  -- A replica that replays statements gets the value of a variable, but would call uuid() again.
+  declare v_id char(36) default uuid();
+  if exists (select 1 from fencing_settings s where s.version > 4) then
+    signal sqlstate '45000' set message_text = 'this database has a newer version of fencing: apply the newer file';
+  end if;
+  -- `id` tells this database and its replicas from others.
+  if not exists (select 1 from information_schema.columns c
+    where c.table_schema = database() and c.table_name = 'fencing_settings' and c.column_name = 'id') then
+    alter table fencing_settings add id char(36) character set ascii;
+  end if;
+  insert into fencing_settings (version, id) values (4, v_id) on duplicate key update version = 4, id = coalesce(id, v_id);
+end
+//
+call fencing_install()
+//
+drop procedure fencing_install
+//
+create or replace view fencing_fences as
+  select convert(domain using utf8mb4)
+      collate /*!999999 " */ /*M! utf8mb4_nopad_bin */ /*!80029 utf8mb4_0900_bin */ /*!999999 " */ as domain,
+    token, convert(issuer using utf8mb4) as issuer, convert(incarnation using utf8mb4) as incarnation, raised_at
+  from fencing_fence where token > 0
+//
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_same_issuer(p_one varbinary(2048), p_other varbinary(2048), out o_same boolean)
+begin
+  set o_same = if(locate(':', p_one) > 0, p_one, concat('fencepost:', p_one))
+    = if(locate(':', p_other) > 0, p_other, concat('fencepost:', p_other));
+end /*!999999 " */
+//
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_try_advance(
+  p_domain varchar(255) character set utf8mb4, p_token bigint, p_issuer varchar(512) character set utf8mb4,
+  p_incarnation varchar(512) character set utf8mb4,
+  out o_status varchar(16), out o_token bigint, out o_issuer varbinary(512), out o_incarnation varbinary(512)
+)
+begin
+  declare v_cap bigint;
+  declare v_same boolean;
+  if p_domain is null or p_domain = '' or p_token is null or p_token < 1 then
+    signal sqlstate '22023' set message_text = 'not a lease: domain must have 1 to 255 bytes, token must be 1 to 2^63 - 1';
+  end if;
+  insert into fencing_fence (domain, token) values (p_domain, 0) on duplicate key update writes = writes + 1;
+  select f.token, f.issuer, f.incarnation into o_token, o_issuer, o_incarnation
+    from fencing_fence f where f.domain = p_domain for update;
+  select s.max_jump into v_cap from fencing_settings s lock in share mode;
+  if v_cap is null then
+    signal sqlstate '45000' set message_text = 'fencing_settings is empty: apply fencing.sql again';
+  end if;
+
+  call fencing_same_issuer(o_issuer, p_issuer, v_same);
+  if not v_same then
+    set o_status = 'issuer';
+  elseif o_token > p_token then
+    set o_status = 'stale';
+  elseif o_token = p_token and o_incarnation <> p_incarnation then
+    set o_status = 'incarnation';
+  elseif o_token > 0 and p_token - o_token > v_cap then
+    set o_status = 'jump';
+  else
+    set o_status = 'applied';
+    if o_token < p_token or o_issuer is null and p_issuer is not null
+      or o_incarnation is null and p_incarnation is not null then
+      -- A bare name does not replace the full spelling, which guards of the first release compare exactly.
+      update fencing_fence f set f.token = p_token,
+        f.issuer = coalesce(if(locate(':', p_issuer) > 0, p_issuer, f.issuer), p_issuer),
+        f.incarnation = p_incarnation, f.raised_at = current_timestamp(6)
+      where f.domain = p_domain;
+    end if;
+  end if;
+end /*!999999 " */
+//
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_count_ends(out o_ends varchar(64))
+begin
+  /*M!
+  select concat(sum(s.variable_value), '/', @@session.autocommit) into o_ends from information_schema.session_status s
+  where s.variable_name in ('COM_BEGIN', 'COM_COMMIT', 'COM_ROLLBACK', 'COM_XA_START', 'COM_XA_COMMIT', 'COM_XA_ROLLBACK');
+  */
+  /*!80029
+  declare continue handler for 1142, 1143 begin end;
+  set o_ends = 'unknown';
+  if @@global.performance_schema then
+    select coalesce(max(t.event_id), 'unknown') into o_ends from performance_schema.events_transactions_current t
+    where t.thread_id = ps_current_thread_id() and t.state = 'ACTIVE';
+  end if;
+  */
+end /*!999999 " */
+//
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_tag_claims()
+begin
+  declare v_tag varbinary(64) default @fencing_claimed_in;
+  declare v_ends varbinary(64);
+  call fencing_count_ends(v_ends);
+  if v_tag is null or v_tag not in (v_ends, 'fencing_enter') then
+    set @fencing_claims = '{}', @fencing_claimed_in = v_ends;
+  end if;
+end /*!999999 " */
+//
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_claim(p_domain varchar(255) character set utf8mb4, p_token bigint)
+begin
+  declare v_claims longtext character set utf8mb4 default @fencing_claims;
+  set @fencing_claims = json_set(v_claims, concat('$.', json_quote(p_domain)), cast(p_token as char)),
+    @fencing_judged = null;
+end /*!999999 " */
+//
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_require_transaction()
+begin
+  declare exit handler for 1568 begin end;
+  set transaction read write;
+  signal sqlstate 'FT006' set message_text = 'call fencing_advance inside a transaction, as its first statement';
+end /*!999999 " */
+//
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_advance(
+  p_domain varchar(255) character set utf8mb4, p_token bigint, p_issuer varchar(512) character set utf8mb4,
+  p_incarnation varchar(512) character set utf8mb4
+)
+begin
+  declare v_status varchar(16);
+  declare v_token bigint;
+  declare v_issuer, v_incarnation varbinary(512);
+  declare v_message text character set utf8mb4;
+  if @@session.autocommit = 1 then
+    call fencing_require_transaction();
+  end if;
+  call fencing_try_advance(p_domain, p_token, p_issuer, p_incarnation, v_status, v_token, v_issuer, v_incarnation);
+  if v_status = 'stale' then
+    set v_message = left(concat('stale: token ', p_token, ' is below the fence ', v_token, ' of ', p_domain), 128);
+    signal sqlstate 'FT001' set message_text = v_message;
+  elseif v_status = 'issuer' then
+    set v_message = left(concat('issuer ', convert(v_issuer using utf8mb4), ' owns the fence of ', p_domain), 128);
+    signal sqlstate 'FT003' set message_text = v_message;
+  elseif v_status = 'incarnation' then
+    set v_message = left(concat('token ', p_token, ' was accepted from another incarnation for ', p_domain), 128);
+    signal sqlstate 'FT004' set message_text = v_message;
+  elseif v_status = 'jump' then
+    set v_message = left(concat('token ', p_token, ' is too far above the fence ', v_token, ' of ', p_domain), 128);
+    signal sqlstate 'FT005' set message_text = v_message;
+  end if;
+  call fencing_tag_claims();
+  call fencing_claim(p_domain, p_token);
+end /*!999999 " */
+//
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_limit_transaction(p_ms integer, out o_work_ms integer)
+begin
+  declare v_idle integer default greatest(floor(p_ms / 3000), 1);
+  if p_ms is null or p_ms < 1500 then
+    signal sqlstate '22023' set message_text = 'fencing_limit_transaction: the limit must be at least 1500 milliseconds';
+  end if;
+  set o_work_ms = floor((p_ms - 1000 * v_idle) / 2);
+  /*M!
+  -- Each of these timeouts overrides the more general ones, so it must not exceed them.
+  set v_idle = least(v_idle, coalesce(nullif(@@session.idle_transaction_timeout, 0), @@session.wait_timeout));
+  set session idle_transaction_timeout = v_idle,
+    idle_write_transaction_timeout = least(v_idle, coalesce(nullif(@@session.idle_write_transaction_timeout, 0), v_idle)),
+    idle_readonly_transaction_timeout = least(v_idle, coalesce(nullif(@@session.idle_readonly_transaction_timeout, 0), v_idle)),
+    max_statement_time = if(@@session.max_statement_time > 0 and @@session.max_statement_time < o_work_ms / 1000,
+      @@session.max_statement_time, o_work_ms / 1000);
+  */
+  /*!80029
+  set session wait_timeout = cast(least(@@session.wait_timeout, v_idle) as unsigned),
+    max_execution_time = cast(least(o_work_ms, coalesce(nullif(@@session.max_execution_time, 0), o_work_ms)) as unsigned),
+    innodb_lock_wait_timeout = cast(least(@@session.innodb_lock_wait_timeout, (o_work_ms + 999) div 1000) as unsigned),
+    lock_wait_timeout = cast(least(@@session.lock_wait_timeout, (o_work_ms + 999) div 1000) as unsigned);
+  */
+end /*!999999 " */
+//
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_leave(p_commit boolean)
+begin
+  if p_commit then
+    release savepoint fencing_guard;
+    commit and no chain no release;
+  else
+    rollback and no chain no release;
+  end if;
+  if @fencing_autocommit is not null then
+    set session autocommit = cast(@fencing_autocommit as unsigned),
+      innodb_lock_wait_timeout = cast(@fencing_lock_wait as unsigned);
+    /*M!
+    set session idle_transaction_timeout = @fencing_idle, idle_write_transaction_timeout = @fencing_idle_write,
+      idle_readonly_transaction_timeout = @fencing_idle_readonly, max_statement_time = @fencing_statement;
+    */
+    /*!80029
+    set session wait_timeout = cast(@fencing_idle as unsigned), max_execution_time = cast(@fencing_statement as unsigned),
+      lock_wait_timeout = cast(@fencing_table_wait as unsigned);
+    */
+  end if;
+  -- These are not saved if the transaction began under version 1, during an upgrade.
+  if @fencing_completion is not null then
+    set session completion_type = cast(@fencing_completion as char),
+      net_read_timeout = cast(@fencing_net_read as unsigned), net_write_timeout = cast(@fencing_net_write as unsigned);
+  end if;
+  -- The library still treats its transaction as open, and failed work may have statements in flight. Without a new
+  -- transaction for the library to roll back, those statements would commit outside the fence.
+  if @fencing_joined and not p_commit then
+    start transaction;
+  end if;
+  /*M! do */ /*!80029 set */ @fencing_autocommit := null, @fencing_completion := null, @fencing_joined := null,
+    @fencing_claims := null, @fencing_claimed_in := null, @fencing_judged := null;
+end /*!999999 " */
+//
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_prepare(p_ms integer)
+begin
+  /*M!
+  do @fencing_idle := @@session.idle_transaction_timeout, @fencing_idle_write := @@session.idle_write_transaction_timeout,
+    @fencing_idle_readonly := @@session.idle_readonly_transaction_timeout, @fencing_statement := @@session.max_statement_time;
+  */
+  /*!80029
+  set @fencing_idle = @@session.wait_timeout, @fencing_statement = @@session.max_execution_time,
+    @fencing_table_wait = @@session.lock_wait_timeout;
+  */
+  /*M! do */ /*!80029 set */
+    @fencing_lock_wait := @@session.innodb_lock_wait_timeout, @fencing_autocommit := @@session.autocommit,
+    @fencing_net_read := @@session.net_read_timeout, @fencing_net_write := @@session.net_write_timeout,
+    @fencing_completion := @@session.completion_type,
+    -- These claims are valid until fencing_leave.
+    @fencing_claims := '{}', @fencing_claimed_in := 'fencing_enter', @fencing_judged := null;
+  -- A deadlock or DDL ends the transaction. With autocommit on, later statements would commit without a fence. With it
+  -- off they stay uncommitted, and fencing_leave rolls them back.
+  set session autocommit = 0;
+  set session innodb_lock_wait_timeout = cast(least(@@session.innodb_lock_wait_timeout, (p_ms + 999) div 1000) as unsigned);
+  -- Whether only this server accepts writes. Cached for the session, because the query is slow.
+  if @fencing_local is null then
+    select count(*) = 0 into @fencing_local from /*M! information_schema.global_variables */ /*!80029 performance_schema.global_variables */ g
+    where g.variable_name = 'wsrep_on' and g.variable_value = 'ON'
+      or g.variable_name = 'group_replication_single_primary_mode' and g.variable_value = 'OFF';
+  end if;
+end /*!999999 " */
+//
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_lease_at(
+  p_leases longtext character set utf8mb4, p_at integer, out o_domain varchar(255) character set utf8mb4, out o_token bigint,
+  out o_issuer varchar(512) character set utf8mb4, out o_incarnation varchar(512) character set utf8mb4
+)
+begin
+  set o_domain = json_unquote(json_extract(p_leases, concat('$[', p_at, '].domain'))),
+    o_token = cast(json_unquote(json_extract(p_leases, concat('$[', p_at, '].token'))) as signed),
+    o_issuer = json_unquote(json_extract(p_leases, concat('$[', p_at, '].issuer'))),
+    o_incarnation = json_unquote(json_extract(p_leases, concat('$[', p_at, '].incarnation')));
+end /*!999999 " */
+//
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_lock(
+  p_ms integer, p_raised boolean, p_leases longtext character set utf8mb4,
+  out o_status varchar(16), out o_at integer, out o_fence bigint, out o_issuer varbinary(512),
+  out o_incarnation varbinary(512), out o_earlier varbinary(512), out o_work_ms integer
+)
+begin
+  declare v_left integer default p_ms;
+  -- The usual case is a single lease that equals its fence byte for byte. The loop below decides every other case.
+  if p_raised and json_length(p_leases) = 1 and @fencing_local then
+    select if(cast(f.token as binary) = json_unquote(json_extract(p_leases, '$[0].token'))
+        and f.issuer = json_unquote(json_extract(p_leases, '$[0].issuer'))
+        and f.incarnation = json_unquote(json_extract(p_leases, '$[0].incarnation')), 'applied', null),
+      0, f.token, f.issuer, f.incarnation into o_status, o_at, o_fence, o_issuer, o_incarnation
+    from fencing_fence f where f.domain = cast(json_unquote(json_extract(p_leases, '$[0].domain')) as binary)
+    lock in share mode;
+  end if;
+  if o_status = 'applied' then
+    call fencing_claim(json_unquote(json_extract(p_leases, '$[0].domain')), o_fence);
+  else begin
+    declare v_count integer default json_length(p_leases);
+    declare v_domain varchar(255) character set utf8mb4;
+    declare v_token bigint;
+    declare v_issuer, v_incarnation varchar(512) character set utf8mb4;
+    declare v_same boolean;
+    declare v_stood datetime(6);
+    set o_status = 'applied', o_at = -1;
+    while o_at < v_count - 1 and o_status = 'applied' do
+      set o_at = o_at + 1, v_same = false;
+      call fencing_lease_at(p_leases, o_at, v_domain, v_token, v_issuer, v_incarnation);
+      if p_raised and v_count = 1 and @fencing_local then
+        -- The statement above has read and locked this fence.
+        call fencing_same_issuer(o_issuer, v_issuer, v_same);
+        set v_same = coalesce(v_same, o_issuer <=> v_issuer);
+      end if;
+      if v_same and o_fence > v_token then
+        set o_status = 'stale';
+      elseif not (v_same and o_fence <=> v_token and o_incarnation <=> v_incarnation) then
+        call fencing_try_advance(v_domain, v_token, v_issuer, v_incarnation, o_status, o_fence, o_issuer, o_incarnation);
+      end if;
+      if o_status = 'applied' then
+        call fencing_claim(v_domain, v_token);
+        if o_earlier is null and o_incarnation <> v_incarnation then
+          set o_earlier = o_incarnation;
+        end if;
+        if v_count > 1 and p_ms is not null then
+          set v_stood = coalesce(v_stood, sysdate(6)),
+            v_left = least(p_ms, p_ms - timestampdiff(microsecond, v_stood, sysdate(6)) div 1000);
+          if v_left < 1500 then
+            signal sqlstate 'HY000' set mysql_errno = 1205, message_text = 'fencing_enter: timed out waiting for the fences';
+          end if;
+          set session innodb_lock_wait_timeout =
+            cast(least(@@session.innodb_lock_wait_timeout, greatest((v_left - 1500) div 1000, 1)) as unsigned);
+        end if;
+      end if;
+    end while;
+  end; end if;
+  if o_status = 'applied' and p_ms is not null then
+    call fencing_limit_transaction(v_left, o_work_ms);
+    -- A client that pauses in the middle of a statement or a result is not idle, so it needs these limits.
+    set session net_read_timeout = cast(least(@@session.net_read_timeout, greatest(v_left div 3000, 1)) as unsigned),
+      net_write_timeout = cast(least(@@session.net_write_timeout, greatest(v_left div 3000, 1)) as unsigned);
+  end if;
+end /*!999999 " */
+//
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_enter(
+  p_ms integer, p_isolation varchar(20), p_leases longtext character set utf8mb4
+)
+begin
+  declare v_token bigint default cast(json_unquote(json_extract(p_leases, '$[0].token')) as signed);
+  declare v_fence bigint;
+  declare v_fence_issuer, v_fence_incarnation varbinary(512);
+  declare v_work integer;
+  -- After an error, a client that pauses would keep the fences locked so far without a limit.
+  declare exit handler for sqlexception begin call fencing_leave(false); resignal; end;
+
+  call fencing_prepare(p_ms);
+  -- Do not commit a transaction that a previous user left open on this connection.
+  rollback and no chain no release;
+
+  -- The usual case is a single lease that equals its fence byte for byte. It needs only one read under a shared lock, as
+  -- in fencing_lock. The read skips a fence that a raise has locked or waits for, so a stale token does not wait here.
+  -- With a lock timeout of 0, MariaDB would fail with error 1180 instead of skipping it.
+  if json_length(p_leases) = 1 and @fencing_local and @@session.innodb_lock_wait_timeout > 0 then
+    if p_isolation = 'serializable' then set transaction isolation level serializable;
+    elseif p_isolation = 'read committed' then set transaction isolation level read committed;
+    else set transaction isolation level repeatable read;
+    end if;
+    start transaction;
+    -- The savepoint disappears if the transaction ends early, which fencing_leave detects.
+    savepoint fencing_guard;
+    select f.token, f.issuer, f.incarnation into v_fence, v_fence_issuer, v_fence_incarnation
+    from fencing_fence f where f.domain = cast(json_unquote(json_extract(p_leases, '$[0].domain')) as binary)
+    /*M! lock in share mode */ /*!80029 for share */ skip locked;
+  end if;
+
+  if v_fence = v_token and v_fence_issuer = json_unquote(json_extract(p_leases, '$[0].issuer'))
+    and v_fence_incarnation = json_unquote(json_extract(p_leases, '$[0].incarnation')) then
+    call fencing_claim(json_unquote(json_extract(p_leases, '$[0].domain')), v_fence);
+    call fencing_limit_transaction(p_ms, v_work);
+    set session net_read_timeout = cast(least(@@session.net_read_timeout, greatest(p_ms div 3000, 1)) as unsigned),
+      net_write_timeout = cast(least(@@session.net_write_timeout, greatest(p_ms div 3000, 1)) as unsigned);
+    select 'applied' as status, 0 as at, cast(v_fence as char) as fence, hex(v_fence_issuer) as issuer,
+      hex(v_fence_incarnation) as incarnation, hex(null) as earlier, v_work as work_ms;
+  else begin
+    declare v_at integer default -1;
+    declare v_domain varchar(255) character set utf8mb4;
+    declare v_issuer, v_incarnation varchar(512) character set utf8mb4;
+    declare v_earlier varbinary(512);
+    declare v_status varchar(16);
+    declare v_same boolean;
+    -- Two raises that kept their shared locks would deadlock.
+    rollback and no chain no release;
+
+    -- A separate transaction chooses the lock mode, rejects stale tokens without waiting, and creates missing rows. Two
+    -- transactions that both lock a missing row would deadlock on inserting it. The isolation level is set explicitly,
+    -- because at read uncommitted this check could see a raise that is later rolled back.
+    -- A fence that the read above found below the token needs none of this.
+    if v_fence is null or v_fence >= v_token then
+      set transaction isolation level read committed;
+      while v_at < json_length(p_leases) - 1 and v_status is null do
+        set v_at = v_at + 1, v_fence = null, v_fence_issuer = null, v_fence_incarnation = null;
+        call fencing_lease_at(p_leases, v_at, v_domain, v_token, v_issuer, v_incarnation);
+        select f.token, f.issuer, f.incarnation into v_fence, v_fence_issuer, v_fence_incarnation
+          from fencing_fence f where f.domain = v_domain;
+        call fencing_same_issuer(v_fence_issuer, v_issuer, v_same);
+        if v_fence is null then
+          insert ignore into fencing_fence (domain, token) values (v_domain, 0);
+          commit and no chain no release;
+          set transaction isolation level read committed;
+        elseif v_fence > v_token and (v_same or v_fence_issuer is null) then
+          set v_status = 'stale';
+        end if;
+      end while;
+      commit and no chain no release;
+    end if;
+
+    if v_status is null then
+      if p_isolation = 'serializable' then set transaction isolation level serializable;
+      elseif p_isolation = 'read committed' then set transaction isolation level read committed;
+      else set transaction isolation level repeatable read;
+      end if;
+      start transaction;
+      savepoint fencing_guard;
+      call fencing_lock(p_ms,
+        v_fence <=> v_token and coalesce(v_same, v_fence_issuer <=> v_issuer) and v_fence_incarnation <=> v_incarnation,
+        p_leases, v_status, v_at, v_fence, v_fence_issuer, v_fence_incarnation, v_earlier, v_work);
+    end if;
+    if v_status <> 'applied' then
+      call fencing_leave(false);
+    end if;
+    select v_status as status, v_at as at, cast(v_fence as char) as fence, hex(v_fence_issuer) as issuer,
+      hex(v_fence_incarnation) as incarnation, hex(v_earlier) as earlier, v_work as work_ms;
+  end; end if;
+end /*!999999 " */
+//
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_join(p_ms integer, p_raised boolean, p_leases longtext character set utf8mb4)
+begin
+  declare v_status varchar(16);
+  declare v_at, v_work integer;
+  declare v_fence bigint;
+  declare v_issuer, v_incarnation, v_earlier varbinary(512);
+  call fencing_require_transaction();
+  if p_ms is null then
+    call fencing_tag_claims();
+    call fencing_lock(null, false, p_leases, v_status, v_at, v_fence, v_issuer, v_incarnation, v_earlier, v_work);
+  else
+    begin
+      declare exit handler for sqlexception begin call fencing_leave(false); resignal; end;
+      call fencing_prepare(p_ms);
+      -- Some libraries roll back on their own, after a deadlock or a timeout, and return the connection to their pool.
+      -- This setting makes such a rollback close the connection, so that no later user inherits the changed settings.
+      set session completion_type = 'RELEASE';
+      set @fencing_joined = true;
+      savepoint fencing_guard;
+      call fencing_lock(p_ms, p_raised, p_leases, v_status, v_at, v_fence, v_issuer, v_incarnation, v_earlier, v_work);
+      if v_status <> 'applied' then
+        call fencing_leave(false);
+      end if;
+    end;
+  end if;
+  set @fencing_report = json_object('status', v_status, 'at', v_at, 'fence', cast(v_fence as char), 'issuer', hex(v_issuer),
+    'incarnation', hex(v_incarnation), 'earlier', hex(v_earlier));
+end /*!999999 " */
+//
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_start_locks(
+  p_leases longtext character set utf8mb4, p_raise boolean, out o_status varchar(16),
+  out o_fences longtext character set utf8mb4, out o_message text character set utf8mb4, out o_earlier varbinary(512)
+)
+begin
+  declare v_at integer default 0;
+  declare v_domain varchar(255) character set utf8mb4;
+  declare v_token, v_fence bigint;
+  declare v_issuer, v_incarnation varchar(512) character set utf8mb4;
+  declare v_fence_issuer, v_fence_incarnation varbinary(512);
+  declare v_same boolean;
+  declare v_status varchar(16);
+  declare continue handler for not found set v_fence = 0, v_fence_issuer = null;
+  savepoint fencing_guard;
+  set o_status = 'ready', o_fences = '[]';
+  while v_at < json_length(p_leases) and o_status in ('ready', 'raised') do
+    call fencing_lease_at(p_leases, v_at, v_domain, v_token, v_issuer, v_incarnation);
+    if p_raise then
+      call fencing_try_advance(v_domain, v_token, v_issuer, v_incarnation, v_status, v_fence, v_fence_issuer, v_fence_incarnation);
+      if v_status <> 'applied' then
+        set o_status = v_status;
+      elseif v_fence < v_token then
+        set o_status = 'raised', o_earlier = coalesce(o_earlier, nullif(v_fence_incarnation, cast(v_incarnation as binary)));
+      end if;
+    else
+      select f.token, f.issuer, f.incarnation into v_fence, v_fence_issuer, v_fence_incarnation
+      from fencing_fence f where f.domain = cast(v_domain as binary) lock in share mode;
+      call fencing_same_issuer(v_fence_issuer, v_issuer, v_same);
+      set o_status = case when v_same and v_fence > v_token then 'stale'
+        when v_same and v_fence = v_token and v_fence_incarnation = v_incarnation then 'ready' else 'raise' end;
+    end if;
+    -- Without a claim, the protected tables of a shared lease reject writes beside an exclusive lease too.
+    if o_status = 'ready' and not json_contains(p_leases, 'true', concat('$[', v_at, '].shared')) <=> 1 then
+      call fencing_claim(v_domain, v_token);
+    end if;
+    set o_fences = json_array_append(o_fences, '$', cast(v_fence as char)), v_at = v_at + 1;
+  end while;
+  set o_message = case o_status
+    when 'stale' then concat('token ', v_token, ' of ', v_domain, ' is stale: token ', v_fence,
+      ' has already been accepted. Stop the work of this lease.')
+    when 'issuer' then concat('the fence of ', v_domain, ' belongs to ', convert(v_fence_issuer using utf8mb4),
+      ', but this lease is from ', v_issuer, ', so their tokens are not comparable. If the domain has moved permanently ',
+      'and no holder from the old cluster still writes, call fencing_allow_issuer.')
+    when 'incarnation' then concat('token ', v_token, ' of ', v_domain, ' was accepted from another incarnation: two ',
+      'incarnations are issuing the same tokens. Stop the obsolete cluster and acquire a new lease.')
+    when 'jump' then concat('token ', v_token, ' of ', v_domain, ' is further above its fence than max_jump in ',
+      'fencing_settings allows. If this really is the most recently granted token, call fencing_reset with it.')
+  end;
+end /*!999999 " */
+//
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_start(p_ms integer, p_leases longtext character set utf8mb4, p_isolation varchar(20), p_joined boolean)
+begin
+  declare v_began datetime(6) default utc_timestamp(6);
+  declare v_seconds integer default (p_ms + 999) div 1000;
+  declare v_read_only boolean default
+    not json_contains(coalesce(json_extract(p_leases, '$[*].shared'), '[false]'), 'false');
+  declare v_status varchar(16);
+  declare v_database varchar(600);
+  declare v_fences, v_message longtext character set utf8mb4;
+  declare v_earlier varbinary(512);
+  declare v_work integer;
+  declare exit handler for sqlexception begin call fencing_leave(false); resignal; end;
+  if p_ms is null or p_ms not between 1 and 86400000 or coalesce(json_length(p_leases), 0) = 0 then
+    signal sqlstate '22023' set message_text = 'fencing_start: ms must be 1 to 86400000, and leases must not be empty';
+  end if;
+  if p_joined then call fencing_require_transaction(); end if;
+  call fencing_prepare(p_ms);
+  -- The reason is given in fencing_join.
+  if p_joined then set session completion_type = 'RELEASE', @fencing_joined = true; end if;
+  -- Inside the fenced transaction, this read would fix its snapshot early.
+  select concat_ws('/', max(s.id), hex(database())) into v_database from fencing_settings s;
+  if p_isolation is not null then
+    rollback and no chain no release;
+    if p_isolation = 'serializable' then set transaction isolation level serializable;
+    elseif p_isolation = 'read committed' then set transaction isolation level read committed;
+    else set transaction isolation level repeatable read;
+    end if;
+  end if;
+
+  -- The new transaction has no snapshot yet. It keeps the isolation level of the one that it replaces, except that
+  -- MariaDB gives a read-only one the level of the session.
+  if v_read_only then start transaction read only;
+  elseif p_isolation is null then commit and chain no release;
+  else start transaction;
+  end if;
+  -- With several primaries, only a write of the fence row conflicts with a raise on another server.
+  call fencing_start_locks(p_leases, not (@fencing_local or v_read_only), v_status, v_fences, v_message, v_earlier);
+  if v_status = 'raise' then
+    -- Two raises that kept their shared locks would deadlock.
+    start transaction read write;
+    call fencing_start_locks(p_leases, true, v_status, v_fences, v_message, v_earlier);
+    -- Even if a peer has made the raise meanwhile, the work must not run under the exclusive lock.
+    if v_status = 'ready' then set v_status = 'raised'; end if;
+  end if;
+
+  -- Each statement and each idle period gets the whole limit. The client ends a transaction that stays busy.
+  call fencing_limit_transaction(3000 * v_seconds, v_work);
+  set session net_read_timeout = cast(least(@@session.net_read_timeout, v_seconds) as unsigned),
+    net_write_timeout = cast(least(@@session.net_write_timeout, v_seconds) as unsigned);
+  set @fencing_report = json_object('status', v_status, 'fences', json_extract(v_fences, '$'), 'message', v_message,
+    'earlier', convert(v_earlier using utf8mb4), 'database', v_database,
+    'waited', greatest(timestampdiff(microsecond, v_began, utc_timestamp(6)) div 1000, 0),
+    -- On another server, the same id belongs to another connection.
+    'cancel', concat('kill if(hex(concat(@@hostname, @@port, @@server_id)) = ''',
+      hex(concat(@@hostname, @@port, @@server_id)), ''', ', connection_id(), ', 0)'));
+  if not p_joined then select cast(@fencing_report as char character set utf8mb4) as report; end if;
+end /*!999999 " */
+//
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_show(p_domain varchar(255) character set utf8mb4)
+begin
+  select cast(f.token as char) as token, hex(f.issuer) as issuer, hex(f.incarnation) as incarnation
+  from fencing_fence f where f.domain = p_domain and f.token > 0;
+end /*!999999 " */
+//
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_reset(
+  p_domain varchar(255) character set utf8mb4, p_token bigint, p_note text character set utf8mb4,
+  p_issuer varchar(512) character set utf8mb4, p_incarnation varchar(512) character set utf8mb4
+)
+sql security invoker
+begin
+  declare v_token bigint;
+  declare v_issuer varbinary(512);
+  declare exit handler for sqlexception begin rollback; resignal; end;
+  if p_domain is null or p_domain = '' or p_token is null or p_token < 1 or coalesce(trim(p_note), '') = '' then
+    signal sqlstate '22023' set message_text = 'fencing_reset: token must be 1 to 2^63 - 1, and domain and note must not be empty';
+  end if;
+  start transaction;
+  insert into fencing_fence (domain, token) values (p_domain, 0) on duplicate key update writes = writes + 1;
+  select f.token, f.issuer into v_token, v_issuer from fencing_fence f where f.domain = p_domain for update;
+  update fencing_fence f set f.token = p_token, f.issuer = coalesce(p_issuer, f.issuer), f.incarnation = p_incarnation,
+    f.raised_at = current_timestamp(6) where f.domain = p_domain;
+  insert into fencing_history (account, domain, token_before, token_after, issuer_before, issuer_after, note)
+    values (session_user(), p_domain, nullif(v_token, 0), p_token, v_issuer, coalesce(p_issuer, v_issuer), p_note);
+  commit;
+  select cast(nullif(v_token, 0) as char) as token_before;
+end /*!999999 " */
+//
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_allow_issuer(
+  p_domain varchar(255) character set utf8mb4, p_issuer varchar(512) character set utf8mb4, p_note text character set utf8mb4
+)
+sql security invoker
+begin
+  declare v_token bigint;
+  declare v_issuer varbinary(512);
+  declare exit handler for sqlexception begin rollback; resignal; end;
+  if coalesce(p_issuer, '') = '' or coalesce(trim(p_note), '') = '' then
+    signal sqlstate '22023' set message_text = 'fencing_allow_issuer: issuer and note must not be empty';
+  end if;
+  start transaction;
+  select f.token, f.issuer into v_token, v_issuer from fencing_fence f where f.domain = p_domain and f.token > 0 for update;
+  if v_token is not null then
+    update fencing_fence f set f.issuer = p_issuer, f.writes = f.writes + 1 where f.domain = p_domain;
+    insert into fencing_history (account, domain, token_before, token_after, issuer_before, issuer_after, note)
+      values (session_user(), p_domain, v_token, v_token, v_issuer, p_issuer, p_note);
+  end if;
+  commit;
+  select v_token is not null as done;
+end /*!999999 " */
+//
+alter procedure fencing_reset sql security invoker
+//
+alter procedure fencing_allow_issuer sql security invoker
+//
+set session sql_mode = @fencing_mode
+//
+set @fencing_mode = @@session.sql_mode
+//
+set session sql_mode = if(/*!999999 " */ /*M!100600 true or */ /*!80029 true or */ false /*!999999 " */,
+  'STRICT_ALL_TABLES,NO_ENGINE_SUBSTITUTION,ERROR_FOR_DIVISION_BY_ZERO',
+  'fencing needs MariaDB 10.6 or MySQL 8.0.29 or later and a client that sends version comments')
+//
+drop procedure if exists fencing_install
+//
+create procedure fencing_install()
+begin
+  declare v_version int;
+  -- The table does not exist if fencing.sql has not been applied.
+  declare continue handler for sqlstate '42S02' set v_version = null;
+  set v_version = (select max(s.version) from fencing_settings s);
+  if not v_version <=> 4 then
+    signal sqlstate '45000' set message_text = 'this file needs version 4 of fencing: apply fencing.sql of the same package first';
+  end if;
+end
+//
+call fencing_install()
+//
+drop procedure fencing_install
+//
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_judge(p_relation varchar(192) character set utf8mb4, p_domain varchar(255) character set utf8mb4)
+begin
+  declare v_token, v_highest bigint;
+  declare v_ends varbinary(64);
+  declare v_tag varbinary(64) default @fencing_claimed_in;
+  declare v_judged varbinary(64) default @fencing_judged;
+  declare v_claims longtext character set utf8mb4 default @fencing_claims;
+  declare v_message text character set utf8mb4;
+  declare v_claimed boolean default v_tag <=> 'fencing_enter' or v_judged <=> concat(now(6));
+  if not v_claimed then
+    call fencing_count_ends(v_ends);
+    set v_claimed = v_tag <=> v_ends;
+  end if;
+  if v_claimed then
+    set v_token = cast(json_unquote(json_extract(v_claims, concat('$.', json_quote(p_domain)))) as signed);
+  end if;
+  if v_token is null then
+    set v_message = left(concat('protected: call fencing_advance in this transaction before writing to ', p_relation), 128);
+    signal sqlstate 'FT002' set message_text = v_message;
+  end if;
+  select f.token into v_highest from fencing_fence f where f.domain = p_domain lock in share mode;
+  if not v_highest <=> v_token then
+    set v_message = left(concat('stale: token ', v_token, ' differs from the fence ', coalesce(v_highest, 0), ' of ', p_domain), 128);
+    signal sqlstate 'FT001' set message_text = v_message;
+  end if;
+  set @fencing_judged = concat(now(6));
+end /*!999999 " */
+//
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_judge_update(
+  p_relation varchar(192) character set utf8mb4, p_old varchar(255) character set utf8mb4,
+  p_new varchar(255) character set utf8mb4
+)
+begin
+  call fencing_judge(p_relation, p_old);
+  call fencing_judge(p_relation, p_new);
+end /*!999999 " */
+//
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_unprotect(p_table varchar(64) character set utf8mb4)
+sql security invoker
+begin
+  /*M!
+  declare v_name varchar(64) default concat('fencing_', md5(p_table), '_');
+  execute immediate concat('drop trigger if exists `', v_name, 'insert`');
+  execute immediate concat('drop trigger if exists `', v_name, 'update`');
+  execute immediate concat('drop trigger if exists `', v_name, 'delete`');
+  */
+  /*!80029
+  signal sqlstate '0A000' set message_text =
+    'MySQL procedures cannot drop triggers: run the statements that fencing_unprotect_sql returns';
+  */
+end /*!999999 " */
+//
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_make_triggers(
+  p_table varchar(64) character set utf8mb4, p_old text character set utf8mb4, p_new text character set utf8mb4
+)
+sql security invoker
+begin
+  /*M!
+  declare v_name varchar(64) default concat('fencing_', md5(p_table), '_');
+  declare v_rest text character set utf8mb4 default
+    concat(' on `', replace(p_table, '`', '``'), '` for each row begin ');
+  declare v_judge text character set utf8mb4 default concat('call fencing_judge(', quote(p_table), ', ');
+  execute immediate
+    concat('create or replace trigger `', v_name, 'insert` after insert', v_rest, v_judge, p_new, '); end');
+  execute immediate
+    concat('create or replace trigger `', v_name, 'update` after update', v_rest, v_judge, p_old, '); ', v_judge, p_new, '); end');
+  execute immediate
+    concat('create or replace trigger `', v_name, 'delete` after delete', v_rest, v_judge, p_old, '); end');
+  */
+  /*!80029
+  signal sqlstate '0A000' set message_text =
+    'MySQL procedures cannot create triggers: run the statements that fencing_protect_sql or fencing_protect_by_column_sql returns';
+  */
+end /*!999999 " */
+//
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_protect(
+  p_table varchar(64) character set utf8mb4, p_domain varchar(255) character set utf8mb4
+)
+sql security invoker
+begin
+  if p_domain is null or p_domain not regexp '^[A-Za-z0-9._~:@+=/#-]+$' then
+    signal sqlstate '22023' set message_text = 'fencing_protect: the domain must be a valid Fencepost domain';
+  end if;
+  call fencing_make_triggers(p_table, quote(p_domain), quote(p_domain));
+end /*!999999 " */
+//
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_protect_by_column(
+  p_table varchar(64) character set utf8mb4, p_column varchar(64) character set utf8mb4
+)
+sql security invoker
+begin
+  declare v_column text character set utf8mb4 default concat('`', replace(p_column, '`', '``'), '`');
+  call fencing_make_triggers(p_table, concat('old.', v_column), concat('new.', v_column));
+end /*!999999 " */
+//
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_trigger_sql(
+  p_table varchar(64) character set utf8mb4, p_old text character set utf8mb4, p_new text character set utf8mb4
+)
+begin
+  -- MariaDB needs the names that fencing_make_triggers uses. MySQL has deprecated md5.
+  declare v_name varchar(64) character set utf8mb4 default
+    concat('fencing_', /*M! md5(p_table) */ /*!80029 left(sha2(p_table, 256), 32) */, '_');
+  declare v_table text character set utf8mb4 default concat('`', replace(p_table, '`', '``'), '`');
+  declare v_rest text character set utf8mb4 default concat(' on ', v_table, ' for each row call fencing_judge');
+  declare v_first text character set utf8mb4 default concat('(', quote(p_table), ', ');
+  select concat(s.statement, ';') as statement from (
+    select 1 as step, concat('lock tables ', v_table, ' write') as statement
+    union all select 2, concat('drop trigger if exists ', v_name, 'insert')
+    union all select 3, concat('create trigger ', v_name, 'insert after insert', v_rest, v_first, p_new, ')')
+    union all select 4, concat('drop trigger if exists ', v_name, 'update')
+    union all select 5, concat('create trigger ', v_name, 'update after update', v_rest, '_update', v_first, p_old, ', ', p_new, ')')
+    union all select 6, concat('drop trigger if exists ', v_name, 'delete')
+    union all select 7, concat('create trigger ', v_name, 'delete after delete', v_rest, v_first, p_old, ')')
+    union all select 8, 'unlock tables'
+  ) s where s.statement is not null order by s.step;
+end /*!999999 " */
+//
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_protect_sql(
+  p_table varchar(64) character set utf8mb4, p_domain varchar(255) character set utf8mb4
+)
+begin
+  if p_table is null or p_domain is null or p_domain not regexp '^[A-Za-z0-9._~:@+=/#-]+$' then
+    signal sqlstate '22023' set message_text = 'fencing_protect_sql: pass a table and a valid Fencepost domain';
+  end if;
+  call fencing_trigger_sql(p_table, quote(p_domain), quote(p_domain));
+end /*!999999 " */
+//
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_protect_by_column_sql(
+  p_table varchar(64) character set utf8mb4, p_column varchar(64) character set utf8mb4
+)
+begin
+  declare v_column text character set utf8mb4 default concat('`', replace(p_column, '`', '``'), '`');
+  if not exists (
+    select 1 from information_schema.columns c where c.table_schema = database()
+      and lower(convert(c.table_name using utf8mb4)) collate utf8mb4_bin = lower(p_table)
+      and lower(convert(c.column_name using utf8mb4)) collate utf8mb4_bin = lower(p_column)
+  ) then
+    signal sqlstate '22023' set message_text = 'fencing_protect_by_column_sql: pass a table of this database and one of its columns';
+  end if;
+  call fencing_trigger_sql(p_table, concat('old.', v_column), concat('new.', v_column));
+end /*!999999 " */
+//
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_unprotect_sql(p_table varchar(64) character set utf8mb4)
+begin
+  call fencing_trigger_sql(p_table, null, null);
+end /*!999999 " */
+//
+create or replace view fencing_protected as
+  select t.event_object_table as relation, t.event_manipulation as operation, t.action_statement as judged_by
+  from information_schema.triggers t where t.trigger_schema = database() and t.trigger_name like 'fencing\_%'
+//
+set session sql_mode = @fencing_mode
+//

@@ -1,0 +1,45 @@
+/** The guards' SQL and Lua, in the form that the Python, Go and Java packages ship. See docs/internals/fenced.md. */
+import { join } from 'node:path';
+import { runnerImport } from 'vite';
+import { root } from '../prepare.js';
+
+const NOTICE = '-- Generated from src/guard by `npm run generate`. Do not edit.\n';
+const PYTHON = 'clients/python/src/fencepost/fencing';
+const JAVA = 'clients/java/client/src/main/resources/dev/fencepost/fencing';
+
+/**
+ * @param {string} path relative to `src/guard`
+ * @returns {Promise<unknown>}
+ */
+async function load(path) {
+  return (await runnerImport(join(root, 'src/guard', path))).module;
+}
+
+/** @returns {Promise<Record<string, Buffer>>} the content of each file, by its path */
+export async function guardFiles() {
+  const { sqlFilesOf } = /** @type {{ sqlFilesOf: (guard: string) => string[] }} */ (await load('admin/schema.ts'));
+  const { statementsOf } = /** @type {{ statementsOf: (sql: string) => string[] }} */ (
+    await load('mysql/admin/script.ts')
+  );
+  const { grantSql } = /** @type {{ grantSql: (account: string) => string }} */ (await load('mysql/admin/grant.ts'));
+  const { preparedCommands } = /** @type {{ preparedCommands: (none: []) => { script: { lua: string } } }} */ (
+    await load('redis/script.ts')
+  );
+  /**
+   * With each delimiter on its own line, a client needs no parser to split the script.
+   * @param {string} script
+   */
+  const split = (script) => `${NOTICE}delimiter //\n${statementsOf(script).join('\n//\n')}\n//\n`;
+  const contents = {
+    'postgres.sql': NOTICE + sqlFilesOf('postgres').join('\n'),
+    'mysql.sql': split(sqlFilesOf('mysql').join('\n')),
+    'mysql-grant.sql': split(grantSql('ACCOUNT')),
+    'redis.lua': `${preparedCommands([]).script.lua}\n${NOTICE}`,
+  };
+  return Object.fromEntries(
+    Object.entries(contents).flatMap(([name, text]) => {
+      const go = `clients/go/${name.endsWith('.sql') ? 'sqlfence' : 'redisfence'}/fencing`;
+      return [PYTHON, go, JAVA].map((folder) => [`${folder}/${name}`, Buffer.from(text)]);
+    }),
+  );
+}
