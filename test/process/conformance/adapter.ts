@@ -4,7 +4,7 @@ import { Child } from '../harness/child.js';
 /** A line from an adapter. */
 export interface Message {
   readonly id?: number;
-  readonly event?: 'ready' | 'lost' | 'granted' | 'ended' | 'started' | 'stopped';
+  readonly event?: 'ready' | 'lost' | 'granted' | 'ended' | 'started' | 'stopped' | 'waiting';
   readonly complete?: boolean;
   readonly state?: string;
   readonly shard?: number;
@@ -12,7 +12,9 @@ export interface Message {
   readonly token?: string;
   readonly valid?: boolean;
   readonly remainingMs?: number;
-  readonly error?: 'not_granted' | 'cancelled' | 'failed';
+  readonly value?: unknown;
+  readonly lease?: object;
+  readonly error?: string;
   readonly message?: string;
 }
 

@@ -1,0 +1,110 @@
+/** What each language needs beside `fenced` to guard without Node: the migration, headers and Redis. */
+import { expect } from 'vitest';
+import type { RedisConnection } from '../../servers/redis.js';
+import type { Adapter } from '../conformance/adapter.js';
+import { COUNTERS, type Database } from './database.js';
+import { succeeded } from './scenarios.js';
+import { headersOf, SHARED, tokenOf } from './stage.js';
+
+/** `connect` starts another adapter. */
+export async function migration(adapter: Adapter, database: Database, connect: (url: string) => Promise<Adapter>) {
+  await database.one('create database fresh');
+  for (const sql of [
+    COUNTERS,
+    'create table notes (id integer)',
+    'grant all on counters to app',
+    'grant all on notes to app',
+  ])
+    await database.one(sql, 'fresh');
+  await using app = await connect(database.url('app', 'fresh'));
+  const writes = ["insert into counters values (1, 'a/b', 0)", 'insert into notes values (1)'];
+  const call = { lease: headersOf('a/b', 1), limitMs: 60_000, steps: writes.map((sql) => ({ sql })) };
+  expect((await app.send('fenced', call).result()).message).toMatch(/migrate/i);
+
+  const url = database.url('admin', 'fresh');
+  const fields = { url, grant: 'app', protect: { notes: 'a/b' }, protectColumn: { counters: 'domain' } };
+  const wrong = await adapter.send('migrate', { ...fields, protect: { absent: 'a/b' } }).result();
+  expect(wrong.message).toMatch(/absent/);
+  for (let run = 0; run < 2; run++) succeeded(await adapter.send('migrate', fields).result());
+  for (const sql of writes) await expect(database.one(sql, 'fresh')).rejects.toThrow(/protected/);
+  succeeded(await app.send('fenced', call).result());
+}
+
+export async function headers(adapter: Adapter): Promise<void> {
+  const convert = (fields: object) => adapter.send('headers', fields).result();
+  for (const more of [{}, SHARED, { issuer: 'etcd:prod' }, { incarnation: String.raw`a\"b\\c, d` }]) {
+    const lease = headersOf('orders/eu#3', 1, more);
+    expect((await convert({ lease })).lease).toEqual(lease);
+  }
+  const { lease } = await convert({ acquire: { domain: 'headers', ttlMs: 60_000, shared: true } });
+  expect(lease).toMatchObject({ 'fencing-domain': '"headers"', 'fencing-shared': '"true"' });
+  expect((await convert({ lease })).lease).toEqual(lease);
+
+  const wrong: [string, string | undefined][] = [
+    ...[undefined, '7', '"07"', '"0"', '"+7"', '"9223372036854775808"', '"1", "2"'].map(
+      (text): [string, string | undefined] => ['token', text],
+    ),
+    ['domain', '"a b"'],
+    ['cluster', '""'],
+    ['issuer', '"etcd"'],
+    ['shared', '"yes"'],
+  ];
+  for (const [name, text] of wrong) {
+    const { message } = await convert({ lease: { ...headersOf('a', 1), [`fencing-${name}`]: text } });
+    expect(message?.toLowerCase(), text).toContain(`fencing-${name}`);
+  }
+}
+
+export async function redis(adapter: Adapter, server: RedisConnection, domain: string): Promise<void> {
+  const key = `{${domain}}:n`;
+  const fence = `fencepost:fence:{${domain}}`;
+  const run = (nth: number, work: object, more?: Record<string, string>) =>
+    adapter.send('redis', { lease: headersOf(domain, nth, more), ...work }).result();
+  const increment = { commands: [['INCR', key]] };
+  const script = (lua: string): object => ({ script: lua, keys: [key], args: ['10'] });
+
+  expect(
+    succeeded(
+      await run(2, {
+        commands: [
+          ['INCR', key],
+          ['INCRBY', key, '2'],
+        ],
+      }),
+    ),
+  ).toEqual([1, 3]);
+  await server.send('SCRIPT', 'FLUSH');
+  expect(succeeded(await run(2, script("return redis.call('INCRBY', KEYS[1], ARGV[1]) -- $& \\1")))).toBe(13);
+  expect(await server.send('HMGET', fence, 'token', 'issuer')).toEqual([tokenOf(2), 'fencepost:prod']);
+  expect(await run(1, increment)).toMatchObject({ error: 'stale' });
+  expect(await run(3, increment, { cluster: 'other' })).toMatchObject({ error: 'rejected' });
+  expect(await run(2, { commands: [['FLUSHALL']] })).toMatchObject({ error: 'failed' });
+  expect(
+    (
+      await run(2, {
+        commands: [
+          ['HGET', key, 'a'],
+          ['INCR', key],
+        ],
+      })
+    ).message,
+  ).toMatch(/WRONGTYPE/);
+
+  // A driver would run the script again if it took this error for the server's own.
+  for (const end of ["return redis.error_reply('NOSCRIPT mine')", "error({err = 'NOSCRIPT mine'})"])
+    for (let call = 0; call < 2; call++)
+      expect((await run(2, script(`redis.call('INCR', KEYS[1]) ${end}`))).message).toMatch(/mine/);
+  expect(await server.send('GET', key)).toBe('17');
+
+  expect((await run(3, increment, SHARED)).message).toMatch(/shared/);
+  expect(succeeded(await run(3, { commands: [['STRLEN', key]] }, SHARED))).toEqual([2]);
+  expect(await run(2, increment)).toMatchObject({ error: 'stale' });
+
+  succeeded(await run(4, { commands: [] }));
+  await server.send('HSET', fence, 'token', tokenOf(3));
+  expect(await run(4, increment)).toMatchObject({ error: 'moved_back' });
+  await server.send('DEL', fence);
+  expect(await run(4, increment)).toMatchObject({ error: 'moved_back' });
+  expect(succeeded(await run(5, increment))).toEqual([18]);
+  await adapter.until('a warning about the settings', () => adapter.stderr.includes('appendonly'));
+}

@@ -1,0 +1,76 @@
+/** Runs the libraries of one language through the suite. `docs/testing/guard-conformance.md` specifies the adapter. */
+import { afterAll, beforeAll, describe, it, vi } from 'vitest';
+import { IOREDIS, REDIS, RedisServer } from '../../servers/redis.js';
+import { Adapter } from '../conformance/adapter.js';
+import { ProcessCluster } from '../harness/cluster.js';
+import { type Database, type Dialect, SERVERS } from './database.js';
+import * as features from './features.js';
+import { pausedHolder, SCENARIOS } from './scenarios.js';
+import { Stage } from './stage.js';
+
+export interface Language {
+  /** Why the language cannot be tested on this machine. */
+  readonly missing?: string | undefined;
+  readonly build: () => Promise<{ readonly command: readonly string[] } & Partial<AsyncDisposable>>;
+  readonly port: 'clientAddress' | 'apiAddress';
+  /** The values of `GUARD_LIBRARY`. The first library of a database also runs the migration. */
+  readonly libraries: Readonly<Record<Dialect | 'redis', readonly string[]>>;
+}
+
+export function guardSuite({ missing, build, port, libraries }: Language): void {
+  // The scenarios mostly wait for a limit.
+  vi.setConfig({ maxConcurrency: 8 });
+
+  describe.skipIf(missing)(missing ?? 'fenced', () => {
+    let program: Awaited<ReturnType<typeof build>>;
+    let cluster: ProcessCluster;
+    const start = (library: string, url: string): Promise<Adapter> =>
+      Adapter.start(
+        program.command,
+        cluster.nodes.map((node) => node[port]),
+        { GUARD_LIBRARY: library, GUARD_URL: url },
+      );
+
+    beforeAll(async () => {
+      program = await build();
+      cluster = await ProcessCluster.started({ nodes: 1 });
+    });
+    afterAll(async () => {
+      await program[Symbol.asyncDispose]?.();
+      await cluster[Symbol.asyncDispose]();
+    });
+
+    for (const server of SERVERS)
+      describe.skipIf(server.missing)(server.name, () => {
+        let database: Database;
+        beforeAll(async () => {
+          database = await server.start();
+          return () => database[Symbol.asyncDispose]();
+        });
+
+        describe.each(libraries[server.dialect])('%s', (library) => {
+          let adapter: Adapter;
+          beforeAll(async () => {
+            adapter = await start(library, database.url('app'));
+            return () => adapter[Symbol.asyncDispose]();
+          });
+
+          it('bounds the wait for a paused holder', async () => pausedHolder(await Stage.start(adapter, database)));
+          it.concurrent.each(Object.entries(SCENARIOS))('%s', async (_, scenario) =>
+            scenario(await Stage.start(adapter, database)),
+          );
+          if (library === libraries[server.dialect][0])
+            it('migrates, grants and protects', () =>
+              features.migration(adapter, database, (url) => start(library, url)));
+        });
+      });
+
+    it.skipIf(REDIS.missing).each(libraries.redis)('guards Redis with %s, and converts headers', async (library) => {
+      await using server = await RedisServer.start(['--appendonly', 'no']);
+      await using adapter = await start(library, `redis://127.0.0.1:${server.port}`);
+      await using connection = await IOREDIS.connect(server.port);
+      await features.redis(adapter, connection, 'orders/eu');
+      await features.headers(adapter);
+    });
+  });
+}

@@ -1,0 +1,178 @@
+/** The adapter of the TypeScript guards. */
+import { execFileSync } from 'node:child_process';
+import { createRequire } from 'node:module';
+import { join } from 'node:path';
+import process from 'node:process';
+import { createInterface } from 'node:readline';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { connect } from 'fencepost';
+import { fencingHeaders, leasesFromHeaders } from 'fencepost/guard/http';
+import { mysqlFence, mysqlTransactions } from 'fencepost/guard/mysql';
+import { FenceError, FenceMovedBackError, postgresFence, postgresTransactions } from 'fencepost/guard/postgres';
+import { fencedScript, redisFence } from 'fencepost/guard/redis';
+
+const load = createRequire(join(import.meta.dirname, '../../servers/package.json'));
+const { GUARD_LIBRARY, GUARD_URL: url } = process.env;
+const isMysql = url.startsWith('mysql');
+const max = 32;
+const write = (message) => process.stdout.write(`${JSON.stringify(message)}\n`);
+const ignore = () => undefined;
+
+function newPool() {
+  if (isMysql) return load('mysql2').createPool({ uri: url, connectionLimit: max });
+  const pool = new (load('pg').Pool)({ connectionString: url, max });
+  return pool.on('error', ignore).on('connect', (client) => client.on('error', ignore));
+}
+
+function plain(create, db) {
+  return { db, guard: (options) => create(db, options), execute: (tx, text) => tx.query(text) };
+}
+
+function orm(db, transaction, execute) {
+  const create = isMysql ? mysqlTransactions : postgresTransactions;
+  const guard = ({ limitMs, isolation }) =>
+    create({ transaction: (work) => transaction(work, isolation), execute }, { limitMs });
+  return { db, guard, execute };
+}
+
+const LIBRARIES = {
+  pg: () => plain(postgresFence, newPool()),
+  mysql2: () => plain(mysqlFence, newPool().promise()),
+  ioredis: () => redisFence(new (load('ioredis').Redis)(url, { maxRetriesPerRequest: 0 })),
+  kysely() {
+    const { Kysely, MysqlDialect, PostgresDialect, sql } = load('kysely');
+    const db = new Kysely({ dialect: new (isMysql ? MysqlDialect : PostgresDialect)({ pool: newPool() }) });
+    const begin = (level) => (level ? db.transaction().setIsolationLevel(level) : db.transaction());
+    return orm(
+      db,
+      (work, level) => begin(level).execute(work),
+      (tx, text) => sql.raw(text).execute(tx),
+    );
+  },
+  drizzle() {
+    const db = load(`drizzle-orm/${isMysql ? 'mysql2' : 'node-postgres'}`).drizzle(newPool());
+    return orm(
+      db,
+      (work, isolationLevel) => db.transaction(work, isolationLevel && { isolationLevel }),
+      (tx, text) => tx.execute(text),
+    );
+  },
+  knex() {
+    const log = { warn: ignore, error: ignore };
+    const db = load('knex')({ client: isMysql ? 'mysql2' : 'pg', connection: url, pool: { max }, log });
+    return orm(
+      db,
+      (work, isolationLevel) => db.transaction(work, { isolationLevel }),
+      (tx, text) => tx.raw(text),
+    );
+  },
+  async typeorm() {
+    const { DataSource } = load('typeorm');
+    const db = await new DataSource({ type: isMysql ? 'mysql' : 'postgres', url, poolSize: max }).initialize();
+    return orm(
+      db,
+      (work, level) => (level ? db.transaction(level.toUpperCase(), work) : db.transaction(work)),
+      (tx, text) => tx.query(text),
+    );
+  },
+  sequelize() {
+    const db = new (load('sequelize').Sequelize)(url, { logging: false, pool: { max } });
+    return orm(
+      undefined,
+      (work, level) => db.transaction({ isolationLevel: level?.toUpperCase() }, work),
+      (transaction, text) => db.query(text, { transaction, type: 'RAW' }),
+    );
+  },
+};
+
+const library = await LIBRARIES[GUARD_LIBRARY]();
+const client = connect();
+const guards = new Map();
+const resumes = new Map();
+const OWN_ERROR = new Error('the work failed');
+
+const leaseOf = ({ lease, acquire: { domain, ...options } = {} }) =>
+  lease ? leasesFromHeaders(lease) : client.acquire(domain, options);
+
+async function read(tx, row) {
+  const result = await library.execute(tx, `select n from counters where id = ${row}`);
+  return (result.rows ?? result).flat()[0].n;
+}
+
+async function wait(target) {
+  if (resumes.has(target)) return;
+  write({ event: 'waiting', target });
+  await new Promise((resume) => resumes.set(target, resume));
+}
+
+const sql = async (tx, text) => void (await library.execute(tx, text));
+const STEPS = {
+  read,
+  sql,
+  increment: async (tx, row) => sql(tx, `update counters set n = ${(await read(tx, row)) + 1} where id = ${row}`),
+  swallow: (tx, text) => sql(tx, text).catch(ignore),
+  async busy(tx, text) {
+    for (;;) await sql(tx, text).then(() => sleep(50));
+  },
+  commit: async (tx) => void (await (tx.commit?.() ?? sql(tx, 'commit'))),
+  wait: (_tx, _value, id) => wait(id),
+  fail: () => Promise.reject(OWN_ERROR),
+};
+
+const OPERATIONS = {
+  async fenced({ id, steps, preload, limitMs, isolation, ...source }) {
+    const key = `${limitMs} ${isolation}`;
+    if (!guards.has(key)) guards.set(key, library.guard({ limitMs, isolation }));
+    if (preload) await read(library.db, preload).then(() => wait(id));
+    return guards.get(key).fenced(await leaseOf(source), async (tx) => {
+      let value;
+      for (const [name, argument] of steps.flatMap(Object.entries))
+        value = (await STEPS[name](tx, argument, id)) ?? value;
+      return { value };
+    });
+  },
+  resume: ({ target }) => resumes.get(target)(),
+  async headers(source) {
+    const headers = Object.entries(fencingHeaders(await leaseOf(source)));
+    return { lease: Object.fromEntries(headers.map(([name, value]) => [name.toLowerCase(), value])) };
+  },
+  migrate({ url: at, grant, protect, protectColumn }) {
+    const flags = (flag, tables) => Object.entries(tables).flatMap((pair) => [flag, pair.join('=')]);
+    const words = [
+      '--at',
+      at,
+      '--grant',
+      grant,
+      ...flags('--protect', protect),
+      ...flags('--protect-column', protectColumn),
+    ];
+    execFileSync(process.execPath, [
+      join(import.meta.dirname, '../../../dist/cli/main.js'),
+      'fence',
+      'migrate',
+      ...words,
+    ]);
+  },
+  redis: async ({ commands, script, keys, args, ...source }) => ({
+    value: await library.fenced(leaseOf(source), commands ?? fencedScript(script)(keys, args)),
+  }),
+};
+
+function kindOf(error) {
+  if (error === OWN_ERROR) return 'work';
+  if (error instanceof FenceError) return error.outcome.status;
+  if (error instanceof FenceMovedBackError) return 'moved_back';
+  return error.code === 'WORK_TIMEOUT' ? 'limit' : 'failed';
+}
+
+async function perform(command) {
+  try {
+    write({ id: command.id, ...(await OPERATIONS[command.op](command)) });
+  } catch (error) {
+    write({ id: command.id, error: kindOf(error), message: error.message });
+  }
+}
+
+write({ event: 'ready' });
+for await (const line of createInterface({ input: process.stdin })) void perform(JSON.parse(line));
+process.exit();

@@ -1,0 +1,11 @@
+import { join } from 'node:path';
+import { inFullRun } from '../../support/gate.js';
+import { guardSuite } from './suite.js';
+
+const ORMS = ['kysely', ...inFullRun('drizzle', 'knex', 'typeorm', 'sequelize')];
+
+guardSuite({
+  build: () => Promise.resolve({ command: [process.execPath, join(import.meta.dirname, 'typescript-adapter.mjs')] }),
+  port: 'clientAddress',
+  libraries: { postgres: ['pg', ...ORMS], mysql: ['mysql2', ...ORMS], redis: ['ioredis'] },
+});
