@@ -5,6 +5,7 @@ import type { Input } from '../arguments/input.js';
 import { CLUSTER_OPTIONS, readEndpoints } from '../connection/options.js';
 import { doctor } from './doctor.js';
 import { migrate, printMigration } from './migrate.js';
+import { readProtections } from './protections.js';
 import { ADDRESS_FORMS, readGrantee, readKind, readResource, withResource } from './resources.js';
 import { reset, show } from './stored.js';
 
@@ -15,6 +16,8 @@ type Action = (typeof ACTIONS)[number];
 const SUBCOMMAND_FLAGS: Readonly<Record<string, Action>> = {
   print: 'migrate',
   grant: 'migrate',
+  protect: 'migrate',
+  'protect-column': 'migrate',
   note: 'reset',
   incarnation: 'reset',
   endpoints: 'doctor',
@@ -36,6 +39,18 @@ export const spec: CommandSpec = {
     },
     { flag: 'print', about: 'with migrate: print the SQL instead of applying it; does not connect' },
     { flag: 'grant', value: 'ROLE', about: "with migrate: let the application's database role use the guard" },
+    {
+      flag: 'protect',
+      value: 'TABLE=DOMAIN',
+      repeatable: true,
+      about: 'with migrate: make the table reject every write that is not fenced for the domain',
+    },
+    {
+      flag: 'protect-column',
+      value: 'TABLE=COLUMN',
+      repeatable: true,
+      about: "with migrate: the same for a table with each row's domain in a column",
+    },
     {
       flag: 'note',
       value: 'TEXT',
@@ -87,7 +102,7 @@ Keep passwords off the command line where you can: pg reads PGPASSWORD and ~/.pg
     const printing = action === 'migrate' && input.has('print');
     const resource = printing ? undefined : readResource(input, io.environment);
     const kind = printing ? readKind(input, io.environment) : resource?.kind;
-    const grantee = readGrantee(input, kind);
+    const setup = { grantee: readGrantee(input, kind), protections: readProtections(input, kind) };
     const domain = action === 'show' ? input.optionalOperand() : undefined;
     const request = action === 'reset' ? readReset(input) : undefined;
     const where = readEndpoints(input, io);
@@ -95,10 +110,10 @@ Keep passwords off the command line where you can: pg reads PGPASSWORD and ~/.pg
     const json = input.has('json');
     // Unreachable: `finish` throws if the address is missing or invalid.
     if (kind === undefined) throw new Error('no resource');
-    if (resource === undefined) return printMigration(kind, grantee, io, json);
+    if (resource === undefined) return printMigration(kind, setup, io, json);
     const openOptions = { folder: io.folder, timeoutMs: where.timeoutMs };
     return await withResource(resource, openOptions, async (store) => {
-      if (action === 'migrate') return await migrate(store, kind, grantee, io, json);
+      if (action === 'migrate') return await migrate(store, kind, setup, io, json);
       if (action === 'show') return await show(store, domain, io, json);
       if (request !== undefined) return await reset(store, request, io, json);
       return await doctor(store, input.value('endpoints') === undefined ? undefined : where, io, json);

@@ -1,15 +1,22 @@
-import type { FenceStore, ResourceKind } from '../../guard/admin/store.js';
+import type { FenceStore, Protection, ResourceKind } from '../../guard/admin/store.js';
 import { EXIT, type Io } from '../io.js';
 import { print } from '../output/print.js';
 import { printableJson } from '../output/printable.js';
 
 const NOTHING = 'nothing to apply: each fence is created on first use';
 
+/** The steps that follow the schema. */
+interface Setup {
+  readonly grantee: string | undefined;
+  readonly protections: readonly Protection[];
+}
+
 /** Runs `fence migrate --print`, which prints the migration without applying it. */
-export function printMigration(kind: ResourceKind, grantee: string | undefined, io: Io, json: boolean): number {
+export function printMigration(kind: ResourceKind, { grantee, protections }: Setup, io: Io, json: boolean): number {
   const schema = kind.migration();
   const grant = grantee === undefined ? undefined : kind.grant?.(grantee);
-  const migration = schema && { ...schema, sql: grant === undefined ? schema.sql : `${schema.sql}\n${grant}\n` };
+  const steps = [grant, ...protections.map((each) => kind.protect?.(each))].filter((sql) => sql !== undefined);
+  const migration = schema && { ...schema, sql: schema.sql + steps.map((sql) => `\n${sql}\n`).join('') };
   if (json) io.out(printableJson(migration ?? { version: null, sql: '' }));
   // Standard output may be piped into a database client, so the message goes to standard error.
   else if (migration === undefined) io.err(`fence migrate: ${NOTHING}`);
@@ -21,12 +28,12 @@ export function printMigration(kind: ResourceKind, grantee: string | undefined, 
 export async function migrate(
   store: FenceStore,
   kind: ResourceKind,
-  grantee: string | undefined,
+  { grantee, protections }: Setup,
   io: Io,
   json: boolean,
 ): Promise<number> {
   const version = kind.migration()?.version;
-  const before = await store.migrate(grantee);
+  const before = await store.migrate(grantee, protections);
   print(
     io,
     json,
@@ -35,6 +42,7 @@ export async function migrate(
       before: before ?? null,
       after: version ?? null,
       ...(grantee === undefined ? {} : { granted: grantee }),
+      ...(protections.length === 0 ? {} : { protected: protections }),
     },
     [
       ['resource', store.name],
@@ -45,6 +53,7 @@ export async function migrate(
             ['version now', { text: String(version), tone: 'good' }] as const,
           ]),
       ...(grantee === undefined ? [] : [['granted to', grantee] as const]),
+      ...protections.map(({ table, by, value }) => ['protected', `${table}, by the ${by} ${value}`] as const),
     ],
   );
   return EXIT.ok;

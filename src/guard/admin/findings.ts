@@ -9,3 +9,10 @@ export function fault(code: string, subject: unknown, message: string): Finding 
 export function note(code: string, subject: unknown, message: string): Finding {
   return { code, subject: String(subject), message, weight: 'note' };
 }
+
+/** The finding for a SQL database without a protected table. */
+export const NOTHING_PROTECTED = note(
+  'no-protected-tables',
+  'database',
+  'has no protected table, so a write outside the fence passes in silence: run fencepost fence migrate --protect TABLE=DOMAIN',
+);

@@ -61,6 +61,13 @@ export interface ResetRequest {
   readonly incarnation: string | undefined;
 }
 
+/** A table that must reject unfenced writes. `value` is its domain, or the column with each row's domain. */
+export interface Protection {
+  readonly table: string;
+  readonly by: 'domain' | 'column';
+  readonly value: string;
+}
+
 /** An open resource. Every method rejects with a `ResourceError`. */
 export interface FenceStore {
   /** The server's product name, version and address, for display. */
@@ -68,9 +75,9 @@ export interface FenceStore {
   /**
    * Upgrades the schema to this package's version, and is idempotent. Returns the previous version, or undefined if
    * there was no schema. Does nothing for resources that need no schema. Then applies
-   * {@link ResourceKind.grant} for `grantee`, if one is given.
+   * {@link ResourceKind.grant} for `grantee`, if one is given, and protects the tables.
    */
-  migrate(grantee?: string): Promise<number | undefined>;
+  migrate(grantee?: string, protections?: readonly Protection[]): Promise<number | undefined>;
   /** Lists all fences, sorted by domain. */
   fences(): AsyncIterable<StoredFence>;
   /** Returns the domain's fence, or undefined if it has none. */
@@ -113,6 +120,8 @@ export interface ResourceKind {
    * if the resource has no such privileges.
    */
   grant?(role: string): string;
+  /** Returns the SQL that protects a table. It is absent if only the server can tell that SQL. */
+  protect?(protection: Protection): string;
   /** Validates an address that has one of `schemes`. Returns the problem, or undefined if the address is valid. */
   addressError(address: string): string | undefined;
   /** Connects to the resource. Rejects with a `ResourceError`. */

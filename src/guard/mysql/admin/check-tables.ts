@@ -1,5 +1,5 @@
 /** The `fence doctor` checks for MySQL and MariaDB tables whose protection is incomplete. */
-import { fault, note } from '../../admin/findings.js';
+import { fault, note, NOTHING_PROTECTED } from '../../admin/findings.js';
 import type { Finding } from '../../admin/store.js';
 import type { MysqlConnection } from './connection.js';
 
@@ -58,7 +58,8 @@ export async function diagnoseTables(connection: MysqlConnection): Promise<reado
         `the foreign key ${String(name)} changes its rows without firing a trigger: use RESTRICT, and change the rows explicitly`,
       ),
     );
-  if (tables.length > 0)
+  if (tables.length === 0) findings.push(NOTHING_PROTECTED);
+  else
     findings.push(
       note('truncate-unprotected', 'TRUNCATE', 'fires no trigger: withhold the DROP privilege to prevent it'),
     );

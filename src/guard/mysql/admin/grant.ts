@@ -41,5 +41,9 @@ function quotedAccount(account: string): string {
     throw new TypeError(
       'must be USER or USER@HOST, each of 1 to 255 characters without backslashes or control characters',
     );
-  return parts.map((part) => `\`${part.replaceAll('`', '``')}\``).join('@');
+  return parts.map(quoted).join('@');
+}
+
+export function quoted(name: string): string {
+  return `\`${name.replaceAll('`', '``')}\``;
 }

@@ -2,13 +2,21 @@
 import { fault } from '../../admin/findings.js';
 import { ResourceError } from '../../admin/resource-error.js';
 import { fenceOf, migrationOf, sqlFilesOf, versionFinding } from '../../admin/schema.js';
-import type { Diagnosis, FenceStore, Finding, ResetRequest, SchemaKind, StoredFence } from '../../admin/store.js';
+import type {
+  Diagnosis,
+  FenceStore,
+  Finding,
+  Protection,
+  ResetRequest,
+  SchemaKind,
+  StoredFence,
+} from '../../admin/store.js';
 import { literal } from '../transaction.js';
 import { diagnoseAccounts } from './check-accounts.js';
 import { diagnoseServer } from './check-server.js';
 import { diagnoseClaims, diagnoseTables } from './check-tables.js';
 import { MysqlConnection } from './connection.js';
-import { grantCheckSql, grantSql } from './grant.js';
+import { grantCheckSql, grantSql, quoted } from './grant.js';
 import { statementsOf } from './script.js';
 import { type Server, versionProblem } from './server.js';
 
@@ -52,7 +60,7 @@ class MysqlStore implements FenceStore {
   }
 
   /** Not atomic, because DDL commits implicitly. After a failure, `doctor` lists the gaps and a rerun fills them. */
-  async migrate(grantee?: string) {
+  async migrate(grantee?: string, protections: readonly Protection[] = []) {
     const unsupported = versionProblem(this.#server);
     if (unsupported !== undefined)
       throw new ResourceError('REFUSED', `${this.#connection.displayAddress}: ${unsupported}`);
@@ -64,8 +72,18 @@ class MysqlStore implements FenceStore {
         'REFUSED',
         `${this.#connection.displayAddress}: ${versionFinding('fencing_settings', before, version).message}`,
       );
+    // A mistyped name fails here, before anything is changed.
+    for (const { table, by, value } of protections)
+      await this.#connection.query(`select ${by === 'column' ? quoted(value) : '1'} from ${quoted(table)} limit 0`);
     const scripts = grantee === undefined ? [sql] : [grantCheckSql(grantee), sql, grantSql(grantee)];
     for (const statement of scripts.flatMap(statementsOf)) await this.#connection.query(statement);
+    for (const { table, by, value } of protections) {
+      const procedure = by === 'domain' ? 'fencing_protect_sql' : 'fencing_protect_by_column_sql';
+      for (const { statement } of await this.#connection.query(
+        `call ${procedure}(${literal(table)}, ${literal(value)})`,
+      ))
+        await this.#connection.query(String(statement));
+    }
     return before;
   }
 

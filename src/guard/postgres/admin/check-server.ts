@@ -54,6 +54,19 @@ const LIMITS = `
         l.server) !~ '^ *0+ *[a-z]*$')
   order by 1`;
 
+/** Lists the publications of the application's tables that leave the fences behind. */
+const PUBLICATIONS = `
+  select pubname as name from pg_publication_tables group by 1
+  having bool_or(schemaname <> 'fencing') and not bool_or(schemaname = 'fencing' and tablename = 'fence') order by 1`;
+
+/** Names the schema's owner if `fencing.advance`, which has its rights, cannot end the session of some application. */
+const WEAK_OWNER = `
+  select p.proowner::regrole::text as owner from pg_proc p
+  where p.oid = to_regproc('fencing.try_advance') and current_setting('server_version_num')::int < 170000
+    and not pg_has_role(p.proowner, 'pg_signal_backend', 'usage')
+    and exists (select from pg_roles r where r.rolcanlogin and not r.rolsuper
+      and has_function_privilege(r.oid, p.oid, 'execute') and not pg_has_role(p.proowner, r.oid, 'usage'))`;
+
 /** The spellings of "off" that `alter role … set` stores verbatim. */
 const OFF = /^(?:off|false|no|0)$/i;
 
@@ -73,7 +86,7 @@ export async function diagnoseServer(connection: PostgresConnection): Promise<re
       fault(
         'asynchronous-replication',
         'synchronous_standby_names',
-        `is empty, and the server has standbys (${standbys}): a promoted standby may lack the latest fence raises and accept stale tokens. List the standbys, for example ANY 1 (*), or have every holder call open again after a failover`,
+        `is empty, and the server has standbys (${standbys}): a promoted standby may lack the latest fence raises and accept stale tokens. List the standbys, for example ANY 1 (*), or have every holder acquire a new lease after a failover`,
       ),
     );
   for (const { subject, value } of await connection.query(COMMITS)) {
@@ -94,6 +107,23 @@ export async function diagnoseServer(connection: PostgresConnection): Promise<re
         ),
       );
   }
+  // A publication may only feed a report, so it is no fault.
+  for (const { name } of await connection.query(PUBLICATIONS))
+    findings.push(
+      note(
+        'publication-without-fences',
+        name,
+        'does not publish the fences, so its subscriber would accept stale tokens after a takeover: run alter publication … add table fencing.fence',
+      ),
+    );
+  for (const { owner } of await connection.query(WEAK_OWNER))
+    findings.push(
+      note(
+        'cannot-end-holders',
+        owner,
+        'cannot end a busy stale holder at its limit. Only fenced can, and only under the role of that holder: grant pg_signal_backend to this owner of the schema',
+      ),
+    );
   for (const { role } of await connection.query(LIMITS))
     findings.push(
       note(

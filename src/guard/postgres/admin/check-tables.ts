@@ -1,5 +1,5 @@
 /** The `fence doctor` checks for PostgreSQL tables with incomplete protection, and for roles that can bypass it. */
-import { fault, note } from '../../admin/findings.js';
+import { fault, note, NOTHING_PROTECTED } from '../../admin/findings.js';
 import type { Finding } from '../../admin/store.js';
 import type { PostgresConnection, Row } from './connection.js';
 
@@ -57,8 +57,9 @@ const AGAIN = 'call fencing.protect again';
 
 /** Reports missing triggers, triggers that do not always fire, and the writes that `observe` mode recorded. */
 export async function diagnoseTables(connection: PostgresConnection): Promise<readonly Finding[]> {
-  const findings: Finding[] = [];
-  for (const { table, heir, written, truncated } of await connection.query(TABLES)) {
+  const tables = await connection.query(TABLES);
+  const findings: Finding[] = tables.length === 0 ? [NOTHING_PROTECTED] : [];
+  for (const { table, heir, written, truncated } of tables) {
     if (written === false)
       findings.push(
         fault(

@@ -8,6 +8,7 @@ import type {
   FenceStore,
   Finding,
   Observation,
+  Protection,
   ResetRequest,
   SchemaKind,
   StoredFence,
@@ -30,6 +31,7 @@ export const postgres: SchemaKind = {
   addressFormat: 'postgres://USER@HOST:PORT/DATABASE',
   migration: () => migrationOf(sqlFilesOf('postgres')),
   grant: grantStatement,
+  protect: protectStatement,
   addressError: (address) => (URL.canParse(address) ? undefined : 'is not a URL; write special characters as %XX'),
   async open(address, options) {
     const connection = new PostgresConnection(
@@ -46,6 +48,11 @@ function grantStatement(role: string): string {
   if (role === '' || Buffer.byteLength(role) > MAX_ROLE_BYTES)
     throw new TypeError(`must be the name of a role, of 1 to ${MAX_ROLE_BYTES} bytes`);
   return `select fencing.grant_access(${literal(role)});`;
+}
+
+function protectStatement({ table, by, value }: Protection): string {
+  const parameter = by === 'domain' ? 'domain' : 'domain_column';
+  return `select fencing.protect(${literal(table)}, ${parameter} => ${literal(value)}, mode => 'enforce');`;
 }
 
 function clientFor(address: string, { folder, timeoutMs }: OpenOptions): Client {
@@ -78,11 +85,12 @@ class PostgresStore implements FenceStore {
     this.name = `PostgreSQL ${version}, ${connection.displayAddress}`;
   }
 
-  async migrate(grantee?: string) {
+  async migrate(grantee?: string, protections: readonly Protection[] = []) {
     return await this.#connection.transaction(async () => {
       const before = await this.#version();
       await this.#connection.query(postgres.migration().sql);
       if (grantee !== undefined) await this.#connection.query(grantStatement(grantee));
+      for (const protection of protections) await this.#connection.query(protectStatement(protection));
       return before;
     });
   }
