@@ -10,14 +10,17 @@ import { encodeUtf8 } from '../base/utf8.js';
 import { admitAll, checkLease, type Fence, fenceOf, leasesOf, namedIssuer } from './core/fence.js';
 import { finished } from './core/finished.js';
 import { Mutex } from './core/mutex.js';
+import { afterRaise, type FencedCall, FencedCalls, type Rules, sharedLeaseError } from './core/fenced.js';
 import { observerOf, type ObserverOptions } from './core/observer.js';
 import { sharedWeakMap } from './core/shared-state.js';
-import { openTenure } from './core/tenure.js';
-import { withTimeout, type WorkTimeOptions, workTimeoutOf } from './core/timeout.js';
-import type { Applied, LeaseInput, Rejected, Stale } from './core/types.js';
+import { openTenure, RUN } from './core/tenure.js';
+import { withTimeout, type WorkTimeOptions, workTimeoutError, workTimeoutOf } from './core/timeout.js';
+import type { Applied, FencedLease, LeaseInput, Outcome, Rejected, Stale } from './core/types.js';
 
 export type { Fence } from './core/fence.js';
 export type { Applied, FencedLease, LeaseInput, Missing, Outcome, Rejected, Retry, Stale } from './core/types.js';
+export { FenceMovedBackError } from './core/moved-back.js';
+export { FenceError, isStale } from './core/sql-errors.js';
 export type { GuardEvent, ObserverOptions } from './core/observer.js';
 export type { WorkTimeOptions } from './core/timeout.js';
 
@@ -79,6 +82,12 @@ export interface Tenure<K, V> {
 /** A guard for one LevelDB database. */
 export interface LevelFence<K, V> {
   /**
+   * Works like `run`, but returns the work's value or throws, and needs no `open`. Under a shared lease the work may
+   * only read. It throws a {@link FenceError} for a stale or rejected lease, and a {@link FenceMovedBackError} if the
+   * store has lost a raise. Readers overlap, and fail if a writer raises the fence before they end.
+   */
+  fenced<T>(lease: LeaseInput | readonly LeaseInput[], work: LevelWork<K, V, T>): Promise<T>;
+  /**
    * Starts a tenure by raising the fence to the lease's token. Call this before you read. Otherwise the previous holder
    * can still write between your first read and your first write.
    */
@@ -124,6 +133,7 @@ export function levelFence<K, V>(
 ): LevelFence<K, V> {
   const workTimeoutMs = workTimeoutOf(options);
   const observe = observerOf(options);
+  const calls = new FencedCalls();
   const mutex = mutexOf(db);
 
   const read = async (domain: string): Promise<Fence | undefined> => {
@@ -139,35 +149,51 @@ export function levelFence<K, V>(
     ...TEXT,
   });
 
-  const run = async <T>(
-    given: LeaseInput | readonly LeaseInput[],
-    work: LevelWork<K, V, T>,
-  ): Promise<LevelOutcome<T>> => {
-    const leases = leasesOf(given);
-    const outcome = await mutex.run(async (): Promise<LevelOutcome<T>> => {
+  const collect = async <T>(leases: readonly FencedLease[], work: LevelWork<K, V, T>, rules: Rules) => {
+    const limitMs = options.workTimeoutMs ?? rules.ttlMs ?? workTimeoutMs;
+    const operations: LevelOperation<K, V>[] = [];
+    const { result, stop } = collectChanges(db, operations, work);
+    const value = await withTimeout(result, limitMs, () => {
+      stop();
+      return workTimeoutError(leases, limitMs, 'nothing was written');
+    });
+    if (rules.readOnly && operations.length > 0) throw sharedLeaseError();
+    return { value, operations };
+  };
+
+  const apply = <T>(leases: readonly FencedLease[], work: LevelWork<K, V, T>, rules: Rules): Promise<LevelOutcome<T>> =>
+    mutex.run(async () => {
       const fences = new Map<string, Fence | undefined>();
       for (const { domain } of leases) fences.set(domain, await read(domain));
-      const verdict = admitAll(leases, (domain) => fences.get(domain));
+      const verdict = admitAll(leases, (domain) => fences.get(domain), rules.reached);
       if (verdict.status !== 'admitted') return verdict;
-      const operations: LevelOperation<K, V>[] = [];
-      const { result, stop } = collectChanges(db, operations, work);
-      const value = await withTimeout(result, workTimeoutMs, () => {
-        stop();
-        const domains = leases.map(({ domain }) => domain).join(', ');
-        return new Error(
-          `the guarded work on ${domains} did not finish within workTimeoutMs = ${workTimeoutMs}: nothing was written`,
-        );
-      });
+      const { value, operations } = await collect(leases, work, rules);
       operations.push(...verdict.raised.map(({ domain, fence }) => put(domain, fence)));
       if (operations.length > 0) await db.batch(operations, { sync: true });
       return { status: 'applied', value, earlierIncarnation: verdict.earlierIncarnation };
     });
-    return observe(leases, outcome);
+
+  const run = async <T>(
+    given: LeaseInput | readonly LeaseInput[],
+    work: LevelWork<K, V, T>,
+    rules = RUN,
+  ): Promise<LevelOutcome<T>> => {
+    const leases = leasesOf(given);
+    return observe(leases, await apply(leases, work, rules));
+  };
+
+  /** A reader needs no mutex: if the fence is at its token before and after the work, no other holder has written. */
+  const runReader = async <T>(call: FencedCall, work: LevelWork<K, V, T>): Promise<Outcome<T>> => {
+    const check = <R>(value: R): Promise<LevelOutcome<R>> => apply(call.leases, () => value, call);
+    const checkedWork = async (): Promise<LevelOutcome<T>> => check((await collect(call.leases, work, call)).value);
+    return observe(call.leases, await afterRaise(call, () => check(undefined), checkedWork));
   };
 
   return {
-    run,
-    open: (lease) => openTenure<Tenure<K, V>['run']>(lease, (opened) => (work) => run(opened, work)),
+    fenced: (lease, work) =>
+      calls.call(lease, (call) => (call.readOnly ? runReader(call, work) : run(lease, work, call))),
+    run: (lease, work) => run(lease, work),
+    open: (lease) => openTenure<Tenure<K, V>['run']>(lease, (opened, rules) => (work) => run(opened, work, rules)),
     fence: (domain) => mutex.run(() => read(domain)),
     allowIssuer: (domain, cluster) =>
       mutex.run(async () => {
@@ -180,6 +206,7 @@ export function levelFence<K, V>(
       const lease = checkLease(given);
       const operation = put(lease.domain, fenceOf(lease));
       await mutex.run(() => db.batch([operation], { sync: true }));
+      calls.forget(lease.domain);
     },
   };
 }

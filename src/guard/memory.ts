@@ -14,16 +14,23 @@ import { admitAll, checkLease, type Fence, fenceOf, type FenceStore, leasesOf, n
 import { finished } from './core/finished.js';
 import { hasMethod } from './core/has-method.js';
 import { type DomainState, stateOf, StoredFences } from './core/memory-fences.js';
-import type { Mutex } from './core/mutex.js';
+import { type FencedCall, FencedCalls } from './core/fenced.js';
 import { observerOf, type ObserverOptions } from './core/observer.js';
 import { sharedWeakMap } from './core/shared-state.js';
 import { openTenure } from './core/tenure.js';
-import { withTimeout, type WorkTimeOptions, workTimeoutOf } from './core/timeout.js';
+import {
+  withTimeout,
+  type WorkTimeOptions,
+  WorkTimeoutError,
+  workTimeoutError,
+  workTimeoutOf,
+} from './core/timeout.js';
 import type { Applied, FencedLease, LeaseInput, Rejected, Stale } from './core/types.js';
 
 export { createFenceFile, fenceFile } from './fence-file/store.js';
 export type { Fence, FenceStore } from './core/fence.js';
 export type { Applied, FencedLease, LeaseInput, Missing, Outcome, Rejected, Retry, Stale } from './core/types.js';
+export { FenceError, isStale } from './core/sql-errors.js';
 export type { GuardEvent, ObserverOptions } from './core/observer.js';
 export type { WorkTimeOptions } from './core/timeout.js';
 
@@ -54,6 +61,12 @@ export interface MemoryTenure<R> {
 
 /** A guard for one resource of this process. */
 export interface MemoryFence<R> {
+  /**
+   * Works like `run`, but returns the work's value or throws, and needs no `open`. It throws a {@link FenceError} for a
+   * stale or rejected lease, and an error with the code `WORK_TIMEOUT` if its work or an earlier effect hangs. It throws
+   * a TypeError for a shared lease, because this guard cannot tell a read from a write.
+   */
+  fenced<T>(lease: LeaseInput | readonly LeaseInput[], work: MemoryWork<R, T>): Promise<T>;
   /**
    * Starts a tenure by raising the fence to the lease's token. Call this before you read. Otherwise the previous holder
    * can still write between your first read and your first write.
@@ -169,14 +182,16 @@ function createGuard<R>(
   options: WorkTimeOptions & ObserverOptions,
   states: Map<string, DomainState>,
   stored?: StoredFences,
-): Pick<MemoryFence<R>, 'open' | 'run' | 'fence'> {
-  const limitMs = workTimeoutOf(options);
+): Pick<MemoryFence<R>, 'fenced' | 'open' | 'run' | 'fence'> {
+  const workTimeoutMs = workTimeoutOf(options);
   const observe = observerOf(options);
+  const calls = new FencedCalls();
 
   const checkAndRun = async <T>(
     leases: readonly FencedLease[],
     runner: EffectRunner<R>,
     work: MemoryWork<R, T>,
+    limitMs: number,
   ): Promise<MemoryOutcome<T>> => {
     const verdict = admitAll(leases, (domain) => stateOf(states, domain).fence);
     if (verdict.status !== 'admitted') return verdict;
@@ -195,11 +210,8 @@ function createGuard<R>(
     };
     const value = await withTimeout(runner.run(raiseAndWork), limitMs, () => {
       runner.abort();
-      const domains = leases.map(({ domain }) => domain).join(', ');
-      return new Error(
-        `the guarded work on ${domains} did not finish within workTimeoutMs = ${limitMs}: no further effect starts. ` +
-          'Effects in flight may still complete, and the next run waits for them',
-      );
+      const result = 'no further effect starts. Effects in flight may still complete, and the next run waits for them';
+      return workTimeoutError(leases, limitMs, result);
     });
     return { status: 'applied', value: finished(work, value), earlierIncarnation: verdict.earlierIncarnation };
   };
@@ -207,15 +219,30 @@ function createGuard<R>(
   const run = async <T>(
     given: LeaseInput | readonly LeaseInput[],
     work: MemoryWork<R, T>,
+    fenced?: FencedCall,
   ): Promise<MemoryOutcome<T>> => {
     const leases = leasesOf(given);
-    const mutexes = leases.map(({ domain }) => stateOf(states, domain).mutex);
-    const runner = new EffectRunner(resource);
+    if (fenced?.readOnly)
+      throw new TypeError('an in-process guard cannot keep a shared lease from writing: read with run');
+    const limitMs = options.workTimeoutMs ?? fenced?.ttlMs ?? workTimeoutMs;
+    const domains = leases.map(({ domain }) => stateOf(states, domain));
+    const runner = new EffectRunner(resource, stored);
     // The caller's promise settles at the timeout, but the locks are held until all effects in flight have ended.
     const outcome = await new Promise<MemoryOutcome<T>>((resolve, reject) => {
-      const locked = withLocks(mutexes, async () => {
-        await checkAndRun(leases, runner, work).then(resolve, reject);
+      let hasFailed = false;
+      const watch = watchHungEffects(domains, limitMs, (error) => {
+        // A program may rely on `run` to wait for a slow device.
+        hasFailed = fenced !== undefined;
+        if (hasFailed) reject(error);
+        else process.emitWarning(error.message);
+      });
+      const locked = withLocks(domains, async () => {
+        clearInterval(watch);
+        if (hasFailed) return;
+        await checkAndRun(leases, runner, work, limitMs).then(resolve, reject);
+        for (const state of domains) state.drainingSince = performance.now();
         await runner.drain();
+        for (const state of domains) state.drainingSince = undefined;
       });
       locked.catch(reject);
     });
@@ -223,26 +250,43 @@ function createGuard<R>(
   };
 
   return {
-    run,
+    fenced: (lease, work) => calls.call(lease, (call) => run(lease, work, call)),
+    run: (lease, work) => run(lease, work),
     open: (lease) => openTenure<MemoryTenure<R>['run']>(lease, (opened) => (work) => run(opened, work)),
     fence: (domain) => states.get(domain)?.fence,
   };
 }
 
 /** Runs `work` while holding all mutexes. Every caller passes them in domain order, which prevents deadlock. */
-function withLocks(mutexes: readonly Mutex[], work: () => Promise<void>): Promise<void> {
-  const [first, ...others] = mutexes;
-  return first === undefined ? work() : first.run(() => withLocks(others, work));
+function withLocks([first, ...others]: readonly DomainState[], work: () => Promise<void>): Promise<void> {
+  return first === undefined ? work() : first.mutex.run(() => withLocks(others, work));
+}
+
+/** Reports once if an effect outlasts its run by `limitMs`. A long queue of healthy runs does not count. */
+function watchHungEffects(
+  domains: readonly DomainState[],
+  limitMs: number,
+  report: (error: Error) => void,
+): ReturnType<typeof setInterval> {
+  const watch = setInterval(() => {
+    if (!domains.some(({ drainingSince = Infinity }) => performance.now() - drainingSince >= limitMs)) return;
+    clearInterval(watch);
+    const problem = `an effect of an earlier run has blocked this one for more than workTimeoutMs = ${limitMs}`;
+    report(new WorkTimeoutError(`${problem}: repair the device, or let the effect listen to its signal`));
+  }, limitMs);
+  return watch;
 }
 
 /** Tracks the effects of one run. */
 class EffectRunner<R> {
   readonly #resource: R;
+  readonly #stored: StoredFences | undefined;
   readonly #abort = new AbortController();
   readonly #running = new Set<Promise<unknown>>();
   #open = true;
 
-  constructor(resource: R) {
+  constructor(resource: R, stored: StoredFences | undefined) {
+    this.#stored = stored;
     this.#resource = resource;
   }
 
@@ -267,6 +311,7 @@ class EffectRunner<R> {
 
   async #act<T>(effect: (resource: R, signal: AbortSignal) => Promise<T> | T): Promise<T> {
     if (!this.#open) throw new Error('the run of this handle has ended: call `act` only inside the work');
+    this.#stored?.check();
     const running = (async () => effect(this.#resource, this.#abort.signal))();
     this.#running.add(running);
     try {

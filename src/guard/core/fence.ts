@@ -25,6 +25,8 @@ export interface FenceStore {
    * of each domain, but must never overwrite that of a later call.
    */
   save(fences: ReadonlyMap<string, Fence>): Promise<void> | void;
+  /** Throws if another guard may have loaded the fences. The guard calls it before each effect. */
+  assertExclusive?(): void;
   /** Releases what a successful `load` has acquired. The guard calls it once, when no save or effect is in flight. */
   close?(): Promise<void> | void;
 }

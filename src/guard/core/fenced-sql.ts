@@ -8,7 +8,8 @@ import { checkReached } from './moved-back.js';
 import { observerOf, type ObserverOptions } from './observer.js';
 import { type Attempt, withRetries } from './retry.js';
 import { codesOf, FenceError } from './sql-errors.js';
-import { DEFAULT_LIMIT_MS, NoRowMatchedError, WorkTimeoutError } from './sql.js';
+import { DEFAULT_LIMIT_MS, NoRowMatchedError } from './sql.js';
+import { WorkTimeoutError } from './timeout.js';
 import type { LeaseInput, Rejected, Stale } from './types.js';
 
 /** The result of `fencing.start` and `fencing_start`. */

@@ -3,7 +3,7 @@ import { brandError } from '../../base/error-brand.js';
 import { issuerOf, leasesOf } from './fence.js';
 import type { Reached } from './moved-back.js';
 import { FenceError } from './sql-errors.js';
-import type { FencedLease, LeaseInput, Missing, Outcome, Retry } from './types.js';
+import type { Applied, FencedLease, LeaseInput, Missing, Outcome, Retry } from './types.js';
 
 /** The number of domains whose committed token a guard remembers. */
 const REMEMBERED = 10_000;
@@ -42,6 +42,8 @@ export interface Rules {
 /** One call of `fenced`. */
 export interface FencedCall extends Rules {
   readonly leases: readonly FencedLease[];
+  /** Whether a fence may still need its raise. */
+  readonly isFirst: boolean;
   /** Records that the fences have reached the leases' tokens, before the outcome shows it. */
   readonly remember: () => void;
 }
@@ -51,28 +53,30 @@ export class FencedCalls {
   /** The map keeps its order of insertion, so its first key is the least recently used. */
   readonly #committed = new Map<string, FencedLease>();
 
-  /** Returns the value of the operation's outcome if it is `applied`, and throws otherwise. */
+  /** Runs one call. */
   async call<T>(
     given: LeaseInput | readonly LeaseInput[],
     operation: (call: FencedCall) => Promise<Outcome<T>>,
   ): Promise<T> {
+    const call = this.begin(given);
+    return valueOf(call, await operation(call));
+  }
+
+  /** Validates the leases of a call. */
+  begin(given: LeaseInput | readonly LeaseInput[]): FencedCall {
     const leases = leasesOf(given);
     // A concurrent call may commit a higher token after this one has read the fence, so the tokens are copied now.
     const known = new Map(leases.map((lease) => [lease.domain, this.#reached(lease)]));
-    const remember = (): void => {
-      for (const lease of leases) known.set(lease.domain, this.#remember(lease));
-    };
-    const outcome = await operation({
+    return {
       leases,
       reached: ({ domain }) => known.get(domain) ?? 0n,
+      isFirst: [...known.values()].includes(0n),
       readOnly: leases.every(({ shared }) => shared),
       ttlMs: shortestTtl([given].flat()),
-      remember,
-    });
-    if (outcome.status === 'missing' || outcome.status === 'retry') throw new NotAppliedError(outcome);
-    if (outcome.status !== 'applied') throw new FenceError(outcome);
-    remember();
-    return outcome.value;
+      remember: () => {
+        for (const lease of leases) known.set(lease.domain, this.#remember(lease));
+      },
+    };
   }
 
   /** Forgets a domain whose fence an operator has reset. */
@@ -93,6 +97,28 @@ export class FencedCalls {
     if (this.#committed.size > REMEMBERED) this.#committed.delete(this.#committed.keys().next().value ?? '');
     return lease.token;
   }
+}
+
+/** Ends a call: returns the value of an outcome that is `applied`, and throws for any other. */
+export function valueOf<T>(call: FencedCall, outcome: Outcome<T>): T {
+  if (outcome.status === 'missing' || outcome.status === 'retry') throw new NotAppliedError(outcome);
+  if (outcome.status !== 'applied') throw new FenceError(outcome);
+  call.remember();
+  return outcome.value;
+}
+
+/** Runs `operation` once the fences are known to be raised. `raise` runs empty work. */
+export async function afterRaise<O extends Outcome<unknown>>(
+  call: FencedCall,
+  raise: () => Promise<Outcome<unknown>>,
+  operation: () => Promise<O>,
+): Promise<O | Exclude<Outcome<unknown>, Applied<unknown>>> {
+  if (!call.isFirst) return operation();
+  const raised = await raise();
+  if (raised.status !== 'applied') return raised;
+  call.remember();
+  const outcome = await operation();
+  return outcome.status === 'applied' ? { ...outcome, earlierIncarnation: raised.earlierIncarnation } : outcome;
 }
 
 function shortestTtl(leases: readonly object[]): number | undefined {

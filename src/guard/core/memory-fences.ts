@@ -9,6 +9,8 @@ import type { FencedLease } from './types.js';
 export interface DomainState {
   readonly mutex: Mutex;
   fence: Fence | undefined;
+  /** The `performance.now()` at which the last run ended, while its effects are still in flight. */
+  drainingSince?: number | undefined;
 }
 
 /** Returns the state of a domain, and creates it at the first use. */
@@ -47,6 +49,11 @@ export class StoredFences {
   raise(leases: readonly FencedLease[]): Promise<void> {
     const unsaved = leases.filter(({ domain, token }) => this.#durable.get(domain) !== token);
     return this.#save(new Map(unsaved.map((lease) => [lease.domain, fenceOf(lease)])));
+  }
+
+  /** Throws if another guard may be using the store. */
+  check(): void {
+    this.#store.assertExclusive?.();
   }
 
   /** Replaces a fence for an operator. Returns false if `to` returns undefined. */

@@ -2,7 +2,7 @@
 import { serializable } from '../../base/json.js';
 import type { Fence } from './fence.js';
 import { finished } from './finished.js';
-import { withTimeout } from './timeout.js';
+import { withTimeout, WorkTimeoutError } from './timeout.js';
 
 /** The default of the option `limitMs`: the minimum lease TTL. */
 export const DEFAULT_LIMIT_MS = 3_000;
@@ -31,11 +31,6 @@ export function storedFence(token: string, issuer: string | null, incarnation: s
 
 /** Thrown by a transaction's `change` to abort the work when a statement matches no row. */
 export class NoRowMatchedError extends Error {}
-
-/** The work exceeded its time limit. One of its statements may still be running. */
-export class WorkTimeoutError extends Error {
-  readonly code = 'WORK_TIMEOUT';
-}
 
 /** Returns the error for work that exceeded `workMs`, its share of `limitMs`. */
 export function workTimeout(workMs: number, limitMs: number, options?: ErrorOptions): WorkTimeoutError {

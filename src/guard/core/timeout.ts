@@ -6,7 +6,8 @@ const MAX_WORK_MS = 3_600_000;
 /** Options of every guard that runs the caller's work in this process. */
 export interface WorkTimeOptions {
   /**
-   * The time limit for the work of one operation, in milliseconds: an integer from 1 to 3 600 000. Default: 10 000.
+   * The time limit for the work of one operation, in milliseconds: an integer from 1 to 3 600 000. Default: the
+   * lease's TTL in `fenced`, and otherwise 10 000.
    * The guard abandons work that exceeds it, so that a hung holder does not block its successor.
    */
   readonly workTimeoutMs?: number;
@@ -18,6 +19,24 @@ export function workTimeoutOf({ workTimeoutMs = DEFAULT_WORK_MS }: WorkTimeOptio
     throw new TypeError(`workTimeoutMs must be an integer from 1 to ${MAX_WORK_MS}, not ${workTimeoutMs}`);
   }
   return workTimeoutMs;
+}
+
+/** The work exceeded its time limit. One of its statements may still be running. */
+export class WorkTimeoutError extends Error {
+  readonly code = 'WORK_TIMEOUT';
+}
+
+/** Returns the error for work that exceeded its limit. `result` says what became of its changes. */
+export function workTimeoutError(
+  leases: readonly { readonly domain: string }[],
+  limitMs: number,
+  result: string,
+): Error {
+  const domains = leases.map(({ domain }) => domain).join(', ');
+  return new WorkTimeoutError(
+    `the guarded work on ${domains} did not finish within workTimeoutMs = ${limitMs}: ${result}. ` +
+      'Shorten the work, or raise that option of the guard',
+  );
 }
 
 /** Waits up to `limitMs` for `work`. On timeout, calls `onTimeout`, which may stop the work, and throws its result. */

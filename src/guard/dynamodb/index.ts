@@ -5,7 +5,7 @@
  *
  * Not protected:
  *
- * - Reads before `open` or outside a run, and writes that bypass the guard, including `BatchWriteItem`.
+ * - Reads outside the work, and writes that bypass the guard, including `BatchWriteItem`.
  * - Global tables. The last writer wins across regions, so a fence is effective only in its own region. Tables with
  *   multi-region strong consistency reject transactions, so every guarded write throws there.
  * - A table restored from a backup, whose fences may be lower than before.
@@ -16,10 +16,11 @@
 import { randomUUID } from 'node:crypto';
 import { admitAll, checkLease, type Fence, fenceOf, leasesOf, namedIssuer } from '../core/fence.js';
 import { finished } from '../core/finished.js';
+import { afterRaise, type FencedCall, FencedCalls, type Rules, sharedLeaseError } from '../core/fenced.js';
 import { observerOf, type ObserverOptions } from '../core/observer.js';
 import { type Attempt, withRetries } from '../core/retry.js';
-import { openTenure } from '../core/tenure.js';
-import type { LeaseInput, Outcome } from '../core/types.js';
+import { openTenure, RUN } from '../core/tenure.js';
+import type { FencedLease, LeaseInput, Outcome } from '../core/types.js';
 import {
   checkClient,
   CONTENTION,
@@ -33,6 +34,9 @@ import {
 
 export type { DynamoAction, DynamoClient, DynamoWrite } from './fences.js';
 export type { Fence } from '../core/fence.js';
+export { NotAppliedError } from '../core/fenced.js';
+export { FenceMovedBackError } from '../core/moved-back.js';
+export { FenceError, isStale } from '../core/sql-errors.js';
 export type { GuardEvent, ObserverOptions } from '../core/observer.js';
 export type { Applied, FencedLease, LeaseInput, Missing, Outcome, Rejected, Retry, Stale } from '../core/types.js';
 
@@ -59,9 +63,8 @@ export interface FencedWrites<W> {
 }
 
 /**
- * The work of one guarded operation, which collects the writes. The guard calls it once, before it checks the fence and
- * thus even for a stale lease, so it must have no other side effects. Its reads are guarded only after `open`, and
- * only with `ConsistentRead`.
+ * The work of one guarded operation, which collects the writes. The guard calls it once, and checks the fence
+ * afterwards, so it must have no other side effects. Its reads are guarded only with `ConsistentRead`.
  */
 export type DynamoWork<W, T> = (data: FencedWrites<W>) => Promise<T> | T;
 
@@ -81,13 +84,19 @@ export interface DynamoTenure<W> {
 /** A guard for the DynamoDB tables of one account and region. */
 export interface DynamoFence<W> {
   /**
+   * Works like `run`, but returns the work's value or throws, and needs no `open`. Under a shared lease the work may
+   * only read. It throws a {@link FenceError} for a stale or rejected lease, and a {@link FenceMovedBackError} if the
+   * store has lost a raise. A {@link NotAppliedError} stands for any other outcome.
+   */
+  fenced<T>(lease: LeaseInput | readonly LeaseInput[], work: DynamoWork<W, T>): Promise<T>;
+  /**
    * Starts a tenure by raising the fence to the lease's token. Call this first, then read with `ConsistentRead`.
    * Otherwise the previous holder can still write between your first read and your first write.
    */
   open(lease: LeaseInput): Promise<Outcome<DynamoTenure<W>>>;
   /**
-   * Runs `work`, then sends its writes in one transaction that also checks and raises the fence. If `work` throws,
-   * nothing is sent. If `work` adds no writes, `run` only checks and raises the fence. With several leases, one per
+   * Raises the fence at a token's first use, runs `work`, and sends its writes in one transaction that checks the fence.
+   * If `work` throws, no data is changed. With several leases, one per
    * domain, all fences are checked and raised, or none. If DynamoDB cancels the transaction because of a conflict or
    * throttling, the guard resends it up to five times and then returns `retry`.
    *
@@ -126,6 +135,7 @@ export function dynamoFence<W extends DynamoWrite>(
   const { table } = options;
   if (typeof table !== 'string' || table === '') throw new TypeError('table must be the name of a table');
   const observe = observerOf(options);
+  const calls = new FencedCalls();
 
   /**
    * Sends the fence actions and the writes as one transaction. Returns undefined on success. After a failed condition
@@ -155,16 +165,20 @@ export function dynamoFence<W extends DynamoWrite>(
     return parseFence(table, domain, (await client.getItem(input)).Item);
   };
 
-  const run = async <T>(given: LeaseInput | readonly LeaseInput[], work: DynamoWork<W, T>): Promise<Outcome<T>> => {
-    const leases = leasesOf(given);
+  const apply = async <T>(
+    leases: readonly FencedLease[],
+    work: DynamoWork<W, T>,
+    rules: Rules,
+  ): Promise<Outcome<T>> => {
     const { value, writes } = await collectWrites(table, work);
+    if (rules.readOnly && writes.length > 0) throw sharedLeaseError();
     // Assume that each fence already matches its lease, which is the common case. If one differs, the cancelled
     // transaction returns the stored fence.
     const seen = new Map(leases.map((lease) => [lease.domain, fenceOf(lease) as Fence | undefined]));
     if (writes.length === 0) for (const { domain } of leases) seen.set(domain, await read(domain));
 
     const attempt = async (): Promise<Attempt<T>> => {
-      const verdict = admitAll(leases, (domain) => seen.get(domain));
+      const verdict = admitAll(leases, (domain) => seen.get(domain), rules.reached);
       if (verdict.status !== 'admitted') return verdict;
       const { raised, earlierIncarnation } = verdict;
       const applied: Attempt<T> = { status: 'applied', value, earlierIncarnation };
@@ -190,12 +204,23 @@ export function dynamoFence<W extends DynamoWrite>(
 
     const first = await attempt();
     // Every raise starts with a wrong assumption about the fence. That is not contention, so retry without a pause.
-    return observe(leases, first.status === 'again' ? await withRetries(attempt) : first);
+    return first.status === 'again' ? withRetries(attempt) : first;
+  };
+
+  /** The work reads before the transaction checks the fence, so an earlier holder must be locked out by then. */
+  const run = async <T>(call: FencedCall, work: DynamoWork<W, T>, rules: Rules): Promise<Outcome<T>> => {
+    const raise = (): Promise<Outcome<unknown>> => apply(call.leases, () => undefined, rules);
+    return observe(call.leases, await afterRaise(call, raise, () => apply(call.leases, work, rules)));
   };
 
   return {
-    run,
-    open: (lease) => openTenure<DynamoTenure<W>['run']>(lease, (opened) => (work) => run(opened, work)),
+    fenced: (lease, work) => calls.call(lease, (call) => run(call, work, call)),
+    run: async (lease, work) => run(calls.begin(lease), work, RUN),
+    open: (lease) =>
+      openTenure<DynamoTenure<W>['run']>(lease, (opened, rules) => async (work) => {
+        const leases = leasesOf(opened);
+        return observe(leases, await apply(leases, work, rules));
+      }),
     fence: read,
     async allowIssuer(domain, cluster) {
       const outcome = await withRetries(async (): Promise<Attempt<boolean>> => {
@@ -222,6 +247,7 @@ export function dynamoFence<W extends DynamoWrite>(
         return { status: 'applied', value: undefined, earlierIncarnation: undefined };
       });
       if (outcome.status === 'retry') throw outcome.cause;
+      calls.forget(domain);
     },
   };
 }

@@ -15,8 +15,14 @@ import { join } from 'node:path';
 const MAX_SOCKET_BYTES = 103;
 const SOCKET_NAME = /^[0-9a-f]{12}$/;
 
-/** Locks `file`, and returns the function that unlocks it. Contenders that start together may all be rejected. */
-export async function lockFile(file: string): Promise<() => void> {
+export interface Lock {
+  /** Throws if the lock was removed, so that another process may hold it. */
+  readonly check: () => void;
+  readonly unlock: () => void;
+}
+
+/** Locks `file`. Contenders that start together may all be rejected. */
+export async function lockFile(file: string): Promise<Lock> {
   const folder = `${file}.lock`;
   await mkdir(folder, { recursive: true });
   const descriptor = openSync(folder, 'r');
@@ -29,6 +35,12 @@ export async function lockFile(file: string): Promise<() => void> {
     server.close();
     closeSync(descriptor);
   };
+  const check = (): void => {
+    if (!existsSync(join(folder, name)))
+      throw new Error(
+        `the lock ${folder} was removed, so another guard may act: end this process. Never remove that folder`,
+      );
+  };
   try {
     if (Buffer.byteLength(path) > MAX_SOCKET_BYTES)
       throw new RangeError(`the lock ${path} exceeds ${MAX_SOCKET_BYTES} bytes: give the fence file a shorter path`);
@@ -40,8 +52,10 @@ export async function lockFile(file: string): Promise<() => void> {
     const removed = await Promise.all(others.map((other) => removeIfDead(join(shortFolder, other))));
     // A contender that probed this socket between its bind and its listen has removed it.
     if (removed.includes(false) || !existsSync(path))
-      throw new Error(`the fence file ${file} is in use: close the other guard, or stop its process`);
-    return unlock;
+      throw new Error(
+        `the fence file ${file} is in use: close the other guard, or stop its process. Never remove its lock`,
+      );
+    return { check, unlock };
   } catch (error) {
     unlock();
     throw error;

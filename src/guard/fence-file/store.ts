@@ -1,11 +1,11 @@
 /** Stores the fences of an in-process guard in one file. docs/guards/memory.md describes the format. */
 import { createHash } from 'node:crypto';
-import { lstat, readFile, realpath } from 'node:fs/promises';
+import { lstat, readFile, realpath, rmdir } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import { nodeFiles, replaceFile, undefinedIfMissing } from '../../storage/files.js';
 import type { Fence, FenceStore } from '../core/fence.js';
 import { Mutex } from '../core/mutex.js';
-import { lockFile } from './lock.js';
+import { type Lock, lockFile } from './lock.js';
 
 const HEADER = 'fencepost-fences 1';
 
@@ -16,7 +16,7 @@ const HEADER = 'fencepost-fences 1';
 export async function createFenceFile(path: string): Promise<void> {
   checkPath(path);
   await nodeFiles.makeDirectory(dirname(path));
-  const unlock = await lockFile(path);
+  const { unlock } = await lockFile(path);
   try {
     if ((await lstat(path).catch(undefinedIfMissing)) !== undefined)
       throw new Error(`${path} already exists: open it with fenceFile, or choose another path`);
@@ -24,6 +24,8 @@ export async function createFenceFile(path: string): Promise<void> {
   } finally {
     unlock();
   }
+  // An installer's folder would lock the service's user out. This fails, as it must, if the folder has a contender.
+  await rmdir(`${path}.lock`).catch(() => undefined);
 }
 
 /**
@@ -33,7 +35,7 @@ export async function createFenceFile(path: string): Promise<void> {
 export function fenceFile(path: string): FenceStore {
   checkPath(path);
   const writes = new Mutex();
-  let opened: { readonly file: string; readonly fences: Map<string, Fence>; readonly unlock: () => void } | undefined;
+  let opened: { readonly file: string; readonly fences: Map<string, Fence>; readonly lock: Lock } | undefined;
   /** The write that has not started yet. All saves until its start share it. */
   let nextWrite: Promise<void> | undefined;
 
@@ -47,27 +49,29 @@ export function fenceFile(path: string): FenceStore {
             'For a new device, call createFenceFile once',
         );
       }
-      const unlock = await lockFile(file);
+      const lock = await lockFile(file);
       try {
-        opened = { file, fences: decode(file, await readFile(file)), unlock };
+        opened = { file, fences: decode(file, await readFile(file)), lock };
         return new Map(opened.fences);
       } catch (error) {
-        unlock();
+        lock.unlock();
         throw error;
       }
     },
     async save(changed) {
       if (opened === undefined) throw new Error(`the fence file ${path} is not open: call load first`);
-      const { file, fences } = opened;
+      const { file, fences, lock } = opened;
       for (const [domain, fence] of changed) fences.set(domain, fence);
       nextWrite ??= writes.run(() => {
         nextWrite = undefined;
+        lock.check();
         return write(file, fences);
       });
       await nextWrite;
     },
+    assertExclusive: () => opened?.lock.check(),
     close() {
-      opened?.unlock();
+      opened?.lock.unlock();
       opened = undefined;
     },
   };

@@ -23,14 +23,8 @@ import { fencedSql } from '../core/fenced-sql.js';
 import type { Reached } from '../core/moved-back.js';
 import { observerOf, type ObserverOptions } from '../core/observer.js';
 import { type Attempt, withRetries } from '../core/retry.js';
-import {
-  checkOptions,
-  DEFAULT_LIMIT_MS,
-  NoRowMatchedError,
-  runWork,
-  storedFence,
-  WorkTimeoutError,
-} from '../core/sql.js';
+import { checkOptions, DEFAULT_LIMIT_MS, NoRowMatchedError, runWork, storedFence } from '../core/sql.js';
+import { WorkTimeoutError } from '../core/timeout.js';
 import { openTenure, RUN } from '../core/tenure.js';
 import type { FencedLease, LeaseInput, Outcome } from '../core/types.js';
 import { checkFound, type EnterResult, leasesLiteral, MIN_LIMIT_MS, rejectionOutcome } from './enter.js';

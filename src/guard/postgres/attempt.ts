@@ -1,7 +1,8 @@
 /** Runs one attempt of a guarded transaction on a connection from a `pg` pool. */
 import type { Reached } from '../core/moved-back.js';
 import type { Attempt } from '../core/retry.js';
-import { NoRowMatchedError, runWork, workTimeout, WorkTimeoutError } from '../core/sql.js';
+import { NoRowMatchedError, runWork, workTimeout } from '../core/sql.js';
+import { WorkTimeoutError } from '../core/timeout.js';
 import type { FencedLease } from '../core/types.js';
 import { checkFound, earlierIncarnationOf, enterCall, type EnterResult, LOCK_TIMEOUT, rejectionOf } from './enter.js';
 import {

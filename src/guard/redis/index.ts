@@ -17,12 +17,12 @@
 import { brandError } from '../../base/error-brand.js';
 import { serializable } from '../../base/json.js';
 import { admit, checkLease, copyLease, type Fence, fenceOf, leasesOf, namedIssuer } from '../core/fence.js';
-import { type FencedCall, FencedCalls, type Rules, sharedLeaseError } from '../core/fenced.js';
+import { afterRaise, type FencedCall, FencedCalls, type Rules, sharedLeaseError } from '../core/fenced.js';
 import { FenceMovedBackError } from '../core/moved-back.js';
 import { observerOf, type ObserverOptions } from '../core/observer.js';
 import { retryOnError } from '../core/retry.js';
 import { RUN, TENURE, withTenure } from '../core/tenure.js';
-import type { Applied, FencedLease, LeaseInput, Rejected, Retry, Stale } from '../core/types.js';
+import type { Applied, FencedLease, LeaseInput, Outcome, Rejected, Retry, Stale } from '../core/types.js';
 import { checkClient } from './client-check.js';
 import { evaluatorOf, isClusterClient, type RedisArgument, type RedisClient, type Script } from './client.js';
 import { isForbiddenWrite, isRedirection, isSlotMoving } from './replies.js';
@@ -324,18 +324,22 @@ function createGuard(client: RedisClient, options: ObserverOptions, onRetry: 're
   let settings: Promise<void> | undefined;
   const checkSettings = (): Promise<void> => (settings ??= warnOfSettings(client as unknown as RedisServer));
 
-  const runFenced = async (call: FencedCall, work: Work): Promise<RedisClusterOutcome<unknown>> => {
+  const runFenced = async (call: FencedCall, work: Work): Promise<Outcome<unknown>> => {
     const { leases, reached } = call;
     await checkSettings();
     if (!call.readOnly) return run(leases, work, call);
-    if (leases.some((lease) => reached(lease) === 0n)) {
-      const raised = await sendWork(leases, [], { reached });
-      if (raised.status !== 'applied') return observe(leases, raised);
-      call.remember();
-    }
-    return run(leases, work, call).catch((cause: unknown) => {
+    try {
+      return observe(
+        leases,
+        await afterRaise(
+          call,
+          () => sendWork(leases, [], { reached }),
+          () => sendWork(leases, work, call),
+        ),
+      );
+    } catch (cause) {
       throw isForbiddenWrite(cause) ? sharedLeaseError({ cause }) : cause;
-    });
+    }
   };
 
   const calls = new FencedCalls();

@@ -17,15 +17,20 @@
  * @packageDocumentation
  */
 import { admit, checkLease, type Fence, fenceOf, leasesOf, namedIssuer } from '../core/fence.js';
+import { FencedCalls, type Rules } from '../core/fenced.js';
+import { checkReached } from '../core/moved-back.js';
 import { observerOf, type ObserverOptions } from '../core/observer.js';
 import { type Attempt, withRetries } from '../core/retry.js';
-import { openTenure } from '../core/tenure.js';
+import { openTenure, RUN } from '../core/tenure.js';
 import type { Applied, FencedLease, LeaseInput, Rejected, Retry, Stale } from '../core/types.js';
 import { Bucket, type NextManifest, type Version } from './bucket.js';
 import { checkClient, type S3Client } from './client.js';
 import { type FencedObjects, LostObject, Objects } from './objects.js';
 
 export type { Fence } from '../core/fence.js';
+export { NotAppliedError } from '../core/fenced.js';
+export { FenceMovedBackError } from '../core/moved-back.js';
+export { FenceError, isStale } from '../core/sql-errors.js';
 export type { GuardEvent, ObserverOptions } from '../core/observer.js';
 export type { S3Client, S3ObjectName, S3PutInput } from './client.js';
 export type { FencedObjects } from './objects.js';
@@ -69,6 +74,12 @@ export interface S3Tenure {
 
 /** A guard for the S3 objects under one prefix. */
 export interface S3Fence {
+  /**
+   * Works like `run`, but returns the work's value or throws, and needs no `open`. Under a shared lease the work may
+   * only read. It throws a {@link FenceError} for a stale or rejected lease, and a {@link FenceMovedBackError} if the
+   * store has lost a raise. A {@link NotAppliedError} stands for any other outcome.
+   */
+  fenced<T>(lease: LeaseInput, work: S3Work<T>): Promise<T>;
   /**
    * Starts a tenure by raising the fence to the lease's token. Call this before you read. Otherwise the previous holder
    * can still write between your first read and your first write.
@@ -132,18 +143,20 @@ export function s3Fence(client: S3Client, options: S3FenceOptions): S3Fence {
     problems.push('prefix must be a string that does not start with a slash');
   if (problems.length > 0) throw new TypeError(problems.join('; '));
   const observe = observerOf(options);
+  const calls = new FencedCalls();
   const bucket = new Bucket(client, name, prefix);
 
-  const attempt = async <T>(lease: FencedLease, work: S3Work<T>): Promise<Attempt<T>> => {
+  const attempt = async <T>(lease: FencedLease, work: S3Work<T>, rules: Rules): Promise<Attempt<T>> => {
     const { domain, token } = lease;
     const base = await bucket.read(domain);
     const verdict = admit(base?.manifest.fence, lease);
     if (verdict.status !== 'admitted') return verdict;
+    checkReached(lease, base?.manifest.fence.token, rules.reached);
     const { earlierIncarnation } = verdict;
     const objects = new Objects(bucket, () => bucket.newKey(domain, token), base?.manifest.objects);
     let value: T;
     try {
-      value = await objects.run(work);
+      value = await objects.run(work, rules.readOnly);
     } catch (error) {
       await bucket.discard(objects.uploaded);
       // A concurrent run may have replaced and deleted the object after this run read the manifest.
@@ -165,12 +178,12 @@ export function s3Fence(client: S3Client, options: S3FenceOptions): S3Fence {
     return again ?? applied;
   };
 
-  const run = async <T>(given: LeaseInput, work: S3Work<T>): Promise<S3Outcome<T>> => {
+  const run = async <T>(given: LeaseInput, work: S3Work<T>, rules = RUN): Promise<S3Outcome<T>> => {
     const [lease, ...others] = leasesOf(given);
     if (lease === undefined || others.length > 0) {
       throw new TypeError('an operation on S3 takes one lease only: two manifests cannot be replaced at once');
     }
-    const outcome = await withRetries(() => attempt(lease, work));
+    const outcome = await withRetries(() => attempt(lease, work, rules));
     if (outcome.status === 'missing') throw new Error('internal error: the S3 guard produced the outcome missing');
     return observe([lease], outcome);
   };
@@ -190,8 +203,9 @@ export function s3Fence(client: S3Client, options: S3FenceOptions): S3Fence {
   };
 
   return {
-    run,
-    open: (lease) => openTenure<S3Tenure['run']>(lease, (opened) => (work) => run(opened, work)),
+    fenced: (lease, work) => calls.call(lease, (call) => run(lease, work, call)),
+    run: (lease, work) => run(lease, work),
+    open: (lease) => openTenure<S3Tenure['run']>(lease, (opened, rules) => (work) => run(opened, work, rules)),
     async read(domain, objectName) {
       let key: string | undefined;
       for (let reads = 0; reads < MAX_READS; reads++) {
@@ -213,6 +227,7 @@ export function s3Fence(client: S3Client, options: S3FenceOptions): S3Fence {
       const lease = checkLease(given);
       const fence = fenceOf(lease);
       await change(lease.domain, () => fence);
+      calls.forget(lease.domain);
     },
   };
 }

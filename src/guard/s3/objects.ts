@@ -1,4 +1,5 @@
 /** The objects of a domain within one run of the S3 guard. */
+import { sharedLeaseError } from '../core/fenced.js';
 import { finished } from '../core/finished.js';
 import type { Bucket } from './bucket.js';
 
@@ -61,13 +62,17 @@ export class Objects {
   }
 
   /** Runs the work and waits for all its uploads, including those that the work did not await. */
-  async run<T>(work: (data: FencedObjects) => Promise<T> | T): Promise<T> {
+  async run<T>(work: (data: FencedObjects) => Promise<T> | T, readOnly = false): Promise<T> {
     try {
       const value = await work({
         names: () => [...this.#usable().current.keys()],
         get: (name) => this.#get(name),
-        put: (name, body) => this.#put(name, body),
+        put: (name, body) => {
+          if (readOnly) throw sharedLeaseError();
+          return this.#put(name, body);
+        },
         delete: (name) => {
+          if (readOnly) throw sharedLeaseError();
           this.#usable().current.delete(name);
         },
       });

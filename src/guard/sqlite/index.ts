@@ -13,12 +13,17 @@
  */
 import { admitAll, checkLease, copyLease, type Fence, fenceOf, leasesOf, namedIssuer } from '../core/fence.js';
 import { finished } from '../core/finished.js';
+import { FencedCalls, type Rules, sharedLeaseError, valueOf } from '../core/fenced.js';
 import { observerOf, type ObserverOptions } from '../core/observer.js';
-import { withTenure } from '../core/tenure.js';
+import { RUN, TENURE, withTenure } from '../core/tenure.js';
 import type { Applied, FencedLease, LeaseInput, Rejected, Retry, Stale } from '../core/types.js';
+import { confine } from './confine.js';
 import { checkDatabase, FENCE_TABLE, parseFence, isBusy, requireDurability, type SqliteDatabase } from './file.js';
 
 export type { Fence } from '../core/fence.js';
+export { NotAppliedError } from '../core/fenced.js';
+export { FenceMovedBackError } from '../core/moved-back.js';
+export { FenceError, isStale } from '../core/sql-errors.js';
 export type { GuardEvent, ObserverOptions } from '../core/observer.js';
 export type { SqliteDatabase, SqliteStatement } from './file.js';
 export type { Applied, FencedLease, LeaseInput, Missing, Outcome, Rejected, Retry, Stale } from '../core/types.js';
@@ -53,6 +58,12 @@ export interface SqliteTenure<D> {
 /** A guard for one SQLite connection, with one fence per domain. Create it with {@link sqliteFence}. */
 export interface SqliteFence<D> {
   /**
+   * Works like `run`, but returns the work's value or throws, and needs no `open`. Under a shared lease the work may
+   * only read. It throws a {@link FenceError} for a stale or rejected lease, and a {@link FenceMovedBackError} if the
+   * store has lost a raise. A {@link NotAppliedError} stands for any other outcome.
+   */
+  fenced<T>(lease: LeaseInput | readonly LeaseInput[], work: SqliteWork<D, T>): T;
+  /**
    * Starts a tenure by raising the fence to the lease's token. Call it before reading any data. Otherwise the previous
    * holder can still write between your first read and your first write.
    */
@@ -63,9 +74,7 @@ export interface SqliteFence<D> {
    *
    * If `work` throws or returns a promise, `run` rolls back and throws. It also throws if a lease is invalid or the
    * connection is already in a transaction.
-   *
-   * Do not catch errors in `work` that end the transaction, such as a full disk or a conflict in `insert or rollback`.
-   * Writes after such an error are unguarded and persist, even though `run` then throws.
+   * If an error that `work` catches has ended the transaction, every further statement throws, and so does `run`.
    */
   run<T>(lease: LeaseInput | readonly LeaseInput[], work: SqliteWork<D, T>): SqliteOutcome<T>;
   /** Returns the domain's fence, or undefined if it has none. Throws if the stored row is invalid. */
@@ -98,6 +107,7 @@ export interface SqliteFence<D> {
 export function sqliteFence<D extends SqliteDatabase>(db: D, options: ObserverOptions = {}): SqliteFence<D> {
   checkDatabase(db);
   const observe = observerOf(options);
+  const calls = new FencedCalls();
   requireDurability(db);
   db.exec(FENCE_TABLE);
   // Tokens are passed as text in both directions, because the drivers convert integers to doubles by default.
@@ -124,9 +134,10 @@ export function sqliteFence<D extends SqliteDatabase>(db: D, options: ObserverOp
     }
   };
 
-  const transact = <T>(leases: readonly FencedLease[], work: SqliteWork<D, T>): SqliteOutcome<T> => {
+  const transact = <T>(leases: readonly FencedLease[], work: SqliteWork<D, T>, rules: Rules): SqliteOutcome<T> => {
     try {
-      db.exec('begin immediate');
+      // A reader's snapshot begins when it reads the fence, so it needs no write lock.
+      db.exec(rules.readOnly ? 'begin' : 'begin immediate');
     } catch (error) {
       if (isBusy(error)) return { status: 'retry', attempts: 1, cause: error };
       throw error;
@@ -134,14 +145,17 @@ export function sqliteFence<D extends SqliteDatabase>(db: D, options: ObserverOp
     let value: T;
     let earlierIncarnation: string | undefined;
     try {
-      const verdict = admitAll(leases, read);
+      const verdict = admitAll(leases, read, rules.reached);
       if (verdict.status !== 'admitted') {
         rollBack();
         return verdict;
       }
       ({ earlierIncarnation } = verdict);
       for (const { domain, fence } of verdict.raised) store(domain, fence);
-      value = finished(work, work(db as Fenced<D>));
+      value = finished(
+        work,
+        confine(db, select, () => work(db as Fenced<D>)),
+      );
       if (isThenable(value)) {
         // Suppress an unhandled rejection. The TypeError below already reports the mistake.
         value.then(undefined, () => undefined);
@@ -165,23 +179,41 @@ export function sqliteFence<D extends SqliteDatabase>(db: D, options: ObserverOp
     return { status: 'applied', value, earlierIncarnation };
   };
 
-  const run = <T>(given: LeaseInput | readonly LeaseInput[], work: SqliteWork<D, T>): SqliteOutcome<T> => {
+  const run = <T>(given: LeaseInput | readonly LeaseInput[], work: SqliteWork<D, T>, rules = RUN): SqliteOutcome<T> => {
     const leases = leasesOf(given);
-    return observe(leases, transact(leases, work));
+    return observe(leases, transact(leases, work, rules));
   };
 
   return {
-    run,
+    fenced(given, work) {
+      const call = calls.begin(given);
+      if (!call.readOnly) return valueOf(call, run(given, work, call));
+      if (call.isFirst) {
+        const raised = transact(call.leases, () => undefined, { reached: call.reached });
+        if (raised.status !== 'applied') return valueOf(call, observe(call.leases, raised));
+        call.remember();
+      }
+      db.exec('pragma query_only = on');
+      try {
+        return valueOf(call, run(given, work, call));
+      } catch (cause) {
+        throw String(cause).includes('readonly database') ? sharedLeaseError({ cause }) : cause;
+      } finally {
+        db.exec('pragma query_only = off');
+      }
+    },
+    run: (lease, work) => run(lease, work),
     open(lease) {
       const raised = run(lease, () => undefined);
       const opened = copyLease(lease);
-      return withTenure(raised, opened, <T>(work: SqliteWork<D, T>) => run(opened, work));
+      return withTenure(raised, opened, <T>(work: SqliteWork<D, T>) => run(opened, work, TENURE));
     },
     fence: read,
     allowIssuer: (domain, cluster) => Number(update.run(namedIssuer(cluster), domain).changes) > 0,
     reset(given) {
       const lease = checkLease(given);
       store(lease.domain, fenceOf(lease));
+      calls.forget(lease.domain);
     },
   };
 }
