@@ -62,8 +62,11 @@ async function startMysql(kind: MariadbKind): Promise<Database> {
     fences: 'fencing_fence',
     url: (user, database = 'app') => `mysql://${user === 'app' ? user : 'root'}@${host}:${port}/${database}`,
     one,
-    // MariaDB's tables of locks are never refreshed while they are polled. This text is, on both servers.
     async waiting(domain) {
+      const locks = `select count(*) from performance_schema.data_locks
+        where lock_status = 'WAITING' and lock_data = '0x${Buffer.from(domain).toString('hex').toUpperCase()}'`;
+      if (kind.product === 'MySQL') return Number(await one(locks));
+      // MariaDB's tables of locks are never refreshed while they are polled.
       const [rows] = await started.pool.query('show engine innodb status');
       const status = (rows as { Status: string }[])[0]?.Status ?? '';
       const waits = status.match(/TRX HAS BEEN WAITING.*\n.*`fencing_fence`.*\n.*\n.*/g) ?? [];
