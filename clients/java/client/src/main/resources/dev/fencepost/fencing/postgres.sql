@@ -855,6 +855,8 @@ begin
     select t.tgrelid::regclass as of, t.tgname as name from pg_trigger t
     where t.tgrelid in (select fencing.tables_of(unprotect.relation)) and t.tgname like 'fencing\_%' and t.tgparentid = 0
       and t.tgfoid in ('fencing.check_statement'::regproc, 'fencing.check_row'::regproc)
+    -- A writer locks a parent before its partitions. The opposite order would deadlock.
+    order by t.tgrelid <> unprotect.relation
   loop
     execute format('drop trigger %I on %s', each.name, each.of);
     found_any := true;
@@ -898,7 +900,9 @@ begin
   end if;
   perform fencing.unprotect(relation);
   tables := array(select fencing.tables_of(relation));
-  for each in select c.oid::regclass as of, c.relkind, c.relispartition from pg_class c where c.oid = any(tables) loop
+  for each in
+    select c.oid::regclass as of, c.relkind, c.relispartition from pg_class c where c.oid = any(tables) order by c.oid <> relation
+  loop
     -- Statement triggers fire only for the table that a statement names, not for its partitions or its parent. Such
     -- tables therefore need row triggers. A partition gets a copy of its parent's.
     if protect.domain is not null and each.relkind <> 'p'
