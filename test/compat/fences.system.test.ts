@@ -14,8 +14,12 @@ const KINDS = [
   ...POSTGRES.slice(1).map((server) => ({ title: 'postgres 17 or later', kind: postgres(server) })),
 ];
 
-for (const fixture of readFixtures()) {
-  describe(`fences of format ${fixture.format}`, { timeout: 180_000 }, () => {
+const FIXTURES = readFixtures();
+
+for (const [at, fixture] of FIXTURES.entries()) {
+  // The gate checks the oldest format and the latest two.
+  const tags = at === 0 || at >= FIXTURES.length - 2 ? [] : ['full'];
+  describe(`fences of format ${fixture.format}`, { timeout: 180_000, tags }, () => {
     test('every store in the fixture is checked', () => {
       expect(STORES.map((kind) => kind.name)).toEqual(expect.arrayContaining(Object.keys(fixture.stores)));
     });
@@ -37,7 +41,7 @@ for (const release of RELEASES) {
     for (const kind of STORES.filter(({ migrates }) => migrates === true)) {
       test(`work on the current schema of ${kind.name}`, async (context) => {
         if (kind.missing !== undefined) context.skip(kind.missing);
-        const oldest = readFixtures()[0] ?? expect.fail('no fixture');
+        const oldest = FIXTURES[0] ?? expect.fail('no fixture');
         await checkStore(oldest, kind, { migrate: true, build: await buildRelease(release, context) });
       });
     }

@@ -4,9 +4,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ClassicLevel } from 'classic-level';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { type FencedLease, levelFence, type LevelFence } from '../../src/guard/leveldb.js';
+import { type FencedData, type FencedLease, levelFence, type LevelFence } from '../../src/guard/leveldb.js';
 import { viaJson } from './json.js';
 import { lease, PROD } from './lease.js';
+import { checkFenced } from './fenced-store.js';
 
 let directory: string;
 let db: ClassicLevel;
@@ -32,6 +33,22 @@ const put = (of: FencedLease, value: string, key = 'x') =>
   fence.run(of, (data) => {
     data.put(key, value);
   });
+
+test('fenced keeps its promises', () =>
+  checkFenced<FencedData<string, string>>({
+    guard: fence,
+    lower: (to) => levelFence(db).reset(to),
+    write: (data, value) => {
+      data.put('x', value);
+    },
+    read: () => db.get('x'),
+  }));
+
+test('readers of fenced overlap, and fail if a writer overtakes them', async () => {
+  const reader = lease(5, { shared: true });
+  expect(await fence.fenced(reader, () => fence.fenced(reader, () => 'both'))).toBe('both');
+  await expect(fence.fenced(reader, () => put(lease(6), 'new'))).rejects.toThrow('stale');
+});
 
 describe('token order', () => {
   test('the first write of a domain sets the fence, which survives a reopen', async () => {

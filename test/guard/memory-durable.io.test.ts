@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { mkdirSync, readFileSync, rmdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
@@ -166,6 +166,20 @@ describe('a fence file', () => {
     expect([await guard.allowIssuer(D, 'west'), await guard.allowIssuer('none', 'west')]).toEqual([true, false]);
     await guard.close();
     expect((await open(file)).fence(D)).toEqual({ ...SIX, issuer: 'fencepost:west' });
+  });
+
+  it('stops a guard whose lock was removed, even in the middle of its work', async () => {
+    const file = await created();
+    const [first, effect] = [await open(file), vi.fn()];
+    const overtaken = first.run(lease(10), async (act) => {
+      rmSync(`${file}.lock`, { recursive: true });
+      await (await open(file)).open(lease(30));
+      await act(effect);
+    });
+    await expect(overtaken).rejects.toThrow('was removed');
+    await expect(first.open(lease(20))).rejects.toThrow('was removed');
+    expect(effect).not.toHaveBeenCalled();
+    expect(readFileSync(file, 'utf8')).toContain('"30"');
   });
 
   it('has at most one guard, also through a link or in a race', async () => {

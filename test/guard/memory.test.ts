@@ -42,6 +42,24 @@ const draw = (of: FencedLease | readonly FencedLease[], what: string) =>
     }),
   );
 
+describe('fenced', () => {
+  it('returns the value or throws, and takes no shared lease', async () => {
+    expect(await fence.fenced(lease(5), () => 'value')).toBe('value');
+    await expect(fence.fenced(lease(4), vi.fn())).rejects.toThrow('stale');
+    await expect(fence.fenced(lease(6, { shared: true }), vi.fn())).rejects.toThrow('shared');
+  });
+
+  it('fails behind a hung effect, and never runs its work later', async () => {
+    const [hung, work] = [new Effect(), vi.fn()];
+    const brief = (token: number) => ({ ...lease(token), ttlMs: 5 });
+    await expect(fence.fenced(brief(5), (act) => act(() => hung.run()))).rejects.toThrow('workTimeoutMs = 5');
+    await expect(fence.fenced(brief(6), work)).rejects.toThrow('an effect of an earlier run');
+    hung.end();
+    await draw(lease(6), 'next');
+    expect(work).not.toHaveBeenCalled();
+  });
+});
+
 describe('the fence', () => {
   it('rejects a bare token and asks for the lease', async () => {
     await expect(fence.open(5n as unknown as FencedLease)).rejects.toThrow('Pass the lease, not its token');

@@ -175,7 +175,8 @@ export function dynamoFence<W extends DynamoWrite>(
     // Assume that each fence already matches its lease, which is the common case. If one differs, the cancelled
     // transaction returns the stored fence.
     const seen = new Map(leases.map((lease) => [lease.domain, fenceOf(lease) as Fence | undefined]));
-    if (writes.length === 0) for (const { domain } of leases) seen.set(domain, await read(domain));
+    const isOvertaken = leases.some((lease) => rules.reached(lease) > lease.token);
+    if (writes.length === 0 || isOvertaken) for (const { domain } of leases) seen.set(domain, await read(domain));
 
     const attempt = async (): Promise<Attempt<T>> => {
       const verdict = admitAll(leases, (domain) => seen.get(domain), rules.reached);

@@ -44,12 +44,13 @@ export function fencingHeaders(leases: LeaseInput | readonly LeaseInput[]): Fenc
 }
 
 /**
- * Returns the leases in headers with lower-case names, such as those of a queue's message. Throws a TypeError that lists
+ * Returns the leases in headers, such as those of a queue's message. Throws a TypeError that lists
  * the problems if they are missing or invalid. The sender chooses the domains, so write only to protected tables, or
  * compare the domains with the addressed resource.
  */
 export function leasesFromHeaders(headers: IncomingFields): readonly FencedLease[] {
-  return parseLeases(fieldsOf(headers));
+  const lowerCase = Object.entries(headers).map(([name, value]) => [name.toLowerCase(), value] as const);
+  return parseLeases(fieldsOf(Object.fromEntries(lowerCase)));
 }
 
 /** Parses the fencing headers of a request. Each field has either its values or a syntax error. */

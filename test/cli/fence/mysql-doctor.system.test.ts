@@ -125,12 +125,12 @@ const faultsOf = ({
   ],
   [
     ['update fencing_settings set version = 0'],
-    ['update fencing_settings set version = 3'],
+    ['update fencing_settings set version = 4'],
     ['version-behind fencing_settings'],
   ],
   [
     ['update fencing_settings set version = 99'],
-    ['update fencing_settings set version = 3'],
+    ['update fencing_settings set version = 4'],
     ['version-ahead fencing_settings'],
   ],
   [
@@ -206,7 +206,10 @@ describe.each(MARIADB_AND_MYSQL)('fence doctor on $name', (kind) => {
       const { code, notes } = await doctor(at);
       await db.pool.query('drop table log');
       expect(code).toBe(0);
-      expect(notes.filter((each) => !each.startsWith('account-superuser '))).toEqual(['other-engine log']);
+      expect(notes.filter((each) => !each.startsWith('account-superuser '))).toEqual([
+        'no-protected-tables database',
+        'other-engine log',
+      ]);
     });
 
     it('reports a replica at both ends until it is detached; semi-synchronous replication is only a note', async () => {

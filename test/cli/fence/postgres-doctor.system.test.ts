@@ -1,6 +1,6 @@
 /** Tests that `fencepost fence doctor` on PostgreSQL reports each problem only while it exists. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { postgres } from '../../../src/guard/postgres/admin/store.js';
 import { FencedDatabase } from '../../guard/postgres/database.js';
 import { newPool, POSTGRES, PostgresServer } from '../../servers/postgres.js';
@@ -167,6 +167,21 @@ describe.each(POSTGRES)('fence doctor on $name', (kind) => {
     it('a correct server has no problems: the exit code is 0, and unavoidable risks are notes', async () => {
       const { code, faults, notes } = await doctor(at);
       expect({ code, faults, notes }).toEqual({ code: 0, faults: [], notes: ['role-superuser postgres'] });
+    });
+
+    it.each([
+      ["select fencing.unprotect('stock')", PROTECT, 'no-protected-tables database'],
+      [
+        'create publication moved for table stock',
+        'alter publication moved add table fencing.fence',
+        'publication-without-fences moved',
+      ],
+    ])('notes the result of %s', async (make, repair, note) => {
+      onTestFinished(() => all(['drop publication if exists moved']));
+      await all([make]);
+      expect((await doctor(at)).notes).toContain(note);
+      await all([repair]);
+      expect((await doctor(at)).notes).not.toContain(note);
     });
 
     it.each(FAULTS)('%j', async (make, repair, found) => {

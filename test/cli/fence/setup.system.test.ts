@@ -17,6 +17,7 @@ describe('without a server', () => {
     const postgres = (await fence('migrate --print --at postgres://db/shop')).out;
     const mysql = (await fence('migrate --print --at mysql://db/shop')).out;
     expect(postgres).not.toBe(mysql);
+    expect((await fence('migrate --print --protect stock=a')).out).toMatch(/protect\(E'stock', domain => E'a'.*;$/);
     expect(await fence('migrate --print')).toMatchObject({ code: 0, out: postgres });
     expect(await fence('migrate --print --at mysql')).toMatchObject({ code: 0, out: mysql });
     expect(await fence('migrate --print', 'mysql2://db/shop')).toMatchObject({ code: 0, out: mysql });
@@ -33,6 +34,11 @@ describe('without a server', () => {
     ['migrate --print --at oracle', undefined, '--at must be one of'],
     ['show', 'mysql://ops:secret@db/shop?ssl-mode=REQUIRED', 'DATABASE_URL has a TLS parameter that mysql2 ignores'],
     ['show --grant app', 'postgres://db/shop', '--grant applies only to migrate'],
+    ['migrate --protect stock', 'postgres://db/shop', '--protect "stock" must be TABLE=DOMAIN'],
+    ['migrate --protect stock=orders/*', 'postgres://db/shop', 'has an invalid domain'],
+    ['migrate --protect stock=a --protect stock=b', 'postgres://db/shop', 'names its table again'],
+    ['migrate --protect stock=a', 'redis://db', 'only PostgreSQL, MySQL and MariaDB have protected tables'],
+    ['migrate --print --protect stock=a', 'mysql://db/shop', 'omit --print'],
     ['migrate --grant app', 'redis://db', '--grant applies only to PostgreSQL, MySQL and MariaDB'],
     [`migrate --grant ${'a'.repeat(64)}`, 'postgres://db/shop', '--grant must be the name of a role, of 1 to 63 bytes'],
   ])('%s with %s is a usage error', async (line, url, problem) => {

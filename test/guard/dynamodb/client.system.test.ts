@@ -27,7 +27,13 @@ async function cancelling(count: number, codes: readonly string[]) {
     db.destroy();
     server.close();
   });
-  const fence = dynamoFence(db, { table: 'fences' });
+  // The fence is already raised, so only the work's transaction is sent.
+  const Item = {
+    token: { N: String(LEASE.token) },
+    issuer: { S: LEASE.cluster },
+    incarnation: { S: LEASE.incarnation },
+  };
+  const fence = dynamoFence(Object.assign(db, { getItem: () => Promise.resolve({ Item }) }), { table: 'fences' });
   const write = () =>
     fence.run(LEASE, (data) => {
       data.write({ Put: { TableName: 'stock', Item: { sku: { S: 'a' } } } });

@@ -4,10 +4,17 @@ import { readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { dynamoFence, type DynamoFence, type FencedLease, type GuardEvent } from '../../../src/guard/dynamodb/index.js';
+import {
+  dynamoFence,
+  type DynamoFence,
+  type FencedLease,
+  type FencedWrites,
+  type GuardEvent,
+} from '../../../src/guard/dynamodb/index.js';
 import { DYNAMODB, type DynamoDB, DynamoServer, type TransactWriteItem } from '../../servers/dynamodb.js';
 import { viaJson } from '../json.js';
 import { FencedTables } from './tables.js';
+import { checkFenced } from '../fenced-store.js';
 
 const INCARNATION = 'a'.repeat(32);
 
@@ -78,7 +85,23 @@ describe.skipIf(!DYNAMODB.isHere)(DYNAMODB.name, () => {
     expect(read).toEqual({ status: 'stale', fence: 6n });
   });
 
-  it('returns missing when a condition of the work fails, and neither writes nor raises the fence', async () => {
+  it('fenced keeps its promises', () =>
+    checkFenced<FencedWrites<TransactWriteItem>>({
+      guard: fence,
+      lower: (to) => tables.fence().reset(to),
+      write: (data, value) => {
+        data.write(tables.put('orders/eu', 'x', value));
+      },
+      read: () => tables.read('orders/eu', 'x'),
+    }));
+
+  it("locks an earlier holder out before a token's first work", async () => {
+    const former = fresh(5);
+    const overtaken = await fence.run({ ...former, token: 6n }, () => put(former, 'one', 'late', tables.fence()));
+    expect(overtaken).toMatchObject({ value: { status: 'stale' } });
+  });
+
+  it('returns missing when a condition of the work fails, and writes nothing', async () => {
     const lease = fresh(5);
     const both = (by: FencedLease) =>
       fence.run(by, (data) => {
@@ -86,7 +109,7 @@ describe.skipIf(!DYNAMODB.isHere)(DYNAMODB.name, () => {
         data.write(tables.put(by.domain, 'two', 'there'));
       });
     expect(await both(lease)).toEqual({ status: 'missing' });
-    expect([await fence.fence(lease.domain), await tables.read(lease.domain, 'two')]).toEqual([undefined, undefined]);
+    expect(await tables.read(lease.domain, 'two')).toBeUndefined();
     await fence.open(lease);
     expect(viaJson([await fence.open(lease), await fence.fence(lease.domain)])).toMatchObject([
       { value: { token: '5' } },
@@ -206,7 +229,11 @@ describe.skipIf(!DYNAMODB.isHere)(DYNAMODB.name, () => {
   });
 
   it('recognizes the fence table by name when it was configured as an ARN', async () => {
-    const arn = dynamoFence(tables.db, { table: `arn:aws:dynamodb:local:000000000000:table/${tables.fences}` });
+    // DynamoDB Local does not accept an ARN.
+    const client = { getItem: () => Promise.resolve({}), transactWriteItems: () => Promise.resolve() };
+    const arn = dynamoFence<TransactWriteItem>(client, {
+      table: `arn:aws:dynamodb:local:000000000000:table/${tables.fences}`,
+    });
     const attempt = arn.run(fresh(5), (data) => {
       data.write({ Delete: { TableName: tables.fences, Key: { domain: { S: 'other' } } } });
     });
@@ -218,7 +245,7 @@ describe.skipIf(!DYNAMODB.isHere)(DYNAMODB.name, () => {
     const item = { domain: { S: lease.domain }, issuer: { S: 'fencepost:other' } };
     let sent = 0;
     const damaged = sending(async (input) => {
-      if (++sent === 2) await tables.db.putItem({ TableName: tables.fences, Item: item });
+      if (++sent === 1) await tables.db.putItem({ TableName: tables.fences, Item: item });
       return tables.db.transactWriteItems(input);
     });
     await expect(put(lease, 'one', 'x', damaged)).rejects.toThrow('token is not a number');

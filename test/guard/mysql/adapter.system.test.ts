@@ -13,6 +13,7 @@ import { MARIADB_AND_MYSQL, type Pool, type PoolConnection } from '../../servers
 import { until } from '../../support/until.js';
 import { D, lease } from '../lease.js';
 import { FencedDatabase, series, settingsSql } from './database.js';
+import { checkFenced } from '../fenced-store.js';
 
 type Adapter = TransactionAdapter<PoolConnection>;
 
@@ -56,6 +57,25 @@ describe.each(MARIADB_AND_MYSQL)('$name', (kind) => {
     const guardOf = (through: Adapter) => mysqlTransactions(through, { limitMs: 60_000 });
     const qty = () => db.one('select qty from stock where id = 1');
     const highest = (domain = D) => db.one('select token from fencing_fences where domain = ?', [domain]);
+
+    it('fenced keeps its promises', () =>
+      checkFenced<PoolConnection>({
+        guard: fence,
+        lower: ({ token }) => db.one(`update fencing_fence set token = ${token}`),
+        write: (tx, value) => put(Number(value))(tx),
+        read: qty,
+      }));
+
+    it('fenced with a shared and an exclusive lease writes only in the domain of the latter', async () => {
+      await db.protect('fencing_protect_by_column', ['stock', 'domain']);
+      const leases = [lease(5), lease(5, { domain: 'orders/us', shared: true })];
+      const guard = guardOf(adapter);
+      await guard.fenced(leases, put(1));
+      await expect(guard.fenced(leases, (tx) => tx.query('update stock set qty = 2'))).rejects.toThrow(
+        /shared|protected/,
+      );
+      expect(await qty()).toBe(1);
+    });
 
     it('returns the outcomes of mysqlFence, and reports each to the observer', async () => {
       const events: GuardEvent[] = [];

@@ -40,8 +40,11 @@ describe.each(MARIADB)(`$name with Galera${here ? '' : ' (missing: apt-get insta
       const before = await writes();
       for (let times = 0; times < 3; times++)
         expect((await fence.run(lease(5), (tx) => tx.query('select 1'))).status).toBe('applied');
-      expect(await writes()).toBe(before + 3);
+      await fence.fenced(lease(5), (tx) => tx.query('select 1'));
+      expect(await writes()).toBe(before + 4);
       expect(await fence.run(lease(4), () => undefined)).toEqual({ status: 'stale', fence: 5n });
+      for (const shared of [false, true])
+        expect(await fence.fenced(lease(shared ? 7 : 6, { shared }), () => 1)).toBe(1);
     });
   });
 

@@ -15,6 +15,7 @@ import { until } from '../../support/until.js';
 import { viaJson } from '../json.js';
 import { D, lease } from '../lease.js';
 import { FencedDatabase, settingsSql } from './database.js';
+import { checkFenced } from '../fenced-store.js';
 
 const set = (qty: number, id = 1) => `update stock set qty = ${qty} where id = ${id}`;
 const put = (qty: number) => (tx: FencedTransaction) => tx.query(set(qty)).then(() => undefined);
@@ -98,6 +99,14 @@ describe.each(MARIADB_AND_MYSQL)('$name', (kind) => {
         expect(await qty()).toBe(5);
       });
     });
+
+    it('fenced keeps its promises', () =>
+      checkFenced<FencedTransaction>({
+        guard: mysqlFence(db.pool, { limitMs: 60_000 }),
+        lower: ({ token }) => db.one(`update fencing_fence set token = ${token}`),
+        write: (tx, value) => put(Number(value))(tx),
+        read: qty,
+      }));
 
     it('rolls back if it cannot read the result of fencing_enter', async () => {
       const one = db.server.pool({ connectionLimit: 1, nestTables: true });

@@ -10,6 +10,7 @@ process.on('disconnect', () => process.exit());
 const steps = {
   open: (lease) => fence.open(lease),
   run: (lease, qty) => fence.run(lease, (tx) => write(tx, qty)),
+  fenced: (lease, qty) => fence.fenced(lease, async (tx) => void (await write(tx, qty))),
   advance: (lease, qty) =>
     begin(async (tx) => {
       await fence.advance(tx, lease);

@@ -162,11 +162,13 @@ describe.skipIf(MARIADB_AND_MYSQL.every(({ program }) => program === undefined))
           await db.protect('fencing_protect', ['stock', 'orders/eu']);
           expect(await step('open')).toEqual({ type: 'done', status: 'applied' });
           expect([(await step('run', 1)).status, await stored()]).toEqual(['applied', 1]);
+          expect([(await step('fenced', 7)).status, await stored()]).toEqual(['returned', 7]);
           expect([(await step('advance', 2)).status, await stored()]).toEqual(['returned', 2]);
           holder.signal('SIGSTOP');
           await succeed();
           holder.signal('SIGCONT');
           expect(await step('run', 3)).toMatchObject({ status: 'stale' });
+          expect(await step('fenced', 4)).toMatchObject({ status: 'threw', stale: true });
           expect(await step('advance', 4)).toMatchObject({ status: 'threw', stale: true });
           expect(await step('callSql')).toMatchObject({ status: 'threw', stale: true });
           expect(await stored()).toBe(6);

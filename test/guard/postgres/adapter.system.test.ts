@@ -15,6 +15,7 @@ import { until } from '../../support/until.js';
 import { D } from '../lease.js';
 import { FencedDatabase } from './database.js';
 import { pgAdapter } from './pg-adapter.js';
+import { checkFenced } from '../fenced-store.js';
 
 const lease = (token: number, more: Partial<FencedLease> = {}): FencedLease => ({
   domain: D,
@@ -53,6 +54,14 @@ describe.each(POSTGRES)('$name', (kind) => {
       earlier.release();
       expect(await read).toMatchObject({ status: 'applied', value: [{ qty: 5 }] });
     });
+
+    it('fenced keeps its promises', () =>
+      checkFenced<PostgresConnection>({
+        guard: fence,
+        lower: ({ token }) => db.one(`update fencing.fence set token = ${token}`),
+        write: (tx, value) => put(Number(value))(tx),
+        read: qty,
+      }));
 
     it('takes five round trips for one write, where postgresFence takes three', async () => {
       const one = db.server.pool({ max: 1 });

@@ -12,6 +12,7 @@ import { until } from '../../support/until.js';
 import { viaJson } from '../json.js';
 import { D, lease, PROD } from '../lease.js';
 import { FencedDatabase } from './database.js';
+import { checkFenced } from '../fenced-store.js';
 
 const set = (qty: number, id = 1) => `update stock set qty = ${qty} where id = ${id}`;
 const put = (qty: number) => (tx: FencedTransaction) => tx.query(set(qty)).then(() => undefined);
@@ -51,6 +52,25 @@ describe.each(POSTGRES)('$name', (kind) => {
     beforeEach(() => db.clear());
 
     const qty = (id = 1) => db.one('select qty from stock where id = $1', [id]);
+
+    it('fenced keeps its promises', () =>
+      checkFenced<FencedTransaction>({
+        guard: postgresFence(pool, { limitMs: 60_000 }),
+        lower: ({ token }) => db.one(`update fencing.fence set token = ${token}`),
+        write: (tx, value) => put(Number(value))(tx),
+        read: qty,
+      }));
+
+    it('fenced with a shared and an exclusive lease writes only in the domain of the latter', async () => {
+      await db.one("select fencing.protect('stock', domain_column => 'domain', mode => 'enforce')");
+      const leases = [lease(5), lease(5, { domain: 'orders/us', shared: true })];
+      const guard = postgresFence(pool, { limitMs: 60_000 });
+      await guard.fenced(leases, put(1));
+      await expect(guard.fenced(leases, (tx) => tx.query('update stock set qty = 2'))).rejects.toThrow(
+        /shared|protected/,
+      );
+      expect(await qty()).toBe(1);
+    });
 
     it('applies a first, equal or higher token, and does not call the work of a lower one', async () => {
       expect(await fence.fence(D)).toBeUndefined();

@@ -152,15 +152,15 @@ describe.skipIf(newer?.bin === undefined || !PGBOUNCER.isHere)(
       expect(await project.typeErrors(codes)).toEqual(codes.map(() => []));
     });
 
-    it('protect an application that follows steps 3 and 4', async () => {
+    it('protect an application that follows steps 1 to 3', async () => {
       await using cluster = await startTestServer();
       const run = (code: string) =>
         project.run({
           language: 'ts',
           code: `process.env.DATABASE_URL = '${pooler.url('app')}';\n${code}await pool.end();`,
         });
-      await admin.query(blockAfter('## 4.', 'sql'));
-      expect(await run(WITH_LEASE.replace(/\['127.*?\]/, JSON.stringify(cluster.endpoints)))).toBe('applied\n');
+      expect(await command(`${/migrate --grant .*/.exec(PAGE)?.[0]} --at ${pooler.url()}`)).toMatchObject({ code: 0 });
+      expect(await run(WITH_LEASE.replace(/\['127.*?\]/, JSON.stringify(cluster.endpoints)))).toBe('');
       expect(await run(WITH_ADVANCE)).toBe('stale\n');
       const outside = WITH_LEASE.replace(/\['127.*?\]/, JSON.stringify(cluster.endpoints)).replace(
         'tx.update(stock).set({ qty: 9 })',
@@ -227,12 +227,15 @@ describe.skipIf(newer?.bin === undefined || !PGBOUNCER.isHere)(
         expect(await step('open')).toMatchObject({ status: 'applied' });
         expect(await step('run', 1)).toMatchObject({ status: 'applied' });
         expect(await stored()).toBe(1);
+        expect(await step('fenced', 7)).toMatchObject({ status: 'returned' });
+        expect(await stored()).toBe(7);
         expect(await step('advance', 2)).toMatchObject({ status: 'returned' });
         expect(await stored()).toBe(2);
         holder.signal('SIGSTOP');
         await succeed();
         holder.signal('SIGCONT');
         expect(await step('run', 3)).toMatchObject({ status: 'stale' });
+        expect(await step('fenced', 4)).toMatchObject({ status: 'threw', stale: true });
         expect(await step('advance', 4)).toMatchObject({ status: 'threw', stale: true });
         expect(await step('callSql')).toMatchObject({ status: 'threw', stale: true });
         expect(await stored()).toBe(6);

@@ -2,6 +2,7 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import {
   type FencedLease,
+  type FencedObjects,
   type GuardEvent,
   type S3Client,
   s3Fence,
@@ -10,6 +11,7 @@ import {
 import { keysOf, MINIO, openBareS3, openS3, type S3, type S3Store } from '../../servers/s3.js';
 import { viaJson } from '../json.js';
 import { INCARNATION, leaseOf, MANIFEST, textOf } from './support.js';
+import { checkFenced } from '../fenced-store.js';
 
 describe.skipIf(!MINIO.isHere)(`s3Fence on ${MINIO.name}`, () => {
   let store: S3Store;
@@ -61,6 +63,14 @@ describe.skipIf(!MINIO.isHere)(`s3Fence on ${MINIO.name}`, () => {
   });
 
   describe('stored state', () => {
+    it('fenced keeps its promises', () =>
+      checkFenced<FencedObjects>({
+        guard: fence,
+        lower: (to) => rival.reset(to),
+        write: (data, value) => data.put('x', value),
+        read: () => text('x', 'orders/eu'),
+      }));
+
     it('is one manifest per domain, and each object under its own key that contains the token', async () => {
       await put(5, 'stock', 'one');
       await fence.run(leaseOf(6, '..'), (data) => data.put('stock', 'two'));

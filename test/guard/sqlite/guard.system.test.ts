@@ -13,6 +13,7 @@ import {
 import { SQLITE, type SqliteConnection } from '../../servers/sqlite.js';
 import { viaJson } from '../json.js';
 import { lease } from '../lease.js';
+import { checkFenced } from '../fenced-store.js';
 
 describe.each(SQLITE)('$name', ({ open }) => {
   describe.skipIf(open === undefined)('sqliteFence', () => {
@@ -49,6 +50,37 @@ describe.each(SQLITE)('$name', ({ open }) => {
         return qty;
       });
     const stock = () => (db.prepare('select qty from stock').get() as { qty: string } | undefined)?.qty;
+
+    it('fenced keeps its promises', () =>
+      checkFenced<SqliteConnection>({
+        guard: fence,
+        lower: (to) => {
+          sqliteFence(db).reset(to);
+        },
+        write: (tx, qty) => tx.prepare("replace into stock values ('pen', ?)").run(qty),
+        read: stock,
+      }));
+
+    it('stops the statements that follow the end of the transaction, even those prepared earlier', () => {
+      put(lease(5), '1');
+      const late = db.prepare("update stock set qty = 'late'");
+      const swallow = (): void => {
+        expect(() => db.exec("insert or rollback into stock values ('pen', '2')")).toThrow('UNIQUE');
+      };
+      for (const end of [swallow, () => db.exec('commit'), () => db.exec('commit; begin')])
+        expect(() =>
+          fence.run(lease(5), () => {
+            end();
+            late.run();
+          }),
+        ).toThrow('ended during its work');
+      expect(stock()).toBe('1');
+    });
+
+    it('a reader of fenced takes no write lock', () => {
+      const [reader, other] = [lease(5, { shared: true }), sqliteFence(connect())];
+      expect(fence.fenced(reader, () => other.fenced(reader, () => 'both'))).toBe('both');
+    });
 
     it('accepts an equal or higher token, and commits fence and data in one transaction', () => {
       expect(put(lease(5), '1')).toEqual({ status: 'applied', value: '1', earlierIncarnation: undefined });
