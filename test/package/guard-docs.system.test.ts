@@ -14,6 +14,7 @@ import { RedisCluster } from '../servers/redis-cluster.js';
 import { REDIS, REDIS_MISSING, RedisServer } from '../servers/redis.js';
 import { MINIO } from '../servers/s3.js';
 import { SQLITE } from '../servers/sqlite.js';
+import { inFullRun } from '../support/gate.js';
 import { type Need, type ExampleSetup, EXAMPLE_SETUPS } from '../support/guard-examples.js';
 import { MailServer } from '../support/mail-server.js';
 import { blocksIn, snippetsIn, UserProject } from '../support/snippets.js';
@@ -43,7 +44,7 @@ const CURRENT = editionOf(
 );
 /** A release runs only if it has a block of its own. All its blocks run then, because they share tables and fences. */
 const EDITIONS = [CURRENT];
-for (const release of RELEASES) {
+for (const release of [...inFullRun(...RELEASES.slice(0, -1)), ...RELEASES.slice(-1)]) {
   // The README of 0.1.0 was the client's manual, which `test/process/docs/client-docs.process.test.ts` runs.
   const paths = release.version === '0.1.0' ? ['src/guard/README.md'] : ['docs/guards', 'README.md'];
   const edition = editionOf(release.version, await releasedFiles(release, ...paths));

@@ -40,14 +40,14 @@ export const EXAMPLE_SETUPS: readonly ExampleSetup[] = [
   {
     block: "from 'fencepost/guard/leveldb'",
     given: '',
-    show: "console.log(done.status, await db.get('stock'));",
-    prints: /^applied -1$/,
+    show: "console.log(await db.get('stock'));",
+    prints: /^-1$/,
   },
   {
     block: "from 'fencepost/guard/sqlite'",
     given: `${SKU}new Database('orders.db').exec("create table stock (sku text, qty int); insert into stock values ('a', 10)");\n`,
-    show: "console.log(done.status, db.prepare('select qty from stock').get().qty);",
-    prints: /^applied 9$/,
+    show: "console.log(db.prepare('select qty from stock').get().qty);",
+    prints: /^9$/,
     needs: 'sqlite',
   },
   {
@@ -61,23 +61,22 @@ export const EXAMPLE_SETUPS: readonly ExampleSetup[] = [
     given:
       'const plotter = { at: 1, position: () => plotter.at, moveTo: (to: number, _: object) => { plotter.at = to; } } as ' +
       '{ at: number; position(): number; moveTo(to: number, options: object): void };\n',
-    show: 'console.log(done.status, plotter.at);',
-    prints: /^applied 2$/,
+    show: 'console.log(plotter.at);',
+    prints: /^2$/,
   },
   { block: 'await createFenceFile(', given: '', show: '', prints: /^$/ },
   {
     block: 'durableMemoryFence(valve',
     given: 'const valve = { turnTo: (percent: number) => console.log(percent) };\n',
     show: `const restarted = await durableMemoryFence(valve, fenceFile('state/valve.fences'));
-console.log(done.status, (await restarted.open({ ...lease, token: 1n })).status);`,
-    prints: /^40\napplied stale$/,
+console.log((await restarted.open({ ...lease, token: 1n })).status);`,
+    prints: /^40\nstale$/,
   },
   {
-    block: 'postgresFence(pool, { limitMs: 10_000 }); // at most',
-    formerly: 'postgresFence(new pg.Pool(), {',
+    block: "'select qty from stock where sku = $1'",
     given: SKU,
-    show: "console.log(done.status, (await new pg.Pool().query('select qty from stock')).rows[0].qty);",
-    prints: /^applied 9$/,
+    show: "console.log((await new pg.Pool().query('select qty from stock')).rows[0].qty);",
+    prints: /^9$/,
     needs: 'postgres',
   },
   {
@@ -90,8 +89,8 @@ console.log(done.status, (await restarted.open({ ...lease, token: 1n })).status)
   {
     block: 'mysqlFence(mysql.createPool(',
     given: SKU,
-    show: "console.log(done.status, JSON.stringify((await mysql.createPool({ database: 'app' }).query('select qty from stock'))[0]));",
-    prints: /^applied \[\{"qty":9\}\]$/,
+    show: "console.log(JSON.stringify((await mysql.createPool({ database: 'app' }).query('select qty from stock'))[0]));",
+    prints: /^\[\{"qty":9\}\]$/,
     needs: 'mariadb',
   },
   {
@@ -104,15 +103,15 @@ console.log(done.status, (await restarted.open({ ...lease, token: 1n })).status)
   {
     block: 'redisFence(redis)',
     given: "await new Redis({ maxRetriesPerRequest: 0 }).set('{orders/eu}:stock', 10);\n",
-    show: "console.log(done.status, await redis.get(key), (await redis.lrange('{orders/eu}:log', 0, -1)).join());",
-    prints: /^applied 9 took one$/,
+    show: "console.log(await redis.get(key), (await redis.lrange('{orders/eu}:log', 0, -1)).join());",
+    prints: /^9 took one$/,
     needs: 'redis',
   },
   {
     block: 'redisClusterFence(cluster)',
     given: '',
-    show: "console.log(done.status, await cluster.get('{orders/eu}:orders'));",
-    prints: /^applied 1$/,
+    show: "console.log(await cluster.get('{orders/eu}:orders'));",
+    prints: /^1$/,
     needs: 'redis',
   },
   {
@@ -121,15 +120,15 @@ console.log(done.status, (await restarted.open({ ...lease, token: 1n })).status)
 await before.run(lease, async (data) => {
   await data.put('stock.json', '{"qty":10}');
 });\n`,
-    show: "console.log(done.status, new TextDecoder().decode(await fence.read(lease.domain, 'stock.json')));",
-    prints: /^applied \{"qty":9\}$/,
+    show: "console.log(new TextDecoder().decode(await fence.read(lease.domain, 'stock.json')));",
+    prints: /^\{"qty":9\}$/,
     needs: 's3',
   },
   {
     block: 'dynamoFence(db',
     given: SKU,
-    show: "console.log(done.status, (await db.getItem({ TableName: 'stock', Key: { sku: { S: sku } } })).Item?.qty?.N);",
-    prints: /^applied 9$/,
+    show: "console.log((await db.getItem({ TableName: 'stock', Key: { sku: { S: sku } } })).Item?.qty?.N);",
+    prints: /^9$/,
     needs: 'dynamodb',
   },
   {
@@ -227,7 +226,7 @@ console.log((await new pg.Pool().query('select qty from stock')).rows[0].qty);`,
     block: "'XADD'",
     given: '',
     show: `await fence.open({ ...lease, token: BigInt(lease.token) + 1n });
-const late = await append('late', '{}');
+const late = await append('late', '{}').catch((error) => error.outcome);
 const entries = await new Redis({}).xrange('{orders/eu}:events', '-', '+');
 console.log(late.status, entries.map(([, fields]) => fields[1]).join());`,
     prints: /^stale order-7-paid$/,
@@ -249,8 +248,8 @@ for (const each of [first, message(5n, 2), first, message(6n, 4), message(5n, 3)
   {
     block: 'await enqueue(',
     given: 'const id = 7;\n',
-    show: "console.log(shipped.status, (await new pg.Pool().query('select payload from fencing.outbox')).rows[0].payload.text);",
-    prints: /^applied order 7 is on its way$/,
+    show: "console.log((await new pg.Pool().query('select payload from fencing.outbox')).rows[0].payload.text);",
+    prints: /^order 7 is on its way$/,
     needs: 'postgres',
   },
   {
@@ -276,11 +275,12 @@ for (let at = 0; at < 2; at++) await fetch('http://127.0.0.1:PORT', { method: 'P
     prints: /^one mail$/,
   },
   {
-    // The README's example. The outbox's block has set this order to `shipped` before.
-    block: "update orders set status = 'paid'",
+    // The README's example takes one from the stock. That of earlier releases paid the order that the outbox shipped.
+    block: "update stock set qty = $1 where sku = 'a'",
+    formerly: "update orders set status = 'paid'",
     given: '',
-    show: "console.log((await new pg.Pool().query('select status from orders')).rows[0].status);",
-    prints: /^applied\npaid$/,
+    show: "console.log((await new pg.Pool().query('select status || qty as both from orders, stock')).rows[0].both);",
+    prints: /^(?:shipped3|applied\npaid\d+)$/,
     needs: 'postgres',
   },
   // This block has no output to check. The tests of the conformance kit run the same code.

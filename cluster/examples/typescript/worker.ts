@@ -1,7 +1,7 @@
 /** Acquires the lease on DOMAIN and writes STEPS rows to the ledger, one a second. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect, FencepostError, type Lease } from 'fencepost';
-import { type Outcome, postgresFence } from 'fencepost/guard/postgres';
+import { isStale, postgresFence } from 'fencepost/guard/postgres';
 import pg from 'pg';
 
 const ENDPOINTS = (process.env['FENCEPOST_ENDPOINTS'] ?? '127.0.0.1:7101,127.0.0.1:7102,127.0.0.1:7103').split(',');
@@ -17,9 +17,7 @@ if (domain === undefined || !/^\d+$/.test(steps) || rest.length > 0) {
 
 const client = connect({ endpoints: ENDPOINTS });
 const pool = new pg.Pool();
-// Without a listener, the loss of an idle connection ends the process.
-pool.on('error', console.warn);
-const fence = postgresFence(pool, { limitMs: TTL_MS });
+const guard = postgresFence(pool);
 
 console.log(`waiting for ${domain}`);
 try {
@@ -37,14 +35,17 @@ try {
 
 /** Returns whether every step was written. */
 async function work(lease: Lease): Promise<boolean> {
-  // Raise the fence before any read, to lock out earlier holders.
-  if (!applied(lease, await fence.open(lease))) return false;
   for (let step = 1; step <= Number(steps); step++) {
     if (!(await stillHeld(lease))) return false;
     console.log(`step ${step} under token ${String(lease.token)}`);
     await sleep(1_000); // Your work. A pause can follow any check of the lease, so the database decides.
-    const outcome = await fence.run(lease, (tx) => tx.query(INSERT, [lease.domain, lease.token, step]));
-    if (!applied(lease, outcome)) return false;
+    try {
+      await guard.fenced(lease, (tx) => tx.query(INSERT, [lease.domain, lease.token, step]));
+    } catch (error) {
+      if (!isStale(error)) throw error;
+      console.log(`refused by the database: token ${String(lease.token)} is stale`);
+      return false;
+    }
   }
   return true;
 }
@@ -53,12 +54,4 @@ async function work(lease: Lease): Promise<boolean> {
 async function stillHeld(lease: Lease): Promise<boolean> {
   while (lease.state === 'jeopardy') await sleep(50);
   return lease.isHeld();
-}
-
-/** Returns false if the database has seen a higher token. Throws if it rejected the write for another reason. */
-function applied(lease: Lease, outcome: Outcome<unknown>): boolean {
-  if (outcome.status === 'applied') return true;
-  if (outcome.status !== 'stale') throw new Error(`nothing was written: ${outcome.status}`, { cause: outcome });
-  console.log(`refused by the database: token ${String(lease.token)} is stale`);
-  return false;
 }

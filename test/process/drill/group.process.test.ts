@@ -14,7 +14,7 @@ const GUARDED = EXAMPLE.replace(
   /'(update accounts .*)'/,
   '`with paid as ($1) insert into writes (shard, token) values (${shard}, ${lease.token})`',
 );
-const UNGUARDED = GUARDED.replace(/fence\.run.* tx(\.query.*)\);/, 'pool$1;').replace('await fence.open(lease);', '');
+const UNGUARDED = GUARDED.replace(/fence\.fenced.* tx(\.query.*)\);/g, 'pool$1;');
 const FINDINGS = `create table writes (at serial, shard int, token bigint);
 create view findings as select
   exists (select from accounts where balance <> 10 * payments) as lost,
@@ -35,6 +35,7 @@ describe.skipIf(postgres === undefined)('a drill of five workers on 64 shards', 
     await using project = await UserProject.create();
     symlinkSync(resolve('node_modules/pg'), join(project.home, 'node_modules/pg'));
     const { pool, env } = await scratchDatabase(server, TABLE + FINDINGS);
+    if (!fails) await pool.query("select fencing.protect('accounts', domain_column => 'domain', mode => 'enforce')");
     const options = { cwd: project.home, root: join(project.home, 'node_modules/fencepost'), env };
 
     const flags = ['--check', CHECK, '--seed', '1', '--workers', '5', '--duration', duration];

@@ -16,8 +16,8 @@ const NODE = [process.execPath, '--input-type=module', '--eval'];
 /** A check of the lease takes the place of the guard. Only a forced release shows that it protects nothing. */
 function withoutGuard(code: string): string {
   return code
-    .replace(/await postgresFence.* tx(\.query.*)\);/, 'if (lease.isHeld()) await pool$1;')
-    .replace(/^.*postgresFence.*\n/gm, '');
+    .replace(/guard\.fenced.* tx(\.query.*)\);/g, 'pool$1;')
+    .replace('await pool.query(pay', 'if (lease.isHeld()) $&');
 }
 
 const postgres = POSTGRES.find(({ bin }) => bin !== undefined);
@@ -31,6 +31,7 @@ describe.skipIf(postgres === undefined)('a drill fails the ledger without a guar
 
   async function expectDrill({ home }: UserProject, words: readonly string[], code: 0 | 1): Promise<void> {
     const { pool, env } = await scratchDatabase(server, TABLE);
+    if (code === 0) await pool.query("select fencing.protect('ledger', 'ledger', mode => 'enforce')");
     const options = { cwd: home, root: join(home, 'node_modules/fencepost'), env };
     await using drill = fencepost(['drill', '--check', CHECK, ...words], options);
     expect(await drill.exited, drill.output).toBe(code);
@@ -49,6 +50,22 @@ describe.skipIf(postgres === undefined)('a drill fails the ledger without a guar
     await using project = await UserProject.create();
     symlinkSync(resolve('node_modules/pg'), join(project.home, 'node_modules/pg'));
     await expectBoth(project, ['--seed', '1', '--duration', '10s', '--workers', '2', '--', ...NODE]);
+  });
+
+  it("passes the README's example in a loop", { tags: [FULL_TAG] }, async () => {
+    await using project = await UserProject.create();
+    symlinkSync(resolve('node_modules/pg'), join(project.home, 'node_modules/pg'));
+    const [example = ''] = blocksIn(readFileSync('README.md', 'utf8'), 'js');
+    const worker = example.replace(/connect\(.*\)/, 'connect()').replace('await client.withLease', 'for (;;) $&');
+    const { pool, env } = await scratchDatabase(
+      server,
+      `create table stock as select 'a' as sku, 0 as qty; create table sales ();
+      create rule log as on update to stock do also insert into sales default values`,
+    );
+    await pool.query("select fencing.protect('stock', 'orders/eu', mode => 'enforce')");
+    const check = 'test "$(psql -Atc "select qty < 0 and -qty = (select count(*) from sales) from stock")" = t';
+    await using drill = fencepost(['drill', '--check', check, '--', ...NODE, worker], { cwd: project.home, env });
+    expect(await drill.exited, drill.output).toBe(0);
   });
 
   it('from the installed package, with the default flags', { tags: [FULL_TAG] }, async () => {
