@@ -45,7 +45,7 @@ function precede(instance: object, name: string, check: () => void): () => unkno
   if (methods === null || typeof method !== 'function') return () => undefined;
   Reflect.set(methods, name, function (this: unknown, ...args: unknown[]): unknown {
     check();
-    return Reflect.apply(method, this, args);
+    return Reflect.apply(method, this, args) as unknown;
   });
   return () => Reflect.set(methods, name, method);
 }
