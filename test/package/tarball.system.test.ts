@@ -114,7 +114,7 @@ describe('npm run release', () => {
 
   it('includes the internal packages that the Go client imports', async () => {
     expect(await output('ls', 'node_modules/fencepost/clients/go/internal')).toMatch(
-      /^generated\nprotobuf\nwebsocket\n?$/,
+      /^fences\ngenerated\nprotobuf\nwebsocket\n?$/,
     );
   });
 
