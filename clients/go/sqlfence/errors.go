@@ -2,7 +2,8 @@ package sqlfence
 
 import (
 	"errors"
-	"fmt"
+
+	"fencepost.invalid/fencepost/internal/fences"
 )
 
 var (
@@ -10,9 +11,14 @@ var (
 	ErrStale = errors.New("sqlfence: the token is stale")
 	// ErrWorkTimeout means that the work exceeded its share of [Guard.Limit], so nothing was written.
 	ErrWorkTimeout = errors.New("sqlfence: the work did not finish in time, and was rolled back")
+	// ErrMovedBack means that the database has lost a raise, as after a failover or a restore. A stale holder may have
+	// written since. The work did not run. Check the data, and acquire a new lease.
+	ErrMovedBack = errors.New("sqlfence: the fence has moved back")
 	// ErrNotSetUp means that the database lacks the fencing objects, or that the account may not use them.
 	ErrNotSetUp = errors.New("sqlfence: the database is not set up for this account: " +
-		"run `fencepost fence migrate --grant ACCOUNT` as its owner")
+		"run `fencepost fence migrate --grant ACCOUNT` as its owner, or call Migrate")
+
+	errNested = errors.New("sqlfence: the caller is already in a transaction: use its tx, or call Fenced after it has ended")
 )
 
 // RejectedError reports that the database did not accept a token. Nothing was written. Never repeat the transaction
@@ -32,24 +38,16 @@ type RejectedError struct {
 	Reason string
 }
 
-var explanations = map[string]string{
-	"stale":       "a newer lease has written, so stop the work of this one",
-	"issuer":      "the fence belongs to another cluster; if the domain has moved, have its owner allow the new issuer",
-	"incarnation": "two incarnations issue the same tokens, so stop the obsolete cluster and acquire a new lease",
-	"jump":        "the token is too far above the fence; if it is genuine, run `fencepost fence reset`",
-}
-
 func (e *RejectedError) Error() string {
-	return fmt.Sprintf("sqlfence: token %d of %s was rejected (%s) at fence %d: %s",
-		e.Token, e.Domain, e.Reason, e.Fence, explanations[e.Reason])
+	return "sqlfence: " + fences.Rejection(e.Domain, e.Token, e.Fence, e.Reason)
 }
 
 // Is reports whether target is [ErrStale] and the token is stale.
 func (e *RejectedError) Is(target error) bool { return target == ErrStale && e.Reason == "stale" }
 
-// rejection returns nil for the status "applied".
+// rejection returns nil for the status of an accepted token.
 func (r request) rejection(status string, fence int64) error {
-	if status == "applied" {
+	if status == "applied" || status == "ready" || status == "raised" {
 		return nil
 	}
 	return &RejectedError{Domain: r.lease.Domain, Token: r.lease.Token, Fence: fence, Reason: status}

@@ -3,6 +3,7 @@ package sqlfence
 import (
 	"context"
 	"database/sql"
+	"database/sql/driver"
 	"errors"
 	"fmt"
 	"reflect"
@@ -27,7 +28,7 @@ func Gorm[DB gormDB[DB]](db DB) (*GuardOf[DB], error) {
 	if err != nil {
 		return nil, fmt.Errorf("sqlfence: GORM must be opened on a *sql.DB: %w", err)
 	}
-	return &GuardOf[DB]{dialect: gorm[DB]{newGuard(pool).dialect, db}}, nil
+	return &GuardOf[DB]{dialect: gorm[DB]{newGuard(pool).dialect, db, pool}}, nil
 }
 
 // gormTx hides the pool. GORM finds it behind a bare *sql.Tx, and tx.Connection would then write outside the fence.
@@ -37,19 +38,34 @@ func (*gormTx) GetDBConn() (*sql.DB, error) {
 	return nil, errors.New("sqlfence: DB and Connection would leave the guarded transaction, so use tx itself")
 }
 
-type gorm[DB gormDB[DB]] struct {
-	dialect[*sql.Tx]
-	db DB
+// gormConfigTx replaces the pool in a session's Config. GORM may keep it in the statement cache that all sessions share,
+// and other transactions then find their pool through it.
+type gormConfigTx struct {
+	*sql.Tx
+	source *sql.DB
 }
 
-func (g gorm[DB]) begin(ctx context.Context, r request) (*transaction[DB], error) {
-	open, err := g.dialect.begin(ctx, r)
-	if err != nil {
-		return nil, err
-	}
-	// GORM's own Begin does the same: it copies the Statement, and replaces its exported field ConnPool.
+func (c *gormConfigTx) GetDBConn() (*sql.DB, error) { return c.source, nil }
+
+type gorm[DB gormDB[DB]] struct {
+	dialect[*sql.Tx]
+	db     DB
+	source *sql.DB
+}
+
+func (g gorm[DB]) begin(ctx context.Context, r request) (DB, *transaction, error) {
+	// A session has its own copies of the Statement and the Config. GORM's Begin also replaces the field ConnPool.
 	session := g.db.WithContext(ctx)
-	statement := reflect.ValueOf(session).Elem().FieldByName("Statement").Elem()
-	statement.FieldByName("ConnPool").Set(reflect.ValueOf(&gormTx{open.tx}))
-	return &transaction[DB]{session, open.workLimit, open.commit, open.release}, nil
+	connPool := func(owner string) reflect.Value {
+		return reflect.ValueOf(session).Elem().FieldByName(owner).Elem().FieldByName("ConnPool")
+	}
+	if _, ok := connPool("Statement").Interface().(driver.Tx); ok && r.kind == fencedCall {
+		return session, nil, errNested
+	}
+	tx, open, err := g.dialect.begin(ctx, r)
+	if err == nil {
+		connPool("Statement").Set(reflect.ValueOf(&gormTx{tx}))
+		connPool("Config").Set(reflect.ValueOf(&gormConfigTx{tx, g.source}))
+	}
+	return session, open, err
 }

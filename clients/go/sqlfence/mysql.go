@@ -5,11 +5,9 @@ import (
 	"context"
 	"database/sql"
 	"database/sql/driver"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"reflect"
-	"strconv"
 	"time"
 )
 
@@ -25,68 +23,101 @@ const (
 	lockWaitTimeout  = 1205
 	deadlock         = 1213
 	// doesNotExist stands for both a missing procedure and a missing savepoint.
-	doesNotExist  = 1305
-	executeDenied = 1370
+	doesNotExist        = 1305
+	executeDenied       = 1370
+	readOnlyTransaction = 1792
 )
 
-// minLimit leaves the work some time, because the server counts idle time in whole seconds.
-func (mysql) minLimit() time.Duration { return 2 * time.Second }
+// killTimeout is short, because a server that restarts gives the same id to another connection.
+const killTimeout = 5 * time.Second
+
+func (m mysql) pool() any { return m.db }
+
+// minRunLimit leaves the work some time, because the server counts idle time in whole seconds.
+func (mysql) minRunLimit() time.Duration { return 2 * time.Second }
 
 func (mysql) isContention(err error) bool {
 	number := errorNumber(err)
 	return number == deadlock || number == lockWaitTimeout || number == snapshotConflict
 }
 
-func (m mysql) begin(ctx context.Context, r request) (*transaction[*sql.Tx], error) {
-	conn, err := m.db.Conn(ctx)
+func (mysql) isLockTimeout(err error) bool { return errorNumber(err) == lockWaitTimeout }
+
+func (mysql) isForbiddenWrite(err error) bool { return errorNumber(err) == readOnlyTransaction }
+
+func (m mysql) begin(ctx context.Context, r request) (*sql.Tx, *transaction, error) {
+	conn, err := connect(ctx, r, m.db.Conn)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	// The procedures begin and end the real transaction. This one only provides the handle for the work.
 	tx, err := conn.BeginTx(ctx, nil)
 	if err != nil {
 		conn.Close()
-		return nil, err
+		return nil, nil, err
 	}
-	session := &mysqlSession{ctx: ctx, conn: conn, tx: tx}
-	workLimit, err := session.enter(r)
+	session := &mysqlSession{ctx: ctx, db: m.db, conn: conn, tx: tx}
+	open := &transaction{commit: session.commit, release: session.release}
+	if r.kind == fencedCall {
+		err = session.start(r, open)
+	} else {
+		err = session.enter(r, open)
+	}
 	if err != nil {
 		session.release()
-		return nil, err
+		if number := errorNumber(err); number == doesNotExist || number == executeDenied {
+			err = fmt.Errorf("%w: %w", ErrNotSetUp, err)
+		}
+		return nil, nil, err
 	}
-	return &transaction[*sql.Tx]{tx, workLimit, session.commit, session.release}, nil
+	return tx, open, nil
 }
 
-// mysqlSession is a connection whose settings fencing_enter has changed. Only fencing_leave restores them.
+// mysqlSession is a connection whose settings a procedure has changed. Only fencing_leave restores them.
 type mysqlSession struct {
 	ctx       context.Context
+	db        *sql.DB
 	conn      *sql.Conn
 	tx        *sql.Tx
 	committed bool
+	// stopKill, if set, returns false once the kill of this connection has begun.
+	stopKill func() bool
 }
 
-func (s *mysqlSession) enter(r request) (workLimit time.Duration, err error) {
-	// Strings cannot fail to encode.
-	leases, _ := json.Marshal([]map[string]string{{
-		"domain":      r.lease.Domain,
-		"token":       strconv.FormatInt(r.lease.Token, 10),
-		"issuer":      r.lease.Issuer,
-		"incarnation": r.lease.Incarnation,
-	}})
-	// A hexadecimal literal is safe under every SQL mode and character set, and needs no prepared statement.
-	statement := fmt.Sprintf("call fencing_enter(%d, '%s', _utf8mb4 x'%x')",
-		r.limit.Milliseconds(), isolationNames[cmp.Or(r.isolation, sql.LevelRepeatableRead)], leases)
+// mysqlLiteral is safe under every SQL mode and character set, and needs no prepared statement.
+func mysqlLiteral(text string) string { return fmt.Sprintf("_utf8mb4 x'%x'", text) }
+
+func (s *mysqlSession) start(r request, open *transaction) error {
+	isolation := "null"
+	if r.isolation != sql.LevelDefault {
+		isolation = "'" + isolationNames[r.isolation] + "'"
+	}
+	statement := fmt.Sprintf("call fencing_start(%d, %s, %s, false)", r.limit.Milliseconds(), mysqlLiteral(r.leases()), isolation)
+	report, err := open.start(r, func() row { return s.tx.QueryRowContext(s.ctx, statement) })
+	if err != nil {
+		return err
+	}
+	// The server would finish a running write even without its client.
+	s.stopKill = context.AfterFunc(s.ctx, func() {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(s.ctx), killTimeout)
+		defer cancel()
+		// The statement fails if the connection has already ended.
+		_, _ = s.db.ExecContext(ctx, report.Cancel)
+	})
+	return nil
+}
+
+func (s *mysqlSession) enter(r request, open *transaction) error {
+	statement := fmt.Sprintf("call fencing_enter(%d, '%s', %s)",
+		r.limit.Milliseconds(), isolationNames[cmp.Or(r.isolation, sql.LevelRepeatableRead)], mysqlLiteral(r.leases()))
 	var status string
 	var fence, workMs sql.NullInt64
 	var unused any
-	err = s.tx.QueryRowContext(s.ctx, statement).Scan(&status, &unused, &fence, &unused, &unused, &unused, &workMs)
-	if number := errorNumber(err); number == doesNotExist || number == executeDenied {
-		return 0, fmt.Errorf("%w: %w", ErrNotSetUp, err)
+	if err := s.tx.QueryRowContext(s.ctx, statement).Scan(&status, &unused, &fence, &unused, &unused, &unused, &workMs); err != nil {
+		return err
 	}
-	if err != nil {
-		return 0, err
-	}
-	return time.Duration(workMs.Int64) * time.Millisecond, r.rejection(status, fence.Int64)
+	open.found, open.started, open.workLimit = fence.Int64, time.Now(), time.Duration(workMs.Int64)*time.Millisecond
+	return r.rejection(status, fence.Int64)
 }
 
 func (s *mysqlSession) commit() error {
@@ -105,12 +136,16 @@ func (s *mysqlSession) release() {
 	if err == nil && !s.committed {
 		_, err = s.conn.ExecContext(s.ctx, "call fencing_leave(false)")
 	}
-	if err != nil {
-		// This closes the connection, so that no later user of the pool inherits its settings.
-		_ = s.conn.Raw(func(any) error { return driver.ErrBadConn })
+	// A context that has ended may not have started its functions yet, and the kill must not be stopped then.
+	killed := s.stopKill != nil && (s.ctx.Err() != nil || !s.stopKill())
+	if killed || err != nil {
+		discard(s.conn)
 	}
 	s.conn.Close()
 }
+
+// discard closes a connection, so that no later user of the pool inherits its settings.
+func discard(conn *sql.Conn) { _ = conn.Raw(func(any) error { return driver.ErrBadConn }) }
 
 // errorNumber returns the server's number for an error, or 0. The driver's error has it in a field, without a method.
 func errorNumber(err error) uint64 {

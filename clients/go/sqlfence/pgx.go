@@ -2,8 +2,8 @@ package sqlfence
 
 import (
 	"context"
-	"database/sql"
 	"errors"
+	"fmt"
 	"net"
 	"reflect"
 	"sync"
@@ -37,30 +37,24 @@ const idle = 'I'
 // If the context ends or the work exceeds its time, the guard closes the connection. A pool replaces it. A guard for a
 // *pgx.Conn then stays unusable, and is not safe for concurrent use. It fails while that connection is in a transaction.
 func Pgx[Tx pgxTx[Row, Conn], Options any, Row row, Conn pgxConn[Wire], Wire pgxWire](pool pgxPool[Tx, Options]) *GuardOf[Tx] {
-	start := func(ctx context.Context, r request, isolation sql.IsolationLevel) (*transaction[Tx], row, error) {
+	begin := func(ctx context.Context, r request) (*postgresSession[Tx], error) {
 		// PostgreSQL ignores a second BEGIN. The guard would end the outer transaction, whose later writes would then
 		// commit without a fence.
 		if inTransaction[Conn](pool) {
-			return nil, nil, errors.New("sqlfence: the connection is already in a transaction: end that first, or give Pgx a pool")
+			return nil, errors.New("sqlfence: the connection is already in a transaction: end that first, or give Pgx a pool")
 		}
 		var options Options
-		reflect.ValueOf(&options).Elem().FieldByName("IsoLevel").SetString(isolationNames[isolation])
-		tx, err := pool.BeginTx(ctx, options)
+		reflect.ValueOf(&options).Elem().FieldByName("IsoLevel").SetString(isolationNames[r.isolation])
+		tx, err := connect(ctx, r, func(ctx context.Context) (Tx, error) { return pool.BeginTx(ctx, options) })
 		if err != nil {
-			return nil, nil, err
+			return nil, err
 		}
 		// pgx does not roll back when ctx ends, and no other goroutine may use tx. Work that ignores ctx could therefore
 		// keep the fence locked. Closing the socket is safe from any goroutine.
 		detach := closeWith(ctx, tx.Conn().PgConn().Conn())
 		commit := func() error {
 			detach()
-			// Outside a transaction, PostgreSQL only warns of a COMMIT, and pgx reports success.
-			ended := tx.Conn().PgConn().TxStatus() == idle
-			if err := tx.Commit(ctx); err != nil || !ended {
-				return err
-			}
-			return errors.New("sqlfence: a statement of the work ended the transaction early, and any later writes were " +
-				"committed without the fence: send no COMMIT or ROLLBACK in the work")
+			return tx.Commit(ctx)
 		}
 		release := func() {
 			detach()
@@ -69,10 +63,19 @@ func Pgx[Tx pgxTx[Row, Conn], Options any, Row row, Conn pgxConn[Wire], Wire pgx
 			// pgx closes the connection if the rollback fails.
 			_ = tx.Rollback(bounded)
 		}
-		return &transaction[Tx]{tx: tx, commit: commit, release: release}, tx.QueryRow(ctx, enterCall, r.enterArguments()...), nil
+		query := func(statement string, arguments ...any) row { return tx.QueryRow(ctx, statement, arguments...) }
+		exec := func(statement string, arguments ...any) error { return query(statement, arguments...).Scan(nil) }
+		return &postgresSession[Tx]{tx, query, exec, commit, release}, nil
 	}
-	return &GuardOf[Tx]{dialect: postgres[Tx]{start}}
+	var source any = new(unpooled)
+	if fmt.Sprintf("%T", pool) == "*pgxpool.Pool" {
+		source = pool
+	}
+	return &GuardOf[Tx]{dialect: postgres[Tx]{source, begin}}
 }
+
+// unpooled stands for a source of transactions that the process must not retain, such as a short-lived connection.
+type unpooled byte
 
 // inTransaction reports whether source is a *pgx.Conn or a *pgxpool.Conn that has an open transaction.
 func inTransaction[Conn pgxConn[Wire], Wire pgxWire](source any) bool {

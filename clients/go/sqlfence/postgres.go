@@ -1,108 +1,194 @@
 package sqlfence
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 )
 
 // Postgres returns a guard for PostgreSQL 14 or later. The driver's errors need a method SQLState, which those of
 // lib/pq and pgx have. Without it the guard is still safe, but repeats no transaction.
 func Postgres(db *sql.DB) *Guard {
-	start := func(ctx context.Context, r request, isolation sql.IsolationLevel) (*transaction[*sql.Tx], row, error) {
-		tx, err := db.BeginTx(ctx, &sql.TxOptions{Isolation: isolation})
+	begin := func(ctx context.Context, r request) (*postgresSession[*sql.Tx], error) {
+		tx, err := connect(ctx, r, func(ctx context.Context) (*sql.Tx, error) {
+			return db.BeginTx(ctx, &sql.TxOptions{Isolation: r.isolation})
+		})
 		if err != nil {
-			return nil, nil, err
+			return nil, err
+		}
+		query := func(statement string, arguments ...any) row {
+			// lib/pq needs a further round trip for parameters. pgx caches queries by their text, so literals would fill its cache.
+			if fmt.Sprintf("%T", db.Driver()) == "*pq.Driver" {
+				return tx.QueryRowContext(ctx, withLiterals(statement, arguments))
+			}
+			return tx.QueryRowContext(ctx, statement, arguments...)
+		}
+		exec := func(statement string, arguments ...any) error {
+			_, err := tx.ExecContext(ctx, withLiterals(statement, arguments))
+			return err
 		}
 		// A rollback fails only if the transaction has ended or its connection is broken, which also ends it.
-		open := &transaction[*sql.Tx]{tx: tx, commit: tx.Commit, release: func() { _ = tx.Rollback() }}
-		statement, arguments := enterStatement(db, r)
-		return open, tx.QueryRowContext(ctx, statement, arguments...), nil
+		return &postgresSession[*sql.Tx]{tx, query, exec, tx.Commit, func() { _ = tx.Rollback() }}, nil
 	}
-	return &Guard{dialect: postgres[*sql.Tx]{start}}
+	return &Guard{dialect: postgres[*sql.Tx]{db, begin}}
 }
 
-type row interface{ Scan(into ...any) error }
+// withLiterals replaces up to nine parameters by their integers or strings.
+func withLiterals(statement string, arguments []any) string {
+	for at, argument := range arguments {
+		format := "%d"
+		if _, ok := argument.(string); ok {
+			// Hexadecimal digits are safe under every setting and client encoding.
+			format = "pg_catalog.convert_from(pg_catalog.decode('%x', 'hex'), 'UTF8')"
+		}
+		statement = strings.ReplaceAll(statement, fmt.Sprint("$", at+1), fmt.Sprintf(format, argument))
+	}
+	return statement
+}
+
+// The SQLSTATEs of the server.
+const (
+	divisionByZero         = "22012"
+	readOnlySQLTransaction = "25006"
+	inFailedTransaction    = "25P02"
+	invalidSchema          = "3F000"
+	serializationFailure   = "40001"
+	deadlockDetected       = "40P01"
+	insufficientPrivilege  = "42501"
+	undefinedFunction      = "42883"
+	lockNotAvailable       = "55P03"
+)
+
+// postgresSession is a library's transaction.
+type postgresSession[Tx any] struct {
+	tx      Tx
+	query   func(statement string, arguments ...any) row
+	exec    func(statement string, arguments ...any) error
+	commit  func() error
+	release func()
+}
 
 type postgres[Tx any] struct {
-	// start begins a transaction, and calls fencing.enter in it.
-	start func(ctx context.Context, r request, isolation sql.IsolationLevel) (*transaction[Tx], row, error)
+	source       any
+	beginSession func(ctx context.Context, r request) (*postgresSession[Tx], error)
 }
 
-func (postgres[Tx]) minLimit() time.Duration { return 100 * time.Millisecond }
+func (p postgres[Tx]) pool() any { return p.source }
+
+func (postgres[Tx]) minRunLimit() time.Duration { return minLimit }
 
 func (postgres[Tx]) isContention(err error) bool {
-	const serializationFailure, deadlockDetected = "40001", "40P01"
 	state := sqlState(err)
 	return state == serializationFailure || state == deadlockDetected
 }
 
-func (p postgres[Tx]) begin(ctx context.Context, r request) (*transaction[Tx], error) {
-	// The level is always explicit, because the database may have a stricter default.
-	raise, err := p.enter(ctx, r, sql.LevelReadCommitted)
-	if err != nil || r.isolation == sql.LevelDefault || r.isolation == sql.LevelReadCommitted {
-		return raise, err
-	}
-	// At stricter levels the snapshot is taken before the wait for the fence, and would miss the commits of earlier
-	// holders during that wait. So the raise is committed first. No earlier holder can commit after it.
-	err = raise.commit()
-	raise.release()
-	if err != nil {
-		return nil, err
-	}
-	return p.enter(ctx, r, r.isolation)
-}
+func (postgres[Tx]) isLockTimeout(err error) bool { return sqlState(err) == lockNotAvailable }
 
-func (p postgres[Tx]) enter(ctx context.Context, r request, isolation sql.IsolationLevel) (*transaction[Tx], error) {
-	open, result, err := p.start(ctx, r, isolation)
+func (postgres[Tx]) isForbiddenWrite(err error) bool { return sqlState(err) == readOnlySQLTransaction }
+
+func (p postgres[Tx]) begin(ctx context.Context, r request) (none Tx, _ *transaction, _ error) {
+	open := &transaction{}
+	if r.kind != fencedCall && !r.afterRaise {
+		// At stricter levels the snapshot is taken before the wait for the fence, and would miss the commits of earlier
+		// holders during that wait. So the raise is committed first. No earlier holder can commit after it.
+		open.onlyRaises = cmp.Or(r.isolation, sql.LevelReadCommitted) != sql.LevelReadCommitted
+		// The level is always explicit, because the database may have a stricter default.
+		r.isolation = sql.LevelReadCommitted
+	}
+	session, err := p.beginSession(ctx, r)
 	if err != nil {
-		return nil, err
+		return none, nil, err
 	}
-	var entered struct {
-		Status string `json:"status"`
-		Fence  int64  `json:"fence,string"`
-		WorkMs int64  `json:"work_ms"`
+	lock, finish := session.enter, session.leave
+	if r.kind == fencedCall {
+		lock, finish = session.start, session.finish
 	}
-	var report []byte
-	err = result.Scan(&report)
-	if err == nil {
-		err = json.Unmarshal(report, &entered)
-	}
-	if err == nil {
-		err = r.rejection(entered.Status, entered.Fence)
-	}
+	id, err := lock(r, open)
 	if err != nil {
-		open.release()
-		const invalidSchema, undefinedFunction, insufficientPrivilege = "3F000", "42883", "42501"
+		session.release()
 		if state := sqlState(err); state == invalidSchema || state == undefinedFunction || state == insufficientPrivilege {
 			err = fmt.Errorf("%w: %w", ErrNotSetUp, err)
 		}
-		return nil, err
+		return none, nil, err
 	}
-	open.workLimit = time.Duration(entered.WorkMs) * time.Millisecond
-	return open, nil
+	open.commit, open.release = session.commit, session.release
+	if !open.onlyRaises && r.kind != openCall {
+		open.commit = func() error { return finish(id) }
+		open.mayHaveCommitted = func(ctx context.Context) bool { return p.mayHaveCommitted(ctx, r, id) }
+	}
+	return session.tx, open, nil
 }
 
-// enterCall both locks the fence and sets the limits, so a client that pauses cannot hold the fence without a limit.
-const enterCall = "select fencing.enter($1, $2, $3, $4, $5)::text"
-
-func (r request) enterArguments() []any {
-	return []any{r.limit.Milliseconds(), r.lease.Domain, r.lease.Token, r.lease.Issuer, r.lease.Incarnation}
+func (p postgres[Tx]) mayHaveCommitted(ctx context.Context, r request, id string) bool {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	session, err := p.beginSession(ctx, r)
+	if err != nil {
+		return true
+	}
+	defer session.release()
+	var status string
+	err = session.query("select pg_catalog.pg_xact_status($1::text::xid8)", id).Scan(&status)
+	return err != nil || status != "aborted"
 }
 
-// enterStatement returns the call of fencing.enter in the form that takes one round trip. lib/pq prepares a statement
-// with parameters on every call. pgx caches statements by their text, so literals would fill its cache.
-func enterStatement(db *sql.DB, r request) (statement string, arguments []any) {
-	arguments = r.enterArguments()
-	if fmt.Sprintf("%T", db.Driver()) != "*pq.Driver" {
-		return enterCall, arguments
+// start locks the fence for Fenced, and returns the id of the transaction.
+func (s *postgresSession[Tx]) start(r request, open *transaction) (id string, err error) {
+	report, err := open.start(r, func() row { return s.query("select fencing.start($1, $2)", r.limit.Milliseconds(), r.leases()) })
+	return report.Transaction, err
+}
+
+// finish commits the transaction of start, unless the work has left it.
+func (s *postgresSession[Tx]) finish(id string) error {
+	err := s.exec("select fencing.finish($1)", id)
+	if sqlState(err) == inFailedTransaction {
+		return fmt.Errorf("sqlfence: the work ignored an error that aborted its transaction: return every error: %w", err)
 	}
-	// Hexadecimal digits are safe under every setting and client encoding.
-	const text = "pg_catalog.convert_from(pg_catalog.decode('%x', 'hex'), 'UTF8')"
-	return fmt.Sprintf("select fencing.enter(%d, "+text+", %d, "+text+", "+text+")::text", arguments...), nil
+	if err != nil {
+		return fmt.Errorf("sqlfence: the work must close its rows and leave its transaction open, but the check failed: %w", err)
+	}
+	return s.commit()
+}
+
+// enter locks the fence for Run and Open, and returns the id of the transaction. The same statement sets the limits, so
+// a client that pauses cannot hold the fence without one.
+func (s *postgresSession[Tx]) enter(r request, open *transaction) (id string, err error) {
+	var entered struct {
+		Status string `json:"status"`
+		Fence  int64  `json:"fence,string"`
+		Found  int64  `json:"found,string"`
+		WorkMs int64  `json:"work_ms"`
+	}
+	// The schemas of releases up to 0.3.0 omit this field.
+	entered.Found = r.lease.Token
+	var report []byte
+	err = s.query("select fencing.enter($1, $2, $3, $4, $5)::text, pg_catalog.pg_current_xact_id()::text",
+		r.limit.Milliseconds(), r.lease.Domain, r.lease.Token, r.lease.Issuer, r.lease.Incarnation).Scan(&report, &id)
+	if err == nil {
+		err = json.Unmarshal(report, &entered)
+	}
+	if err != nil {
+		return "", err
+	}
+	open.found, open.started, open.workLimit = entered.Found, time.Now(), time.Duration(entered.WorkMs)*time.Millisecond
+	return id, r.rejection(entered.Status, entered.Fence)
+}
+
+// leave commits the transaction of enter, unless the work has left it. The check needs no function of the schema.
+//
+// The commit decides after any other error. Work may leave its rows open, which only the commit of database/sql closes.
+// The check has no result to read for the same reason.
+func (s *postgresSession[Tx]) leave(id string) error {
+	if sqlState(s.exec("select 1 / (pg_catalog.pg_current_xact_id()::text = $1)::integer", id)) == divisionByZero {
+		return errors.New("sqlfence: a statement of the work ended the transaction early, and later writes may be " +
+			"committed without the fence: send no COMMIT or ROLLBACK in the work")
+	}
+	return s.commit()
 }
 
 func sqlState(err error) string {

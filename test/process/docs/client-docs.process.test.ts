@@ -54,7 +54,6 @@ await client.close();`;
 /** Pages whose current blocks run in other tests: those of each client, of the HTTP API, of the ORMs and of etcd. */
 const RUN_ELSEWHERE: Readonly<Record<string, string>> = {
   'clients/python/README.md': 'python',
-  'clients/go/README.md': 'go',
   'docs/http-api.md': 'sh',
   'docs/guards/orms.md': 'ts',
   'docs/guards/mysql-orms.md': 'ts',

@@ -1,19 +1,24 @@
-// client.process.test.ts appends the functions of the Go client's manual to this file, which has their imports and calls them.
+// manual.process.test.ts appends the functions of the Go client's manual to this file, which has their imports and calls them.
 package main
 
 import (
 	"context"
+	"database/sql"
 	"errors"
+	"log"
+	"net/http"
+	"net/http/httptest"
 	"os"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"fencepost.invalid/fencepost"
 	"fencepost.invalid/fencepost/fenceposttest"
+	"fencepost.invalid/fencepost/redisfence"
 	"fencepost.invalid/fencepost/sqlfence"
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/redis/go-redis/v9"
 	"gorm.io/driver/postgres"
 	"gorm.io/gorm"
 )
@@ -36,15 +41,41 @@ func TestManual(t *testing.T) {
 	must(err)
 	lease, err := client.Acquire(ctx, "stock", fencepost.Options{})
 	must(err)
-	must(sellWithPgx(ctx, pool, lease))
+	left, err := sellWithPgx(ctx, pool, lease)
+	if left != 998 {
+		t.Fatal(left, err)
+	}
 	must(sellWithGorm(ctx, db, lease))
 
-	var running atomic.Int64
-	must(bill(ctx, client, func(ctx context.Context, _ int, _ *fencepost.Lease) error {
-		if running.Add(1) == 64 {
-			leave()
+	plain, err := db.DB()
+	must(err)
+	service := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, request *http.Request) {
+		if err := serveSale(request, plain); err != nil {
+			t.Error(err)
 		}
-		<-ctx.Done()
-		return nil
 	}))
+	defer service.Close()
+	response, err := requestSale(ctx, service.URL, lease)
+	must(err)
+	response.Body.Close()
+
+	guard, err := newRedisGuard(os.Getenv("REDIS_ADDRESS"))
+	must(err)
+	if left, err := sellWithRedis(ctx, guard, lease); left != int64(4) {
+		t.Fatal(left, err)
+	}
+	must(lease.Release(ctx))
+	must(lead(ctx, client, plain))
+
+	go func() {
+		defer leave()
+		for due := 1; due > 0; time.Sleep(50 * time.Millisecond) {
+			if err := plain.QueryRow("select count(*) from invoices where not paid").Scan(&due); err != nil {
+				t.Error(err)
+				return
+			}
+		}
+	}()
+	plain.SetMaxOpenConns(8)
+	must(bill(ctx, client, plain))
 }

@@ -30,18 +30,24 @@ export class GoServers implements AsyncDisposable {
     return node;
   }
 
-  /** Starts PostgreSQL, and sets it up for the role `app` as the manual says. */
+  /** Starts PostgreSQL with the role `app`, but without the fencing schema. */
   async startPostgres(kind: PostgresKind) {
     const server = await PostgresServer.start(kind);
     this.#started.push(server);
-    const urlOf = (user: string): string => `postgres://${user}@127.0.0.1:${server.connection.port}/postgres`;
+    const urlOf = (user: string, database = 'postgres'): string =>
+      `postgres://${user}@127.0.0.1:${server.connection.port}/${database}?sslmode=disable`;
     const pool = server.pool();
     await pool.query(`create role app login; create role stranger login; ${LEDGER}; grant all on ledger to app`);
-    await this.#fencepost(`fence migrate --grant app --at ${urlOf('postgres')}`);
-    return { pool, app: `${urlOf('app')}?sslmode=disable`, stranger: `${urlOf('stranger')}?sslmode=disable` };
+    return {
+      pool,
+      app: urlOf('app'),
+      stranger: urlOf('stranger'),
+      owner: urlOf('postgres'),
+      fresh: urlOf('postgres', 'fresh'),
+    };
   }
 
-  /** Does the same for MariaDB or MySQL. */
+  /** Starts MariaDB or MySQL, and sets it up for the account `app`. */
   async #startMysql(kind: MariadbKind) {
     const server = await MariadbServer.start(kind);
     this.#started.push(server);
@@ -51,7 +57,12 @@ export class GoServers implements AsyncDisposable {
     );
     server.apply([LEDGER, ...accounts].join(';'));
     await this.#fencepost(`fence migrate --grant app@localhost --at mysql://root@${address}/app`);
-    return { app: `app@tcp(${address})/app`, stranger: `stranger@tcp(${address})/app` };
+    return {
+      app: `app@tcp(${address})/app`,
+      stranger: `stranger@tcp(${address})/app`,
+      owner: `root@tcp(${address})/app`,
+      fresh: `root@tcp(${address})/fresh`,
+    };
   }
 
   /** Starts the nodes with TLS. Returns the content of the variable `FENCEPOST_TEST_NODES`. */
@@ -82,8 +93,9 @@ export class GoServers implements AsyncDisposable {
   async describeDatabases(postgres: readonly PostgresKind[], mysql: readonly MariadbKind[]): Promise<object[]> {
     const databases = [];
     for (const kind of postgres) {
-      const { app, stranger } = await this.startPostgres(kind);
-      databases.push({ name: 'PostgreSQL', driver: 'postgres', app, stranger });
+      const { app, stranger, owner, fresh } = await this.startPostgres(kind);
+      await this.#fencepost(`fence migrate --grant app --at ${owner}`);
+      databases.push({ name: 'PostgreSQL', driver: 'postgres', app, stranger, owner, fresh });
     }
     for (const kind of mysql)
       databases.push({ name: kind.product, driver: 'mysql', ...(await this.#startMysql(kind)) });

@@ -86,6 +86,11 @@ export async function buildAdapter(): Promise<Temporary> {
   return built((folder) => run([...BUILD, join(folder, 'program'), './internal/conformance']));
 }
 
+/** Builds the adapter of docs/testing/guard-conformance.md. `path` is the executable. */
+export async function buildGuardAdapter(): Promise<Temporary> {
+  return built((folder) => run([...BUILD, join(folder, 'program'), './adapter'], DRIVER_TESTS));
+}
+
 /** Builds one `main.go`, which may import the client and `github.com/lib/pq`. `path` is the executable. */
 export async function buildProgram(source: string): Promise<Temporary> {
   return built(async (folder) => {

@@ -1,4 +1,5 @@
-// Package drivertest tests sqlfence against the servers that test/process/go/client.process.test.ts starts.
+// Package drivertest tests sqlfence against the servers that test/process/go/client.process.test.ts starts. It covers
+// Run, Open, and the Go-specific cases that the guard conformance suite lacks.
 package drivertest
 
 import (
@@ -24,6 +25,8 @@ type server struct {
 	// App connects as an account with only the grants of "fence migrate --grant", and those for the table ledger.
 	// Stranger connects as an account without grants.
 	App, Stranger string
+	// Owner connects as the superuser. Fresh does so to the database "fresh", which does not exist yet.
+	Owner, Fresh string
 }
 
 // database is one test's view of a server. The test has its own domain.
@@ -115,6 +118,18 @@ func (d *database) is(err, want error) {
 	if !errors.Is(err, want) {
 		d.Fatalf("got %v, want %v", err, want)
 	}
+}
+
+func (d *database) says(err error, message string) {
+	d.Helper()
+	if err == nil || !strings.Contains(err.Error(), message) {
+		d.Fatalf("got %v, want %s", err, message)
+	}
+}
+
+// deadlock returns a statement that fails with the error of a deadlock.
+func (d *database) deadlock() string {
+	return d.pick("do $$ begin raise sqlstate '40P01'; end $$", "signal sqlstate '40001' set mysql_errno = 1213")
 }
 
 func (d *database) pick(postgres, mysql string) string {

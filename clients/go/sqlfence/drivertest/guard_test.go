@@ -5,7 +5,6 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
-	"strings"
 	"testing"
 	"time"
 
@@ -33,23 +32,34 @@ func TestAStaleTokenWritesNothing(t *testing.T) {
 	})
 }
 
-func TestOtherRejectionsHaveTheirReason(t *testing.T) {
+func TestRunFailsIfAnOpenedFenceMovesBack(t *testing.T) {
 	onEachServer(t, func(d *database) {
+		d.is(d.guard.Open(context.Background(), d.lease(2)), nil)
+		owner, _ := d.open(d.Owner)
+		_, err := owner.Exec(fmt.Sprintf("update %s set token = token - 1 where domain = '%s'", d.pick("fencing.fence", "fencing_fence"), d.domain))
+		d.is(err, nil)
+		for _, d.guard.Isolation = range []sql.IsolationLevel{sql.LevelSerializable, sql.LevelDefault} {
+			d.says(d.run(d.lease(2), d.write("lost")), "moved back")
+		}
+		// An operator's reset looks the same, and must admit the lower token.
 		d.is(d.run(d.lease(1), d.write("a")), nil)
-		for reason, change := range map[string]func(*fencepost.LeaseInfo){
-			"issuer":      func(lease *fencepost.LeaseInfo) { lease.Issuer = `fencepost:o'th\er` },
-			"incarnation": func(lease *fencepost.LeaseInfo) { lease.Incarnation = "second" },
-			"jump":        func(lease *fencepost.LeaseInfo) { lease.Token *= 2 },
-		} {
-			lease := d.lease(1)
-			change(&lease)
-			err := d.run(lease, d.write(reason))
-			var rejected *sqlfence.RejectedError
-			if !errors.As(err, &rejected) || rejected.Reason != reason || errors.Is(err, sqlfence.ErrStale) {
-				d.Fatalf("got %v, want %s", err, reason)
+		d.is(d.run(d.lease(3), d.write("b")), nil)
+		d.expectLedger("a b")
+	})
+}
+
+func TestRunAcceptsASharedLeaseAndOpenRows(t *testing.T) {
+	onEachServer(t, func(d *database) {
+		shared := d.lease(1)
+		shared.Shared = true
+		d.is(d.run(shared, d.write("a")), nil)
+		if d.Driver != "mysql" {
+			for _, d.Driver = range []string{"postgres", "pgx"} {
+				_, d.guard = d.open(d.App)
+				d.is(d.run(shared, d.writeAnd("b", func(_ context.Context, tx *sql.Tx) error { return tx.QueryRow("select 1").Err() })), nil)
 			}
 		}
-		d.expectLedger("a")
+		d.expectLedger(d.pick("a b b", "a"))
 	})
 }
 
@@ -83,8 +93,7 @@ func TestFailedWorkLeavesNoWriteAndNoSetting(t *testing.T) {
 		}
 		before := settings()
 		failed := errors.New("the work failed")
-		ctx, cancel := context.WithCancelCause(context.Background())
-		defer cancel(nil)
+		var cancel context.CancelCauseFunc
 		for _, ending := range []struct {
 			work sqlfence.Work
 			want error
@@ -94,11 +103,20 @@ func TestFailedWorkLeavesNoWriteAndNoSetting(t *testing.T) {
 			{func(context.Context, *sql.Tx) error { panic(failed) }, failed},
 			{func(context.Context, *sql.Tx) error { cancel(fencepost.ErrLost); return nil }, fencepost.ErrLost},
 		} {
-			d.is(recovered(func() error { return d.guard.Run(ctx, d.lease(1), d.writeAnd("a", ending.work)) }), ending.want)
-			if after := settings(); after != before {
-				d.Fatalf("the settings changed from %s to %s", before, after)
+			work := d.writeAnd("a", ending.work)
+			var ctx context.Context
+			for _, call := range []func() error{
+				func() error { return d.guard.Fenced(ctx, d.lease(1), work) },
+				func() error { return d.guard.Run(ctx, d.lease(1), work) },
+			} {
+				ctx, cancel = context.WithCancelCause(context.Background())
+				d.is(recovered(call), ending.want)
+				cancel(nil)
+				if after := settings(); after != before {
+					d.Fatalf("the settings changed from %s to %s", before, after)
+				}
 			}
-			d.expectLedger("a")
+			d.expectLedger("a a")
 		}
 	})
 }
@@ -112,32 +130,15 @@ func recovered(call func() error) (err error) {
 	return call()
 }
 
-func TestWorkThatHangsDoesNotBlockTheSuccessor(t *testing.T) {
-	onEachServer(t, func(d *database) {
-		hanging := d.lease(1)
-		// The TTL is the default limit.
-		hanging.TTL = 6 * time.Second
-		err := d.run(hanging, d.writeAnd("a", func(ctx context.Context, _ *sql.Tx) error {
-			err := d.run(d.lease(2), d.write("b"))
-			// The server's timer may fire first. Work that returned before the client's timer would fail at the commit.
-			<-ctx.Done()
-			return err
-		}))
-		d.is(err, sqlfence.ErrWorkTimeout)
-		d.expectLedger("b")
-	})
-}
-
 func TestContentionIsRetriedFiveTimes(t *testing.T) {
 	onEachServer(t, func(d *database) {
-		deadlock := d.pick("do $$ begin raise sqlstate '40P01'; end $$", "signal sqlstate '40001' set mysql_errno = 1213")
 		for _, failures := range []int{4, 5} {
 			attempts := 0
 			err := d.run(d.lease(1), d.writeAnd(fmt.Sprint(failures), func(ctx context.Context, tx *sql.Tx) error {
 				if attempts++; attempts > failures {
 					return nil
 				}
-				_, err := tx.ExecContext(ctx, deadlock)
+				_, err := tx.ExecContext(ctx, d.deadlock())
 				return fmt.Errorf("wrapped: %w", err)
 			}))
 			if attempts != 5 || (err == nil) != (failures == 4) {
@@ -148,32 +149,12 @@ func TestContentionIsRetriedFiveTimes(t *testing.T) {
 	})
 }
 
-func TestWorkThatEndsTheTransactionFails(t *testing.T) {
-	onEachServer(t, func(d *database) {
-		if d.run(d.lease(1), d.writeAnd("a", func(_ context.Context, tx *sql.Tx) error { return tx.Rollback() })) == nil {
-			d.Fatal("a transaction that was rolled back counts as committed")
-		}
-		// PostgreSQL aborts a transaction at an error. MySQL does so only at a deadlock, for which the rollback stands.
-		err := d.run(d.lease(1), d.writeAnd("b", func(ctx context.Context, tx *sql.Tx) error {
-			tx.ExecContext(ctx, d.pick("select 1 / 0", "rollback"))
-			d.write("c")(ctx, tx)
-			return nil
-		}))
-		if err == nil {
-			d.Fatal("an aborted transaction counts as committed")
-		}
-		d.expectLedger("")
-	})
-}
-
 func TestMistakesAreExplained(t *testing.T) {
 	onEachServer(t, func(d *database) {
 		_, stranger := d.open(d.Stranger)
 		d.is(stranger.Open(context.Background(), d.lease(1)), sqlfence.ErrNotSetUp)
 		expect := func(lease fencepost.LeaseInfo, message string) {
-			if err := d.run(lease, d.write("a")); err == nil || !strings.Contains(err.Error(), message) {
-				d.Fatalf("got %v, want %s", err, message)
-			}
+			d.says(d.run(lease, d.write("a")), message)
 		}
 		expect(fencepost.LeaseInfo{Domain: d.domain, Token: base}, "needs a Domain")
 		d.guard.Isolation = sql.LevelReadUncommitted

@@ -1,7 +1,3 @@
-//go:build full
-
-// The tag keeps pgx and GORM out of the gate, because they are slow to compile.
-
 package drivertest
 
 import (
@@ -53,12 +49,27 @@ func testLibrary[Tx any](d *database, guard *sqlfence.GuardOf[Tx], exec func(tx 
 		d.Fatal("the handle has outlived its transaction")
 	}
 
+	for _, statement := range []string{"rollback", "commit", "commit and chain"} {
+		d.says(guard.Run(ctx, d.lease(2), func(_ context.Context, tx Tx) error { return exec(tx, statement) }), "ended the transaction early")
+	}
+	if d.Driver != "mysql" {
+		runs := 0
+		err := guard.Run(ctx, d.lease(2), func(_ context.Context, tx Tx) error {
+			runs++
+			d.is(exec(tx, "commit and chain"), nil)
+			return exec(tx, d.deadlock())
+		})
+		if err == nil || runs != 1 {
+			d.Fatalf("work that had committed ran %d times: %v", runs, err)
+		}
+	}
+
 	attempts := 0
 	d.is(write(ctx, 2, "b", func(tx Tx) error {
 		if attempts++; attempts > 1 {
 			return nil
 		}
-		return exec(tx, d.pick("do $$ begin raise sqlstate '40P01'; end $$", "signal sqlstate '40001' set mysql_errno = 1213"))
+		return exec(tx, d.deadlock())
 	}), nil)
 
 	// The server's limit is an hour, so only the client can free the fence for the successor.
@@ -82,6 +93,17 @@ func testLibrary[Tx any](d *database, guard *sqlfence.GuardOf[Tx], exec func(tx 
 	d.expectLedger("a b c d")
 }
 
+func TestLibrarySQL(t *testing.T) {
+	onEachServer(t, func(d *database) {
+		db, guard := d.open(d.App)
+		db.SetMaxOpenConns(1)
+		testLibrary(d, (*sqlfence.GuardOf[*sql.Tx])(guard), func(tx *sql.Tx, statement string) error {
+			_, err := tx.Exec(statement)
+			return err
+		})
+	})
+}
+
 func TestLibraryPgx(t *testing.T) {
 	onEachServer(t, func(d *database) {
 		if d.Driver == "mysql" {
@@ -95,16 +117,6 @@ func TestLibraryPgx(t *testing.T) {
 			_, err := tx.Exec(ctx, statement)
 			return err
 		})
-
-		for _, statement := range []string{"rollback", "commit"} {
-			err := sqlfence.Pgx(pool).Run(ctx, d.lease(3), func(ctx context.Context, tx pgx.Tx) error {
-				_, err := tx.Exec(ctx, statement)
-				return err
-			})
-			if err == nil || !strings.Contains(err.Error(), "ended the transaction early") {
-				d.Fatalf("got %v after a %s of the work", err, statement)
-			}
-		}
 
 		connect := func(source string) *sqlfence.GuardOf[pgx.Tx] {
 			conn, err := pgx.Connect(ctx, source)
@@ -166,19 +178,26 @@ type otherDialector struct{ gorm.Dialector }
 
 func (otherDialector) Name() string { return "sqlite" }
 
+func (d *database) openGorm(prepare bool) *gorm.DB {
+	dialector := postgres.Open(d.App)
+	if d.Driver == "mysql" {
+		dialector = mysql.Open(d.App)
+	}
+	db, err := gorm.Open(dialector, &gorm.Config{PrepareStmt: prepare, Logger: logger.Discard})
+	d.is(err, nil)
+	pool, err := db.DB()
+	d.is(err, nil)
+	d.Cleanup(func() { pool.Close() })
+	return db
+}
+
 func TestLibraryGorm(t *testing.T) {
 	onEachServer(t, func(d *database) {
 		for _, prepare := range []bool{false, true} {
 			d.domain = fmt.Sprint(d.T.Name(), "/", prepare)
-			dialector := postgres.Open(d.App)
-			if d.Driver == "mysql" {
-				dialector = mysql.Open(d.App)
-			}
-			db, err := gorm.Open(dialector, &gorm.Config{PrepareStmt: prepare, Logger: logger.Discard})
-			d.is(err, nil)
+			db := d.openGorm(prepare)
 			pool, err := db.DB()
 			d.is(err, nil)
-			defer pool.Close()
 			pool.SetMaxOpenConns(1)
 			guard, err := sqlfence.Gorm(db)
 			d.is(err, nil)
@@ -193,18 +212,21 @@ func TestLibraryGorm(t *testing.T) {
 						d.is(nested.Create(&ledger{d.domain, "nested"}).Error, nil)
 						return failed
 					}), failed)
-					d.is(tx.Session(&gorm.Session{NewDB: true, PrepareStmt: prepare}).Create(&ledger{d.domain, "f"}).Error, nil)
+					d.is(tx.Session(&gorm.Session{NewDB: true, PrepareStmt: true}).Create(&ledger{d.domain, "f"}).Error, nil)
 					if tx.Connection(func(other *gorm.DB) error { return other.Create(&ledger{d.domain, "unfenced"}).Error }) == nil {
 						d.Error("the work got a connection outside its transaction")
 					}
+					_, err := tx.ConnPool.ExecContext(ctx, "insert into ledger values ('"+d.domain+"', 'g')")
+					d.is(err, nil)
 					return result
 				}), result)
 			}
-			d.expectLedger("a b c d e ehook f fhook")
+			d.expectLedger("a b c d e ehook f fhook g")
 			// The caller's own handle still uses the pool.
 			d.is(db.Exec("select 1").Error, nil)
+			d.is(db.Session(&gorm.Session{PrepareStmt: true}).Exec("select 1").Error, nil)
 
-			db.Dialector = otherDialector{dialector}
+			db.Dialector = otherDialector{db.Dialector}
 			if _, err := sqlfence.Gorm(db); err == nil || !strings.Contains(err.Error(), `"sqlite"`) {
 				d.Fatalf("got %v for another dialector", err)
 			}

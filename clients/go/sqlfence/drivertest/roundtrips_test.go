@@ -72,7 +72,7 @@ func TestRoundTrips(t *testing.T) {
 		connector, err := pq.NewConnector(d.App)
 		d.is(err, nil)
 		connector.Dialer(&sent)
-		expect(sqlfence.Postgres, connector, 4)
-		expect(sqlfence.Postgres, otherDriver{connector}, 5)
+		expect(sqlfence.Postgres, connector, 5)
+		expect(sqlfence.Postgres, otherDriver{connector}, 6)
 	})
 }

@@ -1,0 +1,180 @@
+package sqlfence
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"fencepost.invalid/fencepost/internal/fences"
+)
+
+const (
+	maxAttempts = 5
+	// backoff is the longest pause before the second attempt. It doubles with each further attempt.
+	backoff = 10 * time.Millisecond
+	// timerSkew is the time by which the server's timer may be ahead, because it starts before its response arrives.
+	timerSkew = 50 * time.Millisecond
+)
+
+// The tokens of Fenced and of Open belong to the process, because many programs create a guard for each call.
+var committed, opened fences.Memory
+
+var errRaisedAgain = errors.New("sqlfence: the fence changed again after its raise")
+
+// workOn is the key under which the context of a work holds the context of its transaction.
+type workOn struct{ pool any }
+
+// call is one call of Fenced, Run or Open. docs/internals/fenced.md specifies its steps.
+type call[Tx any] struct {
+	request
+	dialect dialect[Tx]
+	work    func(context.Context, Tx) error
+}
+
+func (g *GuardOf[Tx]) call(ctx context.Context, kind callKind, lease Lease, work func(context.Context, Tx) error) error {
+	request, err := g.request(kind, lease.Info())
+	if err != nil {
+		return err
+	}
+	// The inner transaction could wait for the outer one, and would commit even if that one failed.
+	if outer, ok := ctx.Value(workOn{g.dialect.pool()}).(context.Context); ok && outer.Err() == nil && kind == fencedCall {
+		return errNested
+	}
+	c := call[Tx]{request, g.dialect, work}
+	for attempt := 1; ; attempt++ {
+		worked, err := c.attempt(ctx)
+		if err == nil || !c.mayRepeat(ctx, err, worked) {
+			return withCause(ctx, err)
+		}
+		if attempt == maxAttempts {
+			if kind == fencedCall && worked == nil {
+				err = fmt.Errorf("sqlfence: other transactions blocked the fence of %s in %d attempts of up to %v: "+
+					"try again, or raise the guard's Limit: %w", c.lease.Domain, attempt, c.limit, err)
+			}
+			return withCause(ctx, err)
+		}
+		time.Sleep(rand.N(backoff << (attempt - 1)))
+	}
+}
+
+func (c call[Tx]) mayRepeat(ctx context.Context, err error, worked *transaction) bool {
+	if errors.Is(err, ErrWorkTimeout) {
+		return false
+	}
+	if c.kind == fencedCall && (err == errRaisedAgain || c.dialect.isLockTimeout(err)) {
+		// MySQL's DDL commits before it waits for a lock, so work that timed out may have committed.
+		return worked == nil
+	}
+	return c.dialect.isContention(err) && (worked == nil || worked.mayHaveCommitted == nil || !worked.mayHaveCommitted(ctx))
+}
+
+// attempt returns the transaction of the work, or nil if the work has not begun.
+func (c call[Tx]) attempt(ctx context.Context) (worked *transaction, err error) {
+	for _, c.afterRaise = range []bool{false, true} {
+		if worked, err = c.transact(ctx); worked != nil || err != nil {
+			return worked, err
+		}
+	}
+	return nil, errRaisedAgain
+}
+
+func (c call[Tx]) transact(parent context.Context) (worked *transaction, err error) {
+	ctx, cancel := context.WithCancelCause(parent)
+	defer cancel(nil)
+	ctx = context.WithValue(ctx, workOn{c.dialect.pool()}, ctx)
+	tx, open, err := c.dialect.begin(ctx, c.request)
+	if err != nil {
+		return nil, err
+	}
+	defer open.release()
+	if err := c.checkFence(open); err != nil {
+		return nil, err
+	}
+	if !open.onlyRaises {
+		worked = open
+		if c.kind == fencedCall {
+			// An earlier transaction has committed the raise, so it stays even if the work fails.
+			c.remember(open)
+		}
+		// Asking the parent makes the context of a lease read the clock.
+		if err := cmp.Or(c.runWork(ctx, cancel, tx, open), parent.Err()); err != nil {
+			return worked, err
+		}
+	}
+	if err = open.commit(); err == nil {
+		c.remember(open)
+	}
+	return worked, err
+}
+
+// store identifies the database of a call of Fenced. A single connection does not outlive a failover.
+func (c call[Tx]) store(open *transaction) any {
+	if _, ok := c.dialect.pool().(*unpooled); ok {
+		return open.database
+	}
+	return c.dialect.pool()
+}
+
+func (c call[Tx]) remember(open *transaction) {
+	switch c.kind {
+	case fencedCall:
+		committed.Remember(c.store(open), c.lease)
+	case openCall:
+		opened.Remember(c.dialect.pool(), c.lease)
+	}
+}
+
+// checkFence fails if the fence has moved back. The fence is locked, so no concurrent call can have raised it since.
+func (c call[Tx]) checkFence(open *transaction) error {
+	var reached int64
+	// Only the opened lease counts, because Run must accept lower tokens after an operator's reset.
+	if c.kind != openCall && opened.Reached(c.dialect.pool(), c.lease) == c.lease.Token {
+		reached = c.lease.Token
+	}
+	if c.kind == fencedCall {
+		reached = max(reached, committed.Reached(c.store(open), c.lease))
+	}
+	if open.found < reached {
+		return fences.MovedBack(ErrMovedBack, c.lease.Domain, reached, open.found)
+	}
+	return nil
+}
+
+func (c call[Tx]) runWork(ctx context.Context, cancel context.CancelCauseFunc, tx Tx, open *transaction) error {
+	// The timer rolls the transaction back even if the work ignores its context.
+	timer := time.AfterFunc(open.workLimit-time.Since(open.started), func() { cancel(ErrWorkTimeout) })
+	defer timer.Stop()
+	err := c.work(ctx, tx)
+	elapsed := time.Since(open.started)
+	// The server has the same limit. Only the clock of Fenced is sure to start first.
+	late := elapsed >= open.workLimit || err != nil && c.kind != fencedCall && nearLimit(elapsed, open.workLimit)
+	if !timer.Stop() || late {
+		timedOut := fmt.Errorf("%w: it had %v of a Limit of %v; shorten the work, or raise the guard's Limit, whose "+
+			"default is the lease's TTL", ErrWorkTimeout, open.workLimit, c.limit)
+		if err != nil {
+			timedOut = fmt.Errorf("%w; the work returned: %w", timedOut, err)
+		}
+		return timedOut
+	}
+	if c.readOnly() && c.dialect.isForbiddenWrite(err) {
+		return fmt.Errorf("sqlfence: %s: %w", fences.SharedLease, err)
+	}
+	return err
+}
+
+// nearLimit reports whether the server's timer may have ended the work. The margin shrinks with a short limit, which it
+// would otherwise cover entirely.
+func nearLimit(elapsed, workLimit time.Duration) bool {
+	return elapsed >= workLimit-min(timerSkew, workLimit/4)
+}
+
+// withCause adds the reason why ctx has ended, such as the loss of a lease. Drivers report only a cancelled statement.
+func withCause(ctx context.Context, err error) error {
+	if cause := context.Cause(ctx); err != nil && cause != nil && !errors.Is(err, cause) {
+		return fmt.Errorf("%w: %w", cause, err)
+	}
+	return err
+}

@@ -1,0 +1,68 @@
+package sqlfence
+
+import (
+	"context"
+	"encoding/json"
+	"strconv"
+	"time"
+)
+
+// dialect is the part of a guard that depends on the server and the library.
+type dialect[Tx any] interface {
+	// pool returns a comparable value that is equal for all guards of one pool.
+	pool() any
+	minRunLimit() time.Duration
+	// begin starts a transaction, checks and locks the fence, and sets the time limits. The transaction is rolled back
+	// when ctx ends.
+	begin(ctx context.Context, request request) (Tx, *transaction, error)
+	// isContention reports whether the server aborted a transaction that may succeed if it is repeated.
+	isContention(err error) bool
+	isLockTimeout(err error) bool
+	// isForbiddenWrite reports whether a read-only transaction tried to write.
+	isForbiddenWrite(err error) bool
+}
+
+// transaction is a transaction whose token was accepted.
+type transaction struct {
+	// found is the token of the fence before the transaction, or 0.
+	found int64
+	// database is equal for a database and its replicas. Only Fenced has it.
+	database string
+	// onlyRaises says that the work must wait for the next transaction, whose snapshot follows the raise.
+	onlyRaises bool
+	// workLimit is the share of the limit that the client must enforce itself. It counts from started.
+	workLimit time.Duration
+	started   time.Time
+	commit    func() error
+	// release rolls the transaction back unless it has committed, and gives up its connection.
+	release func()
+	// mayHaveCommitted asks the server after the release. It is nil if the server cannot tell.
+	mayHaveCommitted func(context.Context) bool
+}
+
+type row interface{ Scan(into ...any) error }
+
+// startReport is the result of fencing.start and fencing_start.
+type startReport struct {
+	Status, Database, Transaction, Cancel string
+	Fences                                [1]string
+	Waited                                int64
+}
+
+// start sends the first statement of Fenced, and applies its result.
+func (t *transaction) start(r request, send func() row) (report startReport, err error) {
+	sent := time.Now()
+	var text []byte
+	if err = send().Scan(&text); err != nil {
+		return report, err
+	}
+	if err = json.Unmarshal(text, &report); err != nil {
+		return report, err
+	}
+	if t.found, err = strconv.ParseInt(report.Fences[0], 10, 64); err != nil {
+		return report, err
+	}
+	t.database, t.onlyRaises = report.Database, report.Status == "raised"
+	t.started, t.workLimit = sent.Add(time.Duration(report.Waited)*time.Millisecond), r.limit.Truncate(time.Millisecond)
+	return report, r.rejection(report.Status, t.found)
+}

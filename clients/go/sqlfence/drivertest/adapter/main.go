@@ -1,0 +1,139 @@
+// Command adapter runs the Go guards for the suite in docs/testing/guard-conformance.md.
+package main
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log"
+	"net/http"
+	"os"
+	"strings"
+	"sync"
+	"time"
+
+	"fencepost.invalid/fencepost"
+	"fencepost.invalid/fencepost/redisfence"
+	"fencepost.invalid/fencepost/sqlfence"
+)
+
+type command struct {
+	ID, Target, LimitMs, Preload int64
+	Op, Isolation, URL, Script   string
+	Lease                        map[string]string
+	Acquire                      struct {
+		Domain string
+		TTLMs  int64
+		Shared bool
+	}
+	Steps    []step
+	Commands []redisfence.Command
+	Keys     []string
+	Args     []any
+	sqlfence.Migration
+}
+
+type message map[string]any
+
+var (
+	client  = must(fencepost.NewClient(fencepost.Config{}))
+	library = os.Getenv("GUARD_LIBRARY")
+	fenced  = connect(os.Getenv("GUARD_URL"))
+	output  = log.New(os.Stdout, "", 0)
+	// resumes has a channel for each command that has waited.
+	resumes sync.Map
+)
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		log.Fatal(err)
+	}
+	return value
+}
+
+func write(m message) { output.Printf("%s", must(json.Marshal(m))) }
+
+func main() {
+	write(message{"event": "ready"})
+	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
+		var c command
+		must(0, json.Unmarshal(lines.Bytes(), &c))
+		go func() {
+			response := message{"id": c.ID}
+			if err := c.perform(context.Background(), response); err != nil {
+				response["error"], response["message"] = kindOf(err), err.Error()
+			}
+			write(response)
+		}()
+	}
+}
+
+func (c command) perform(ctx context.Context, response message) error {
+	switch c.Op {
+	case "resume":
+		resume, _ := resumes.Load(c.Target)
+		close(resume.(chan struct{}))
+		return nil
+	case "migrate":
+		db := openDB(c.URL)
+		defer db.Close()
+		return sqlfence.Migrate(ctx, db, c.Migration)
+	}
+	lease, err := c.lease(ctx)
+	if err != nil {
+		return err
+	}
+	switch c.Op {
+	case "fenced", "redis":
+		response["value"], err = fenced(ctx, c, lease)
+	case "headers":
+		header, fields := http.Header{}, message{}
+		err = lease.Info().SetHeaders(header)
+		for name := range header {
+			fields[strings.ToLower(name)] = header.Get(name)
+		}
+		response["lease"] = fields
+	default:
+		err = fmt.Errorf("unknown operation %q", c.Op)
+	}
+	return err
+}
+
+func (c command) lease(ctx context.Context) (sqlfence.Lease, error) {
+	if c.Lease == nil {
+		options := fencepost.Options{TTL: time.Duration(c.Acquire.TTLMs) * time.Millisecond, Shared: c.Acquire.Shared}
+		return client.Acquire(ctx, c.Acquire.Domain, options)
+	}
+	header := http.Header{}
+	for name, value := range c.Lease {
+		header.Set(name, value)
+	}
+	return fencepost.LeaseFromHeaders(header)
+}
+
+// wait ignores the context, as careless work does.
+func (c command) wait() {
+	resume := make(chan struct{})
+	if _, repeated := resumes.LoadOrStore(c.ID, resume); !repeated {
+		write(message{"event": "waiting", "target": c.ID})
+		<-resume
+	}
+}
+
+func kindOf(err error) string {
+	switch {
+	case err == errOwn:
+		return "work"
+	case errors.Is(err, sqlfence.ErrStale), errors.Is(err, redisfence.ErrStale):
+		return "stale"
+	case errors.As(err, new(*sqlfence.RejectedError)), errors.As(err, new(*redisfence.RejectedError)):
+		return "rejected"
+	case errors.Is(err, sqlfence.ErrMovedBack), errors.Is(err, redisfence.ErrMovedBack):
+		return "moved_back"
+	case errors.Is(err, sqlfence.ErrWorkTimeout):
+		return "limit"
+	}
+	return "failed"
+}

@@ -1,0 +1,92 @@
+package main
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"time"
+
+	"fencepost.invalid/fencepost/sqlfence"
+)
+
+type step struct {
+	Read, Increment    int64
+	SQL, Swallow, Busy string
+	Commit, Wait, Fail bool
+}
+
+type counter struct{ ID, N int64 }
+
+func (c *counter) query() string { return fmt.Sprint("select n from counters where id = ", c.ID) }
+
+func (c *counter) update() string {
+	return fmt.Sprintf("update counters set n = %d where id = %d", c.N, c.ID)
+}
+
+// handle is a library's transaction.
+type handle struct {
+	load, save func(*counter) error
+	exec       func(statement string) error
+	commit     func() error
+}
+
+var errOwn = errors.New("the work failed")
+
+var levels = map[string]sql.IsolationLevel{
+	"read committed":  sql.LevelReadCommitted,
+	"repeatable read": sql.LevelRepeatableRead,
+	"serializable":    sql.LevelSerializable,
+}
+
+// runSteps creates a guard for each call, as the manual does.
+func runSteps[Tx any](newGuard func() *sqlfence.GuardOf[Tx], preload func(*counter) error, wrap func(context.Context, Tx) handle) operation {
+	return func(ctx context.Context, c command, lease sqlfence.Lease) (any, error) {
+		if c.Preload != 0 {
+			must(0, preload(&counter{ID: c.Preload}))
+			c.wait()
+		}
+		guard := newGuard()
+		guard.Limit, guard.Isolation = time.Duration(c.LimitMs)*time.Millisecond, levels[c.Isolation]
+		return sqlfence.FencedValue(ctx, guard, lease, func(ctx context.Context, tx Tx) (any, error) {
+			return c.work(wrap(ctx, tx))
+		})
+	}
+}
+
+func (c command) work(tx handle) (value any, err error) {
+	for _, step := range c.Steps {
+		switch {
+		case step.Read != 0:
+			row := counter{ID: step.Read}
+			err = tx.load(&row)
+			value = row.N
+		case step.Increment != 0:
+			row := counter{ID: step.Increment}
+			if err = tx.load(&row); err == nil {
+				row.N++
+				err = tx.save(&row)
+			}
+		case step.SQL != "":
+			err = tx.exec(step.SQL)
+		case step.Swallow != "":
+			_ = tx.exec(step.Swallow)
+		case step.Busy != "":
+			for ; err == nil; time.Sleep(50 * time.Millisecond) {
+				err = tx.exec(step.Busy)
+			}
+		case step.Commit:
+			err = tx.commit()
+		case step.Wait:
+			c.wait()
+		case step.Fail:
+			err = errOwn
+		default:
+			panic("unknown step")
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return value, nil
+}
