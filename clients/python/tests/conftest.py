@@ -65,3 +65,10 @@ def suspend(monkeypatch):
     real, skipped = _clock.now, []
     monkeypatch.setattr(_clock, "now", lambda: real() + sum(skipped))
     return skipped.append
+
+
+@pytest.fixture
+def warned(caplog):
+    """Returns a function that counts a text in the warnings that a guard gives once for each process."""
+    fencepost._guard.support.warn_once.cache_clear()
+    return lambda text: caplog.text.count(text)

@@ -1,4 +1,4 @@
-"""Runs each Python block of the README as a program, or with pytest."""
+"""Runs each Python block of the README as a program, or with pytest. The first one prepares the database."""
 
 import os
 import re
@@ -6,13 +6,17 @@ import subprocess
 import sys
 from pathlib import Path
 
+import psycopg
 import pytest
 from support import ENDPOINTS, LIMIT, SERVERS
 
 BLOCKS = re.findall(r"^```python\n(.*?)^```$", (Path(__file__).parents[1] / "README.md").read_text(), re.M | re.S)
 OUTPUTS = [
-    r"working under token \d{16}\n",
-    r"working under token \d{16}\n",
+    r"",
+    r"balance \d+0 under token \d{16}\n",
+    r"balance \d+0\n",
+    r"\[\d+\]\n\d+\n",
+    r"balance \d+0\n",
     r"",
     r"(job \d under token \d{16}\n){3}no leader\n",
     r"accounts/a\naccounts/b\naccounts/a went to .+\n",
@@ -25,6 +29,12 @@ OUTPUTS = [
 def test_block(code, output, tmp_path):
     database = {f"PG{name.upper()}": str(value) for name, value in SERVERS["postgres"].items()}
     environment = {**os.environ, **database, "FENCEPOST_ENDPOINTS": ENDPOINTS}
+    environment["REDIS_URL"] = f"redis://127.0.0.1:{SERVERS['redis']}"
+    if "migrate" not in code:
+        environment["PGUSER"] = "app"
+    # One block starts its own cluster, and a fence accepts only one.
+    with psycopg.connect("postgresql://{user}@{host}:{port}/{database}".format(**SERVERS["postgres"])) as db:
+        db.execute("delete from fencing.fence where domain = 'account'")
     program, runner = tmp_path / "program.py", []
     program.write_text(code)
     if "def test_" in code:

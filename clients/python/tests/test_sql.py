@@ -1,11 +1,10 @@
-"""The transaction helper with every supported library, against real PostgreSQL and MariaDB."""
+"""`fence` and `fence_async` with every supported library, against real PostgreSQL and MariaDB."""
 
 import asyncio
 import contextlib
 from datetime import timedelta
 
 import asyncpg
-import django.conf
 import django.db.transaction
 import django.test
 import psycopg
@@ -13,32 +12,20 @@ import psycopg2
 import pymysql
 import pytest
 import sqlalchemy
+from databases import POSTGRES as DSN
 from sqlalchemy import orm
 from sqlalchemy.ext import asyncio as sqlalchemy_async
 from support import SERVERS, until
 
 import fencepost
 
-PG, MY = SERVERS["postgres"], SERVERS["mariadb"]
-DSN = "postgresql://{user}@{host}:{port}/{database}".format(**PG)
+MY = SERVERS["mariadb"]
 URLS = {
     "asyncpg": DSN.replace(":", "+asyncpg:", 1),
     "psycopg": DSN.replace(":", "+psycopg:", 1),
     "psycopg2": DSN.replace(":", "+psycopg2:", 1),
     "mariadb": "mysql+pymysql://{user}@{host}:{port}/{database}".format(**MY),
 }
-
-
-def django_database(engine, server):
-    fields = {"NAME": "database", "USER": "user", "HOST": "host", "PORT": "port"}
-    return {"ENGINE": f"django.db.backends.{engine}", **{key: server[name] for key, name in fields.items()}}
-
-
-pymysql.install_as_MySQLdb()
-django.conf.settings.configure(
-    DATABASES={"default": django_database("postgresql", PG), "mariadb": django_database("mysql", MY)}
-)
-django.setup()
 
 
 def engine_of(url, autocommit, create=sqlalchemy.create_engine):
@@ -159,7 +146,7 @@ class Ledger:
 
 
 @pytest.mark.parametrize("writer", WRITERS)
-def test_a_stale_write_is_rejected(client, domain, writer):
+def test_a_stale_token_and_autocommit_are_rejected(client, domain, writer):
     ledger = Ledger(writer)
     with client.lease(domain) as old:
         ledger.write(old)
@@ -168,19 +155,11 @@ def test_a_stale_write_is_rejected(client, domain, writer):
         with pytest.raises(fencepost.StaleTokenError, match=str(old.token)) as caught:
             ledger.write(old)
         ledger.write(new)
+        # An earlier transaction on the same connection must leave no mark behind.
+        with pytest.raises(fencepost.NoTransactionError):
+            ledger.write(new, autocommit=True)
     assert caught.value.reason == "stale"
     assert ledger.tokens(domain) == [old.token, new.token, new.token]
-
-
-@pytest.mark.parametrize("writer", WRITERS)
-def test_autocommit_is_rejected(client, domain, writer):
-    ledger = Ledger(writer)
-    with client.lease(domain) as lease:
-        # An earlier transaction on the same connection must leave no mark behind.
-        ledger.write(lease)
-        with pytest.raises(fencepost.NoTransactionError):
-            ledger.write(lease, autocommit=True)
-    assert ledger.tokens(domain) == [lease.token]
 
 
 @pytest.mark.parametrize("writer", [name for name in WRITERS if not name.startswith(("MariaDB", "asyncpg"))])
@@ -301,6 +280,55 @@ def test_a_paused_holder_cannot_block_its_successor(client, domain):
 def test_a_database_without_the_functions(client, domain, connect):
     with connect() as db, pytest.raises(fencepost.FenceSetupError, match="fence migrate"):
         fencepost.fence(db, client.acquire(domain))
+
+
+def test_a_block_after_a_query_gets_a_warning(client, domain, warned):
+    with psycopg.connect(DSN) as db:
+        for expected in 0, 1, 1:
+            with client.lease(domain) as lease, db.transaction():
+                fencepost.fence(db, lease)
+            assert warned("called in a savepoint") == expected
+            db.execute("select 1")
+
+
+def test_a_nested_block_of_asyncpg_gets_a_warning(client, domain, warned):
+    async def main():
+        async with asyncpg.create_pool(DSN, min_size=1) as pool, pool.acquire() as db:
+            for expected, inner in enumerate([contextlib.nullcontext, db.transaction]):
+                with client.lease(domain) as lease:
+                    async with db.transaction(), inner():
+                        await fencepost.fence_async(db, lease)
+                assert warned("called in a savepoint") == expected
+
+    asyncio.run(main())
+
+
+def test_a_second_bind_gets_a_warning(client, domain, warned):
+    with orm.Session(engine_of(URLS["psycopg"], False)) as session:
+        fencepost.fence(session, client.acquire(domain))
+        assert not warned("default bind")
+        session.connection({"bind": engine_of(URLS["mariadb"], False)})
+        assert warned("default bind")
+
+
+def test_mariadb_keeps_the_transaction_and_warns(client, domain, warned):
+    class Entry(orm.declarative_base()):
+        __tablename__ = "ledger"
+        token = sqlalchemy.Column(sqlalchemy.BigInteger, primary_key=True)
+        domain = sqlalchemy.Column(sqlalchemy.Text)
+
+    with client.lease(domain) as old:
+        pass
+    with client.lease(domain) as new, orm.Session(engine_of(URLS["mariadb"], False)) as session:
+        fencepost.fence(session, new)
+        session.add(entry := Entry(token=new.token, domain=domain))
+        with pytest.raises(fencepost.StaleTokenError), session.begin_nested():
+            fencepost.fence(session, old)
+        session.commit()
+        assert Ledger("MariaDB PyMySQL").tokens(domain) == [entry.token]
+        fencepost.fence(session, new, limit=5)
+    assert warned("ignores limit")
+    assert list(map(warned, ["open for writes", "called in a savepoint", "loaded before fence"])) == [1, 1, 1]
 
 
 def test_unsuitable_arguments(client, domain):

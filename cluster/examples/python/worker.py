@@ -12,15 +12,14 @@ import fencepost
 def work(db, lease, steps):
     """Returns whether every step was written."""
     try:
-        with db.transaction():
-            fencepost.fence(db, lease)  # Raise the fence before any read, to lock out earlier holders.
+        with fencepost.fenced(db, lease):
+            pass  # An empty block raises the fence, which locks earlier holders out at once.
         for step in range(1, steps + 1):
             if not lease.is_held():
                 return False
             print(f"step {step} under token {lease.token}")
             time.sleep(1)  # Your work. A pause can follow any check of the lease, so the database decides.
-            with db.transaction():
-                fencepost.fence(db, lease)
+            with fencepost.fenced(db, lease):
                 db.execute(
                     "insert into ledger (domain, token, worker, step) values (%s, %s, 'python', %s)",
                     (lease.domain, lease.token, step),
@@ -48,7 +47,7 @@ def main(args):
             lease.check()
             print(f"releasing {domain}")
             return 0 if done else 3
-    except fencepost.LeaseLostError:
+    except (fencepost.LeaseLostError, fencepost.WorkTimeoutError):
         print(f"lost {domain}")
         return 3
     except (fencepost.NotGrantedError, fencepost.InvalidOptionsError) as error:

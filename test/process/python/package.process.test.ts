@@ -41,7 +41,9 @@ describe.concurrent('the installed wheel', () => {
     const missing = pythonMissing ?? serversMissing;
     if (missing !== undefined) context.skip(missing);
     await using installed = await installedWheel('requirements-oldest.txt');
-    const ignored = ['sql', 'readme', 'patches', 'servers'].map((name) => `--ignore=tests/test_${name}.py`);
+    const ignored = ['sql', 'fenced', 'redis', 'readme', 'patches', 'servers'].map(
+      (name) => `--ignore=tests/test_${name}.py`,
+    );
     expect(await pytest(installed.python, ...ignored)).toMatch(PASSED);
   });
 
@@ -67,7 +69,7 @@ describe.concurrent('the installed wheel', () => {
       python3 -m venv venv
       . venv/bin/activate
       ${install.replace('/path/to/fencepost', '$PWD')}
-      pip install pytest 'psycopg[binary]'`;
+      pip install pytest redis 'psycopg[binary]'`;
     await output(['sh', '-ec', script], home);
     const files = ['readme', 'client', 'pipeline'].map((name) => `tests/test_${name}.py`);
     expect(await pytest(join(home, 'venv/bin/python'), ...files)).toMatch(PASSED);

@@ -5,6 +5,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { MARIADB, type MariadbKind, MariadbServer } from '../../servers/mariadb.js';
 import { POSTGRES, type PostgresKind, PostgresServer } from '../../servers/postgres.js';
+import { RedisCluster } from '../../servers/redis-cluster.js';
+import { REDIS } from '../../servers/redis.js';
 import { until } from '../../support/until.js';
 import { ProcessCluster } from '../harness/cluster.js';
 import { commandOf, ROOT } from '../harness/package.js';
@@ -18,7 +20,7 @@ const mariadb = MARIADB.find(({ program }) => program !== undefined);
 
 /** Why the servers cannot run, or undefined if they can. */
 export const serversMissing =
-  postgres && mariadb ? undefined : 'needs apt-get install postgresql mariadb-server, npm ci --prefix test/servers';
+  postgres && mariadb ? REDIS.missing : 'needs apt-get install postgresql mariadb-server, npm ci --prefix test/servers';
 
 /** Starts the servers, adds them to `started`, and returns the value of the variable `TEST_SERVERS`. */
 export async function startServers(started: AsyncDisposable[]): Promise<string> {
@@ -26,6 +28,8 @@ export async function startServers(started: AsyncDisposable[]): Promise<string> 
   const secrets = await mkdtemp(join(tmpdir(), 'fencepost-secrets-'));
   started.push({ [Symbol.asyncDispose]: () => rm(secrets, { recursive: true, force: true }) });
   const databases = { postgres: await startPostgres(postgres, started), mariadb: await startMariadb(mariadb, started) };
+  const redis = await RedisCluster.start(REDIS, ['--appendonly', 'yes', '--appendfsync', 'always']);
+  started.push(redis);
 
   await output([...CLI, 'cert', '--dir', 'certs', '--node', 'n1=127.0.0.1', '--client', 'app'], secrets);
   await output([...CLI, 'token', 'create', 'app', '--holder', 'py/', '--out', 'holder.token'], secrets);
@@ -39,6 +43,7 @@ export async function startServers(started: AsyncDisposable[]): Promise<string> 
   const peer = { peerCertFile: pem('peer'), peerKeyFile: pem('peer-key'), peerCaFile: pem('peer-ca') };
   return JSON.stringify({
     ...databases,
+    redis: redis.port,
     secrets,
     cli: CLI,
     plain: await startNodes(3, {}, started),
@@ -70,7 +75,7 @@ async function startPostgres(kind: PostgresKind, started: AsyncDisposable[]): Pr
   await server.pool().query(`${await guardSql('postgres')}
     ${LEDGER};
     select fencing.protect('ledger', domain_column => 'domain', mode => 'enforce');
-    create table stock (sku text, qty integer);`);
+    create role app login;`);
   return server.connection;
 }
 

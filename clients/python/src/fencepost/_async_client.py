@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, TypeVar
 
 from ._base_client import BaseClient
 from ._elect import campaign_job, next_leader
-from ._errors import LeaseLostError, NotGrantedError, StaleTokenError
+from ._errors import LeaseLostError, NotGrantedError, StaleTokenError, WorkTimeoutError
 from ._group.runners import TaskRunner
 from ._lease import AsyncLease, release_all_async
 from ._observe import Observer, list_page
@@ -82,7 +82,7 @@ class AsyncClient(BaseClient):
             try:
                 async with lease:
                     return await self._lead_while_held(lease, lead)
-            except (LeaseLostError, StaleTokenError):
+            except (LeaseLostError, StaleTokenError, WorkTimeoutError):
                 lease._raise_if_closed()
                 if not lease._was_deposed():
                     raise

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, TypeVar
 
 from ._base_client import BaseClient
 from ._elect import campaign_job, next_leader
-from ._errors import AbortedError, LeaseLostError, NotGrantedError, StaleTokenError
+from ._errors import AbortedError, LeaseLostError, NotGrantedError, StaleTokenError, WorkTimeoutError
 from ._group.runners import ThreadRunner
 from ._lease import Lease, release_all
 from ._observe import Observer, list_page
@@ -101,9 +101,9 @@ class Client(BaseClient):
     ) -> T:
         """Waits for the lease without a time limit, calls `lead` with it, releases it and returns the result.
 
-        When the lease is lost, `lead` must return, or raise `LeaseLostError` or `StaleTokenError`. The client then
-        campaigns again. Any other exception ends the election. `abort` ends a campaign with `AbortedError`, and
-        `close` ends a campaign or a term with `ClosedError`.
+        When the lease is lost, `lead` must return, or raise `LeaseLostError`, `StaleTokenError` or `WorkTimeoutError`.
+        The client then campaigns again. Any other exception ends the election. `abort` ends a campaign with
+        `AbortedError`, and `close` ends a campaign or a term with `ClosedError`.
         """
         check_work(lead, awaited=False)
         wanted = campaign_request(domain, options)
@@ -113,7 +113,7 @@ class Client(BaseClient):
             try:
                 with lease:
                     return run_work(lead, lease)
-            except (LeaseLostError, StaleTokenError):
+            except (LeaseLostError, StaleTokenError, WorkTimeoutError):
                 lease._raise_if_closed()
                 if not lease._was_deposed():
                     raise

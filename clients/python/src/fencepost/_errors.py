@@ -1,4 +1,4 @@
-"""The errors of the client and of the transaction helper."""
+"""The errors of the client and of the guards."""
 
 from typing import Any, Literal
 
@@ -144,4 +144,78 @@ class NoTransactionError(FencepostError):
 
 
 class FenceSetupError(FencepostError):
-    """The database lacks the fencing functions, or the role may not call them."""
+    """The fencing functions are missing or not granted, a table cannot be protected, or a fence is damaged."""
+
+
+class FenceMovedBackError(FencepostError):
+    """The store has lost commits, so a stale holder may have written since this lease read."""
+
+    def __init__(self, domain: str, reached: int, found: int) -> None:
+        super().__init__(
+            f"The fence of {domain} has moved back from token {reached} to {found or 'none'}, as after a failover or a "
+            "restore. Check the data, and acquire a new lease. After a reset by an operator, restart this process."
+        )
+
+
+class FenceBusyError(FencepostError):
+    """Other transactions blocked the fence during all attempts, so the block of `fenced` did not run."""
+
+    retryable = True
+
+
+class WorkTimeoutError(FencepostError):
+    """The block of `fenced` exceeded its limit. The connection may be closed."""
+
+    def __init__(self, limit: float) -> None:
+        super().__init__(
+            f"The fenced work did not finish within its limit of {limit:g} s, and was rolled back. Shorten the work, "
+            "or raise the argument limit, whose default is the lease's TTL."
+        )
+
+
+class SharedLeaseError(FencepostError):
+    """Fenced work tried to write under a shared lease."""
+
+    def __init__(self) -> None:
+        super().__init__("The lease is shared, so its work may only read. Acquire an exclusive lease to write.")
+
+
+class OpenTransactionError(FencepostError):
+    """`fenced` or `migrate` found a transaction that it must not end. That transaction is unchanged."""
+
+    def __init__(self) -> None:
+        super().__init__(
+            "This call needs its own transaction, but the connection is in a transaction block or may have uncommitted "
+            "writes. Commit or roll back first, or remove the outer block. One fenced takes several leases as a list. "
+            "In a transaction that a framework owns, as with Django's ATOMIC_REQUESTS, call fence."
+        )
+
+
+class LeftTransactionError(FencepostError):
+    """The block of `fenced` ended its transaction, so its writes are not one fenced commit."""
+
+    outcome: Outcome = "unknown"
+
+    def __init__(self) -> None:
+        super().__init__(
+            "The work left its fenced transaction by a commit, a rollback or an error that it ignored. Some of its "
+            "writes may be committed. Check the data, and let fenced end the transaction."
+        )
+
+
+class StaleInstanceError(FencepostError):
+    """The block of `fenced` tried to save a Django instance that was not loaded under its lease."""
+
+
+class RedisCommandError(FencepostError):
+    """A command of a list failed. Redis does not roll back, so the earlier commands stay applied."""
+
+    outcome: Outcome = "unknown"
+
+    def __init__(self, reply: str, replies: list[Any]) -> None:
+        super().__init__(
+            f"Command {len(replies) + 1} failed: {reply}. The {len(replies)} before it ran and were not rolled back. "
+            "The rest did not run."
+        )
+        self.replies = replies
+        """The replies to the commands before the failed one."""

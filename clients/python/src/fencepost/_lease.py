@@ -20,7 +20,7 @@ from ._work import check_work, start_task
 class BaseLease:
     """A lease that the client renews in the background until it is released or lost. A lost lease stays lost.
 
-    Let the resource check `token` with every protected operation, for example through `fence`. The other members only
+    Let the resource check `token` with every protected operation, for example through `fenced`. The other members only
     avoid wasted work, because the process may be paused right after it checks them.
     """
 

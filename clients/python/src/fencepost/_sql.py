@@ -1,19 +1,20 @@
-"""Fences a database transaction. It imports no driver, and recognises each one by its loaded classes."""
+"""Fences a transaction that the caller owns. It also works with the SQL of earlier releases."""
 
 import contextlib
 import sys
 from collections.abc import Callable, Iterator, Mapping
 from datetime import timedelta
 from typing import Any
+from weakref import WeakSet
 
-from ._errors import (
-    FencepostError,
-    FenceRejectedError,
-    FenceSetupError,
-    InvalidOptionsError,
-    NoTransactionError,
-    StaleTokenError,
-)
+from ._errors import FenceRejectedError, InvalidOptionsError, NoTransactionError
+from ._guard.django import from_test_case, is_django
+from ._guard.driver import is_mysql
+from ._guard.grant import Grant, check_lease
+from ._guard.joined_session import refresh_entities, warn_of_other_binds
+from ._guard.sql_errors import typed_errors
+from ._guard.sqlalchemy import unscoped
+from ._guard.support import is_a, warn_once
 from ._lease import BaseLease
 from ._options import DAY, DEFAULT_TTL, milliseconds, seconds
 from ._views import Successor
@@ -31,28 +32,19 @@ _ADVANCE_IF_MARKED = f"select {_ADVANCE} where current_setting('fencepost.in_tra
 _MARK_AND_ADVANCE = f"{_MARK}, {_ADVANCE}"
 # libpq's PQTRANS_INTRANS: the server's last response said that a transaction is open.
 _IN_TRANSACTION = 2
+# A savepoint in which the fence was raised holds a transaction id of its own.
+_IN_SAVEPOINT = "select 1 from pg_lock_status() where pid = pg_backend_pid() and locktype = 'transactionid' offset 1"
 # This procedure rejects autocommit itself.
 _MYSQL_ADVANCE = "call fencing_advance(%(domain)s, %(token)s, %(issuer)s, %(incarnation)s)"
 
-_REJECTIONS = {"FT001": "stale", "FT003": "issuer", "FT004": "incarnation", "FT005": "jump"}
-# An unknown schema, an unknown function, and a missing privilege.
-_SETUP_STATES = {"3F000", "42883", "42501"}
-# MySQL's drivers report an error number and a message, but no SQLSTATE.
-_MYSQL_SIGNAL = 1644
-_MYSQL_SIGNAL_STATES = {
-    "stale: token ": "FT001",
-    " owns the fence of ": "FT003",
-    " was accepted from another incarnation ": "FT004",
-    " is too far above the fence ": "FT005",
-    " inside a transaction": "FT006",
-}
-_MYSQL_STATES = {1305: "42883", 1370: "42501"}
+_probed: WeakSet[BaseLease | Successor | Grant] = WeakSet()
 
 
-def fence(connection: Any, lease: BaseLease | Successor, *, limit: float | timedelta | None = None) -> None:
+def fence(connection: Any, lease: BaseLease | Successor | Grant, *, limit: float | timedelta | None = None) -> None:
     """Checks and raises the fence of the lease's domain, and locks it until the transaction ends.
 
     Call it first in the transaction. The database decides, so a lost lease passes until a higher token has arrived.
+    Prefer `fenced`, unless a framework owns the transaction. On PostgreSQL, a session's entities are reloaded.
 
     Args:
         connection: A connection of psycopg 3, psycopg2, PyMySQL or Django, or a SQLAlchemy `Connection` or `Session`.
@@ -68,34 +60,46 @@ def fence(connection: Any, lease: BaseLease | Successor, *, limit: float | timed
         FenceSetupError: `fencepost fence migrate` has not been run for this database and role.
         LeaseLostError: The lease belongs to the parent of this process.
     """
+    connection = unscoped(connection)
     values, nested = _values(lease, limit), _is_nested(connection)
+    if limit is not None:
+        _warn_if_unlimited(connection)
     # The transaction of Django's TestCase lasts until the end of the test, which a limit must not cut short.
-    if any(map(_from_test_case, getattr(connection, "atomic_blocks", ()))):
+    if any(map(from_test_case, getattr(connection, "atomic_blocks", ()))):
         values["limit"] = milliseconds(DAY)
-    with _typed_errors():
-        if _is(connection, "sqlalchemy.orm", "Session", "scoped_session"):
-            # The session's own `execute` could flush pending writes before the fence.
-            _fence_sqlalchemy(connection.connection(), values, nested)
-        elif _is(connection, "sqlalchemy.engine", "Connection"):
+    with typed_errors():
+        if is_a(connection, "sqlalchemy.orm", "Session"):
+            _fence_session(connection, values, nested)
+        elif is_a(connection, "sqlalchemy.engine", "Connection"):
             _fence_sqlalchemy(connection, values, nested)
         else:
             _fence_cursor(connection, _vendor_of(connection), values, nested)
+            if _needs_probe(connection, lease):
+                _warn_of_savepoint(connection.execute(_IN_SAVEPOINT).fetchone())
 
 
-async def fence_async(connection: Any, lease: BaseLease | Successor, *, limit: float | timedelta | None = None) -> None:
+async def fence_async(
+    connection: Any, lease: BaseLease | Successor | Grant, *, limit: float | timedelta | None = None
+) -> None:
     """Works like `fence`, for an asynchronous connection of asyncpg, psycopg 3 or SQLAlchemy, or an `AsyncSession`."""
+    connection = unscoped(connection)
     values, nested = _values(lease, limit), _is_nested(connection)
-    with _typed_errors():
-        if _is(connection, "sqlalchemy.ext.asyncio", "AsyncSession", "async_scoped_session"):
-            connection = await connection.connection()
-        if _is(connection, "sqlalchemy.ext.asyncio", "AsyncConnection"):
+    if limit is not None:
+        _warn_if_unlimited(connection)
+    with typed_errors():
+        if is_a(connection, "sqlalchemy.ext.asyncio", "AsyncSession"):
+            await connection.run_sync(_fence_session, values, nested)
+        elif is_a(connection, "sqlalchemy.ext.asyncio", "AsyncConnection"):
             await connection.run_sync(_fence_sqlalchemy, values, nested)
-        elif _is(connection, "psycopg", "AsyncConnection"):
+        elif is_a(connection, "psycopg", "AsyncConnection"):
             async with connection.cursor() as cursor:
                 for statement, require in _postgres_steps(connection, nested):
                     await cursor.execute(statement, values)
                     require(await cursor.fetchone())
-        elif _is(connection, "asyncpg", "Connection"):
+                if _needs_probe(connection, lease):
+                    await cursor.execute(_IN_SAVEPOINT)
+                    _warn_of_savepoint(await cursor.fetchone())
+        elif is_a(connection, "asyncpg", "Connection"):
             # asyncpg never begins a transaction by itself, and this is the status in the server's last response.
             if not connection.is_in_transaction():
                 raise NoTransactionError
@@ -104,6 +108,8 @@ async def fence_async(connection: Any, lease: BaseLease | Successor, *, limit: f
             # The earlier status was out of date if the response to a cancelled commit or rollback was still unread.
             if not connection.is_in_transaction():
                 raise NoTransactionError
+            if _needs_probe(connection, lease):
+                _warn_of_savepoint(await connection.fetchval(_IN_SAVEPOINT))
         else:
             raise InvalidOptionsError(
                 "fence_async needs an asynchronous connection of asyncpg, psycopg 3 or SQLAlchemy, or an AsyncSession, "
@@ -111,12 +117,8 @@ async def fence_async(connection: Any, lease: BaseLease | Successor, *, limit: f
             )
 
 
-def _values(lease: BaseLease | Successor, limit: float | timedelta | None) -> dict[str, object]:
-    if not isinstance(lease, BaseLease | Successor):
-        raise InvalidOptionsError(f"The second argument must be a lease, not {type(lease)}.")
-    # A fence cannot tell two processes with one token apart.
-    if isinstance(lease, BaseLease) and lease._holding.inherited:
-        lease.check()
+def _values(lease: BaseLease | Successor | Grant, limit: float | timedelta | None) -> dict[str, object]:
+    check_lease(lease)
     ttl = lease.ttl if isinstance(lease, BaseLease) else DEFAULT_TTL
     return {
         "domain": lease.domain,
@@ -127,35 +129,21 @@ def _values(lease: BaseLease | Successor, limit: float | timedelta | None) -> di
     }
 
 
-def _is(value: object, module: str, *classes: str) -> bool:
-    return any(isinstance(value, getattr(sys.modules.get(module), name, ())) for name in classes)
-
-
 def _is_nested(connection: Any) -> bool:
     """Whether the transaction outlasts the caller's innermost block. The server cannot tell, so the library does."""
-    if _is(connection, "sqlalchemy.orm", "scoped_session") or _is(
-        connection, "sqlalchemy.ext.asyncio", "async_scoped_session"
-    ):
-        connection = connection()
     if hasattr(connection, "in_nested_transaction"):
         return bool(connection.in_nested_transaction())
     if hasattr(connection, "atomic_blocks"):
-        return sum(not _from_test_case(block) for block in connection.atomic_blocks) > 1
+        return sum(not from_test_case(block) for block in connection.atomic_blocks) > 1
     return getattr(connection, "_num_transactions", 0) > 1
 
 
-def _from_test_case(atomic: object) -> bool:
-    return getattr(atomic, "_from_testcase", False)
-
-
 def _vendor_of(connection: Any) -> str:
-    if _is(connection, "psycopg", "Connection") or _is(connection, "psycopg2.extensions", "connection"):
+    if is_a(connection, "psycopg", "Connection") or is_a(connection, "psycopg2.extensions", "connection"):
         return "postgresql"
-    if _is(connection, "pymysql.connections", "Connection"):
+    if is_a(connection, "pymysql.connections", "Connection"):
         return "mysql"
-    if _is(connection, "django.utils.connection", "ConnectionProxy") or _is(
-        connection, "django.db.backends.base.base", "BaseDatabaseWrapper"
-    ):
+    if is_django(connection):
         return str(connection.vendor)
     raise InvalidOptionsError(
         "fence needs a connection of psycopg 3, psycopg2, PyMySQL or Django, or a SQLAlchemy Connection or Session, "
@@ -163,21 +151,23 @@ def _vendor_of(connection: Any) -> str:
     )
 
 
-def _is_mysql(vendor: str) -> bool:
-    if vendor not in ("postgresql", "mysql", "mariadb"):
-        raise InvalidOptionsError(f"Only PostgreSQL, MySQL and MariaDB transactions can be fenced, not {vendor}.")
-    return vendor != "postgresql"
-
-
 def _fence_cursor(connection: Any, vendor: str, values: Mapping[str, object], nested: bool) -> None:
-    mysql = _is_mysql(vendor)
+    mysql = is_mysql(vendor)
     with connection.cursor() as cursor:
         if mysql:
-            cursor.execute(_MYSQL_ADVANCE, values)
+            with _mysql_warnings(nested):
+                cursor.execute(_MYSQL_ADVANCE, values)
             return
         for statement, require in _postgres_steps(getattr(cursor, "connection", None), nested):
             cursor.execute(statement, values)
             require(cursor.fetchone())
+
+
+def _fence_session(session: Any, values: Mapping[str, object], nested: bool) -> None:
+    # The session's own `execute` could flush pending writes before the fence.
+    _fence_sqlalchemy(session.connection(), values, nested)
+    warn_of_other_binds(session)
+    refresh_entities(session, (values["domain"], values["token"]))
 
 
 def _fence_sqlalchemy(connection: Any, values: Mapping[str, object], nested: bool) -> None:
@@ -185,8 +175,9 @@ def _fence_sqlalchemy(connection: Any, values: Mapping[str, object], nested: boo
         text = sys.modules["sqlalchemy"].text(statement % {name: f":{name}" for name in values})
         return connection.execute(text, values)
 
-    if _is_mysql(connection.dialect.name):
-        execute(_MYSQL_ADVANCE).close()
+    if is_mysql(connection.dialect.name):
+        with _mysql_warnings(nested):
+            execute(_MYSQL_ADVANCE).close()
         return
     for statement, require in _postgres_steps(getattr(connection.connection, "driver_connection", None), nested):
         require(execute(statement).first())
@@ -206,7 +197,9 @@ def _postgres_steps(driver: Any, nested: bool) -> Iterator[tuple[str, Callable[[
 
 def _expects_transaction(driver: Any) -> bool:
     """Whether the driver reports the server's transaction status, and has begun a transaction or will begin one."""
-    known = _is(driver, "psycopg", "Connection", "AsyncConnection") or _is(driver, "psycopg2.extensions", "connection")
+    known = is_a(driver, "psycopg", "Connection", "AsyncConnection") or is_a(
+        driver, "psycopg2.extensions", "connection"
+    )
     return known and (not driver.autocommit or driver.info.transaction_status == _IN_TRANSACTION)
 
 
@@ -225,33 +218,42 @@ def _require_row(row: object) -> None:
         raise NoTransactionError
 
 
+def _warn_if_unlimited(connection: Any) -> None:
+    bind = connection.get_bind() if hasattr(connection, "get_bind") else connection
+    vendor = bind.dialect.name if hasattr(bind, "dialect") else getattr(bind, "vendor", None)
+    if vendor in ("mysql", "mariadb") or is_a(bind, "pymysql.connections", "Connection"):
+        warn_once("On MySQL and MariaDB, fence ignores limit, so a paused holder blocks the next one. Use fenced.")
+
+
+def _warn_of_savepoint(found: object) -> None:
+    if found:
+        warn_once(
+            "fence was called in a savepoint. A rollback of that block removes the fence, and its end commits nothing. "
+            "With psycopg, an earlier query makes transaction() a savepoint. Use fenced, or fence the outermost block."
+        )
+
+
+def _needs_probe(connection: Any, lease: BaseLease | Successor | Grant) -> bool:
+    """Whether the call may raise the fence inside a savepoint of which the driver keeps no record."""
+    unsure = is_a(connection, "asyncpg", "Connection") or (
+        getattr(connection, "_num_transactions", 0) == 1 and not connection.autocommit
+    )
+    if not unsure or lease in _probed:
+        return False
+    _probed.add(lease)
+    return True
+
+
 @contextlib.contextmanager
-def _typed_errors() -> Iterator[None]:
+def _mysql_warnings(nested: bool) -> Iterator[None]:
+    _warn_of_savepoint(nested)
     try:
-        yield
-    except FencepostError:
+        with typed_errors():
+            yield
+    except FenceRejectedError:
+        # A rollback here would discard what the transaction has written under the leases of other domains.
+        warn_once(
+            "fence rejected a lease, but MySQL and MariaDB keep the transaction open for writes. "
+            "Roll it back, or use fenced, which does so itself."
+        )
         raise
-    except Exception as error:
-        state, message = _diagnosis(error)
-        if state in _REJECTIONS:
-            kind = StaleTokenError if state == "FT001" else FenceRejectedError
-            raise kind(message, _REJECTIONS[state]) from error
-        if state == "FT006":
-            raise NoTransactionError from error
-        if state in _SETUP_STATES:
-            raise FenceSetupError(f"{message}. Run `fencepost fence migrate --grant ROLE --at URL`.") from error
-        raise
-
-
-def _diagnosis(error: BaseException | None) -> tuple[str, str]:
-    """Returns the SQLSTATE and the message of the driver's error, which SQLAlchemy and Django keep as the cause."""
-    while error is not None:
-        match error.args:
-            case (int(number), str(message)) if number == _MYSQL_SIGNAL:
-                return next((state for text, state in _MYSQL_SIGNAL_STATES.items() if text in message), ""), message
-            case (int(number), str(message)):
-                return _MYSQL_STATES.get(number, ""), message
-        if state := getattr(error, "sqlstate", None) or getattr(error, "pgcode", None):
-            return state, str(error).partition("\n")[0]
-        error = error.__cause__
-    return "", ""

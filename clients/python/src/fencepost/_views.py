@@ -95,7 +95,7 @@ class Observation:
 
 @dataclass(frozen=True)
 class Successor:
-    """The lease with which a test cluster has superseded a holder. `fence` accepts it. See `Lease` for the fields."""
+    """The lease with which a test cluster has superseded a holder. Guards accept it. See `Lease` for the fields."""
 
     domain: str
     token: int

@@ -65,7 +65,7 @@ def exported(definitions: Definitions) -> list[str]:
 
 def package_facts(folder: Path) -> Iterator[str]:
     definitions: Definitions = {}
-    for file in sorted(folder.glob("*.py")):
+    for file in [*sorted(folder.glob("_*/*.py")), *sorted(folder.glob("*.py"))]:
         for node in ast.parse(file.read_bytes()).body:
             if isinstance(node, Function | ast.ClassDef):
                 definitions[node.name] = node

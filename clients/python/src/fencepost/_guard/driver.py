@@ -1,0 +1,133 @@
+"""What `fenced` and `migrate` need from a database library."""
+
+import contextlib
+import logging
+import socket
+import threading
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Coroutine, Sequence
+from typing import Any
+
+from .._errors import InvalidOptionsError, OpenTransactionError
+from .._threads import log
+from .grant import Grant
+from .support import T
+
+MYSQL_ROLLBACK = "call fencing_leave(false)"
+
+
+class Driver(ABC):
+    """One use of a connection or session. It may run several transactions in turn."""
+
+    mysql = False
+    asynchronous = False
+    in_test = False
+    """Whether the transactions are savepoints in the transaction of a test, which is never committed."""
+    must_leave = False
+    """Whether `fencing_start` has changed the settings of a MySQL session."""
+
+    def __init__(self, db: Any) -> None:
+        self.db = db
+
+    async def run(self, steps: Coroutine[Any, Any, T]) -> T:
+        """Runs the steps of an asynchronous driver."""
+        return await steps
+
+    @abstractmethod
+    async def take(self) -> None:
+        """Ends an implicit transaction that has only read. Raises `OpenTransactionError` for any other."""
+
+    @abstractmethod
+    async def begin(self) -> None: ...
+
+    @abstractmethod
+    async def query(self, sql: str, *values: object) -> list[Any]:
+        """Returns the first column. `%s` stands for a value, if there are any."""
+
+    async def before_work(self, grants: Sequence[Grant]) -> None:
+        """Keeps the work from using what an ORM has loaded before the fence."""
+        return
+
+    async def after_work(self) -> None:
+        """Flushes an ORM."""
+        return
+
+    async def finish(self, sql: str, *values: object) -> None:
+        """Runs the last statement, and commits."""
+        await self.query(sql, *values)
+        self.must_leave = False
+        await self.commit()
+
+    @abstractmethod
+    async def commit(self) -> None: ...
+
+    @abstractmethod
+    async def rollback(self) -> None:
+        """Also works after a `begin` or `commit` that has failed."""
+
+    @abstractmethod
+    def disconnect(self) -> None: ...
+
+    async def abandon(self) -> None:
+        """Rolls back, or else closes the connection. The caller has a more useful error to report."""
+        try:
+            await self.rollback()
+        except BaseException as error:
+            with contextlib.suppress(Exception):
+                self.disconnect()
+            if not isinstance(error, Exception):
+                raise
+
+    def kill_after(self, delay: float, kill: str) -> Callable[[], object]:
+        """Sends `kill` on another MySQL connection after `delay` seconds. Returns a function that cancels this."""
+        raise AssertionError("PostgreSQL enforces the limit itself.")
+
+    async def reject_writes(self, raw: Any) -> None:
+        """`raw` is the driver's own connection."""
+        if self.mysql:
+            # Only an administrator may ask the server. PyMySQL and its relatives update their flag "in a transaction"
+            # after each statement that returns no rows, so reads leave it clear.
+            written = getattr(raw, "server_status", 1) & 1
+        else:
+            [written] = await self.query("select pg_current_xact_id_if_assigned() is not null")
+        if written:
+            raise OpenTransactionError
+
+
+def is_mysql(vendor: str) -> bool:
+    if vendor not in ("postgresql", "mysql", "mariadb"):
+        raise InvalidOptionsError(f"Only PostgreSQL, MySQL and MariaDB transactions can be fenced, not {vendor}.")
+    return vendor != "postgresql"
+
+
+def first_column(cursor: Any, sql: str, values: Sequence[object] = ()) -> list[Any]:
+    """Runs a statement on a DB-API cursor, and closes the cursor."""
+    with contextlib.closing(cursor):
+        cursor.execute(sql, values or None)
+        return [row[0] for row in cursor.fetchall()] if cursor.description else []
+
+
+def killer(raw: Any, connect: Callable[[], Any], kill: str) -> Callable[[], None]:
+    """Returns a function that ends the MySQL connection `raw`. Closing it would not stop a running write."""
+    own_socket = getattr(raw, "_sock", None)
+
+    def run() -> None:
+        try:
+            with contextlib.closing(connect()) as other:
+                first_column(other.cursor(), kill)
+        except Exception as error:
+            # Error 1094 means that the server has already ended the connection.
+            if error.args[:1] != (1094,):
+                log(logging.WARNING, "A fenced transaction has passed its limit, and KILL failed: %s", error)
+        if own_socket is not None:
+            with contextlib.suppress(OSError):
+                own_socket.shutdown(socket.SHUT_RDWR)
+
+    return run
+
+
+def start_timer(delay: float, action: Callable[[], None]) -> Callable[[], None]:
+    timer = threading.Timer(delay, action)
+    timer.daemon = True
+    timer.start()
+    return timer.cancel

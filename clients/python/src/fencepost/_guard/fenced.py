@@ -1,0 +1,256 @@
+"""The steps of `fenced` on PostgreSQL and MySQL, as docs/internals/fenced.md specifies them."""
+
+import contextlib
+import json
+from collections.abc import Callable
+from datetime import timedelta
+from types import TracebackType
+from typing import Any, Generic, Literal, get_args
+
+from .. import _clock
+from .._errors import (
+    FenceBusyError,
+    FenceMovedBackError,
+    InvalidOptionsError,
+    LeftTransactionError,
+    OpenTransactionError,
+    SharedLeaseError,
+    WorkTimeoutError,
+)
+from .._lease import BaseLease
+from .._options import DAY, DEFAULT_TTL, milliseconds, seconds
+from .committed import CommittedTokens
+from .django import Django
+from .driver import Driver
+from .grant import Grant, Leases, grants_of, listed
+from .libraries import driver_of
+from .sql_errors import CONTENTION, READ_ONLY, diagnosis, left_transaction, rejection, typed_errors
+from .support import T, run_now
+
+Isolation = Literal["read committed", "repeatable read", "serializable"]
+
+_ATTEMPTS = 5
+# In a test's transaction, these close the protected tables again, as a commit would.
+_DROP_CLAIMS = "set_config('fencing.claims', '', true)"
+_MYSQL_DROP_CLAIMS = "set @fencing_claims = '{}'"
+_committed = CommittedTokens()
+# The running call of each connection, by its id. psycopg lets threads and tasks share a connection and its transaction.
+_running: dict[int, "_Call"] = {}
+
+
+def fenced(
+    db: T, lease: Leases, *, limit: float | timedelta | None = None, isolation: Isolation | None = None
+) -> "Fenced[T]":
+    """Runs a `with` or `async with` block in a transaction that no stale holder can follow. It commits or raises.
+
+    The block sees every commit of earlier holders. Under a shared lease it may only read. The database decides, so a
+    lost lease passes until a higher token has arrived.
+
+    Args:
+        db: A connection of psycopg 3, psycopg2, asyncpg, PyMySQL, Django or SQLAlchemy, or a SQLAlchemy session. An
+            implicit transaction that has only read is ended first.
+        lease: A lease, a `Grant`, or a sequence of them with different domains.
+        limit: How long the block may take, from 0.1 to 86 400 seconds. Default: the shortest TTL, or 15 for a `Grant`.
+        isolation: The isolation level. Default: that of `db`.
+
+    Raises:
+        StaleTokenError: The database has accepted a higher token.
+        FenceRejectedError: The fence belongs to another cluster or incarnation, or is too far below the token.
+        FenceMovedBackError: The database has lost a token that this process has committed.
+        FenceBusyError: Other transactions blocked the fence during five attempts.
+        WorkTimeoutError: The block exceeded `limit`. The connection may be closed.
+        SharedLeaseError: The block wrote under a shared lease.
+        OpenTransactionError: `db` is in a transaction block, or has uncommitted writes.
+        LeftTransactionError: The block committed, rolled back, or ignored an error that ended the transaction.
+        FenceSetupError: `migrate` has not been run for this database and role.
+        LeaseLostError: The lease belongs to the parent of this process.
+    """
+    if isolation is not None and isolation not in get_args(Isolation):
+        raise InvalidOptionsError(f"isolation must be one of {get_args(Isolation)}, not {isolation!r}.")
+    ttl = min((each.ttl for each in listed(lease) if isinstance(each, BaseLease)), default=DEFAULT_TTL)
+    duration = ttl if limit is None else seconds("limit", limit, 0.1, DAY)
+    return Fenced(db, lambda driver: _Call(driver, grants_of(lease), duration, isolation))
+
+
+class Fenced(Generic[T]):
+    """The context manager of `fenced`. It gives `db` to the block."""
+
+    def __init__(self, db: T, create: Callable[[Driver], "_Call"]) -> None:
+        self._db = db
+        self._create = create
+        self._unused = [True]
+
+    def _new_call(self, driver: Driver) -> "_Call":
+        # Behind a scoped session or Django's proxy, a second thread would replace the call of the first.
+        try:
+            self._unused.pop()
+        except IndexError:
+            raise InvalidOptionsError("The result of fenced serves one block. Call fenced again.") from None
+        self._call = self._create(driver)
+        return self._call
+
+    def __enter__(self) -> T:
+        run_now(self._new_call(driver_of(self._db, asynchronous=False, otherwise="`async with fenced`")).enter())
+        return self._db
+
+    def __exit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
+    ) -> None:
+        run_now(self._call.exit(error))
+
+    async def __aenter__(self) -> T:
+        call = self._new_call(driver_of(self._db, asynchronous=True, otherwise="`with fenced`"))
+        await call.driver.run(call.enter())
+        return self._db
+
+    async def __aexit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
+    ) -> None:
+        await self._call.driver.run(self._call.exit(error))
+
+
+class _Call:
+    def __init__(self, driver: Driver, grants: list[Grant], limit: float, isolation: Isolation | None) -> None:
+        self.driver = driver
+        self._grants = grants
+        self._limit = limit
+        self._isolation = isolation
+        self._report: dict[str, Any] = {}
+        self._deadline = 0.0
+        self._stop_timer: Callable[[], object] | None = None
+        self._claim = contextlib.ExitStack()
+
+    async def enter(self) -> None:
+        driver = self.driver
+        with contextlib.ExitStack() as claim:
+            # A Django connection belongs to one thread, and its `on_commit` hooks may start the next call.
+            if not isinstance(driver, Django):
+                if _running.setdefault(id(driver.db), self) is not self:
+                    raise OpenTransactionError
+                claim.callback(_running.pop, id(driver.db))
+            await driver.take()
+            await self._lock_fences()
+            try:
+                if kill := self._report.get("cancel"):
+                    self._stop_timer = driver.kill_after(self._deadline - _clock.now(), kill)
+                await driver.before_work(self._grants)
+            except BaseException as error:
+                await self._fail(error)
+                raise
+            self._claim = claim.pop_all()
+
+    async def exit(self, error: BaseException | None) -> None:
+        with self._claim:
+            if error is not None:
+                await self._fail(error)
+                return
+            try:
+                await self.driver.after_work()
+                if self._is_late():
+                    raise WorkTimeoutError(self._limit)
+            except BaseException as failure:
+                await self._fail(failure)
+                raise
+            try:
+                await self._finish()
+            except BaseException as failure:
+                await self.driver.abandon()
+                if left_transaction(failure):
+                    raise LeftTransactionError from failure
+                raise
+
+    async def _lock_fences(self) -> None:
+        cause = None
+        for _ in range(_ATTEMPTS):
+            try:
+                # The first transaction may only raise the fences.
+                if await self._begin() or await self._begin():
+                    return
+            except BaseException as error:
+                await self.driver.abandon()
+                if not isinstance(error, Exception) or diagnosis(error)[0] not in CONTENTION:
+                    raise
+                cause = error
+        raise FenceBusyError(
+            f"Other transactions blocked the fence of {', '.join(grant.domain for grant in self._grants)} during "
+            f"{_ATTEMPTS} attempts of up to {self._limit:g} s. Nothing was written. Try again, or raise limit."
+        ) from cause
+
+    async def _begin(self) -> bool:
+        """Returns whether the work may start. Otherwise it has committed a raise."""
+        reached = [_committed.reached(grant) for grant in self._grants]
+        await self.driver.begin()
+        sent = _clock.now()
+        with typed_errors():
+            report = self._report = await self._start()
+        self._deadline = sent + int(report["waited"]) / 1000 + self._limit
+        if report["status"] not in ("ready", "raised"):
+            raise rejection(report["message"], report["status"])
+        for grant, known, found in zip(self._grants, reached, report["fences"], strict=False):
+            if int(found) < (token := known.get(report["database"], 0)):
+                raise FenceMovedBackError(grant.domain, token, int(found))
+        if raised := report["status"] == "raised":
+            await self._finish()
+        if not self.driver.in_test:
+            _committed.remember(self._grants, report["database"])
+        return not raised
+
+    async def _start(self) -> dict[str, Any]:
+        driver, ms = self.driver, milliseconds(self._limit)
+        leases = json.dumps([{**vars(grant), "token": str(grant.token)} for grant in self._grants])
+        if driver.mysql and driver.in_test:
+            return await self._start_in_mysql_test()
+        if driver.mysql:
+            driver.must_leave = True
+            try:
+                [report] = await driver.query("call fencing_start(%s, %s, %s, false)", ms, leases, self._isolation)
+            except Exception as error:
+                # The procedure restores the session after its own errors, and `fencing_leave` may be missing too.
+                driver.must_leave = not diagnosis(error)[0]
+                raise
+            return dict(json.loads(report))
+        if driver.in_test:
+            # The server's limit would last until the end of the test.
+            ms = milliseconds(DAY)
+        elif self._isolation:
+            await driver.query(f"set transaction isolation level {self._isolation}")
+        [report] = await driver.query("select fencing.start(cast(%s as integer), cast(%s as text))", ms, leases)
+        return dict(json.loads(report))
+
+    async def _start_in_mysql_test(self) -> dict[str, Any]:
+        """`fencing_start` would commit the test's transaction."""
+        for grant in sorted(self._grants, key=lambda grant: not grant.shared):
+            values = grant.domain, grant.token, grant.issuer, grant.incarnation
+            await self.driver.query("call fencing_advance(%s, %s, %s, %s)", *values)
+            if grant.shared:
+                await self.driver.query(_MYSQL_DROP_CLAIMS)
+        return {"status": "ready", "waited": 0, "fences": []}
+
+    async def _finish(self) -> None:
+        driver = self.driver
+        if driver.mysql:
+            await driver.finish(_MYSQL_DROP_CLAIMS if driver.in_test else "call fencing_leave(true)")
+        else:
+            more = f", {_DROP_CLAIMS}" if driver.in_test else ""
+            await driver.finish(f"select fencing.finish(cast(%s as text)){more}", self._report["transaction"])
+
+    def _is_late(self) -> bool:
+        """Stops the timer first, so that it cannot fire after a result of False."""
+        if self._stop_timer is not None:
+            self._stop_timer()
+        return _clock.now() >= self._deadline
+
+    async def _fail(self, error: BaseException) -> None:
+        """Rolls the work back. Raises an error that names the rule behind `error`, if there is one."""
+        late = self._is_late()
+        if late and self._stop_timer is not None:
+            # The timer's KILL may be in flight, and must not hit the connection's next user.
+            with contextlib.suppress(Exception):
+                self.driver.disconnect()
+        await self.driver.abandon()
+        if not isinstance(error, Exception) or isinstance(error, WorkTimeoutError):
+            return
+        if late:
+            raise WorkTimeoutError(self._limit) from error
+        if diagnosis(error)[0] == READ_ONLY and all(grant.shared for grant in self._grants):
+            raise SharedLeaseError from error

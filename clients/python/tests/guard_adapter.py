@@ -1,0 +1,133 @@
+"""The adapter of docs/testing/guard-conformance.md. With a synchronous library, each command has its own thread."""
+
+import asyncio
+import contextlib
+import json
+import os
+import sys
+import threading
+from concurrent.futures import Future
+
+from guard_libraries import connect, set_up_django, settled
+
+import fencepost
+
+LIBRARY, URL = os.environ["GUARD_LIBRARY"], os.environ["GUARD_URL"]
+client, resumes, output = fencepost.Client(), {}, threading.Lock()
+
+
+class WorkError(Exception):
+    pass
+
+
+KINDS = {
+    WorkError: "work",
+    fencepost.StaleTokenError: "stale",
+    fencepost.FenceRejectedError: "rejected",
+    fencepost.FenceMovedBackError: "moved_back",
+    fencepost.WorkTimeoutError: "limit",
+}
+
+
+def write(**message):
+    with output:
+        print(json.dumps(message), flush=True)
+
+
+def lease_of(command):
+    if wanted := command.get("acquire"):
+        return client.acquire(wanted["domain"], ttl=wanted["ttlMs"] / 1000, shared=wanted["shared"])
+    return fencepost.from_headers(command["lease"])
+
+
+async def wait(target):
+    resumes[target] = Future()
+    write(event="waiting", target=target)
+    await asyncio.wrap_future(resumes[target])
+
+
+async def work(db, command):
+    value = None
+    for step in command["steps"]:
+        match step:
+            case {"read": row}:
+                value = await db.read(row)
+            case {"increment": row}:
+                await db.increment(row)
+            case {"sql": text}:
+                await db.sql(text)
+            case {"swallow": text}:
+                with contextlib.suppress(Exception):
+                    await db.sql(text)
+            case {"busy": text}:
+                while True:
+                    await db.sql(text)
+                    await asyncio.sleep(0.05)
+            case {"commit": _}:
+                await db.commit()
+            case {"wait": _}:
+                await wait(command["id"])
+            case {"fail": _}:
+                raise WorkError
+    return value
+
+
+async def on_database(command):
+    db = await connect(LIBRARY, command.get("url", URL))
+    try:
+        if command["op"] == "migrate":
+            tables = {"protect": command["protect"], "protect_column": command["protectColumn"]}
+            return await db.migrate(grant=command["grant"], **tables)
+        if "preload" in command:
+            await db.read(command["preload"])
+            await wait(command["id"])
+        limit = command["limitMs"] / 1000 if "limitMs" in command else None
+        async with db.fenced(lease_of(command), limit=limit, isolation=command.get("isolation")):
+            return await work(db, command)
+    finally:
+        await db.close()
+
+
+async def perform(command):
+    response = {}
+    try:
+        match command:
+            case {"op": "resume", "target": target}:
+                resumes[target].set_result(None)
+            case {"op": "headers"}:
+                headers = fencepost.to_headers(lease_of(command))
+                response["lease"] = {name.lower(): value for name, value in headers.items()}
+            case {"op": "redis", "commands": commands}:
+                response["value"] = await settled(guard.fenced(lease_of(command), commands))
+            case {"op": "redis", "script": lua, "keys": keys, "args": args}:
+                response["value"] = await settled(guard.fenced_script(lease_of(command), lua, keys, args))
+            case _:
+                response["value"] = await on_database(command)
+    except Exception as error:
+        response = {"error": KINDS.get(type(error), "failed"), "message": str(error)}
+    write(id=command["id"], **response)
+
+
+async def main():
+    tasks = []
+    write(event="ready")
+    while line := await asyncio.to_thread(sys.stdin.readline):
+        steps = perform(json.loads(line))
+        if "async" in LIBRARY:
+            tasks.append(asyncio.create_task(steps))
+        else:
+            threading.Thread(target=asyncio.run, args=(steps,), daemon=True).start()
+
+
+if LIBRARY == "django":
+    os.environ["DJANGO_ALLOW_ASYNC_UNSAFE"] = "1"
+    set_up_django(default=URL, mariadb=URL)
+elif LIBRARY == "redis":
+    import redis
+
+    guard = fencepost.RedisFence(redis.from_url(URL))
+elif LIBRARY == "redis-async":
+    import redis.asyncio
+
+    guard = fencepost.AsyncRedisFence(redis.asyncio.from_url(URL))
+asyncio.run(main())
