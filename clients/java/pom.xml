@@ -23,7 +23,10 @@
     <maven.compiler.release>17</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <grpc.version>1.85.1</grpc.version>
+    <hibernate.version>6.6.29.Final</hibernate.version>
+    <jedis.version>6.0.0</jedis.version>
     <junit.version>5.13.4</junit.version>
+    <lettuce.version>6.6.0.RELEASE</lettuce.version>
     <spring.version>6.2.11</spring.version>
   </properties>
 

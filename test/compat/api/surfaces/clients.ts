@@ -19,13 +19,15 @@ export function observeGo(root: string): Promise<string[]> {
 export async function observeJava(root: string): Promise<string[]> {
   const files = (await javaClasses(root)).flatMap((folder) =>
     readdirSync(folder, { recursive: true, encoding: 'utf8' })
-      .filter((file) => file.endsWith('.class') && !file.includes('/v1/'))
+      .filter((file) => file.endsWith('.class') && !/\/(?:v1|internal)\//.test(file))
       .map((file) => join(folder, file)),
   );
   const text = (await linesOf('javap', '-protected', ...files)).join('\n').replaceAll('java.lang.', '');
   return [...text.matchAll(/^(public .*?(?:class|interface) ([\w.$]+).*) \{\n([^}]*)/gm)].flatMap(
     ([, header = '', name, body = '']) => [
       header,
+      // A class may gain interfaces, so each shorter list of them is a fact too.
+      ...[...header.matchAll(/(?<= implements [^<]*),/g)].map(({ index }) => header.slice(0, index)),
       ...(body.match(/\S.*(?=;)/g) ?? []).map((member) => `${name}: ${member}`),
     ],
   );

@@ -11,7 +11,7 @@ final class Checks {
   static final int HOUR_MS = 3_600_000;
   static final int DAY_MS = 24 * HOUR_MS;
   static final int MAX_SLOTS = 1_000;
-  private static final Pattern DOMAIN = Pattern.compile("[\\w.~:@+=-]+(/[\\w.~:@+=-]+)*");
+  static final Pattern DOMAIN = Pattern.compile("[\\w.~:@+=-]+(/[\\w.~:@+=-]+)*");
 
   private Checks() {}
 

@@ -15,7 +15,7 @@ import java.util.function.Supplier;
  * A granted lease, which the client renews until {@link #close}. Any thread may use it. Every query reads the clock, so
  * the result is right even just after a pause. A lease keeps its token for life, and is not reentrant.
  */
-public final class Lease implements AutoCloseable {
+public final class Lease implements AutoCloseable, FencedLease {
   /** The states of a lease. The last two are final. */
   public enum State {
     /** The holder may work. */
@@ -72,7 +72,12 @@ public final class Lease implements AutoCloseable {
     return info.token();
   }
 
-  /** Returns the values that a guard checks. */
+  @Override
+  public boolean isShared() {
+    return info.shared();
+  }
+
+  @Override
   public Grant grant() {
     return grant;
   }

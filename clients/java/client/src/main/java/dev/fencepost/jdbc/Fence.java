@@ -1,25 +1,126 @@
 package dev.fencepost.jdbc;
 
+import dev.fencepost.FenceMovedBackException;
+import dev.fencepost.FencedLease;
 import dev.fencepost.Grant;
 import dev.fencepost.Lease;
 import java.sql.Connection;
 import java.sql.SQLException;
-import java.sql.Statement;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
-import java.util.Set;
+import javax.sql.DataSource;
 
-/** Fences a JDBC transaction on PostgreSQL, MySQL or MariaDB. The database needs {@code fencepost fence migrate}. */
+/** Fences a JDBC transaction on PostgreSQL, MySQL or MariaDB. The database needs {@link #migrate}. */
 public final class Fence {
   /** One statement locks the fence and sets the limit, so that a paused holder never has the lock without a limit. */
-  private static final String POSTGRES = "select fencing.advance(?, ?, ?, ?), fencing.limit_transaction(?)";
+  private static final String POSTGRES =
+      "select fencing.advance(?, ?, ?, ?), fencing.limit_transaction(?), current_setting('fencing.found', true)";
   private static final String MYSQL = "call fencing_advance(?, ?, ?, ?)";
   private static final Map<String, String> REJECTIONS =
       Map.of("FT001", "stale", "FT003", "issuer", "FT004", "incarnation", "FT005", "jump");
-  /** An unknown schema, an unknown function, a missing privilege, and MySQL's state for all of them. */
-  private static final Set<String> NOT_SET_UP = Set.of("3F000", "42883", "42501", "42000");
+
+  /** The reads and writes of one transaction. The connection and its statements are valid until the work ends. */
+  @FunctionalInterface
+  public interface Work<T, E extends Exception> {
+    T run(Connection connection) throws SQLException, E;
+  }
+
+  /** The time for one statement, and the previous fence. That is the grant's token if the schema does not report it. */
+  record Advanced(long workMs, long found) {}
 
   private Fence() {}
+
+  /** Works like {@link #fenced(DataSource, List, FenceOptions, Work)}, with the default options. */
+  public static <T, E extends Exception> T fenced(
+      DataSource source, FencedLease lease, Work<T, E> work) throws SQLException, E {
+    return fenced(source, lease, new FenceOptions(), work);
+  }
+
+  /** Works like {@link #fenced(DataSource, List, FenceOptions, Work)}, for one lease. */
+  public static <T, E extends Exception> T fenced(
+      DataSource source, FencedLease lease, FenceOptions options, Work<T, E> work) throws SQLException, E {
+    return fenced(source, List.of(lease), options, work);
+  }
+
+  /**
+   * Runs the work in a fenced transaction, commits, and returns the work's value. An exception of the work rolls back.
+   * The work sees every commit of earlier holders, and can only read if all leases are shared. On PostgreSQL, a deadlock
+   * or a serialization failure repeats it, for five attempts in all.
+   *
+   * @throws FenceRejectedException if the database rejects a token
+   * @throws FenceMovedBackException if the database has lost a raise that this process has committed
+   * @throws FenceLimitException if the work outlasts its {@linkplain FenceOptions#withLimit limit}
+   * @throws IllegalStateException if a transaction is already open, the database is not set up, or the work leaves its
+   *     transaction or writes under a shared lease
+   * @throws SQLException for any other error. If the connection is lost during the commit, the result is unknown.
+   */
+  public static <T, E extends Exception> T fenced(
+      DataSource source, List<? extends FencedLease> leases, FenceOptions options, Work<T, E> work)
+      throws SQLException, E {
+    try (var call = new FencedCall(leases, options.limit); var connection = source.getConnection()) {
+      return run(call, connection, options, work);
+    }
+  }
+
+  /** Works like {@link #fenced(Connection, List, FenceOptions, Work)}, with the default options. */
+  public static <T, E extends Exception> T fenced(
+      Connection connection, FencedLease lease, Work<T, E> work) throws SQLException, E {
+    return fenced(connection, lease, new FenceOptions(), work);
+  }
+
+  /** Works like {@link #fenced(Connection, List, FenceOptions, Work)}, for one lease. */
+  public static <T, E extends Exception> T fenced(
+      Connection connection, FencedLease lease, FenceOptions options, Work<T, E> work) throws SQLException, E {
+    return fenced(connection, List.of(lease), options, work);
+  }
+
+  /**
+   * Works like {@link #fenced(DataSource, List, FenceOptions, Work)}, on a connection without an open transaction. The
+   * connection keeps its settings, and stays open unless the limit passes.
+   */
+  public static <T, E extends Exception> T fenced(
+      Connection connection, List<? extends FencedLease> leases, FenceOptions options, Work<T, E> work)
+      throws SQLException, E {
+    try (var call = new FencedCall(leases, options.limit)) {
+      return run(call, connection, options, work);
+    }
+  }
+
+  private static <T, E extends Exception> T run(
+      FencedCall call, Connection connection, FenceOptions options, Work<T, E> work) throws SQLException, E {
+    try (var borrowed = new BorrowedConnection(connection)) {
+      if (options.isolation != null) borrowed.setIsolation(options.isolation);
+      while (true) {
+        var transaction = new FencedTransaction(call, connection);
+        try {
+          T value;
+          try (var handle = new WorkConnection(connection)) {
+            if (!transaction.start(kill -> handle.cancel())) continue;
+            value = handle.run(work);
+          }
+          transaction.finish(true);
+          return value;
+        } catch (Throwable error) {
+          transaction.leave();
+          transaction.explain(error);
+          if (!transaction.mayRepeat(error)) throw error;
+        }
+      }
+    }
+  }
+
+  /**
+   * Installs or upgrades the guard's schema, grants access, and protects tables. It may run again. Connect as the owner
+   * of the tables. On PostgreSQL it is one transaction. On MySQL and MariaDB, a failure keeps the earlier steps.
+   *
+   * @throws IllegalStateException if the connection has an open transaction
+   */
+  public static void migrate(Connection connection, Migration migration) throws SQLException {
+    try (var borrowed = new BorrowedConnection(connection)) {
+      migration.apply(borrowed.connection);
+    }
+  }
 
   /** Works like {@link #advance(Connection, Grant, Duration)}, with the lease's TTL as the limit. */
   public static void advance(Connection connection, Lease lease) throws SQLException {
@@ -45,15 +146,13 @@ public final class Fence {
   }
 
   /** Waits for a locked fence for at most {@code waitSeconds}. With 0, the connection's own limits apply. */
-  static void advance(Connection connection, Grant grant, Duration limit, int waitSeconds) throws SQLException {
-    if (limit.compareTo(Duration.ofMillis(100)) < 0 || limit.compareTo(Duration.ofDays(1)) > 0) {
-      throw new IllegalArgumentException("The limit must be from 100 ms to a day, not " + limit + ".");
-    }
+  static Advanced advance(Connection connection, Grant grant, Duration limit, int waitSeconds) throws SQLException {
+    FenceOptions.checkLimit(limit);
     if (connection.getAutoCommit()) {
       throw new IllegalStateException("The connection is in autocommit mode, so the fence would end before the next "
           + "statement. Begin a transaction on it first, with setAutoCommit(false) or @Transactional.");
     }
-    boolean postgres = isPostgres(connection.getMetaData().getDatabaseProductName());
+    boolean postgres = Sql.isPostgres(connection);
     try (var statement = connection.prepareStatement(postgres ? POSTGRES : MYSQL)) {
       statement.setString(1, grant.domain());
       statement.setLong(2, grant.token());
@@ -62,45 +161,31 @@ public final class Fence {
       if (postgres) statement.setInt(5, (int) limit.toMillis());
       if (waitSeconds > 0) statement.setQueryTimeout(waitSeconds);
       statement.execute();
+      if (!postgres) return new Advanced(Long.MAX_VALUE, grant.token());
+      try (var row = statement.getResultSet()) {
+        row.next();
+        String found = row.getString(3);
+        return new Advanced(row.getLong(2), found == null || found.isEmpty() ? grant.token() : Long.parseLong(found));
+      }
     } catch (SQLException error) {
       forbidWrites(connection, postgres, error);
       String state = String.valueOf(error.getSQLState());
       if (REJECTIONS.containsKey(state)) throw new FenceRejectedException(REJECTIONS.get(state), error);
-      if (!NOT_SET_UP.contains(state)) throw error;
-      throw new IllegalStateException(
-          "The database is not set up for this role. Run `fencepost fence migrate --grant ROLE --at URL`.", error);
+      Sql.requireSetUp(error);
+      throw error;
     }
-  }
-
-  private static boolean isPostgres(String product) {
-    return switch (product) {
-      case "PostgreSQL" -> true;
-      case "MySQL", "MariaDB" -> false;
-      default -> throw new IllegalArgumentException("A fence needs PostgreSQL, MySQL or MariaDB, not " + product + ".");
-    };
   }
 
   /** A transaction survives an error on MySQL, and on PostgreSQL with a savepoint or the driver's autosave. */
   private static void forbidWrites(Connection connection, boolean postgres, SQLException cause) {
-    try (var statement = connection.createStatement()) {
+    try {
       connection.rollback();
-      statement.execute(postgres ? "set transaction read only" : "start transaction read only");
-      if (postgres) requireReadOnly(statement);
+      if (postgres) Sql.setPostgresReadOnly(connection);
+      else Sql.execute(connection, "start transaction read only");
     } catch (SQLException failed) {
       cause.addSuppressed(failed);
-      try {
-        // For example, a connection of a distributed transaction rejects the rollback.
-        connection.abort(Runnable::run);
-      } catch (SQLException broken) {
-        cause.addSuppressed(broken);
-      }
-    }
-  }
-
-  /** With autosave and cleanupSavepoints, an older pgjdbc sets the mode in a savepoint, whose release undoes it. */
-  private static void requireReadOnly(Statement statement) throws SQLException {
-    try (var mode = statement.executeQuery("show transaction_read_only")) {
-      if (!mode.next() || !mode.getString(1).equals("on")) throw new SQLException("The transaction stayed writable.");
+      // For example, a connection of a distributed transaction rejects the rollback.
+      Sql.abort(connection, cause);
     }
   }
 }

@@ -1,40 +1,94 @@
 package dev.fencepost.jdbc;
 
+import dev.fencepost.FencedLease;
 import dev.fencepost.Grant;
 import dev.fencepost.Lease;
+import dev.fencepost.internal.Guards;
 import java.sql.SQLException;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Stream;
 import javax.sql.DataSource;
 import org.springframework.dao.ConcurrencyFailureException;
 import org.springframework.jdbc.UncategorizedSQLException;
-import org.springframework.jdbc.datasource.ConnectionHolder;
-import org.springframework.jdbc.datasource.DataSourceUtils;
 import org.springframework.jdbc.datasource.TransactionAwareDataSourceProxy;
 import org.springframework.jdbc.support.SQLExceptionSubclassTranslator;
-import org.springframework.transaction.support.TransactionSynchronization;
-import org.springframework.transaction.support.TransactionSynchronizationManager;
+import org.springframework.transaction.PlatformTransactionManager;
+import org.springframework.transaction.TransactionDefinition;
+import org.springframework.transaction.support.TransactionTemplate;
+import org.springframework.util.ClassUtils;
 
-/** Fences the current Spring transaction. Only this class needs spring-jdbc. */
+/** Fences Spring transactions, with {@code JdbcTemplate} or with JPA on Hibernate. It needs spring-jdbc. */
 public final class SpringFence {
-  /** The fences of this thread's suspended transactions, as under {@code REQUIRES_NEW}. */
-  private static final ThreadLocal<List<Locked>> SUSPENDED = ThreadLocal.withInitial(ArrayList::new);
-  /** Only the database knows whether the lock of a suspended transaction is shared, so a short wait tests it. */
-  private static final int NESTED_WAIT_SECONDS = 1;
+  static final boolean HAS_HIBERNATE = Stream.of("org.hibernate.Session", "org.springframework.orm.jpa.JpaDialect")
+      .allMatch(name -> ClassUtils.isPresent(name, SpringFence.class.getClassLoader()));
+  private static final Set<String> WARNED = ConcurrentHashMap.newKeySet();
 
-  private record Locked(DataSource source, String domain) {}
+  /** The reads and writes of one transaction. Templates, repositories and {@code @Transactional} methods join it. */
+  @FunctionalInterface
+  public interface Work<T, E extends Exception> {
+    T run() throws E;
+  }
 
   private SpringFence() {}
 
-  /** Works like {@link #advance(DataSource, Grant, Duration)}, with the lease's TTL as the limit. */
-  public static void advance(DataSource dataSource, Lease lease) {
-    advance(dataSource, lease.grant(), lease.info().ttl());
+  /** Works like {@link #fenced(PlatformTransactionManager, List, FenceOptions, Work)}, with the default options. */
+  public static <T, E extends Exception> T fenced(
+      PlatformTransactionManager manager, FencedLease lease, Work<T, E> work) throws E {
+    return fenced(manager, lease, new FenceOptions(), work);
+  }
+
+  /** Works like {@link #fenced(PlatformTransactionManager, List, FenceOptions, Work)}, for one lease. */
+  public static <T, E extends Exception> T fenced(
+      PlatformTransactionManager manager, FencedLease lease, FenceOptions options, Work<T, E> work) throws E {
+    return fenced(manager, List.of(lease), options, work);
+  }
+
+  /** Takes the manager and the isolation level from a template, and its timeout as the limit. */
+  public static <T, E extends Exception> T fenced(
+      TransactionTemplate template, FencedLease lease, Work<T, E> work) throws E {
+    if (template.isReadOnly() && !lease.isShared()) {
+      throw new IllegalArgumentException("The lease decides whether fenced may write. Omit readOnly, or share the lease.");
+    }
+    var options = new FenceOptions();
+    if (template.getTimeout() > 0) options = options.withLimit(Duration.ofSeconds(template.getTimeout()));
+    int level = template.getIsolationLevel();
+    if (level != TransactionDefinition.ISOLATION_DEFAULT) options = options.withIsolation(level);
+    return fenced(template.getTransactionManager(), lease, options, work);
   }
 
   /**
-   * Calls {@link Fence} on the connection of the current transaction. After a failure, the commit throws the same
-   * exception, even if the caller has swallowed it. The transaction's timeout limits the wait for the fence.
+   * Runs the work in a new transaction of the manager, with the promises and errors of {@link Fence#fenced(DataSource,
+   * List, FenceOptions, Fence.Work)}. Any exception rolls it back, also a checked one. The work runs at most once.
+   *
+   * <p>The entities of an open view are refreshed first, and the work bypasses the second-level cache.
+   *
+   * @throws IllegalStateException inside another transaction, or if an open view has unsaved changes
+   * @throws IllegalArgumentException unless the manager is for JDBC, or for JPA on Hibernate
+   * @throws ConcurrencyFailureException after a deadlock or a serialization failure
+   */
+  public static <T, E extends Exception> T fenced(
+      PlatformTransactionManager manager, List<? extends FencedLease> leases, FenceOptions options, Work<T, E> work)
+      throws E {
+    return SpringCall.of(manager).run(leases, options, work);
+  }
+
+  /**
+   * Works like {@link #advance(DataSource, Grant, Duration)}. The limit is the transaction's timeout or the lease's TTL,
+   * whichever is longer.
+   *
+   * @throws dev.fencepost.FenceMovedBackException if PostgreSQL has lost a raise that this lease has committed
+   */
+  public static void advance(DataSource dataSource, Lease lease) {
+    new JoinedFence(dataSource, lease.grant(), lease, lease.info().ttl()).advance();
+  }
+
+  /**
+   * Calls {@code Fence.advance} on the connection of the current transaction. After a failure, the commit throws the
+   * same exception, even if the caller has swallowed it. The transaction's timeout limits the wait for the fence.
+   * Hibernate's entities without a version are refreshed if their rows have changed, and keep their unsaved changes.
    *
    * @throws FenceRejectedException if the database rejects the token, now or at the commit
    * @throws IllegalStateException if no transaction is active on this data source, or the database is not set up
@@ -42,75 +96,19 @@ public final class SpringFence {
    * @throws UncategorizedSQLException for any other error of the database
    */
   public static void advance(DataSource dataSource, Grant grant, Duration limit) {
-    if (!TransactionSynchronizationManager.isActualTransactionActive()) {
-      throw new IllegalStateException("A fence needs a transaction. Mark the method with @Transactional, and call it "
-          + "from another bean: Spring ignores the annotation on a call within one bean.");
-    }
-    var target = dataSource instanceof TransactionAwareDataSourceProxy proxy ? proxy.getTargetDataSource() : dataSource;
-    var locked = new Locked(target, grant.domain());
-    try {
-      fence(locked, grant, limit, waitSeconds(locked));
-    } catch (RuntimeException error) {
-      register(locked, () -> {
-        throw error;
-      });
-      throw error;
-    }
-    // The rollback of a savepoint unlocks the fence, and so does a swallowed deadlock on MySQL.
-    register(locked, () -> fence(locked, grant, limit, 0));
+    new JoinedFence(dataSource, grant, null, limit).advance();
   }
 
-  /** Any other source gives a second connection. With autocommit off, its fence would pass but never be committed. */
-  private static ConnectionHolder requireManaged(DataSource source) {
-    if (TransactionSynchronizationManager.getResource(source) instanceof ConnectionHolder holder) return holder;
-    throw new IllegalStateException("The current transaction has no connection of this data source. Pass the data "
-        + "source of its transaction manager. With JTA, call Fence.advance on the enlisted connection.");
+  static DataSource targetOf(DataSource source) {
+    return source instanceof TransactionAwareDataSourceProxy proxy ? proxy.getTargetDataSource() : source;
   }
 
-  private static int waitSeconds(Locked locked) {
-    var holder = requireManaged(locked.source());
-    if (SUSPENDED.get().contains(locked)) return NESTED_WAIT_SECONDS;
-    return holder.hasTimeout() ? holder.getTimeToLiveInSeconds() : 0;
+  static RuntimeException translate(String task, SQLException error) {
+    var translated = new SQLExceptionSubclassTranslator().translate(task, null, error);
+    return translated instanceof ConcurrencyFailureException ? translated : new UncategorizedSQLException(task, null, error);
   }
 
-  private static void fence(Locked locked, Grant grant, Duration limit, int waitSeconds) {
-    var connection = DataSourceUtils.getConnection(locked.source());
-    try {
-      Fence.advance(connection, grant, limit, waitSeconds);
-    } catch (SQLException error) {
-      String task = "The fence of " + grant.domain() + hint(locked);
-      var translated = new SQLExceptionSubclassTranslator().translate(task, null, error);
-      if (translated instanceof ConcurrencyFailureException) throw translated;
-      throw new UncategorizedSQLException(task, null, error);
-    } finally {
-      DataSourceUtils.releaseConnection(connection, locked.source());
-    }
-  }
-
-  private static String hint(Locked locked) {
-    if (TransactionSynchronizationManager.isCurrentTransactionReadOnly()) {
-      return " may have to be raised, so omit readOnly from its transaction";
-    }
-    if (!SUSPENDED.get().contains(locked)) return "";
-    return " is locked by the outer transaction, so join that one instead of using REQUIRES_NEW";
-  }
-
-  private static void register(Locked locked, Runnable beforeCommit) {
-    TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
-      @Override
-      public void suspend() {
-        SUSPENDED.get().add(locked);
-      }
-
-      @Override
-      public void resume() {
-        SUSPENDED.get().remove(locked);
-      }
-
-      @Override
-      public void beforeCommit(boolean readOnly) {
-        beforeCommit.run();
-      }
-    });
+  static void warnOnce(String message) {
+    if (WARNED.add(message)) Guards.warn(message, null);
   }
 }

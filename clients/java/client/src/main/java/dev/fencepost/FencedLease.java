@@ -1,0 +1,35 @@
+package dev.fencepost;
+
+import java.util.Map;
+import java.util.function.UnaryOperator;
+
+/** A lease as the guards take it: a {@link Lease} of this process, or one that another process has sent. */
+public sealed interface FencedLease permits Lease, RemoteLease {
+  /** Returns the values that a guard checks. */
+  Grant grant();
+
+  /** Returns whether this is a reader's lease, under which {@code fenced} cannot write. */
+  boolean isShared();
+
+  /** Returns the HTTP headers that carry this lease, such as {@code Fencing-Token}. */
+  default Map<String, String> toHeaders() {
+    return RemoteLease.headersOf(this);
+  }
+
+  /**
+   * Reads one lease from HTTP headers. The sender chooses the domain, so write only to protected tables, or compare the
+   * domain with the addressed resource.
+   *
+   * @param header returns a header's value or null, as {@code request::getHeader} and {@code map::get} do
+   * @throws IllegalArgumentException with every header that is missing or invalid
+   */
+  static FencedLease fromHeaders(UnaryOperator<String> header) {
+    return RemoteLease.parse(header);
+  }
+
+  /** Returns the exclusive lease of a grant, such as that of a test's successor. */
+  static FencedLease of(Grant grant) {
+    Checks.require(grant.token() > 0, "The token must be positive, not %d.", grant.token());
+    return new RemoteLease(grant, false, RemoteLease.clusterOf(grant));
+  }
+}

@@ -1,0 +1,2 @@
+/** What the guards share. This package is not part of the API. */
+package dev.fencepost.internal;

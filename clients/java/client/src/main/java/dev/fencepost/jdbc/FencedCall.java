@@ -1,0 +1,63 @@
+package dev.fencepost.jdbc;
+
+import static java.util.stream.Collectors.joining;
+
+import dev.fencepost.FencedLease;
+import dev.fencepost.Grant;
+import dev.fencepost.Lease;
+import dev.fencepost.internal.Guards;
+import java.time.Duration;
+import java.util.Comparator;
+import java.util.List;
+
+/** One call of {@code fenced}, which may take several transactions. */
+final class FencedCall implements AutoCloseable {
+  private static final Duration WITHOUT_TTL = Duration.ofSeconds(3);
+  private static final ThreadLocal<FencedCall> CURRENT = new ThreadLocal<>();
+
+  /** All clients lock in the order of the domains, which avoids deadlocks. */
+  final List<Grant> grants;
+  final String json;
+  final boolean readOnly;
+  final int limitMs;
+  private int failures;
+
+  /** A null limit stands for the shortest TTL. */
+  FencedCall(List<? extends FencedLease> given, Duration limit) {
+    var leases = given.stream().sorted(Comparator.comparing(lease -> lease.grant().domain())).toList();
+    grants = leases.stream().map(FencedLease::grant).toList();
+    if (grants.isEmpty() || grants.stream().map(Grant::domain).distinct().count() < grants.size()) {
+      throw new IllegalArgumentException("Pass at least one lease, and only one for each domain, not " + given + ".");
+    }
+    json = leases.stream().map(FencedCall::jsonOf).collect(joining(",", "[", "]"));
+    readOnly = leases.stream().allMatch(FencedLease::isShared);
+    limitMs = (int) Math.min((limit == null ? shortestTtl(leases) : limit).toMillis(), FenceOptions.MAX_LIMIT.toMillis());
+    // The inner call could wait for the locks of the outer one, or for its connection.
+    if (CURRENT.get() != null) {
+      throw new IllegalStateException("Calls of fenced cannot be nested. Pass all leases to the outer call.");
+    }
+    CURRENT.set(this);
+  }
+
+  /** Counts a failed attempt, and returns whether another may follow. */
+  boolean backOff() {
+    return Guards.backOff(++failures);
+  }
+
+  @Override
+  public void close() {
+    CURRENT.remove();
+  }
+
+  private static Duration shortestTtl(List<? extends FencedLease> leases) {
+    return leases.stream().filter(Lease.class::isInstance).map(lease -> ((Lease) lease).info().ttl())
+        .min(Comparator.naturalOrder()).orElse(WITHOUT_TTL);
+  }
+
+  private static String jsonOf(FencedLease lease) {
+    var grant = lease.grant();
+    return "{\"domain\":%s,\"token\":\"%s\",\"issuer\":%s,\"incarnation\":%s,\"shared\":%s}".formatted(
+        Json.quote(grant.domain()), grant.token(), Json.quote(grant.issuer()), Json.quote(grant.incarnation()),
+        lease.isShared());
+  }
+}

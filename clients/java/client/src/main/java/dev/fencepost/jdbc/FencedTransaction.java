@@ -1,0 +1,147 @@
+package dev.fencepost.jdbc;
+
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
+
+import dev.fencepost.FenceMovedBackException;
+import dev.fencepost.internal.CommittedTokens;
+import dev.fencepost.internal.Guards;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.util.Map;
+
+/** One transaction of {@code fenced}, with the steps of docs/internals/fenced.md. Autocommit must be off. */
+final class FencedTransaction {
+  private static final CommittedTokens COMMITTED = new CommittedTokens();
+  private static final int RECORD_CHANGED = 1020;
+  private static final int LOCK_TIMEOUT = 1205;
+  private static final int DEADLOCK = 1213;
+  private static final int NO_SAVEPOINT = 1305;
+
+  final boolean postgres;
+  private final FencedCall call;
+  private final Connection connection;
+  private Map<String, String> report;
+  /** Whether the transaction, or MySQL's changed settings, still need {@link #leave}. */
+  private boolean open = true;
+  /** It is set only while the work runs, because a failed commit may have written. */
+  private Deadline deadline;
+
+  /** Ends a transaction from another thread. {@code kill} is MySQL's statement for that, or null. */
+  interface Cancel {
+    void run(String kill) throws SQLException;
+  }
+
+  FencedTransaction(FencedCall call, Connection connection) throws SQLException {
+    this.call = call;
+    this.connection = connection;
+    postgres = Sql.isPostgres(connection);
+  }
+
+  /** Returns whether the work may run. Otherwise this transaction has ended, and the caller begins another. */
+  boolean start(Cancel cancel) throws SQLException {
+    try {
+      long sent = System.nanoTime();
+      boolean ready = lock();
+      if (!ready) commit();
+      for (var grant : call.grants) COMMITTED.remember(report.get("database"), grant);
+      if (!ready) return false;
+      // The driver's autosave undoes the mode that fencing.start has set.
+      if (postgres && call.readOnly) Sql.setPostgresReadOnly(connection);
+      long end = sent + MILLISECONDS.toNanos(Long.parseLong(report.get("waited")) + call.limitMs);
+      deadline = new Deadline(end, () -> cancel.run(report.get("cancel")));
+      return true;
+    } catch (SQLException error) {
+      // If MySQL cannot call fencing_start, it has changed nothing, and cannot call fencing_leave either.
+      if (report == null && Sql.hasState(error, "42000")) open = false;
+      leave();
+      Sql.requireSetUp(error);
+      boolean timedOut = Sql.hasState(error, "55P03") || Sql.hasCode(error, LOCK_TIMEOUT);
+      if ((timedOut || isConflict(error)) && call.backOff()) return false;
+      report = null;
+      throw error;
+    }
+  }
+
+  private boolean lock() throws SQLException {
+    var known = call.grants.stream().map(COMMITTED::reached).toList();
+    String sql = postgres ? "select fencing.start(?, ?)" : "call fencing_start(?, ?, null, false)";
+    report = Json.fields(Sql.column(connection, sql, call.limitMs, call.json).get(0));
+    String status = report.get("status");
+    if (!status.equals("ready") && !status.equals("raised")) {
+      throw new FenceRejectedException(status, report.get("message"));
+    }
+    String[] fences = report.get("fences").replaceAll("[^\\d,]", "").split(",", -1);
+    for (int at = 0; at < known.size(); at++) {
+      long reached = known.get(at).applyAsLong(report.get("database"));
+      long found = Long.parseLong(fences[at]);
+      if (found < reached) throw new FenceMovedBackException(call.grants.get(at).domain(), reached, found);
+    }
+    return status.equals("ready");
+  }
+
+  /** Checks that the work has kept its limit and its transaction. Without {@code commits}, a library commits next. */
+  void finish(boolean commits) throws SQLException {
+    if (deadline.stop()) throw new FenceLimitException(call.limitMs, null);
+    try {
+      if (postgres) Sql.column(connection, "select fencing.finish(?)", report.get("transaction"));
+      else if (!commits) Sql.execute(connection, "release savepoint fencing_guard");
+      deadline = null;
+      if (commits) commit();
+      // PostgreSQL has nothing to restore, and the library may return the connection to its pool at the commit.
+      if (postgres) open = false;
+    } catch (SQLException error) {
+      if (!Sql.hasState(error, "FT008", "25P02") && !Sql.hasCode(error, NO_SAVEPOINT)) throw error;
+      var left = new IllegalStateException("The work left its fenced transaction by a commit, a rollback or a swallowed "
+          + "error. Some of its writes may be committed: check the data, and let fenced end the transaction.");
+      // As a cause, a swallowed deadlock would make the call repeat the work.
+      left.addSuppressed(error);
+      throw left;
+    }
+  }
+
+  private void commit() throws SQLException {
+    if (postgres) connection.commit();
+    else Sql.execute(connection, "call fencing_leave(true)");
+    open = false;
+  }
+
+  /** Rolls back what is not committed, and restores the session. If that fails, it closes the connection. */
+  void leave() {
+    if (deadline != null) deadline.stop();
+    if (!open) return;
+    open = false;
+    try {
+      if (postgres) connection.rollback();
+      else Sql.execute(connection, "call fencing_leave(false)");
+    } catch (SQLException error) {
+      Sql.abort(connection, error);
+    }
+  }
+
+  /** Throws an error that names the rule behind a failure of the work, if there is one. */
+  void explain(Throwable error) {
+    if (deadline == null || error instanceof FenceLimitException) return;
+    if (error instanceof Error || error instanceof InterruptedException) return;
+    if (deadline.stop()) throw new FenceLimitException(call.limitMs, error);
+    if (call.readOnly && Sql.hasState(error, "25006")) throw Guards.sharedLease(error);
+  }
+
+  /** Returns whether contention has undone all of the work, and an attempt is left. Call it after {@link #leave}. */
+  boolean mayRepeat(Throwable error) {
+    // After a deadlock, MySQL cannot tell whether an earlier statement of the work has committed.
+    if (!postgres || report == null || !isConflict(error)) return false;
+    try {
+      var status = Sql.column(connection, "select pg_xact_status(?::text::xid8)", report.get("transaction"));
+      connection.rollback();
+      return status.contains("aborted") && call.backOff();
+    } catch (SQLException unknown) {
+      Sql.abort(connection, unknown);
+      error.addSuppressed(unknown);
+      return false;
+    }
+  }
+
+  private boolean isConflict(Throwable error) {
+    return postgres ? Sql.hasState(error, "40001", "40P01") : Sql.hasCode(error, DEADLOCK, RECORD_CHANGED);
+  }
+}

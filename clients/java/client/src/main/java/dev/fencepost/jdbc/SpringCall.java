@@ -1,0 +1,173 @@
+package dev.fencepost.jdbc;
+
+import dev.fencepost.FencedLease;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.time.Duration;
+import java.util.List;
+import javax.sql.DataSource;
+import org.springframework.jdbc.datasource.ConnectionHolder;
+import org.springframework.jdbc.datasource.DataSourceTransactionManager;
+import org.springframework.transaction.PlatformTransactionManager;
+import org.springframework.transaction.TransactionStatus;
+import org.springframework.transaction.support.AbstractPlatformTransactionManager;
+import org.springframework.transaction.support.DefaultTransactionDefinition;
+import org.springframework.transaction.support.TransactionSynchronization;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
+
+/** Runs {@code fenced} through a transaction manager. This class serves Spring JDBC, and {@link JpaCall} extends it. */
+class SpringCall {
+  private static final int UNKNOWN_THREAD = 1094;
+
+  private final AbstractPlatformTransactionManager manager;
+  private final DataSource source;
+
+  SpringCall(AbstractPlatformTransactionManager manager, DataSource source) {
+    this.manager = manager;
+    this.source = source;
+  }
+
+  static SpringCall of(PlatformTransactionManager manager) {
+    if (TransactionSynchronizationManager.isActualTransactionActive()) {
+      throw new IllegalStateException("This thread has an open transaction, but fenced needs its own. Call fenced "
+          + "outside @Transactional and outside another fenced. Its work may call @Transactional methods.");
+    }
+    if (manager instanceof DataSourceTransactionManager jdbc) return new SpringCall(jdbc, jdbc.getDataSource());
+    if (SpringFence.HAS_HIBERNATE && JpaCall.supports(manager)) return JpaCall.create(manager);
+    throw new IllegalArgumentException("Pass a JdbcTransactionManager, or a JpaTransactionManager with Hibernate and a "
+        + "data source, not " + manager + ". With JTA, call Fence.advance on the enlisted connection.");
+  }
+
+  /** Returns whether the manager still has the connection just after its commit. */
+  boolean keepsConnection() {
+    return true;
+  }
+
+  void beforeWork() {}
+
+  void flush() {}
+
+  void afterWork() {}
+
+  final <T, E extends Exception> T run(
+      List<? extends FencedLease> leases, FenceOptions options, SpringFence.Work<T, E> work) throws E {
+    int declared = manager.getDefaultTimeout();
+    var limit = options.limit == null && declared > 0 ? Duration.ofSeconds(declared) : options.limit;
+    try (var call = new FencedCall(leases, limit)) {
+      var definition = new DefaultTransactionDefinition();
+      if (options.isolation != null) definition.setIsolationLevel(options.isolation);
+      // Spring's own timeout includes the wait for the fences. It must not end the work before the limit does.
+      if (declared > 0) definition.setTimeout((call.limitMs / 1_000 + 2) * (leases.size() + 1));
+      while (true) {
+        var status = manager.getTransaction(definition);
+        FencedTransaction transaction = null;
+        try {
+          transaction = start(call);
+          T value = transaction == null ? null : runWork(transaction, work);
+          // An attempt without work commits too, because a rollback would detach the entities of an open view.
+          manager.commit(status);
+          if (transaction != null) return value;
+        } catch (Throwable error) {
+          if (transaction != null) transaction.leave();
+          rollBack(status, error);
+          if (transaction != null) transaction.explain(error);
+          throw error;
+        }
+      }
+    }
+  }
+
+  /** Returns null if the work needs another transaction. */
+  private FencedTransaction start(FencedCall call) {
+    if (!(TransactionSynchronizationManager.getResource(source) instanceof ConnectionHolder holder)) {
+      throw new IllegalStateException("The transaction manager hides its connection. Use HibernateJpaVendorAdapter.");
+    }
+    var connection = holder.getConnection();
+    try {
+      var transaction = new FencedTransaction(call, connection);
+      try {
+        return transaction.start(kill -> cancel(connection, kill)) ? transaction : null;
+      } catch (RuntimeException error) {
+        transaction.leave();
+        throw error;
+      }
+    } catch (SQLException error) {
+      throw SpringFence.translate("The start of fenced", error);
+    }
+  }
+
+  private <T, E extends Exception> T runWork(FencedTransaction transaction, SpringFence.Work<T, E> work) throws E {
+    var restore = new Restore(transaction);
+    TransactionSynchronizationManager.registerSynchronization(restore);
+    beforeWork();
+    T value = work.run();
+    // This callback is the last one, so the checks cover the application's own.
+    TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
+      @Override
+      public void beforeCommit(boolean readOnly) {
+        SpringCall.this.flush();
+        try {
+          // MySQL's session must be restored before the pool gets it back.
+          transaction.finish(!transaction.postgres && !keepsConnection());
+        } catch (SQLException error) {
+          throw SpringFence.translate("The commit of fenced", error);
+        }
+        restore.committing = true;
+      }
+    });
+    return value;
+  }
+
+  /** The limit closes the connection. The rollback then fails, and must not hide the reason. */
+  private void rollBack(TransactionStatus status, Throwable cause) {
+    try {
+      if (!status.isCompleted()) manager.rollback(status);
+    } catch (RuntimeException failed) {
+      cause.addSuppressed(failed);
+    }
+  }
+
+  private void cancel(Connection connection, String kill) throws SQLException {
+    connection.abort(Runnable::run);
+    if (kill == null) return;
+    // MySQL would finish a running write. A full pool has a connection only after the work has returned its own.
+    Deadline.inBackground(() -> {
+      try (var other = source.getConnection()) {
+        Sql.execute(other, kill);
+      } catch (SQLException error) {
+        if (!Sql.hasCode(error, UNKNOWN_THREAD)) throw error;
+      }
+    });
+  }
+
+  /** Restores the session before the application's callbacks run, which are outside the fence. */
+  private final class Restore implements TransactionSynchronization {
+    private final FencedTransaction transaction;
+    private boolean committing;
+
+    Restore(FencedTransaction transaction) {
+      this.transaction = transaction;
+    }
+
+    @Override
+    public int getOrder() {
+      return HIGHEST_PRECEDENCE;
+    }
+
+    @Override
+    public void beforeCompletion() {
+      if (!committing) transaction.leave();
+    }
+
+    @Override
+    public void afterCommit() {
+      transaction.leave();
+    }
+
+    @Override
+    public void afterCompletion(int status) {
+      transaction.leave();
+      afterWork();
+    }
+  }
+}

@@ -1,0 +1,83 @@
+package dev.fencepost.jdbc;
+
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.stream.Stream;
+
+/** Runs the guard's statements, and classifies their errors. */
+final class Sql {
+  private Sql() {}
+
+  static boolean isPostgres(Connection connection) throws SQLException {
+    String product = connection.getMetaData().getDatabaseProductName();
+    return switch (product) {
+      case "PostgreSQL" -> true;
+      case "MySQL", "MariaDB" -> false;
+      default -> throw new IllegalArgumentException("A fence needs PostgreSQL, MySQL or MariaDB, not " + product + ".");
+    };
+  }
+
+  static void execute(Connection connection, String sql) throws SQLException {
+    try (var statement = connection.createStatement()) {
+      statement.setEscapeProcessing(false);
+      statement.execute(sql);
+    }
+  }
+
+  /** Returns the first column of a query. */
+  static List<String> column(Connection connection, String sql, Object... values) throws SQLException {
+    try (var statement = connection.prepareStatement(sql)) {
+      for (int at = 0; at < values.length; at++) statement.setObject(at + 1, values[at]);
+      var column = new ArrayList<String>();
+      try (var rows = statement.executeQuery()) {
+        while (rows.next()) column.add(rows.getString(1));
+      }
+      return column;
+    }
+  }
+
+  /** Libraries wrap the driver's error. The depth is bounded, because causes can form a cycle. */
+  static Stream<SQLException> causes(Throwable error) {
+    return Stream.iterate(error, Objects::nonNull, Throwable::getCause).limit(20)
+        .filter(SQLException.class::isInstance).map(SQLException.class::cast);
+  }
+
+  static boolean hasState(Throwable error, String... states) {
+    return causes(error).anyMatch(each -> List.of(states).contains(String.valueOf(each.getSQLState())));
+  }
+
+  /** Tests for an error number of MySQL. */
+  static boolean hasCode(Throwable error, Integer... codes) {
+    return causes(error).anyMatch(each -> List.of(codes).contains(each.getErrorCode()));
+  }
+
+  /** Throws for an unknown schema, an unknown function, a missing privilege, and MySQL's state for all of them. */
+  static void requireSetUp(SQLException error) {
+    if (!hasState(error, "3F000", "42883", "42501", "42000")) return;
+    throw new IllegalStateException("The database is not set up for this role and version. Call Fence.migrate, or run "
+        + "`fencepost fence migrate --grant ROLE --at URL`.", error);
+  }
+
+  /** With autosave and cleanupSavepoints, an older pgjdbc sets the mode in a savepoint, whose release undoes it. */
+  static void setPostgresReadOnly(Connection connection) throws SQLException {
+    if (isReadOnly(connection)) return;
+    execute(connection, "set transaction read only");
+    if (!isReadOnly(connection)) throw new SQLException("The transaction stayed writable. Turn off cleanupSavepoints.");
+  }
+
+  private static boolean isReadOnly(Connection connection) throws SQLException {
+    return column(connection, "show transaction_read_only").contains("on");
+  }
+
+  /** Closes a connection whose state is unknown, so that no pool reuses it. */
+  static void abort(Connection connection, Throwable cause) {
+    try {
+      connection.abort(Runnable::run);
+    } catch (SQLException broken) {
+      cause.addSuppressed(broken);
+    }
+  }
+}

@@ -1,0 +1,12 @@
+package dev.fencepost.redis;
+
+import java.util.List;
+
+/** The part of the guard that depends on the Redis library. */
+interface Driver {
+  /**
+   * Sends a command to the node that has the key, and never again after a lost response. An error reply is the message
+   * of the exception. Any other reply consists of strings, numbers, lists and null.
+   */
+  Object send(String key, String command, List<String> args);
+}

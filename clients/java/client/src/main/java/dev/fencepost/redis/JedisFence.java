@@ -1,0 +1,67 @@
+package dev.fencepost.redis;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.atomic.AtomicBoolean;
+import redis.clients.jedis.CommandArguments;
+import redis.clients.jedis.Connection;
+import redis.clients.jedis.Jedis;
+import redis.clients.jedis.JedisCluster;
+import redis.clients.jedis.JedisPooled;
+import redis.clients.jedis.Protocol;
+import redis.clients.jedis.exceptions.JedisDataException;
+import redis.clients.jedis.exceptions.JedisException;
+import redis.clients.jedis.exceptions.JedisMovedDataException;
+import redis.clients.jedis.util.JedisClusterCRC16;
+import redis.clients.jedis.util.Pool;
+
+/** Creates guards for Jedis. They use its connections directly, because its retries could apply an operation twice. */
+public final class JedisFence {
+  private JedisFence() {}
+
+  /** Returns a guard for one server. The caller closes the client. */
+  public static RedisFence of(JedisPooled client) {
+    return new RedisFence((key, command, args) -> {
+      try (var connection = client.getPool().getResource()) {
+        return send(connection, command, args);
+      }
+    }, false);
+  }
+
+  /** Returns a guard for a {@code JedisPool} or a {@code JedisSentinelPool}. */
+  public static RedisFence of(Pool<Jedis> pool) {
+    return new RedisFence((key, command, args) -> {
+      try (var jedis = pool.getResource()) {
+        return send(jedis.getConnection(), command, args);
+      }
+    }, false);
+  }
+
+  /** Returns a guard for a cluster. While a domain's slot moves, an operation fails unapplied after five attempts. */
+  public static RedisFence of(JedisCluster client) {
+    var outdated = new AtomicBoolean();
+    return new RedisFence((key, command, args) -> {
+      // A read may be retried, and makes the client find the slot's new node.
+      if (outdated.getAndSet(false)) client.pttl(key);
+      try (var connection = client.getConnectionFromSlot(JedisClusterCRC16.getSlot(key))) {
+        return send(connection, command, args);
+      } catch (JedisException error) {
+        if (error instanceof JedisMovedDataException || !(error instanceof JedisDataException)) outdated.set(true);
+        throw error;
+      }
+    }, true);
+  }
+
+  private static Object send(Connection connection, String command, List<String> args) {
+    return decode(connection.executeCommand(new CommandArguments(Protocol.Command.valueOf(command)).addObjects(args)));
+  }
+
+  private static Object decode(Object reply) {
+    if (reply instanceof byte[] bytes) return new String(bytes, UTF_8);
+    if (reply instanceof Map.Entry<?, ?> pair) return decode(Arrays.asList(pair.getKey(), pair.getValue()));
+    return reply instanceof List<?> list ? list.stream().map(JedisFence::decode).toList() : reply;
+  }
+}

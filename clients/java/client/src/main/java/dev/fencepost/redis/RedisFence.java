@@ -1,0 +1,181 @@
+package dev.fencepost.redis;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import dev.fencepost.FenceMovedBackException;
+import dev.fencepost.FencedLease;
+import dev.fencepost.Grant;
+import dev.fencepost.internal.CommittedTokens;
+import dev.fencepost.internal.Guards;
+import dev.fencepost.jdbc.FenceRejectedException;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Locale;
+import java.util.Set;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+
+/**
+ * A guard for Redis 7 or later and Valkey, from {@link JedisFence} or {@link LettuceFence}. Share one between all
+ * threads, because it remembers the committed tokens. On a cluster, every key needs the domain as its hash tag.
+ */
+public final class RedisFence {
+  private static final String COMMANDS = Guards.file("redis.lua");
+  private static final String MARK = "--[[work]]";
+  private static final String STORE = "redis";
+  private static final Set<String> FORBIDDEN = Set.of("FLUSHALL", "FLUSHDB", "SWAPDB");
+  /** Lua's {@code unpack} returns at most 8 000 values. */
+  private static final int MAX_PARTS = 7_000;
+  /** A node gives these replies before the script starts. */
+  private static final Pattern SLOT_MOVES =
+      Pattern.compile("TRYAGAIN Multiple keys request during rehashing of slot|(MOVED|ASK) \\d+ \\S*:\\d+");
+
+  private final Driver driver;
+  private final boolean cluster;
+  private final CommittedTokens committed = new CommittedTokens();
+  private final AtomicBoolean used = new AtomicBoolean();
+
+  RedisFence(Driver driver, boolean cluster) {
+    this.driver = driver;
+    this.cluster = cluster;
+  }
+
+  /**
+   * Atomically checks and raises the fence, runs the commands, and returns their replies. A reply is a {@code String}
+   * of UTF-8, a {@code Long}, a {@code List} or null. After the driver's error for a lost response, the result is unknown.
+   *
+   * @throws FenceRejectedException if the server rejects the token
+   * @throws FenceMovedBackException if the server has lost a raise of this guard
+   * @throws RedisCommandException if a command fails
+   * @throws IllegalStateException for a write under a shared lease, or a damaged fence
+   * @throws IllegalArgumentException if a command is empty, has over 7 000 parts, or would delete the fences
+   */
+  public List<Object> fenced(FencedLease lease, List<List<String>> commands) {
+    var args = new ArrayList<String>();
+    for (var command : commands) {
+      if (command.isEmpty() || command.size() > MAX_PARTS) {
+        throw new IllegalArgumentException("A command must have 1 to " + MAX_PARTS + " parts, not " + command.size() + ".");
+      }
+      if (FORBIDDEN.contains(command.get(0).toUpperCase(Locale.ROOT))) {
+        throw new IllegalArgumentException(command.get(0) + " would delete or move the fences. Delete single keys.");
+      }
+      args.add(Integer.toString(command.size()));
+      args.addAll(command);
+    }
+    var result = (List<?>) run(lease, COMMANDS, List.of(), args);
+    var replies = (List<?>) result.get(0);
+    if (result.size() == 1) return Collections.unmodifiableList(replies);
+    int failed = replies.size();
+    throw explained(new RedisCommandException(failed, commands.get(failed).get(0), result.get(1)));
+  }
+
+  /**
+   * Works like {@link #fenced(FencedLease, List)}, for Lua that uses {@code KEYS} and {@code ARGV}, and returns its value.
+   * A script that fails throws the driver's error and keeps its earlier writes, so do all checks first.
+   */
+  public Object fenced(FencedLease lease, String lua, List<String> keys, List<String> args) {
+    String head = COMMANDS.substring(0, COMMANDS.indexOf(MARK) + MARK.length());
+    return run(lease, head + " " + lua + "\n" + COMMANDS.substring(COMMANDS.lastIndexOf(MARK)), keys, args);
+  }
+
+  private Object run(FencedLease lease, String script, List<String> keys, List<String> args) {
+    var grant = lease.grant();
+    if (!used.getAndSet(true)) warnOfSettings(keyOf(grant));
+    var declared = new ArrayList<>(keys);
+    // A node rejects a request with a missing key while its slot moves, so the script cannot fail halfway.
+    if (cluster) declared.add(keyOf(grant) + ":{absent}");
+    if (!lease.isShared()) return send(grant, script, declared, args);
+    // A read-only script cannot raise the fence.
+    if (committed.reached(grant).applyAsLong(STORE) == 0) send(grant, COMMANDS, List.of(), List.of());
+    return send(grant, script.replaceFirst("#!lua", "#!lua flags=no-writes"), declared, args);
+  }
+
+  private Object send(Grant grant, String script, List<String> keys, List<String> args) {
+    String key = keyOf(grant);
+    long reached = committed.reached(grant).applyAsLong(STORE);
+    var words = new ArrayList<>(List.of(Integer.toString(keys.size() + 1), key));
+    words.addAll(keys);
+    words.addAll(List.of("1", key, grant.token() + (reached == 0 ? "" : "/" + reached), grant.issuer(), grant.incarnation()));
+    words.addAll(args);
+    if (words.contains(null)) throw new IllegalArgumentException("A key or an argument is null. Pass a string.");
+    var reply = (List<?>) evaluate(key, script, words);
+    switch ((String) reply.get(0)) {
+      case "applied" -> committed.remember(STORE, grant);
+      case "refused" -> throw rejection(grant, reply);
+      case "moved" -> throw new FenceMovedBackException(grant.domain(), reached, Long.parseLong((String) reply.get(2)));
+      case "damaged" -> throw new IllegalStateException("The fence in " + key + " is damaged: " + reply.get(2)
+          + ". Nothing was changed. Find out which client wrote to that key, then run `fencepost fence reset`.");
+      default -> throw new IllegalStateException("The server got " + reply.get(1) + " for " + key + ". Remove the prefix.");
+    }
+    return reply.size() > 2 ? reply.get(2) : null;
+  }
+
+  private Object evaluate(String key, String script, List<String> words) {
+    boolean cached = true;
+    int failures = 0;
+    while (true) {
+      var args = Stream.concat(Stream.of(cached ? sha1(script) : script), words.stream()).toList();
+      try {
+        return driver.send(key, cached ? "EVALSHA" : "EVAL", args);
+      } catch (RuntimeException error) {
+        String reply = String.valueOf(error.getMessage());
+        if (cached && reply.startsWith("NOSCRIPT")) cached = false;
+        else if (!cluster || !SLOT_MOVES.matcher(reply).matches() || !Guards.backOff(++failures)) throw explained(error);
+      }
+    }
+  }
+
+  private static RuntimeException explained(RuntimeException error) {
+    boolean wrote = String.valueOf(error.getMessage()).contains("not allowed from read-only scripts");
+    return wrote ? Guards.sharedLease(error) : error;
+  }
+
+  private static FenceRejectedException rejection(Grant grant, List<?> reply) {
+    String reason = (String) reply.get(5);
+    String detail = switch (reason) {
+      case "stale" -> "is stale: token " + reply.get(2) + " has already been accepted. Stop the work of this lease.";
+      case "issuer" -> "is from " + grant.issuer() + ", but its fence belongs to " + reply.get(3)
+          + ". If the domain has moved permanently, run `fencepost fence reset`.";
+      case "incarnation" -> "was accepted from another incarnation. Stop the obsolete cluster, and acquire a new lease.";
+      default -> "is too far above its fence " + reply.get(2) + ". If it is the latest token, run `fencepost fence reset`.";
+    };
+    return new FenceRejectedException(reason, "Token " + grant.token() + " of " + grant.domain() + " " + detail);
+  }
+
+  private void warnOfSettings(String key) {
+    var changes = new ArrayList<String>();
+    try {
+      if (setting(key, "maxmemory-policy").startsWith("allkeys-")) changes.add("maxmemory-policy to noeviction");
+      if (!setting(key, "appendonly").equals("yes")) changes.add("appendonly to yes");
+      if (!setting(key, "appendfsync").equals("always")) changes.add("appendfsync to always");
+      if (!setting(key, "no-appendfsync-on-rewrite").equals("no")) changes.add("no-appendfsync-on-rewrite to no");
+    } catch (RuntimeException ignored) {
+      // Managed services hide their settings.
+    }
+    if (changes.isEmpty()) return;
+    Guards.warn("Redis can lose fences, and then accepts stale holders. Set " + String.join(", ", changes) + ".", null);
+  }
+
+  private String setting(String key, String name) {
+    var reply = (List<?>) driver.send(key, "CONFIG", List.of("GET", name));
+    // With RESP3, Jedis returns a list of pairs.
+    return (String) (reply.get(0) instanceof List<?> pair ? pair : reply).get(1);
+  }
+
+  private static String keyOf(Grant grant) {
+    return "fencepost:fence:{" + grant.domain() + "}";
+  }
+
+  private static String sha1(String script) {
+    try {
+      return HexFormat.of().formatHex(MessageDigest.getInstance("SHA-1").digest(script.getBytes(UTF_8)));
+    } catch (NoSuchAlgorithmException impossible) {
+      throw new AssertionError(impossible);
+    }
+  }
+}
