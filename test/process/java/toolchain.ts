@@ -63,3 +63,8 @@ export async function javaClasses(root: string): Promise<string[]> {
 export async function javaAdapter(): Promise<string[]> {
   return [...(await javaCommand()), 'dev.fencepost.conformance.Adapter'];
 }
+
+/** Returns the command of the adapter of docs/testing/guard-conformance.md. */
+export async function javaGuardAdapter(): Promise<string[]> {
+  return [...(await javaCommand()), 'dev.fencepost.fenced.GuardAdapter'];
+}

@@ -1,0 +1,171 @@
+package dev.fencepost.fenced;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+
+import dev.fencepost.FencedLease;
+import dev.fencepost.Grant;
+import dev.fencepost.jdbc.FenceOptions;
+import dev.fencepost.jdbc.SpringFence;
+import jakarta.persistence.Cacheable;
+import jakarta.persistence.CascadeType;
+import jakarta.persistence.Entity;
+import jakarta.persistence.Id;
+import jakarta.persistence.JoinColumn;
+import jakarta.persistence.OneToMany;
+import jakarta.persistence.Version;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import java.util.stream.Stream;
+import javax.sql.DataSource;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedClass;
+import org.junit.jupiter.params.provider.MethodSource;
+import org.springframework.dao.OptimisticLockingFailureException;
+import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.jdbc.datasource.DriverManagerDataSource;
+import org.springframework.transaction.support.TransactionTemplate;
+
+/** Entities that Hibernate loaded before the fence, on each JDBC URL in TEST_DATABASES. */
+@ParameterizedClass
+@MethodSource("urls")
+final class EntitiesTest {
+  private static final Duration LIMIT = Duration.ofMinutes(1);
+
+  @Entity(name = "item")
+  @Cacheable
+  static class Item {
+    @Id String id = UUID.randomUUID().toString();
+    int n;
+    String note;
+  }
+
+  @Entity(name = "part")
+  static class Part {
+    @Id String id = UUID.randomUUID().toString();
+    int n;
+  }
+
+  @Entity(name = "kit")
+  static class Kit {
+    @Id String id = UUID.randomUUID().toString();
+    @OneToMany(cascade = CascadeType.ALL, orphanRemoval = true)
+    @JoinColumn(name = "kit", nullable = false)
+    List<Part> parts = new ArrayList<>(List.of(new Part(), new Part()));
+  }
+
+  @Entity(name = "versioned")
+  static class Versioned {
+    @Id String id = UUID.randomUUID().toString();
+    @Version int version;
+    int n;
+  }
+
+  private final Grant grant = new Grant(UUID.randomUUID().toString(), 1, "fencepost:test", "first");
+  private final DataSource source;
+  private final Jpa jpa;
+  /** It has its own connections, like the previous holder. */
+  private final JdbcTemplate other;
+  private final Item item = new Item();
+  private final Kit kit = new Kit();
+
+  EntitiesTest(String url) {
+    source = new DriverManagerDataSource(url);
+    other = new JdbcTemplate(new DriverManagerDataSource(url));
+    var properties = Map.of("hibernate.hbm2ddl.auto", "create", "hibernate.javax.cache.missing_cache_strategy", "create");
+    jpa = Jpa.start(source, properties, Item.class, Part.class, Kit.class, Versioned.class);
+    inTransaction(() -> List.of(item, kit).forEach(jpa.entities()::persist));
+  }
+
+  static Stream<String> urls() {
+    return System.getenv("TEST_DATABASES").lines();
+  }
+
+  @AfterEach
+  void close() {
+    jpa.factory().close();
+  }
+
+  private void inTransaction(Runnable work) {
+    new TransactionTemplate(jpa.manager()).executeWithoutResult(status -> work.run());
+  }
+
+  private int fenced(SpringFence.Work<Integer, RuntimeException> work) {
+    return SpringFence.fenced(jpa.manager(), FencedLease.of(grant), new FenceOptions().withLimit(LIMIT), work);
+  }
+
+  private Item findItem() {
+    return jpa.entities().find(Item.class, item.id);
+  }
+
+  private int stored(String sql) {
+    return other.queryForObject(sql, Integer.class);
+  }
+
+  @Test
+  void fencedRefreshesAnOpenView() throws Exception {
+    jpa.inView(() -> {
+      var held = jpa.entities().find(Kit.class, kit.id);
+      var kept = held.parts.get(0);
+      var deleted = held.parts.get(1);
+      other.update("delete from part where id = ?", deleted.id);
+      other.update("update part set n = 10");
+      assertEquals(1, fenced(() -> {
+        assertNull(jpa.entities().find(Part.class, deleted.id));
+        kept.n++;
+        return held.parts.size();
+      }));
+      fenced(() -> kept.n++);
+      kept.n = 99;
+      return assertThrows(IllegalStateException.class, () -> fenced(() -> 0));
+    });
+    assertEquals(12, stored("select n from part"));
+  }
+
+  @Test
+  void fencedBypassesTheSecondLevelCache() {
+    findItem();
+    other.update("update item set n = 10");
+    assertEquals(0, findItem().n);
+    assertEquals(11, fenced(() -> ++findItem().n));
+    assertEquals(11, findItem().n);
+  }
+
+  @Test
+  void advanceRefreshesEntitiesAndKeepsTheirChanges() {
+    inTransaction(() -> {
+      var held = findItem();
+      var parts = jpa.entities().find(Kit.class, kit.id).parts;
+      var part = parts.get(0);
+      held.note = "kept";
+      jpa.entities().persist(new Kit());
+      other.update("update item set n = 10");
+      other.update("update part set n = 10");
+      other.update("delete from part where id = ?", parts.get(1).id);
+      SpringFence.advance(source, grant, LIMIT);
+      held.n++;
+      part.n++;
+      parts.add(new Part());
+    });
+    assertEquals(11, stored("select n from item where note = 'kept'"));
+    assertEquals(List.of(0, 0, 0, 11), other.queryForList("select n from part order by n", Integer.class));
+  }
+
+  @Test
+  void advanceKeepsTheOptimisticLock() {
+    var row = new Versioned();
+    inTransaction(() -> jpa.entities().persist(row));
+    assertThrows(OptimisticLockingFailureException.class, () -> inTransaction(() -> {
+      var held = jpa.entities().find(Versioned.class, row.id);
+      int next = held.n + 1;
+      other.update("update versioned set n = 10, version = version + 1");
+      SpringFence.advance(source, grant, LIMIT);
+      held.n = next;
+    }));
+  }
+}

@@ -1,0 +1,214 @@
+package dev.fencepost.fenced;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.google.gson.Gson;
+import com.zaxxer.hikari.HikariDataSource;
+import dev.fencepost.FenceMovedBackException;
+import dev.fencepost.FencedLease;
+import dev.fencepost.FencepostClient;
+import dev.fencepost.LeaseOptions;
+import dev.fencepost.jdbc.Fence;
+import dev.fencepost.jdbc.FenceLimitException;
+import dev.fencepost.jdbc.FenceOptions;
+import dev.fencepost.jdbc.FenceRejectedException;
+import dev.fencepost.jdbc.Migration;
+import dev.fencepost.redis.JedisFence;
+import dev.fencepost.redis.LettuceFence;
+import dev.fencepost.redis.RedisFence;
+import io.lettuce.core.RedisClient;
+import io.lettuce.core.cluster.RedisClusterClient;
+import java.io.BufferedReader;
+import java.io.InputStreamReader;
+import java.net.URI;
+import java.sql.Connection;
+import java.sql.DriverManager;
+import java.sql.SQLException;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import javax.sql.DataSource;
+import org.springframework.dao.DataAccessException;
+import redis.clients.jedis.HostAndPort;
+import redis.clients.jedis.JedisCluster;
+import redis.clients.jedis.JedisPool;
+import redis.clients.jedis.JedisPooled;
+
+/** The adapter of docs/testing/guard-conformance.md. */
+final class GuardAdapter {
+  private record Acquire(String domain, long ttlMs, boolean shared) {}
+
+  private record Command(
+      int id, String op, int target, Map<String, String> lease, Acquire acquire, List<Map<String, String>> steps,
+      Long limitMs, String isolation, Integer preload, String url, String grant, Map<String, String> protect,
+      Map<String, String> protectColumn, List<List<String>> commands, String script, List<String> keys,
+      List<String> args) {}
+
+  private static final class WorkException extends Exception {
+    private static final long serialVersionUID = 1;
+  }
+
+  private static final Gson JSON = new Gson();
+  private static final Map<String, Integer> LEVELS = Map.of("read committed", Connection.TRANSACTION_READ_COMMITTED,
+      "repeatable read", Connection.TRANSACTION_REPEATABLE_READ, "serializable", Connection.TRANSACTION_SERIALIZABLE);
+
+  private final FencepostClient client = FencepostClient.connect();
+  private final Map<Integer, CompletableFuture<Void>> waits = new ConcurrentHashMap<>();
+  private Library library;
+  private RedisFence redis;
+
+  private GuardAdapter(String name, String url) throws SQLException {
+    var uri = URI.create(url);
+    switch (name) {
+      case "jdbc" -> library = new Library.Jdbc(pool(url));
+      case "spring-jdbc" -> library = new Library.SpringJdbc(pool(url));
+      case "spring-data-jpa" -> library = new Library.SpringDataJpa(pool(url));
+      case "jedis" -> redis = JedisFence.of(new JedisPooled(uri));
+      case "jedis-pool" -> redis = JedisFence.of(new JedisPool(URI.create(url + "?protocol=3")));
+      case "jedis-cluster" -> redis = JedisFence.of(new JedisCluster(new HostAndPort(uri.getHost(), uri.getPort())));
+      case "lettuce" -> redis = LettuceFence.of(RedisClient.create(url).connect());
+      case "lettuce-cluster" -> redis = LettuceFence.of(RedisClusterClient.create(url).connect());
+      default -> throw new IllegalArgumentException(name);
+    }
+  }
+
+  public static void main(String[] args) throws SQLException {
+    var adapter = new GuardAdapter(System.getenv("GUARD_LIBRARY"), System.getenv("GUARD_URL"));
+    write(Map.of("event", "ready"));
+    new BufferedReader(new InputStreamReader(System.in, UTF_8)).lines()
+        .forEach(line -> new Thread(() -> adapter.respond(JSON.fromJson(line, Command.class))).start());
+    System.exit(0);
+  }
+
+  /** MySQL and MariaDB each get their own driver. */
+  private static String jdbcUrl(String url) throws SQLException {
+    String rest = url.replaceFirst("\\w+://(\\w+)@(.*)", "://$2?user=$1");
+    if (url.startsWith("postgres")) return "jdbc:postgresql" + rest;
+    try (var connection = DriverManager.getConnection("jdbc:mariadb" + rest)) {
+      return "jdbc:" + connection.getMetaData().getDatabaseProductName().toLowerCase(Locale.ROOT) + rest;
+    }
+  }
+
+  private static DataSource pool(String url) throws SQLException {
+    var pool = new HikariDataSource();
+    pool.setJdbcUrl(jdbcUrl(url));
+    pool.setMaximumPoolSize(32);
+    pool.setMinimumIdle(1);
+    return pool;
+  }
+
+  private void respond(Command command) {
+    var response = new HashMap<String, Object>(Map.of("id", command.id()));
+    try {
+      response.putAll(run(command));
+    } catch (Throwable error) {
+      response.putAll(Map.of("error", kindOf(error), "message", error.toString()));
+    }
+    write(response);
+  }
+
+  private static String kindOf(Throwable error) {
+    if (error instanceof FenceRejectedException rejected) return rejected.reason().equals("stale") ? "stale" : "rejected";
+    if (error instanceof FenceMovedBackException) return "moved_back";
+    if (error instanceof FenceLimitException) return "limit";
+    return error instanceof WorkException ? "work" : "failed";
+  }
+
+  private Map<String, ?> run(Command command) throws Exception {
+    Object value = null;
+    switch (command.op()) {
+      case "fenced" -> value = fenced(command);
+      case "resume" -> waits.get(command.target()).complete(null);
+      case "migrate" -> migrate(command);
+      case "redis" -> value = command.script() == null ? redis.fenced(leaseOf(command), command.commands())
+          : redis.fenced(leaseOf(command), command.script(), command.keys(), command.args());
+      case "headers" -> {
+        var headers = new HashMap<String, String>();
+        leaseOf(command).toHeaders().forEach((name, text) -> headers.put(name.toLowerCase(Locale.ROOT), text));
+        return Map.of("lease", headers);
+      }
+      default -> throw new IllegalArgumentException(command.op());
+    }
+    return Collections.singletonMap("value", value);
+  }
+
+  private FencedLease leaseOf(Command command) throws InterruptedException {
+    var wanted = command.acquire();
+    if (wanted == null) return FencedLease.fromHeaders(command.lease()::get);
+    var options = new LeaseOptions().withTtl(Duration.ofMillis(wanted.ttlMs())).withShared(wanted.shared());
+    return client.acquire(wanted.domain(), options);
+  }
+
+  private static FenceOptions optionsOf(Command command) {
+    var options = new FenceOptions();
+    if (command.limitMs() != null) options = options.withLimit(Duration.ofMillis(command.limitMs()));
+    return command.isolation() == null ? options : options.withIsolation(LEVELS.get(command.isolation()));
+  }
+
+  private Integer fenced(Command command) throws Exception {
+    Callable<Integer> call = () -> library.fenced(leaseOf(command), optionsOf(command), () -> work(command));
+    if (command.preload() == null) return call.call();
+    return library.inSession(() -> {
+      library.read(command.preload());
+      awaitResume(command);
+      waits.remove(command.id());
+      return call.call();
+    });
+  }
+
+  private Integer work(Command command) throws Exception {
+    Integer value = null;
+    for (var each : command.steps()) {
+      var step = each.entrySet().iterator().next();
+      switch (step.getKey()) {
+        case "read" -> value = library.read(Integer.parseInt(step.getValue()));
+        case "increment" -> library.increment(Integer.parseInt(step.getValue()));
+        case "sql" -> library.execute(step.getValue());
+        case "commit" -> library.commit();
+        case "wait" -> awaitResume(command);
+        case "fail" -> throw new WorkException();
+        case "swallow" -> {
+          try {
+            library.execute(step.getValue());
+          } catch (SQLException | DataAccessException ignored) {
+            // The guard must notice the error by itself.
+          }
+        }
+        case "busy" -> {
+          while (true) {
+            library.execute(step.getValue());
+            Thread.sleep(50);
+          }
+        }
+        default -> throw new IllegalArgumentException(step.getKey());
+      }
+    }
+    return value;
+  }
+
+  private void awaitResume(Command command) {
+    var resumed = new CompletableFuture<Void>();
+    if (waits.putIfAbsent(command.id(), resumed) != null) return;
+    write(Map.of("event", "waiting", "target", command.id()));
+    resumed.join();
+  }
+
+  private static void migrate(Command command) throws SQLException {
+    var steps = new Migration().withGrant(command.grant());
+    for (var each : command.protect().entrySet()) steps = steps.withProtected(each.getKey(), each.getValue());
+    for (var each : command.protectColumn().entrySet()) steps = steps.withProtectedByColumn(each.getKey(), each.getValue());
+    try (var connection = DriverManager.getConnection(jdbcUrl(command.url()))) {
+      Fence.migrate(connection, steps);
+    }
+  }
+
+  private static void write(Map<String, ?> message) {
+    System.out.println(JSON.toJson(message));
+  }
+}

@@ -1,0 +1,14 @@
+import { inFullRun } from '../../support/gate.js';
+import { javaGuardAdapter, javaMissing } from '../java/toolchain.js';
+import { guardSuite } from './suite.js';
+
+guardSuite({
+  missing: javaMissing,
+  build: async () => ({ command: await javaGuardAdapter() }),
+  port: 'clientAddress',
+  libraries: {
+    postgres: ['jdbc', 'spring-data-jpa', ...inFullRun('spring-jdbc')],
+    mysql: ['jdbc', ...inFullRun('spring-data-jpa', 'spring-jdbc')],
+    redis: ['jedis', 'lettuce', ...inFullRun('jedis-pool')],
+  },
+});
