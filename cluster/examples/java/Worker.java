@@ -40,27 +40,30 @@ final class Worker {
 
   /** Returns whether every step was written. */
   private static boolean work(Connection db, Lease lease, int steps) throws SQLException, InterruptedException {
-    try (var row = db.prepareStatement("insert into ledger (domain, token, worker, step) values (?, ?, 'java', ?)")) {
-      Fence.advance(db, lease); // Raise the fence before any read, to lock out earlier holders.
-      db.commit();
+    try {
+      Fence.fenced(db, lease, tx -> null); // Read your state here. Earlier holders are locked out from now on.
       for (int step = 1; step <= steps; step++) {
         if (!lease.isHeld()) return false;
         System.out.println("step " + step + " under token " + lease.token());
         Thread.sleep(1_000); // Your work. A pause can follow any check of the lease, so the database decides.
-        Fence.advance(db, lease);
-        row.setString(1, lease.domain());
-        row.setLong(2, lease.token());
-        row.setInt(3, step);
-        row.execute();
-        db.commit();
+        write(db, lease, step);
       }
       return true;
     } catch (FenceRejectedException error) {
       if (!error.reason().equals("stale")) throw error;
-      db.rollback();
       System.out.println("refused by the database: token " + lease.token() + " is stale");
       return false;
     }
+  }
+
+  private static void write(Connection db, Lease lease, int step) throws SQLException {
+    Fence.fenced(db, lease, tx -> {
+      var row = tx.prepareStatement("insert into ledger (domain, token, worker, step) values (?, ?, 'java', ?)");
+      row.setString(1, lease.domain());
+      row.setLong(2, lease.token());
+      row.setInt(3, step);
+      return row.executeUpdate();
+    });
   }
 
   /** Connects with the PG* environment variables, which JDBC does not read by itself. */
@@ -68,9 +71,7 @@ final class Worker {
     var user = env("PGUSER", System.getProperty("user.name"));
     var url = "jdbc:postgresql://%s:%s/%s"
         .formatted(env("PGHOST", "localhost"), env("PGPORT", "5432"), env("PGDATABASE", user));
-    var db = DriverManager.getConnection(url, user, env("PGPASSWORD", ""));
-    db.setAutoCommit(false); // The fence is locked until the commit, so check and write must share a transaction.
-    return db;
+    return DriverManager.getConnection(url, user, env("PGPASSWORD", ""));
   }
 
   private static String env(String name, String otherwise) {

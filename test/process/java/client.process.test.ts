@@ -23,6 +23,12 @@ describe.skipIf(javaMissing ?? serversMissing)('the Java client (needs a JDK, Ma
   let folder: string;
   let urls: string[];
 
+  async function source(name: string, code: string): Promise<string> {
+    const file = join(folder, `${name}.java`);
+    await writeFile(file, code);
+    return file;
+  }
+
   beforeAll(async () => {
     await javaCommand();
     folder = await mkdtemp(join(tmpdir(), 'fencepost-java-'));
@@ -47,11 +53,38 @@ describe.skipIf(javaMissing ?? serversMissing)('the Java client (needs a JDK, Ma
     expect(report).toMatch(/ (\d+) tests found.* \1 tests successful/s);
   });
 
-  it('runs the first example, which exits without closing its client', { tags: [FULL_TAG] }, async () => {
-    await using cluster = await ProcessCluster.started();
-    const file = join(folder, 'Example.java');
-    await writeFile(file, blocksIn(MANUAL, 'java')[0] ?? '');
-    const output = await java([file, urls[0] ?? ''], { FENCEPOST_ENDPOINTS: cluster.endpoints.join() });
-    expect(output).toMatch(/^wrote under token \d{16}\n$/);
+  it('passes the drill with its first example', { tags: [FULL_TAG] }, async () => {
+    const [example = '', setup = ''] = blocksIn(MANUAL, 'java');
+    const [url = ''] = urls;
+    await java([await source('Setup', setup), url], {});
+    const command = await javaCommand();
+    const classPath = `${command.pop() ?? ''}:${folder}`;
+    await execute('javac', ['-proc:none', '-cp', classPath, await source('Example', example)], { cwd: folder });
+    const query = 'select payments > 0 and balance = 10 * payments from ledger';
+    const check = `test "$(psql '${url.replace(/^jdbc:|&.*/g, '')}' -Atc '${query}')" = t`;
+    const drill = [
+      'drill',
+      '--workers',
+      '2',
+      '--seed',
+      '1',
+      '--check',
+      check,
+      '--',
+      ...command,
+      classPath,
+      'Example',
+      url,
+    ];
+    const { stderr } = await execute(await executableIn(folder), drill, { env: ENVIRONMENT, timeout: 280_000 });
+    expect(stderr).toContain('FenceRejectedException');
+  });
+
+  it('lets a program exit without closing its client', { tags: [FULL_TAG] }, async () => {
+    await using cluster = await ProcessCluster.started({ nodes: 1 });
+    const code = `class Exit { public static void main(String[] args) throws Exception {
+      System.out.println(dev.fencepost.FencepostClient.connect().acquire("a").token()); } }`;
+    const output = await java([await source('Exit', code)], { FENCEPOST_ENDPOINTS: cluster.endpoints.join() });
+    expect(output).toMatch(/^\d{16}\n$/);
   });
 });

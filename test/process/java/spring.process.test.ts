@@ -10,12 +10,13 @@ import { ProcessCluster } from '../harness/cluster.js';
 import { ENVIRONMENT } from '../harness/package.js';
 import { javaMissing, MANUAL, QUICK_JAVA } from './toolchain.js';
 
-const [INSTALL = '', BUILD = '', DRILL = ''] = blocksIn(MANUAL, 'sh');
-const [, ...FILES] = blocksIn(MANUAL, 'java', 'xml');
+const [INSTALL = '', BUILD = '', DRILL = ''] = blocksIn(MANUAL.replaceAll('/path/to', '$MODULES'), 'sh');
+const [, , ...FILES] = blocksIn(MANUAL, 'java', 'xml');
 const EXPORTS = BUILD.replace(/^(?!export ).*\n/gm, '');
 const postgres = POSTGRES.find(({ bin }) => bin !== undefined);
 
-const withoutGuard = (code: string): string => code.replace(/^.*(SpringFence|fencing\.protect).*\n/gm, '');
+const withoutGuard = (code: string): string =>
+  code.replace(/^.*fencing\.protect.*\n/gm, '').replace(/SpringFence\.fenced\([^>]*> (.*)\);/g, '$1;');
 
 describe.skipIf(javaMissing ?? postgres === undefined)('the Spring Boot application', { tags: [FULL_TAG] }, () => {
   const started: AsyncDisposable[] = [];
@@ -26,7 +27,13 @@ describe.skipIf(javaMissing ?? postgres === undefined)('the Spring Boot applicat
   function shell(name: string, commands: string, variables = {}): Child {
     const { host, port, user } = server.connection;
     const database = { PGHOST: host, PGPORT: String(port), PGUSER: user, PGDATABASE: name };
-    const env = { ...ENVIRONMENT, ...QUICK_JAVA, ...database, ...variables };
+    const env = {
+      ...ENVIRONMENT,
+      ...QUICK_JAVA,
+      ...database,
+      MODULES: join(project.home, 'node_modules'),
+      ...variables,
+    };
     const child = new Child('sh', ['-ec', commands], { cwd: join(project.home, name), env, detached: true });
     started.push({
       async [Symbol.asyncDispose]() {
@@ -55,7 +62,7 @@ describe.skipIf(javaMissing ?? postgres === undefined)('the Spring Boot applicat
   beforeAll(async () => {
     started.push((server = await PostgresServer.start(postgres ?? expect.unreachable())));
     started.push((project = await UserProject.installed()));
-    await shell('', INSTALL.replace('/path/to', 'node_modules')).success();
+    await shell('', INSTALL).success();
   });
 
   afterAll(async () => {
