@@ -90,6 +90,8 @@ class PostgresStore implements FenceStore {
       const before = await this.#version();
       await this.#connection.query(postgres.migration().sql);
       if (grantee !== undefined) await this.#connection.query(grantStatement(grantee));
+      // The operator names tables as in any other session.
+      await this.#connection.query('set local search_path to default');
       for (const protection of protections) await this.#connection.query(protectStatement(protection));
       return before;
     });
