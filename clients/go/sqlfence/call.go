@@ -65,7 +65,6 @@ func (c call[Tx]) mayRepeat(ctx context.Context, err error, worked *transaction)
 		return false
 	}
 	if c.kind == fencedCall && (err == errRaisedAgain || c.dialect.isLockTimeout(err)) {
-		// MySQL's DDL commits before it waits for a lock, so work that timed out may have committed.
 		return worked == nil
 	}
 	return c.dialect.isContention(err) && (worked == nil || worked.mayHaveCommitted == nil || !worked.mayHaveCommitted(ctx))

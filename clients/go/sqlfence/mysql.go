@@ -97,6 +97,8 @@ func (s *mysqlSession) start(r request, open *transaction) error {
 	if err != nil {
 		return err
 	}
+	// These servers cannot tell whether the work has committed before a deadlock.
+	open.mayHaveCommitted = func(context.Context) bool { return true }
 	// The server would finish a running write even without its client.
 	s.stopKill = context.AfterFunc(s.ctx, func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(s.ctx), killTimeout)

@@ -31,7 +31,7 @@ export interface TransactionTenure<Tx> {
 export interface TransactionFence<Tx> {
   /**
    * Runs `work` in a fenced transaction, commits, and returns the work's value. The work sees every commit of earlier
-   * holders. Under a shared lease it may only read. Contention restarts it, up to four times.
+   * holders. Under a shared lease it may only read. On PostgreSQL, contention restarts it up to four times.
    *
    * It rolls back and throws the work's own error, or:
    *

@@ -6,9 +6,13 @@ import { type FencedTransaction, literal, type MysqlPool, rowsOf, TIMEOUTS, Tran
 
 const ignore = (): undefined => undefined;
 
-/** DDL commits before it waits for a lock, so work that timed out may have committed. */
+/** A pool may hand out a connection that an earlier call has closed, before it notices that. */
+const CLOSED = ['PROTOCOL_CONNECTION_LOST', 'ECONNRESET', 'EPIPE', 1927];
+
+/** The work never runs twice, because these servers cannot tell whether it has committed before a deadlock. */
 function mayRepeat(error: unknown, worked: Report | undefined): boolean {
-  return hasCode(error, TIMEOUTS) ? worked === undefined : hasCode(error, RETRYABLE);
+  if (worked !== undefined) return false;
+  return hasCode(error, [...TIMEOUTS, ...RETRYABLE, ...CLOSED]) || String(error).includes('is in closed state');
 }
 
 export function poolDriver(pool: MysqlPool, isolation: string): Driver<FencedTransaction> {

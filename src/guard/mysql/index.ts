@@ -99,7 +99,7 @@ export interface MysqlTenure {
 export interface MysqlFence {
   /**
    * Runs `work` in a fenced transaction, commits, and returns the work's value. The work sees every commit of earlier
-   * holders. Under a shared lease it may only read. Contention restarts it, up to four times.
+   * holders. Under a shared lease it may only read. It never runs twice, so a deadlock in it is thrown.
    *
    * It rolls back and throws the work's own error, or:
    *

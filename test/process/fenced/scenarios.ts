@@ -99,6 +99,20 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
   'fails after a ROLLBACK statement': leaves({ sql: 'rollback' }),
   "fails after the library's commit": leaves({ commit: true }),
 
+  async 'does not repeat work that committed before a deadlock'(stage) {
+    const deadlock =
+      stage.database.dialect === 'mysql'
+        ? "signal sqlstate '40001' set mysql_errno = 1213"
+        : "do 'begin raise deadlock_detected; end'";
+    expect(
+      await stage.run(
+        1,
+        [stage.plain(), 'commit', deadlock].map((sql) => ({ sql })),
+      ),
+    ).toMatchObject({ error: 'failed' });
+    expect(await stage.stored('plain')).toBeLessThanOrEqual(1);
+  },
+
   async 'keeps the fence through the rollback of a savepoint'(stage) {
     const steps = ['savepoint mine', stage.plain(), 'rollback to savepoint mine'].map((sql) => ({ sql }));
     const call = await stage.held(stage.begin(2, [...steps, WAIT, stage.increment]));
