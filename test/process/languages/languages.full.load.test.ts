@@ -180,9 +180,10 @@ describe.concurrent('when paused past its TTL', () => {
     await using typescript = start(TYPESCRIPT, 'orders', 1);
     const token = await typescript.atStep(1);
     expect(BigInt(token)).toBeGreaterThan(BigInt(old));
+    // The successor raises the fence with its first write.
+    expect(await typescript.ended()).toMatchObject({ code: 0, errors: '' });
     python.signal('SIGCONT');
     const steps = await expectRefused(python, 'orders', old);
-    expect(await typescript.ended()).toMatchObject({ code: 0, errors: '' });
     expect(await ledger('orders')).toEqual([...rowsOf(PYTHON, old, steps), ...rowsOf(TYPESCRIPT, token, 1)]);
   });
 });
