@@ -6,12 +6,12 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.IntFunction;
 import redis.clients.jedis.CommandArguments;
 import redis.clients.jedis.Connection;
 import redis.clients.jedis.Jedis;
-import redis.clients.jedis.JedisCluster;
-import redis.clients.jedis.JedisPooled;
 import redis.clients.jedis.Protocol;
+import redis.clients.jedis.UnifiedJedis;
 import redis.clients.jedis.exceptions.JedisDataException;
 import redis.clients.jedis.exceptions.JedisException;
 import redis.clients.jedis.exceptions.JedisMovedDataException;
@@ -22,31 +22,32 @@ import redis.clients.jedis.util.Pool;
 public final class JedisFence {
   private JedisFence() {}
 
-  /** Returns a guard for one server. The caller closes the client. */
-  public static RedisFence of(JedisPooled client) {
+  /** Returns a guard for one server. Pass a client's {@code getPool()}, a {@code JedisPool} or a {@code JedisSentinelPool}. */
+  public static RedisFence of(Pool<?> pool) {
     return new RedisFence((key, command, args) -> {
-      try (var connection = client.getPool().getResource()) {
+      Object resource = pool.getResource();
+      if (resource instanceof Jedis jedis) {
+        try (jedis) {
+          return send(jedis.getConnection(), command, args);
+        }
+      }
+      try (var connection = (Connection) resource) {
         return send(connection, command, args);
       }
     }, false);
   }
 
-  /** Returns a guard for a {@code JedisPool} or a {@code JedisSentinelPool}. */
-  public static RedisFence of(Pool<Jedis> pool) {
-    return new RedisFence((key, command, args) -> {
-      try (var jedis = pool.getResource()) {
-        return send(jedis.getConnection(), command, args);
-      }
-    }, false);
-  }
-
-  /** Returns a guard for a cluster. While a domain's slot moves, an operation fails unapplied after five attempts. */
-  public static RedisFence of(JedisCluster client) {
+  /**
+   * Returns a guard for a cluster. While a domain's slot moves, an operation fails unapplied after five attempts.
+   *
+   * @param bySlot {@code client::getConnectionFromSlot}, for which the cluster clients of Jedis have no common type
+   */
+  public static RedisFence ofCluster(UnifiedJedis client, IntFunction<Connection> bySlot) {
     var outdated = new AtomicBoolean();
     return new RedisFence((key, command, args) -> {
       // A read may be retried, and makes the client find the slot's new node.
       if (outdated.getAndSet(false)) client.pttl(key);
-      try (var connection = client.getConnectionFromSlot(JedisClusterCRC16.getSlot(key))) {
+      try (var connection = bySlot.apply(JedisClusterCRC16.getSlot(key))) {
         return send(connection, command, args);
       } catch (JedisException error) {
         if (error instanceof JedisMovedDataException || !(error instanceof JedisDataException)) outdated.set(true);

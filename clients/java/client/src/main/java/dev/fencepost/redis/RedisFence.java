@@ -140,7 +140,7 @@ public final class RedisFence {
     String detail = switch (reason) {
       case "stale" -> "is stale: token " + reply.get(2) + " has already been accepted. Stop the work of this lease.";
       case "issuer" -> "is from " + grant.issuer() + ", but its fence belongs to " + reply.get(3)
-          + ". If the domain has moved permanently, run `fencepost fence reset`.";
+          + ". If the domain has moved permanently, set the field issuer of " + keyOf(grant) + ".";
       case "incarnation" -> "was accepted from another incarnation. Stop the obsolete cluster, and acquire a new lease.";
       default -> "is too far above its fence " + reply.get(2) + ". If it is the latest token, run `fencepost fence reset`.";
     };

@@ -35,10 +35,11 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import javax.sql.DataSource;
 import org.springframework.dao.DataAccessException;
+import redis.clients.jedis.ConnectionPool;
+import redis.clients.jedis.DefaultJedisClientConfig;
 import redis.clients.jedis.HostAndPort;
 import redis.clients.jedis.JedisCluster;
 import redis.clients.jedis.JedisPool;
-import redis.clients.jedis.JedisPooled;
 
 /** The adapter of docs/testing/guard-conformance.md. */
 final class GuardAdapter {
@@ -64,14 +65,17 @@ final class GuardAdapter {
   private RedisFence redis;
 
   private GuardAdapter(String name, String url) throws SQLException {
-    var uri = URI.create(url);
+    var address = new HostAndPort(URI.create(url).getHost(), URI.create(url).getPort());
     switch (name) {
       case "jdbc" -> library = new Library.Jdbc(pool(url));
       case "spring-jdbc" -> library = new Library.SpringJdbc(pool(url));
       case "spring-data-jpa" -> library = new Library.SpringDataJpa(pool(url));
-      case "jedis" -> redis = JedisFence.of(new JedisPooled(uri));
+      case "jedis" -> redis = JedisFence.of(new ConnectionPool(address, DefaultJedisClientConfig.builder().build()));
       case "jedis-pool" -> redis = JedisFence.of(new JedisPool(URI.create(url + "?protocol=3")));
-      case "jedis-cluster" -> redis = JedisFence.of(new JedisCluster(new HostAndPort(uri.getHost(), uri.getPort())));
+      case "jedis-cluster" -> {
+        var cluster = new JedisCluster(address);
+        redis = JedisFence.ofCluster(cluster, cluster::getConnectionFromSlot);
+      }
       case "lettuce" -> redis = LettuceFence.of(RedisClient.create(url).connect());
       case "lettuce-cluster" -> redis = LettuceFence.of(RedisClusterClient.create(url).connect());
       default -> throw new IllegalArgumentException(name);
