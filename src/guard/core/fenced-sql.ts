@@ -5,6 +5,7 @@ import { issuerOf } from './fence.js';
 import { type FencedCall, FencedCalls, sharedLeaseError } from './fenced.js';
 import { finished } from './finished.js';
 import { checkReached } from './moved-back.js';
+import { checkNotNested, holding } from './nesting.js';
 import { observerOf, type ObserverOptions } from './observer.js';
 import { type Attempt, withRetries } from './retry.js';
 import { codesOf, FenceError } from './sql-errors.js';
@@ -36,6 +37,8 @@ export interface Session<Tx> {
 
 /** The part of `fenced` that depends on the server and the library. */
 export interface Driver<Tx> {
+  /** The pool or the adapter. */
+  readonly source: object;
   /** Commits if `body` resolves, and otherwise rolls back. */
   transaction(body: (session: Session<Tx>) => Promise<void>): PromiseLike<unknown>;
   /** Whether `error` is contention that has undone the transaction. `worked` is its report if the work has begun. */
@@ -51,9 +54,17 @@ export function fencedSql<Tx>(
   const observe = observerOf(options);
   return (given, work) =>
     calls.call(given, async (call) => {
+      if (typeof work !== 'function') throw new TypeError('the work must be a function: fenced(lease, (tx) => …)');
+      checkNotNested(driver.source);
       const operation = new Operation(driver, call, options.limitMs ?? call.ttlMs ?? DEFAULT_LIMIT_MS, work);
       return observe(call.leases, await withRetries(() => operation.attempt()));
     });
+}
+
+/** Throws if statements are still `pending` after the work. A commit would miss their errors and their sequels. */
+export function checkAwaited(pending: number): void {
+  if (pending > 0)
+    throw new TypeError('the work ended while a statement was running, and was rolled back. Await every statement');
 }
 
 /** The SQLSTATE of a write in a read-only transaction. */
@@ -164,7 +175,8 @@ class Operation<Tx, T> {
       timer = setTimeout(expire, Math.max(deadline - performance.now(), 0));
     });
     try {
-      const value = finished(this.#work, await Promise.race([this.#work(session.tx), abandoned]));
+      const working = holding(this.#driver.source, () => this.#work(session.tx));
+      const value = finished(this.#work, await Promise.race([working, abandoned]));
       checkExecuted(value);
       if (performance.now() >= deadline) throw this.#timeout();
       return value;

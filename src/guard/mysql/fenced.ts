@@ -1,6 +1,6 @@
 /** The drivers of `fenced` for a `mysql2` pool and for another library. */
 import type { TransactionAdapter } from '../core/adapter.js';
-import type { Driver, Report } from '../core/fenced-sql.js';
+import { checkAwaited, type Driver, type Report } from '../core/fenced-sql.js';
 import { commitError, hasCode, joinThrough, RETRYABLE } from './enter.js';
 import { type FencedTransaction, literal, type MysqlPool, rowsOf, TIMEOUTS, TransactionHandle } from './transaction.js';
 
@@ -17,6 +17,7 @@ function mayRepeat(error: unknown, worked: Report | undefined): boolean {
 
 export function poolDriver(pool: MysqlPool, isolation: string): Driver<FencedTransaction> {
   return {
+    source: pool,
     mayRepeat,
     async transaction(body) {
       const connection = await pool.getConnection();
@@ -35,6 +36,7 @@ export function poolDriver(pool: MysqlPool, isolation: string): Driver<FencedTra
           async finish() {
             handle.close();
             if (handle.failure !== undefined) throw handle.failure;
+            checkAwaited(handle.pending);
             await rowsOf(connection, 'call fencing_leave(true)').catch(commitError);
             return true;
           },
@@ -63,6 +65,7 @@ export function adapterDriver<Tx>(adapter: TransactionAdapter<Tx>): Driver<Tx> {
   };
   const separately = async (sql: string): Promise<unknown> => adapter.transaction((tx) => execute(tx, sql));
   return {
+    source: adapter,
     mayRepeat,
     transaction: (body) =>
       adapter.transaction((tx) =>

@@ -65,7 +65,7 @@ export interface FencedTransaction {
    * implicitly. Savepoints and temporary tables are allowed.
    *
    * A failed statement rolls back only itself, so the work may continue. After a deadlock, a lock wait timeout or a
-   * snapshot conflict, however, all further statements throw and the guard restarts the transaction.
+   * snapshot conflict, however, all further statements throw. `run` then restarts the transaction, and `fenced` throws.
    */
   query(text: string, values?: readonly unknown[]): Promise<MysqlResult>;
   /**
@@ -107,6 +107,8 @@ const MATCHED = /^\D*(\d+)\D+\d+\D+\d+\D*$/;
 export class TransactionHandle {
   /** The first error that forbids the commit, even if the work caught it. */
   failure: Error | undefined;
+  /** The number of statements in flight. */
+  pending = 0;
   readonly tx: FencedTransaction;
   #open = true;
 
@@ -119,12 +121,15 @@ export class TransactionHandle {
       if (this.failure !== undefined) {
         throw new Error('this transaction is rolled back and accepts no more statements', { cause: this.failure });
       }
+      this.pending++;
       try {
         const [given] = await connection.query({ sql: text, ...FLAT_ROWS }, values && [...values]);
         return resultOf(given, statement);
       } catch (error) {
         if (isRetryable(error) || error instanceof MultiStatementError) this.failure = error as Error;
         throw error;
+      } finally {
+        this.pending--;
       }
     };
     const change = async (text: string, values?: readonly unknown[]): Promise<MysqlResult> => {

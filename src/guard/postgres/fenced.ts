@@ -1,6 +1,6 @@
 /** The drivers of `fenced` for a `pg` pool and for another library. */
 import type { TransactionAdapter } from '../core/adapter.js';
-import type { Driver, Report } from '../core/fenced-sql.js';
+import { checkAwaited, type Driver, type Report } from '../core/fenced-sql.js';
 import { codesOf } from '../core/sql-errors.js';
 import { destroy } from './attempt.js';
 import { LOCK_TIMEOUT } from './enter.js';
@@ -35,6 +35,7 @@ function finishError(error: unknown, swallowed: unknown = error): unknown {
 
 export function poolDriver(pool: PostgresPool, isolation: string): Driver<FencedTransaction> {
   return {
+    source: pool,
     mayRepeat: (error, worked) => !(error instanceof MultiStatementError) && isContention(error, worked),
     async transaction(body) {
       const connection = await pool.connect();
@@ -56,6 +57,7 @@ export function poolDriver(pool: PostgresPool, isolation: string): Driver<Fenced
           async finish(report) {
             handle.close();
             if (handle.fatal !== undefined) throw handle.fatal;
+            checkAwaited(handle.pending);
             await connection.query(`select ${finishCall(report)}; commit`).catch((error: unknown) => {
               throw finishError(error, handle.failure);
             });
@@ -93,6 +95,7 @@ export interface Statements<Tx> {
 
 export function adapterDriver<Tx>(adapter: TransactionAdapter<Tx>, statements: Statements<Tx>): Driver<Tx> {
   return {
+    source: adapter,
     // The work or a hook of the library may have failed after a commit.
     mayRepeat: async (error, worked) =>
       isContention(error, worked) && (!worked || (await statements.statusOf(worked.transaction)) === 'aborted'),

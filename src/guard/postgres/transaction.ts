@@ -96,6 +96,8 @@ export class TransactionHandle {
   failure: unknown;
   /** The error that forbids a commit, even if the work caught it. A savepoint cannot undo it. */
   fatal: MultiStatementError | NoRowMatchedError | undefined;
+  /** The number of statements in flight. */
+  pending = 0;
   readonly tx: FencedTransaction;
   #open = true;
 
@@ -108,6 +110,7 @@ export class TransactionHandle {
         throw new TypeError(`only the guard may begin or end this transaction; rejected statement: ${text.trim()}`);
       }
       if (this.fatal instanceof MultiStatementError) throw this.fatal;
+      this.pending++;
       try {
         const result: PostgresResult | readonly PostgresResult[] = await connection.query(text, values && [...values]);
         if (Array.isArray(result)) checkControl(result);
@@ -118,6 +121,8 @@ export class TransactionHandle {
         else if (mayCommit(text, values) && (await isOutsideTransaction(connection)))
           this.fatal = controlError('COMMIT or ROLLBACK', error);
         throw this.fatal instanceof MultiStatementError ? this.fatal : error;
+      } finally {
+        this.pending--;
       }
     };
     const change = async (text: string, values?: readonly unknown[]): Promise<PostgresResult> => {

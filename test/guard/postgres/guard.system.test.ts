@@ -53,6 +53,29 @@ describe.each(POSTGRES)('$name', (kind) => {
 
     const qty = (id = 1) => db.one('select qty from stock where id = $1', [id]);
 
+    it('fenced commits nothing of work that forgot an await', async () => {
+      const call = postgresFence(pool, { limitMs: 60_000 }).fenced(lease(5), async (tx) => {
+        await tx.change(set(1));
+        tx.change(set(1, 404)).catch(() => undefined);
+      });
+      await expect(call).rejects.toThrow('Await every statement');
+      expect(await qty()).toBe(10);
+    });
+
+    it('fenced rejects a call inside its work, but not one that the work leaves for later', async () => {
+      const guard = () => postgresFence(pool, { limitMs: 60_000 });
+      const inner = () => guard().fenced(lease(5), put(1));
+      await expect(guard().fenced(lease(5), inner)).rejects.toThrow('inside the work of another');
+      expect(await qty()).toBe(10);
+      const outer: Promise<{ later: Promise<void> }> = guard().fenced(lease(5), () => ({ later: outer.then(inner) }));
+      const { later } = await outer;
+      await later;
+      expect(await qty()).toBe(1);
+    });
+
+    it('fenced rejects work that is no function', () =>
+      expect(fence.fenced(lease(5), Promise.resolve() as never)).rejects.toThrow('the work must be a function'));
+
     it('fenced keeps its promises', () =>
       checkFenced<FencedTransaction>({
         guard: postgresFence(pool, { limitMs: 60_000 }),
