@@ -61,6 +61,9 @@ describe.each(POSTGRES)('$name', (kind) => {
       );
       await commitBefore(1);
       expect(await failure).toBe(code);
+      // Otherwise a busy stale holder would make every repetition fail too.
+      expect(await db.tryAdvance(5)).toMatchObject({ status: 'stale', fence: '6' });
+      await db.pool.query(sql);
     });
 
     it('ends a busy holder at its limit', async () => {

@@ -51,6 +51,16 @@ create table if not exists fencing.fence (
   raised_at timestamptz not null default pg_catalog.clock_timestamp()
 ) with (fillfactor = 50);
 
+-- The last raise that fencing.check_snapshot rolled back: the tenure that it ended, and its token. That tenure stays
+-- stale, or a busy holder would make every repetition of the raise fail too. Only a sequence survives a rollback.
+create sequence if not exists fencing.ended_tenure minvalue -9223372036854775808;
+create sequence if not exists fencing.ended_by;
+
+-- Identifies one raise of a fence.
+create or replace function fencing.tenure_id(domain text, raised_at timestamptz) returns bigint language sql stable as $$
+  select pg_catalog.hashtextextended(domain, (extract(epoch from raised_at) operator(pg_catalog.*) 1000000)::bigint)
+$$;
+
 -- The audit log of fencing.reset and fencing.allow_issuer.
 create table if not exists fencing.history (
   at timestamptz not null default pg_catalog.clock_timestamp(),
@@ -179,6 +189,7 @@ declare
   old fencing.fence;
   key integer := hashtext(try_advance.domain);
   cap bigint;
+  ended boolean;
   noted text;
 begin
   if try_advance.domain is null or try_advance.token is null or try_advance.token < 1
@@ -201,7 +212,9 @@ begin
     exception when sqlstate 'FT100' then null;
     end;
   end if;
-  if old.token is null or old.token <= try_advance.token then
+  ended := old.token = try_advance.token
+    and fencing.tenure_id(old.domain, old.raised_at) = pg_sequence_last_value('fencing.ended_tenure');
+  if ended is not true and (old.token is null or old.token <= try_advance.token) then
     if old.token = try_advance.token and (old.incarnation is not null or try_advance.incarnation is null)
       and (old.issuer is not null or try_advance.issuer is null) then
       perform pg_advisory_xact_lock_shared(1718969203, key);
@@ -217,6 +230,10 @@ begin
     end if;
   end if;
 
+  if ended or old.token = try_advance.token
+    and fencing.tenure_id(old.domain, old.raised_at) = pg_sequence_last_value('fencing.ended_tenure') then
+    old.token := greatest(pg_sequence_last_value('fencing.ended_by'), old.token + 1);
+  end if;
   fence := old.token;
   if fencing.full_issuer(old.issuer) <> fencing.full_issuer(try_advance.issuer) then
     status := 'issuer';
@@ -280,13 +297,16 @@ $$;
 -- Fails the commit of a transaction that took its snapshot before it waited for earlier holders, and so missed their
 -- last commits. A transaction that has used no table of the application may commit: that is the safe way to raise.
 create or replace function fencing.check_snapshot() returns trigger
-language plpgsql set search_path = pg_catalog, pg_temp as $$
+language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
 begin
   if exists (
     select from pg_locks l join pg_class c on c.oid = l.relation
     where l.pid = pg_backend_pid() and c.relkind in ('r', 'p', 'f', 'm')
       and c.relnamespace not in ('fencing'::regnamespace, 'pg_catalog'::regnamespace)
   ) then
+    if old.token < new.token then
+      perform setval('fencing.ended_by', new.token), setval('fencing.ended_tenure', fencing.tenure_id(old.domain, old.raised_at));
+    end if;
     raise serialization_failure using message = format('this transaction''s snapshot may miss the last commit of the '
       'previous holder of %s. Repeat the transaction, or use fenced, which raises the fence first.', new.domain);
   end if;
@@ -540,8 +560,13 @@ declare
   owner regrole := (select p.proowner from pg_catalog.pg_proc p where p.oid = 'fencing.try_advance'::regproc);
   each text;
 begin
-  foreach each in array array['full_issuer', 'grant_access', 'evict', 'check_snapshot', 'start', 'finish'] loop
+  foreach each in array array['full_issuer', 'grant_access', 'evict', 'tenure_id', 'check_snapshot', 'start', 'finish'] loop
     execute pg_catalog.format('alter function fencing.%I owner to %s', each, owner);
+  end loop;
+  foreach each in array array['ended_tenure', 'ended_by'] loop
+    -- The statement would wait for every guarded transaction, even if it changes nothing.
+    continue when owner = (select c.relowner from pg_catalog.pg_class c where c.oid = ('fencing.' || each)::regclass);
+    execute pg_catalog.format('alter sequence fencing.%I owner to %s', each, owner);
   end loop;
   -- A role that was granted an older version may use `fenced` too.
   for each in
