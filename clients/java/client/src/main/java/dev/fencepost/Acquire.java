@@ -46,7 +46,7 @@ final class Acquire {
     this.options = options;
     this.listener = listener;
     waitEndsAt = Clock.ms() + options.waitMs;
-    endsAt = waitEndsAt + settings.callTimeoutMs;
+    endsAt = waitEndsAt + Math.min(settings.callTimeoutMs, options.callTimeoutMs);
   }
 
   Lease run(Renewer renewer) throws InterruptedException {

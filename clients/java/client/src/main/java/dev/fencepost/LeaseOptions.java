@@ -15,15 +15,17 @@ public final class LeaseOptions {
 
   final AcquireRequest template;
   final long waitMs;
+  final long callTimeoutMs;
 
   /** Describes an exclusive lease with a TTL of 15 s, for which the caller does not wait. */
   public LeaseOptions() {
-    this(AcquireRequest.newBuilder().setTtlMs(15_000).setSlots(1), 0);
+    this(AcquireRequest.newBuilder().setTtlMs(15_000).setSlots(1), 0, ENDLESS_MS);
   }
 
-  private LeaseOptions(AcquireRequest.Builder template, long waitMs) {
+  private LeaseOptions(AcquireRequest.Builder template, long waitMs, long callTimeoutMs) {
     this.template = template.build();
     this.waitMs = waitMs;
+    this.callTimeoutMs = callTimeoutMs;
   }
 
   /** Sets how long the lease lasts after its last renewal, from the cluster's minimum (3 s by default) to a day. */
@@ -39,6 +41,11 @@ public final class LeaseOptions {
   /** Waits until the grant, an interrupt or the close of the client. */
   public LeaseOptions withEndlessWait() {
     return withWaitMs(ENDLESS_MS);
+  }
+
+  /** Limits how long the acquire may take beyond its wait, from 100 ms to a day. A shorter limit of the client wins. */
+  public LeaseOptions withCallTimeout(Duration timeout) {
+    return new LeaseOptions(template.toBuilder(), waitMs, Checks.millis("callTimeout", timeout, 100, Checks.DAY_MS));
   }
 
   /** Sets how long the domain stays unavailable if the lease expires, up to 10 minutes. */
@@ -71,7 +78,7 @@ public final class LeaseOptions {
   }
 
   LeaseOptions withWaitMs(long ms) {
-    return new LeaseOptions(template.toBuilder(), ms);
+    return new LeaseOptions(template.toBuilder(), ms, callTimeoutMs);
   }
 
   void validate(String domain) {
@@ -82,6 +89,6 @@ public final class LeaseOptions {
   }
 
   private LeaseOptions with(AcquireRequest.Builder changed) {
-    return new LeaseOptions(changed, waitMs);
+    return new LeaseOptions(changed, waitMs, callTimeoutMs);
   }
 }

@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertSame;
+import static org.junit.jupiter.api.Assertions.assertSame;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -31,8 +32,10 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import net.javacrumbs.shedlock.core.DefaultLockingTaskExecutor;
 import net.javacrumbs.shedlock.core.LockConfiguration;
+import net.javacrumbs.shedlock.core.LockExtender;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Nested;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.function.Executable;
@@ -255,6 +258,65 @@ final class ClientTest {
       }));
       assertFails(IllegalStateException.class, "@SchedulerLock", FencepostLockProvider::currentLease);
       assertEquals(List.of(true, false), List.of(ran(outer, () -> {}), ran(inner, () -> {})));
+    }
+
+    @Test
+    void aLossInterruptsTheJobButNotTheNextOne() throws Throwable {
+      assertTrue(ran(lock(domain, 7_200_000, 0), () -> {
+        LockExtender.extendActiveLock(Duration.ofHours(2), Duration.ZERO);
+        clock.pass(60);
+        assertThrows(InterruptedException.class, () -> Thread.sleep(60_000));
+        Thread.currentThread().interrupt();
+      }));
+      assertTrue(ran(lock(domain + "/next", 600_000, 0), () -> Thread.sleep(1)));
+    }
+
+    @Test
+    void aCloseWaitsForTheJobAndStartsNoOther() throws Exception {
+      var held = provider.lock(lock(domain, 600_000, 0)).orElseThrow();
+      // The job's own close must not wait for the job.
+      provider.close();
+      var closing = new Task<>(() -> {
+        provider.close();
+        return provider.lock(lock(domain + "/late", 600_000, 0));
+      });
+      provider.lock(lock(domain + "/nested", 600_000, 0)).orElseThrow().unlock();
+      Task.await(closing.result, 200);
+      assertFalse(closing.result.isDone());
+      held.unlock();
+      assertEquals(Optional.empty(), closing.result.get());
+    }
+
+    @Test
+    void anExtendedMinimumHoldEnds() throws Exception {
+      var held = provider.lock(lock(domain, 600_000, 0)).orElseThrow();
+      held.extend(Duration.ofHours(1), Duration.ofMillis(100)).orElseThrow().unlock();
+      until(() -> other.get("shedlock/" + domain).lease().isEmpty());
+    }
+
+    @Test
+    @Tag("full")
+    void anOutageBlocksOnlyTheFirstRun() throws Exception {
+      var job = lock(domain, 600_000, 0);
+      String node = CLUSTER.leader();
+      var builder = FencepostClient.builder().endpoints(CLUSTER.endpoints()).callTimeout(Duration.ofHours(1));
+      try (var patient = builder.connect(); var locks = new FencepostLockProvider(patient)) {
+        CLUSTER.pause(node);
+        try {
+          var first = assertThrows(FencepostException.class, () -> locks.lock(job));
+          assertSame(first, assertThrows(FencepostException.class, () -> locks.lock(job)));
+        } finally {
+          CLUSTER.resume(node);
+        }
+        until(() -> {
+          try {
+            locks.lock(job).orElseThrow().unlock();
+            return true;
+          } catch (FencepostException stillOpen) {
+            return false;
+          }
+        });
+      }
     }
 
     @Test

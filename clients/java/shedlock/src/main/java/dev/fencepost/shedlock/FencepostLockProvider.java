@@ -1,17 +1,17 @@
 package dev.fencepost.shedlock;
 
-import static java.util.concurrent.TimeUnit.MILLISECONDS;
-
 import dev.fencepost.FencepostClient;
+import dev.fencepost.FencepostException;
 import dev.fencepost.Lease;
 import dev.fencepost.LeaseOptions;
 import dev.fencepost.Names;
 import java.time.Duration;
-import java.util.Deque;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentLinkedDeque;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.locks.ReentrantReadWriteLock;
+import net.javacrumbs.shedlock.core.ExtensibleLockProvider;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.core.LockProvider;
 import net.javacrumbs.shedlock.core.SimpleLock;
@@ -19,13 +19,20 @@ import net.javacrumbs.shedlock.core.SimpleLock;
 /**
  * Backs each ShedLock lock with a lease on {@code Names.encodeDomain("shedlock/" + name)}. {@code lockAtLeastFor} is
  * its minimum hold, up to a day. The lease is renewed until the job ends or {@code lockAtMostFor} has passed.
+ * An earlier loss of the lease interrupts the thread that took the lock.
  */
-public final class FencepostLockProvider implements LockProvider {
-  /** Locked methods may call each other, and another thread may unlock. */
-  private static final ThreadLocal<Deque<Lease>> LEASES = ThreadLocal.withInitial(ConcurrentLinkedDeque::new);
+public final class FencepostLockProvider implements LockProvider, ExtensibleLockProvider, AutoCloseable {
+  /** This limit outlasts a failover. It is short, because Spring Boot runs all scheduled jobs on one thread. */
+  private static final Duration CALL_TIMEOUT = Duration.ofSeconds(5);
+  private static final long POLL_MS = 50;
 
   private final FencepostClient client;
   private final LeaseOptions options;
+  private final CircuitBreaker breaker = new CircuitBreaker();
+  private final Set<Job> jobs = ConcurrentHashMap.newKeySet();
+  /** Makes a close wait for the acquires in flight, whose jobs it would otherwise miss. */
+  private final ReentrantReadWriteLock closing = new ReentrantReadWriteLock();
+  private boolean closed;
 
   /** Uses a TTL of 15 s. The caller closes the client. */
   public FencepostLockProvider(FencepostClient client) {
@@ -35,7 +42,7 @@ public final class FencepostLockProvider implements LockProvider {
   /** Uses the TTL, the cool-down and the metadata of the options. A lock is always exclusive, and never waits. */
   public FencepostLockProvider(FencepostClient client, LeaseOptions options) {
     this.client = Objects.requireNonNull(client);
-    this.options = options.withWait(Duration.ZERO).withSlots(1).withShared(false);
+    this.options = options.withWait(Duration.ZERO).withSlots(1).withShared(false).withCallTimeout(CALL_TIMEOUT);
   }
 
   /**
@@ -44,8 +51,8 @@ public final class FencepostLockProvider implements LockProvider {
    * @throws IllegalStateException outside such a job
    */
   public static Lease currentLease() {
-    Lease lease = LEASES.get().peek();
-    if (lease != null) return lease;
+    Job job = Job.ofThisThread().peek();
+    if (job != null) return job.lease;
     throw new IllegalStateException("This thread has no lock. Call currentLease in a method with @SchedulerLock, "
         + "and check that the application has @EnableSchedulerLock.");
   }
@@ -57,38 +64,65 @@ public final class FencepostLockProvider implements LockProvider {
    * @throws IllegalStateException unless this thread has the lock
    */
   public static Lease currentLease(String name) {
-    for (var lease : LEASES.get()) {
-      if (lease.domain().equals(domainOf(name))) return lease;
+    for (var job : Job.ofThisThread()) {
+      if (job.lease.domain().equals(domainOf(name))) return job.lease;
     }
     throw new IllegalStateException("This thread has no lock \"" + name + "\". Pass the name of its @SchedulerLock.");
   }
 
-  /** Returns nothing if the lock is taken or the thread is interrupted. A failed call throws its error. */
+  /**
+   * Returns nothing if the lock is taken, the thread is interrupted or the provider is closed. A call that fails for
+   * 5 s throws its error. Later calls throw that error at once, until the cluster responds again.
+   */
   @Override
   public Optional<SimpleLock> lock(LockConfiguration lock) {
     String domain = domainOf(lock.getName());
-    long limitMs = MILLISECONDS.convert(lock.getLockAtMostFor());
+    var starting = closing.readLock();
+    starting.lock();
     try {
-      return client.tryAcquire(domain, options.withMinHold(lock.getLockAtLeastFor())).map(each -> hold(each, limitMs));
+      // A job that the close waits for may still need a nested lock.
+      if (closed && Job.ofThisThread().isEmpty()) return Optional.empty();
+      breaker.throwIfOpen();
+      return acquire(domain, lock).map(lease -> new Job(lease, lock.getLockAtLeastFor(), jobs).start(lock));
     } catch (InterruptedException shutdown) {
       Thread.currentThread().interrupt();
       return Optional.empty();
+    } finally {
+      starting.unlock();
+    }
+  }
+
+  /**
+   * Starts no further job, and waits until each running job has ended, lost its lease or reached its
+   * {@code lockAtMostFor}. An interrupt ends the wait. Spring calls this method before it closes the client.
+   */
+  @Override
+  public void close() {
+    closing.writeLock().lock();
+    try {
+      closed = true;
+    } finally {
+      closing.writeLock().unlock();
+    }
+    jobs.stream().filter(Job::delaysClose).forEach(job -> System.getLogger("dev.fencepost")
+        .log(System.Logger.Level.INFO, "The shutdown waits for the job under the " + job.lease + "."));
+    try {
+      while (jobs.stream().anyMatch(Job::delaysClose)) Thread.sleep(POLL_MS);
+    } catch (InterruptedException impatient) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  private Optional<Lease> acquire(String domain, LockConfiguration lock) throws InterruptedException {
+    try {
+      return client.tryAcquire(domain, options.withMinHold(lock.getLockAtLeastFor()));
+    } catch (FencepostException error) {
+      if (error.isRetryable()) breaker.open(error, client, domain);
+      throw error;
     }
   }
 
   private static String domainOf(String name) {
     return Names.encodeDomain("shedlock/" + name);
-  }
-
-  private static SimpleLock hold(Lease lease, long limitMs) {
-    var leases = LEASES.get();
-    leases.push(lease);
-    var overdue = new CompletableFuture<Void>().completeOnTimeout(null, limitMs, MILLISECONDS);
-    overdue.thenRun(() -> lease.abandon("The job exceeded its lockAtMostFor of " + limitMs + " ms."));
-    return () -> {
-      overdue.cancel(false);
-      leases.remove(lease);
-      lease.close();
-    };
   }
 }
