@@ -54,22 +54,23 @@ func newClient(s settings, now clock) *Client {
 }
 
 // Close ends all calls with [ErrClosed], releases all leases, and waits up to 2 s for the releases and withdrawals.
-// Call it after the work under those leases has stopped. Its error is always nil, because a lease whose release fails
-// expires by itself.
+// Before that, it cancels the work of WithLease, WithLeases, Elect and Group, and gives it 2 s to return. Work that
+// still runs causes a warning. The error is always nil, because a lease whose release fails expires by itself.
 func (c *Client) Close() error {
 	c.closeOnce.Do(func() {
-		deadline := time.Now().Add(closeTimeout)
 		c.mu.Lock()
 		c.refuseCalls(ErrClosed)
 		c.mu.Unlock()
-		for _, lease := range c.renewer.stop() {
+		leases := c.renewer.stop()
+		for _, lease := range leases {
 			lease.end(ErrClosed)
 		}
+		awaitWork(leases)
 		go func() {
 			c.pending.Wait()
 			c.disconnect(ErrClosed)
 		}()
-		sleep(c.connected, time.Until(deadline))
+		sleep(c.connected, closeTimeout)
 		c.disconnect(ErrClosed)
 		for _, each := range c.transport.endpoints.all {
 			each.pool.Load().CloseIdleConnections()

@@ -25,6 +25,14 @@ func (c *Client) Elect(
 	if options.Shared {
 		return invalid("Elect", "a leader cannot share its lease, so use WithLease for a Shared one")
 	}
+	return c.elect(ctx, domain, options, func(ctx context.Context, lease *Lease) error {
+		defer watchLeader(lease)()
+		return lead(ctx, lease)
+	})
+}
+
+// elect does not warn of a slow leader, because a group has its own stop timeout.
+func (c *Client) elect(ctx context.Context, domain string, options Options, lead func(context.Context, *Lease) error) error {
 	for {
 		lease, err := c.campaign(ctx, domain, options)
 		if err != nil {
@@ -38,12 +46,15 @@ func (c *Client) Elect(
 	}
 }
 
-// campaign waits for a lease until ctx ends, or until an error that no retry can overcome.
+// campaign waits for a lease until ctx ends, or until an error that no retry can overcome. The caller releases the
+// lease after its work, and reports a loss to OnRetry.
 func (c *Client) campaign(ctx context.Context, domain string, options Options) (*Lease, error) {
 	options.Wait = Forever
 	for {
 		lease, err := c.Acquire(ctx, domain, options)
 		if err == nil {
+			lease.beginWork()
+			lease.update(func() { lease.selfReporting = options.OnRetry != nil })
 			return lease, nil
 		}
 		rejection, rejected := err.(*NotGrantedError)

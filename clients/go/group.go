@@ -135,7 +135,7 @@ func (w *worker) join(ctx context.Context) error {
 	if err = cmp.Or(err, w.checkAgreement(members)); err != nil {
 		return err
 	}
-	return w.client.Elect(ctx, w.membersPrefix()+w.id, w.terms(1), func(ctx context.Context, member *Lease) error {
+	return w.client.elect(ctx, w.membersPrefix()+w.id, w.terms(1), func(ctx context.Context, member *Lease) error {
 		shards := newShards(ctx, w)
 		if err := w.followMembers(ctx, member.Token, shards.resize); ctx.Err() == nil {
 			w.fail(err)

@@ -3,6 +3,7 @@ package fencepost
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"sync"
 	"time"
 
@@ -66,6 +67,14 @@ type Lease struct {
 	// cause says why the lease has ended. It is set once.
 	cause    error
 	jeopardy jeopardy
+
+	// The remaining fields change only while the lease is held, so they need no lock after its end.
+
+	// work ends with the work that the client runs under the lease. It is nil without such work.
+	work    context.Context
+	endWork context.CancelFunc
+	// selfReporting means that a callback gets the loss, so that a warning would be a duplicate.
+	selfReporting bool
 }
 
 // safeTime returns how long a confirmed call keeps a lease safe, counted from just before its send. It leaves 1 % for
@@ -170,8 +179,11 @@ func (l *Lease) update(change func()) (left time.Duration, cause error) {
 
 // end ends the lease unless it has already ended, and returns the cause that counts.
 func (l *Lease) end(cause error) error {
-	_, cause = l.update(func() { l.cause = cause })
-	return cause
+	_, first := l.update(func() { l.cause = cause })
+	if cause == ErrReleased && l.work != nil {
+		l.endWork()
+	}
+	return first
 }
 
 // renewed applies a successful renewal, and reports whether the lease is still in jeopardy.
@@ -194,6 +206,11 @@ func (l *Lease) settle(cause error) {
 	defer l.client.pending.Done()
 	defer close(l.settled)
 	l.client.renewer.ended(l)
+	if lost, ok := cause.(*LostError); ok {
+		l.warnOfLoss(lost)
+	} else if cause == ErrClosed && l.work != nil {
+		<-l.work.Done()
+	}
 	// After the safe deadline the cluster may still have the lease, and a release spares the next holder the wait. A
 	// lease with a cool-down must expire instead, because only an expiry starts the cool-down.
 	if lost, ok := cause.(*LostError); ok && (lost.Reason != "deadline" || l.hasCoolDown) {
@@ -208,5 +225,14 @@ func (l *Lease) settle(cause error) {
 	// The holder stopped before its safe deadline, so an expiry came after the work and is no loss.
 	if lost := lossOf(l.ref, &got.body.Ended); lost.Reason != "expired" && lost.Reason != "unspecified" {
 		l.releaseErr = lost
+		if _, warned := cause.(*LostError); !warned {
+			l.warnOfLoss(lost)
+		}
+	}
+}
+
+func (l *Lease) warnOfLoss(lost *LostError) {
+	if !l.selfReporting {
+		slog.Warn(lost.Error())
 	}
 }

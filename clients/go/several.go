@@ -93,6 +93,9 @@ func (c *Client) WithLeases(
 
 // runAndRelease calls work and releases the leases. The interruption is that of [releaseAll].
 func runAndRelease(ctx context.Context, leases []*Lease, work func(context.Context) error) (interruption, err error) {
+	for _, lease := range leases {
+		lease.beginWork()
+	}
 	bound, unbind := bind(ctx, leases...)
 	defer unbind()
 	defer func() { interruption = releaseAll(leases) }()

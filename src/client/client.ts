@@ -171,7 +171,11 @@ export class Client implements AsyncDisposable {
     try {
       const acquireLease = (settings: AcquireOptions, retrying: (error: FencepostError) => void): Promise<Lease> =>
         this.#holdings.acquire(domain, settings, retrying);
-      return await elect({ runtime: this.#runtime, close: close.signal, acquire: acquireLease }, options, lead);
+      return await elect(
+        { runtime: this.#runtime, close: close.signal, acquire: acquireLease, warn: this.#holdings.warn },
+        options,
+        lead,
+      );
     } finally {
       this.#elections.delete(close);
     }
@@ -305,11 +309,17 @@ export class Client implements AsyncDisposable {
   }
 
   /**
-   * Releases all leases, waits up to two seconds for the releases, and closes the connections. Pending calls reject
-   * with {@link ClosedError}.
+   * Tells the work of `withLease`, `withLeases`, `elect` and `group` to stop, and gives it two seconds to end. Work that
+   * still runs causes a warning. Then releases all leases, waits up to two seconds for the releases, and closes the
+   * connections. Pending calls reject with {@link ClosedError}.
    */
   close(): Promise<void> {
-    this.#closing ??= this.#close();
+    if (this.#closing === undefined) {
+      // An abort listener may call this method again before the first call has returned.
+      let adopt: (closed: Promise<void>) => void = () => undefined;
+      this.#closing = new Promise((resolve) => (adopt = resolve));
+      adopt(this.#close());
+    }
     return this.#closing;
   }
 

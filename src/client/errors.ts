@@ -281,7 +281,7 @@ export class LeaseLostError extends FencepostError {
   readonly domain: string;
   /** The fencing token of the lost lease. */
   readonly token: bigint;
-  /** How the lease ended, if the cluster reported it. Undefined if the safe deadline passed without a renewal. */
+  /** How the lease ended, if the cluster reported it. Undefined if the safe deadline passed or the client was closed. */
   readonly ended: EndInfo | undefined;
 
   /** `denial` is the error with which a node denied a renewal, if none has succeeded since. It becomes the `cause`. */

@@ -41,7 +41,7 @@ export interface ConnectOptions extends BearerOptions {
    * default to `FENCEPOST_CA_FILE`, `FENCEPOST_CERT_FILE`, `FENCEPOST_KEY_FILE` and `FENCEPOST_BEARER_TOKEN[_FILE]`.
    */
   readonly endpoints?: readonly string[] | string | undefined;
-  /** Gets a line when a lease is acquired, in jeopardy, lost or released. Default: none. */
+  /** Gets a line when a lease is acquired, in jeopardy, lost or released. Default: a loss is a process warning. */
   readonly logger?: Logger | undefined;
   /** The holder name that operators see on this client's leases, 1 to 255 bytes. Default: `<host name>/pid-<pid>`. */
   readonly holder?: string;

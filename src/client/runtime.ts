@@ -14,7 +14,7 @@ export interface Timers {
   set(delayMs: number, fire: () => void): () => void;
 }
 
-/** The client's sources of nondeterminism, apart from the network. */
+/** The client's sources of nondeterminism, apart from the network, and its default output. */
 export interface Runtime {
   readonly clocks: Clocks;
   readonly timers: Timers;
@@ -22,6 +22,8 @@ export interface Runtime {
   random(): number;
   /** Returns a globally unique id. A request id identifies one attempt by one process to acquire a lease. */
   newRequestId(): RequestId;
+  /** Gets the warnings of a client that has no logger. */
+  warn?(line: string): void;
 }
 
 /** Node fires a timer with a longer delay at once. */
@@ -48,6 +50,9 @@ export function systemRuntime(): Runtime {
       },
     },
     random: Math.random,
+    warn(line) {
+      process.emitWarning(line);
+    },
     newRequestId() {
       const id = parseRequestId(randomUUID());
       assert(id !== undefined, 'randomUUID() returned an invalid UUID');

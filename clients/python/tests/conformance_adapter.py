@@ -3,6 +3,8 @@
 import asyncio
 import contextlib
 import json
+import os
+import signal
 import sys
 import threading
 
@@ -79,6 +81,30 @@ def check(command):
 
 def run_threads():
     aborts = {}
+    finish = threading.Event()
+
+    def slow_work(command):
+        def work(lease, await_stop):
+            write(event="started", target=command["id"], **ref_of(lease))
+            if command.get("closes"):
+                client.close()
+            await_stop()
+            write(event="stopping", target=command["id"])
+            finish.wait()
+
+        domain, options = command["domain"], options_of(command)
+        match command["kind"]:
+            case "withLease":
+                with client.lease(domain, **options) as lease:
+                    work(lease, lease.wait_ended)
+            case "elect":
+                client.elect(domain, lambda lease: work(lease, lease.wait_ended), **options)
+            case "group":
+                client.group(domain, lambda _, lease, stop: work(lease, stop.wait), shards=1, **options)
+
+    def terminate(*_):
+        client.close()
+        os._exit(0)
 
     def handle(command):
         abort = aborts[command["id"]]
@@ -96,6 +122,15 @@ def run_threads():
             match command["op"]:
                 case "acquire":
                     on_grant(command, client.acquire(command["domain"], abort=abort, **options_of(command)))
+                case "slowWork":
+                    slow_work(command)
+                    write(id=command["id"])
+                case "finish":
+                    finish.set()
+                    write(id=command["id"])
+                case "close":
+                    client.close()
+                    write(id=command["id"])
                 case "cancel":
                     aborts[command["target"]].set()
                     write(id=command["id"])
@@ -124,6 +159,7 @@ def run_threads():
             on_error(command, error)
 
     with fencepost.Client() as client:
+        signal.signal(signal.SIGTERM, terminate)
         write(event="ready", complete=True)
         for command in map(json.loads, sys.stdin):
             aborts[command["id"]] = threading.Event()
@@ -132,6 +168,31 @@ def run_threads():
 
 async def run_tasks():
     tasks = {}
+    finish = asyncio.Event()
+
+    async def slow_work(command):
+        async def work(lease):
+            write(event="started", target=command["id"], **ref_of(lease))
+            with contextlib.suppress(asyncio.CancelledError):
+                if command.get("closes"):
+                    await client.close()
+                await asyncio.Future()
+            write(event="stopping", target=command["id"])
+            await finish.wait()
+
+        domain, options = command["domain"], options_of(command)
+        match command["kind"]:
+            case "withLease":
+                async with client.lease(domain, cancel_on_loss=True, **options) as lease:
+                    await work(lease)
+            case "elect":
+                await client.elect(domain, work, **options)
+            case "group":
+                await client.group(domain, lambda _, lease: work(lease), shards=1, **options)
+
+    async def terminate():
+        await client.close()
+        os._exit(0)
 
     async def handle(command):
         async def work(shard, lease):
@@ -142,6 +203,15 @@ async def run_tasks():
             match command["op"]:
                 case "acquire":
                     on_grant(command, await client.acquire(command["domain"], **options_of(command)))
+                case "slowWork":
+                    await slow_work(command)
+                    write(id=command["id"])
+                case "finish":
+                    finish.set()
+                    write(id=command["id"])
+                case "close":
+                    await client.close()
+                    write(id=command["id"])
                 case "cancel":
                     tasks[command["target"]].cancel()
                     write(id=command["id"])
@@ -172,6 +242,7 @@ async def run_tasks():
             on_error(command, error)
 
     async with fencepost.AsyncClient() as client:
+        asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, lambda: asyncio.create_task(terminate()))
         write(event="ready", complete=True)
         while line := await asyncio.to_thread(sys.stdin.readline):
             command = json.loads(line)

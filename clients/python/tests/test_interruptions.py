@@ -2,6 +2,7 @@
 
 import asyncio
 import math
+import signal
 import subprocess
 import sys
 import threading
@@ -145,3 +146,39 @@ def test_a_close_during_an_async_block_is_an_error(node):
 
     with pytest.raises(fencepost.ClosedError):
         asyncio.run(work())
+
+
+def test_a_handler_stops_the_work_of_the_group_that_it_interrupts(client, domain):
+    def work(_shard, _lease, stop):
+        signal.pthread_kill(threading.main_thread().ident, signal.SIGUSR1)
+        stop.wait()
+        stopped.set()
+
+    def handle(*_):
+        client.close()
+        assert stopped.wait(LIMIT)
+
+    stopped, previous = threading.Event(), signal.signal(signal.SIGUSR1, handle)
+    try:
+        with pytest.raises(fencepost.ClosedError):
+            client.group(domain, work, shards=1)
+    finally:
+        signal.signal(signal.SIGUSR1, previous)
+
+
+def test_a_loss_cancels_an_async_block_on_request(node, suspend):
+    async def block(client):
+        async with client.leases(["a", "b"], ttl=600, cancel_on_loss=True):
+            suspend(600)
+            await asyncio.Future()
+
+    async def work():
+        async with fencepost.AsyncClient(node.address) as client:
+            with pytest.raises(fencepost.LeaseLostError):
+                await block(client)
+            # Neither the second loss nor a release may cancel the code that follows.
+            async with client.lease("c", cancel_on_loss=True) as lease:
+                await lease.release()
+                await client.get("c")
+
+    asyncio.run(asyncio.wait_for(work(), LIMIT))

@@ -1,4 +1,5 @@
 import { type Client, createClient } from '../../client/client.js';
+import { SILENT_LOGGER } from '../../client/lease/events.js';
 import { bearerSource } from '../../client/rpc/bearer-source.js';
 import { withBearer } from '../../client/rpc/bearer.js';
 import { OneCluster } from '../../client/rpc/one-cluster.js';
@@ -17,7 +18,7 @@ export function connectClient(connection: ConnectionSettings, holder: string, sa
   const cluster = new OneCluster();
   const notice = new SilenceNotice(endpoints, say);
   return createClient(
-    { endpoints, callTimeoutMs, tls, ...bearer, holder },
+    { endpoints, callTimeoutMs, tls, ...bearer, holder, logger: SILENT_LOGGER },
     systemRuntime(),
     cluster.channels((endpoint) =>
       notice.watching(endpoint, new ReconnectingChannel(() => openPipelineChannel(endpoint, security))),

@@ -2,6 +2,7 @@
 import { createInterface } from 'node:readline';
 import { errorMessage } from '../../base/error-message.js';
 import type { Client, Lease } from '../../client/index.js';
+import { SILENT_LOGGER } from '../../client/lease/events.js';
 import { FaultyCluster } from '../../testing/processes/faulty-cluster.js';
 import type { ProcessNode } from '../../testing/processes/nodes.js';
 import { forceEnd, SUCCESSOR, supersede } from '../../testing/supersede.js';
@@ -128,7 +129,7 @@ class Session {
     await this.#cluster.untilLeader();
     // Loading the client at the start would delay every cluster.
     const { connect } = await import('../../client/index.js');
-    return (this.#client ??= connect({ endpoints: this.#cluster.endpoints, holder: SUCCESSOR }));
+    return (this.#client ??= connect({ endpoints: this.#cluster.endpoints, holder: SUCCESSOR, logger: SILENT_LOGGER }));
   }
 
   /** Production nodes have no way to skip a TTL, so the lease is released by force. */

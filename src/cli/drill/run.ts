@@ -1,6 +1,7 @@
 /** The course of a drill, from the start of its cluster to its verdict. */
 import { errorMessage } from '../../base/error-message.js';
 import { connect } from '../../client/index.js';
+import { SILENT_LOGGER } from '../../client/lease/events.js';
 import { UsageError } from '../../node/config/usage-error.js';
 import { startTestCluster } from '../../testing/cluster.js';
 import { EXIT, type Io } from '../io.js';
@@ -50,7 +51,7 @@ async function onStage(plan: Plan, io: Io): Promise<Findings> {
   timeline.say(`seed ${plan.seed}: starting 3 nodes and ${plan.copies} workers`);
   const cluster = await startTestCluster();
   // With explicit endpoints, the client ignores the environment.
-  const client = connect({ endpoints: cluster.endpoints, callTimeoutMs: CALL_MS });
+  const client = connect({ endpoints: cluster.endpoints, callTimeoutMs: CALL_MS, logger: SILENT_LOGGER });
   const processes = new Processes(io);
   try {
     const history = new History();

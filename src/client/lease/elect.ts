@@ -1,12 +1,12 @@
 /** Leader election among clients: campaign, lead while the lease is held, and campaign again after a loss. */
 import { isError } from '../../base/is-error.js';
 import { MAX_WAIT_MS } from '../../base/limits.js';
-import { follow } from '../abort.js';
+import { follow, onAbort } from '../abort.js';
 import { FencepostError } from '../errors.js';
 import { type AcquireOptions, warnOfGenerator } from '../options.js';
 import { pause } from '../pause.js';
 import type { Runtime } from '../runtime.js';
-import type { Lease } from './lease.js';
+import { beginWork, isSelfReporting, type Lease } from './lease.js';
 
 /** The options of {@link Client.elect}. There is no `waitMs`, because a candidate waits without a time limit. */
 export interface ElectOptions extends Omit<AcquireOptions, 'waitMs' | 'signal' | 'shared'> {
@@ -26,6 +26,7 @@ export interface ElectOptions extends Omit<AcquireOptions, 'waitMs' | 'signal' |
 /** The dependencies of {@link elect}. */
 export interface ElectPorts {
   readonly runtime: Pick<Runtime, 'timers' | 'random'>;
+  readonly warn: (text: string) => void;
   /** Aborts when the client is closed. The election rejects with its reason. */
   readonly close: AbortSignal;
   /** Acquires the lease, and calls `retrying` with each error after which it retries. */
@@ -36,6 +37,8 @@ type Lead<T> = (lease: Lease, stop: AbortSignal) => Promise<T> | T;
 
 /** The pause after a failed campaign, in milliseconds. Jitter shortens it by up to half, to spread out candidates. */
 const PAUSE_MS = 1_000;
+/** A leader that still runs this many milliseconds after its loss causes a warning. */
+const STOP_MS = 4_000;
 
 /** Implements `Client.elect`, which documents the behaviour. */
 export async function elect<T>(ports: ElectPorts, options: ElectOptions, lead: Lead<T>): Promise<T | undefined> {
@@ -47,7 +50,7 @@ export async function elect<T>(ports: ElectPorts, options: ElectOptions, lead: L
       ports.close.throwIfAborted();
       if (signal?.aborted === true) return undefined;
       const lease = await campaign(ports, { ...acquireOptions, waitMs: MAX_WAIT_MS }, quit, onRetry);
-      const term = lease === undefined ? undefined : await leadOnce(lease, quit.signal, lead);
+      const term = lease === undefined ? undefined : await leadOnce(ports, lease, quit.signal, lead);
       if (term !== undefined) return term.value;
     }
   } finally {
@@ -85,9 +88,26 @@ async function campaign(
 }
 
 /** Runs `lead` under one lease. Returns undefined if `lead` threw the abort error, or returned after a loss. */
-async function leadOnce<T>(lease: Lease, quit: AbortSignal, lead: Lead<T>): Promise<{ readonly value: T } | undefined> {
+async function leadOnce<T>(
+  { runtime, warn }: ElectPorts,
+  lease: Lease,
+  quit: AbortSignal,
+  lead: Lead<T>,
+): Promise<{ readonly value: T } | undefined> {
   const stop = new AbortController();
   const unlink = [follow(lease.signal, stop), follow(quit, stop)];
+  const warnOfLeader = (): void => {
+    warn(
+      `The leader of ${lease.domain} still runs ${STOP_MS} ms after the loss of its lease, and blocks the next ` +
+        'campaign. Make the leader return when its stop signal aborts.',
+    );
+  };
+  unlink.push(
+    onAbort(lease.signal, () => {
+      if (!isSelfReporting(lease)) unlink.push(runtime.timers.set(STOP_MS, warnOfLeader));
+    }),
+  );
+  beginWork(lease, 'own');
   try {
     const value = await lead(lease, stop.signal);
     warnOfGenerator('elect', value);

@@ -1,13 +1,14 @@
 /** Reports the events of a client's leases to its logger and on `diagnostics_channel`. */
 import { channel } from 'node:diagnostics_channel';
 import type { EndReason } from '../../base/api.js';
+import type { Runtime } from '../runtime.js';
 import type { TrackedLease } from './renewer.js';
 
 /** A logger such as `console`, pino or winston. Each call passes one line of text. What it throws is ignored. */
 export interface Logger {
   /** Gets a line when a lease is acquired or released. */
   debug(message: string): void;
-  /** Gets a line when a lease is in jeopardy or lost. */
+  /** Gets a line when a lease is in jeopardy or lost, and when work ignores its stop signal. */
   warn(message: string): void;
 }
 
@@ -49,5 +50,17 @@ export function reportEvent(
     );
   } catch {
     // A broken logger must not stop the renewal of the other leases.
+  }
+}
+
+/** The logger of a command that reports the fate of its leases in its own words. */
+export const SILENT_LOGGER: Logger = { debug: () => undefined, warn: () => undefined };
+
+/** Sends a warning to the logger, or else to standard error. */
+export function warn(logger: Logger | undefined, runtime: Pick<Runtime, 'warn'>, text: string): void {
+  try {
+    (logger ?? runtime).warn?.(`fencepost: ${text}`);
+  } catch {
+    // A broken logger must not stop a release.
   }
 }

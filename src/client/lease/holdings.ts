@@ -1,16 +1,16 @@
-import type { LeaseRef, NotGranted } from '../../base/api.js';
+import type { EndedView, LeaseRef, NotGranted } from '../../base/api.js';
 import { LinkedList } from '../../base/collections/linked-list.js';
 import { isDenial } from '../../base/errors.js';
 import { follow } from '../abort.js';
 import type { Timeline } from '../clock.js';
-import { ClosedError, type FencepostError, NotGrantedError, throwIfRejected } from '../errors.js';
+import { ClosedError, type FencepostError, LeaseLostError, NotGrantedError, throwIfRejected } from '../errors.js';
 import { LazyAbort } from '../lazy-abort.js';
 import { type AcquireOptions, acquireSettings, type ClientSettings } from '../options.js';
 import type { Transport } from '../rpc/retry.js';
 import type { Runtime } from '../runtime.js';
-import { leaseInfo } from '../views.js';
+import { endInfo, leaseInfo } from '../views.js';
 import { abortedError, acquire, type AcquirePorts } from './acquire.js';
-import { reportEvent } from './events.js';
+import { reportEvent, warn } from './events.js';
 import { FirstHeader } from './first-header.js';
 import { holdLease, type Lease, type LeasePorts, noteEndBeforeRelease } from './lease.js';
 import { type TrackedLease, Renewer, type RenewReply } from './renewer.js';
@@ -19,6 +19,8 @@ type Retrying = (error: FencepostError) => void;
 
 /** How long `close` waits for pending releases and withdrawals, in milliseconds. */
 const CLOSE_MS = 2_000;
+/** How long `close` waits for work. Renewals have ended by then, and a 3 s lease has about this much time left. */
+const STOP_MS = 2_000;
 
 /** The leases of one client, from the acquire through the renewals to the release. */
 export class Holdings {
@@ -62,22 +64,34 @@ export class Holdings {
     this.#leasePorts = {
       renewer: this.#renewer,
       sendRelease: (tracked) => this.#sendRelease(tracked),
+      warnOfLoss: ({ message }) => {
+        if (settings.logger === undefined) this.warn(message);
+      },
       background: this.#acquirePorts.background,
     };
   }
 
-  /** Aborts the acquires with `closed`, releases the leases, waits briefly for that, and closes the transport. */
+  /** Sends a warning to the logger, or else to standard error. */
+  readonly warn = (text: string): void => {
+    warn(this.#settings.logger, this.#runtime, text);
+  };
+
+  /** Aborts the acquires with `closed`, stops the work, releases the leases, waits briefly for that, and closes the transport. */
   async close(closed: ClosedError): Promise<void> {
     this.#closing = true;
     for (const { abort } of this.#acquiring.values()) abort.abort(closed);
-    const releases = this.#renewer
-      .trackedLeases()
-      .filter((tracked) => this.#renewer.release(tracked))
-      .map((tracked) => this.#sendRelease(tracked));
+    const ending = this.#renewer.trackedLeases().filter((tracked) => this.#renewer.release(tracked));
+    const stopping: Promise<void>[] = [];
+    for (const tracked of ending) {
+      if (tracked.work === undefined) this.#acquirePorts.background(this.#sendRelease(tracked));
+      else stopping.push(this.#releaseAfterWork(tracked, tracked.work));
+    }
+    for (const { work } of ending) work?.stop();
+    await Promise.all(stopping);
     const cleanUp = async (): Promise<void> => {
       // An aborted acquire starts its background withdrawal only as it settles.
       await Promise.allSettled(this.#acquiring.values().map(({ work }) => work));
-      await Promise.all([...releases, ...this.#background]);
+      await Promise.all(this.#background);
     };
     let cancel: () => void = () => undefined;
     const timeout = new Promise<void>((resolve) => {
@@ -141,12 +155,41 @@ export class Holdings {
     return new NotGrantedError(domain, reason, leaseInfo(current), waitMs, own);
   }
 
+  /** Resolves once the release has started. The wait has a limit, because the work itself may be awaiting the close. */
+  #releaseAfterWork(tracked: TrackedLease, work: NonNullable<TrackedLease['work']>): Promise<void> {
+    return new Promise((resolve) => {
+      let release: Promise<void> | undefined;
+      const end = (): Promise<void> => {
+        cancel();
+        resolve();
+        if (release === undefined) this.#acquirePorts.background((release = this.#sendRelease(tracked)));
+        return release;
+      };
+      const cancel = this.#runtime.timers.set(STOP_MS, () => {
+        throwIfRejected(end());
+        this.warn(
+          `The work under the lease of ${tracked.presented.domain} still runs ${STOP_MS} ms after the close of the client, ` +
+            'and the lease is released. Make the work return when its signal aborts, or close the client after the work.',
+        );
+      });
+      work.end = end;
+    });
+  }
+
+  #endedBeforeRelease(tracked: TrackedLease, ended: EndedView): void {
+    noteEndBeforeRelease(tracked, ended);
+    // An expiry is no loss here, because the work ended before the safe deadline.
+    if (tracked.state.type !== 'released' || ended.reason !== 'force_released') return;
+    const { domain, token } = tracked.presented;
+    this.warn(new LeaseLostError(domain, BigInt(token), endInfo(ended)).message);
+  }
+
   async #sendRelease(tracked: TrackedLease): Promise<void> {
     const call = { type: 'release', lease: tracked.ref } as const;
     const waitedMs = Math.min(tracked.ttlMs, this.#settings.callTimeoutMs);
     const outcome = await this.#transport.call(call, waitedMs).result;
     if (outcome.type === 'answer' && outcome.answer.ended !== undefined)
-      noteEndBeforeRelease(tracked, outcome.answer.ended);
+      this.#endedBeforeRelease(tracked, outcome.answer.ended);
     if (outcome.type === 'answer' || !outcome.error.retryable || waitedMs === tracked.ttlMs) return;
     // The caller stops waiting here. Keep trying until the lease expires, because the next holder is still blocked.
     this.#acquirePorts.background(this.#transport.call(call, tracked.ttlMs - waitedMs).result);

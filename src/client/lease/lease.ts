@@ -2,7 +2,7 @@
 import type { EndedView } from '../../base/api.js';
 import { clusterIssuer } from '../../base/issuer.js';
 import { serializable } from '../../base/json.js';
-import { type FencepostError, LeaseLostError } from '../errors.js';
+import { ClosedError, type FencepostError, LeaseLostError } from '../errors.js';
 import { LazyAbort } from '../lazy-abort.js';
 import { endInfo, type LeaseInfo } from '../views.js';
 import type { Granted } from './acquire.js';
@@ -24,8 +24,9 @@ export interface Lease extends LeaseInfo, AsyncDisposable {
   /** The incarnation of that cluster: 32 hex digits, new at each bootstrap. */
   readonly incarnation: string;
   /**
-   * Aborts with a {@link LeaseLostError} when the lease is lost. It does not abort on `release`. After a process pause
-   * the signal may fire late, so call {@link isHeld} before each action that no guard checks.
+   * Aborts with a {@link LeaseLostError} when the lease is lost, or when the client is closed during the work of
+   * `withLease` or `withLeases`. It does not abort on `release`. After a process pause the signal may fire late, so
+   * call {@link isHeld} before each action that no guard checks.
    */
   readonly signal: AbortSignal;
   /**
@@ -60,6 +61,8 @@ export interface LeasePorts {
   readonly renewer: Renewer;
   /** Sends Release and retries for at most one TTL. Never rejects. */
   sendRelease(tracked: TrackedLease): Promise<void>;
+  /** Warns of a loss if no logger has got its event. */
+  readonly warnOfLoss: (error: LeaseLostError) => void;
   /** Registers work that no caller awaits. `close` waits briefly for such work. */
   readonly background: (work: Promise<unknown>) => void;
 }
@@ -69,7 +72,8 @@ const SOURCES = Symbol('sources');
 
 interface WithSources {
   readonly [SOURCES]: {
-    readonly signal: () => AbortSignal;
+    /** A function hides the private fields from a proxy that wraps nested objects. */
+    readonly abort: () => LazyAbort;
     readonly state: () => Lease['state'];
     readonly tracked: TrackedLease;
   };
@@ -81,7 +85,7 @@ const SIGNAL: PropertyDescriptor = {
   configurable: true,
   enumerable: true,
   get(this: WithSources) {
-    return this[SOURCES].signal();
+    return this[SOURCES].abort().signal;
   },
   // Only the type is read-only. A JavaScript program may assign a combined signal, as it can on a plain object.
   set(this: WithSources, value: unknown) {
@@ -107,7 +111,9 @@ export function holdLease(ports: LeasePorts, granted: Granted, coolDownMs: numbe
     // wait for the expiry. A lease with a cool-down must expire instead, because only an expiry starts the cool-down
     // that lets unfinished work end.
     if (cause.type === 'deadline' && coolDownMs === 0) ports.background(ports.sendRelease(tracked));
-    abort.abort(new LeaseLostError(lease.domain, token, endOf(cause), tracked.denial));
+    const error = new LeaseLostError(lease.domain, token, endOf(cause), tracked.denial);
+    if (tracked.selfReporting !== true) ports.warnOfLoss(error);
+    abort.abort(error);
   });
   const state = (): Lease['state'] => ports.renewer.check(tracked).type;
   const handle: Omit<Lease, 'signal' | 'state'> = {
@@ -123,14 +129,16 @@ export function holdLease(ports: LeasePorts, granted: Granted, coolDownMs: numbe
     isHeld: () => state() === 'held',
     leftMs: () => ports.renewer.leftMs(tracked),
     release() {
-      releasing ??= ports.renewer.release(tracked) ? ports.sendRelease(tracked) : Promise.resolve();
+      releasing ??= ports.renewer.release(tracked)
+        ? ports.sendRelease(tracked)
+        : (tracked.work?.end?.() ?? Promise.resolve());
       return releasing;
     },
     [Symbol.asyncDispose]: dispose,
   };
   if (lease.shared) Object.assign(handle, { shared: true });
   // A proxy may wrap the value of a property only if the property is configurable.
-  const sources: WithSources[typeof SOURCES] = { signal: () => abort.signal, state, tracked };
+  const sources: WithSources[typeof SOURCES] = { abort: () => abort, state, tracked };
   Object.defineProperty(handle, SOURCES, { configurable: true, value: sources });
   Object.defineProperty(handle, 'signal', SIGNAL);
   Object.defineProperty(handle, 'state', STATE);
@@ -139,7 +147,43 @@ export function holdLease(ports: LeasePorts, granted: Granted, coolDownMs: numbe
 
 /** Returns the error with which a node denied a renewal of `lease`, if none has succeeded since. */
 export function renewalDenialOf(lease: Lease): FencepostError | undefined {
-  return (lease as Lease & WithSources)[SOURCES].tracked.denial;
+  return sourcesOf(lease).tracked.denial;
+}
+
+/**
+ * Records that work runs until the release of `lease`, so that a close waits for it. `stopSignal` says which signal
+ * the work watches. A close aborts the lease's signal only for work that has no other.
+ */
+export function beginWork(lease: Lease, stopSignal: 'lease' | 'own'): void {
+  // A program's test may replace `acquire` with a function that returns its own object.
+  if (!(SOURCES in lease)) return;
+  const { abort, tracked } = sourcesOf(lease);
+  const stop = (): void => {
+    if (stopSignal === 'own') return;
+    // Programs rely on the class of this signal's reason.
+    const error = new LeaseLostError(lease.domain, lease.token, undefined, new ClosedError('The client was closed.'));
+    const message = `The lease of ${lease.domain} under token ${lease.token} is lost: the client was closed. Stop its work.`;
+    abort().abort(Object.assign(error, { stack: error.stack?.replace(error.message, message), message }));
+  };
+  tracked.work = { stop };
+  // The close may have come between the grant and this call.
+  if (tracked.state.type === 'released') stop();
+}
+
+/** Throws the reason of the lease's signal if it has aborted, without creating that signal. */
+export function throwIfStopped(lease: Lease): void {
+  const abort = sourcesOf(lease).abort();
+  if (abort.aborted) throw abort.reason;
+}
+
+/** Turns off the default warnings about the loss of `lease`, because the caller reports it. */
+export function markSelfReporting(lease: Lease): void {
+  sourcesOf(lease).tracked.selfReporting = true;
+}
+
+/** Whether {@link markSelfReporting} was called. */
+export function isSelfReporting(lease: Lease): boolean {
+  return sourcesOf(lease).tracked.selfReporting === true;
 }
 
 /** How each lease had ended whose release came too late. */
@@ -152,8 +196,12 @@ export function noteEndBeforeRelease(tracked: TrackedLease, ended: EndedView): v
 
 /** Returns the loss that the release of `lease` has revealed, if any. */
 export function lossBeforeRelease(lease: Lease): LeaseLostError | undefined {
-  const ended = endsBeforeRelease.get((lease as Lease & WithSources)[SOURCES].tracked);
+  const ended = endsBeforeRelease.get(sourcesOf(lease).tracked);
   return ended === undefined ? undefined : new LeaseLostError(lease.domain, lease.token, endInfo(ended));
+}
+
+function sourcesOf(lease: Lease): WithSources[typeof SOURCES] {
+  return (lease as Lease & WithSources)[SOURCES];
 }
 
 function dispose(this: Lease): Promise<void> {

@@ -40,6 +40,10 @@ export interface TrackedLease {
   readonly ttlMs: number;
   /** Called once when the lease is lost. It is not called on a release. */
   readonly onLost: (cause: LossCause) => void;
+  /** Set while the client runs work under the lease. A close calls `stop`, and sets `end` for the holder's release. */
+  work?: { readonly stop: () => void; end?: () => Promise<void> };
+  /** Whether the holder reports a loss itself, so that the default warnings would be duplicates. */
+  selfReporting?: boolean;
   state: HandleState;
   /** When to renew next, on the monotonic clock. */
   dueAtMs: number;

@@ -1,7 +1,7 @@
 /** Acquires several domains, all or none, and runs work under the leases. */
 import { follow } from '../abort.js';
 import { type AcquireOptions, acquireSettings, warnOfGenerator, requireObject, throwIfInvalid } from '../options.js';
-import { type Lease, lossBeforeRelease } from './lease.js';
+import { beginWork, type Lease, lossBeforeRelease, throwIfStopped } from './lease.js';
 
 /** The options of {@link Client.withLease}. */
 export interface WithLeaseOptions extends AcquireOptions {
@@ -81,6 +81,7 @@ export async function runAndRelease<T>(
 ): Promise<T> {
   let result: T;
   let wereHeld: readonly boolean[];
+  for (const lease of leases) beginWork(lease, 'lease');
   try {
     result = await work();
     warnOfGenerator(method, result);
@@ -90,6 +91,8 @@ export async function runAndRelease<T>(
   }
   if (!throwIfLost) return result;
   throwIfAnyLost(leases);
+  // A close may have cut the work short.
+  for (const lease of leases) throwIfStopped(lease);
   // Only the release reveals a loss since the last renewal. An expiry cannot precede the safe deadline, though.
   for (const [at, lease] of leases.entries()) {
     const loss = lossBeforeRelease(lease);

@@ -4,11 +4,12 @@ import { Child } from '../harness/child.js';
 /** A line from an adapter. */
 export interface Message {
   readonly id?: number;
-  readonly event?: 'ready' | 'lost' | 'granted' | 'ended' | 'started' | 'stopped' | 'waiting';
+  readonly event?: 'ready' | 'lost' | 'granted' | 'ended' | 'started' | 'stopping' | 'stopped' | 'waiting';
   readonly complete?: boolean;
   readonly state?: string;
   readonly shard?: number;
   readonly target?: number;
+  readonly domain?: string;
   readonly token?: string;
   readonly valid?: boolean;
   readonly remainingMs?: number;

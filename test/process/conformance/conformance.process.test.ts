@@ -14,6 +14,7 @@ import { installedWheel, pythonMissing } from '../python/environment.js';
 import * as features from './features.js';
 import * as scenarios from './scenarios.js';
 import { Stage, type Subject } from './stage.js';
+import { STOPPING } from './stopping.js';
 
 // Most of the time goes into waiting for a renewal or an expiry.
 vi.setConfig({ maxConcurrency: 8 });
@@ -142,6 +143,15 @@ for (const tls of [true, false])
     it('workers of all clients share one group', async (context) => {
       context.skip(stages.size === 0, 'no adapter is complete');
       await oneGroup([...stages.values(), ...stages.values()]);
+    });
+  });
+
+for (const { rule, scenario, full } of STOPPING)
+  describe.concurrent(`stopping: ${rule}`, { tags: full ? [FULL_TAG] : [] }, () => {
+    it.for(CANDIDATES)('$name', async ({ name, missing }, context) => {
+      await using stage = await Stage.start(cluster, subjects.get(name) ?? context.skip(missing));
+      context.skip(!stage.adapter.isComplete, 'the adapter is not complete');
+      await scenario(stage);
     });
   });
 

@@ -30,7 +30,24 @@ async function work(fields, { token }, stop) {
   write({ event: 'stopped', ...fields, token: String(token) });
 }
 
+let finish;
+const finished = new Promise((resolve) => (finish = resolve));
+process.on('SIGTERM', () => client.close().then(() => process.exit(0)));
+
 const OPERATIONS = {
+  slowWork({ id, kind, domain, ttlMs, closes }) {
+    const slow = async (lease, stop = lease.signal) => {
+      write({ event: 'started', target: id, ...refOf(lease) });
+      if (closes) await client.close();
+      if (!stop.aborted) await once(stop, 'abort');
+      write({ event: 'stopping', target: id });
+      await finished;
+    };
+    if (kind !== 'group') return client[kind](domain, { ttlMs }, slow);
+    return client.group(domain, { shards: 1, ttlMs }, (_, lease, stop) => slow(lease, stop));
+  },
+  finish: () => finish(),
+  close: () => client.close(),
   async acquire({ id, domain, ttlMs, waitMs, slots, shared }) {
     const lease = await client.acquire(domain, { ttlMs, waitMs, slots, shared, signal: signalOf(id) });
     leases.set(id, [lease]);

@@ -243,6 +243,8 @@ export class Worker implements SimClient {
     runtime.coverage.count('handle handed out');
     lease.signal.addEventListener('abort', () => {
       const reason: unknown = lease.signal.reason;
+      // A close stops the work of `withLease` through the same signal.
+      if (this.#closing.has(instance)) return;
       const byDeadline = reason instanceof LeaseLostError && reason.ended === undefined;
       runtime.coverage.count(byDeadline ? 'lease lost by deadline' : 'lease lost by an answer');
       instance.leases.delete(lease);

@@ -9,7 +9,9 @@ import (
 	"fmt"
 	"log"
 	"os"
+	"os/signal"
 	"sync"
+	"syscall"
 	"time"
 
 	"fencepost.invalid/fencepost"
@@ -29,6 +31,8 @@ type command struct {
 	Name    string   `json:"name"`
 	Key     string   `json:"key"`
 	Shards  int      `json:"shards"`
+	Kind    string   `json:"kind"`
+	Closes  bool     `json:"closes"`
 }
 
 func (c command) options() fencepost.Options {
@@ -44,6 +48,7 @@ type message map[string]any
 
 type adapter struct {
 	client *fencepost.Client
+	finish chan struct{}
 
 	mu      sync.Mutex
 	cancels map[int64]context.CancelFunc
@@ -57,6 +62,13 @@ func main() {
 	}
 	defer client.Close()
 	a := &adapter{client: client, cancels: map[int64]context.CancelFunc{}, leases: map[int64][]*fencepost.Lease{}}
+	a.finish = make(chan struct{})
+	terminated, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
+	defer stop()
+	context.AfterFunc(terminated, func() {
+		client.Close()
+		os.Exit(0)
+	})
 	a.write(message{"event": "ready", "complete": true})
 	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
 		var c command
@@ -87,6 +99,13 @@ func (a *adapter) start(c command) {
 		go a.group(ctx, c)
 	case c.Op == "elect":
 		go a.elect(ctx, c)
+	case c.Op == "slowWork":
+		go a.slowWork(ctx, c)
+	case c.Op == "finish":
+		close(a.finish)
+		go a.write(message{"id": c.ID})
+	case c.Op == "close":
+		go func() { a.respond(c, message{}, a.client.Close()) }()
 	case c.Op == "shardOf":
 		shard, err := fencepost.ShardOf(c.Key, c.Shards)
 		go a.respond(c, message{"shard": shard}, err)
@@ -185,6 +204,30 @@ func (a *adapter) work(ctx context.Context, c command, shard int, lease *fencepo
 	<-ctx.Done()
 	a.write(message{"event": "stopped", "target": c.ID, "shard": shard, "token": fmt.Sprint(lease.Token)})
 	return nil
+}
+
+func (a *adapter) slowWork(ctx context.Context, c command) {
+	work := func(ctx context.Context, lease *fencepost.Lease) error {
+		a.write(message{"event": "started", "target": c.ID, "domain": lease.Domain, "token": fmt.Sprint(lease.Token)})
+		if c.Closes {
+			a.client.Close()
+		}
+		<-ctx.Done()
+		a.write(message{"event": "stopping", "target": c.ID})
+		<-a.finish
+		return nil
+	}
+	var err error
+	switch c.Kind {
+	case "withLease":
+		err = a.client.WithLease(ctx, c.Domain, c.options(), work)
+	case "elect":
+		err = a.client.Elect(ctx, c.Domain, c.options(), work)
+	default:
+		err = a.client.Group(ctx, c.Domain, fencepost.GroupOptions{Shards: 1, TTL: c.options().TTL},
+			func(ctx context.Context, _ int, lease *fencepost.Lease) error { return work(ctx, lease) })
+	}
+	a.respond(c, message{}, err)
 }
 
 func (a *adapter) release(leases []*fencepost.Lease, c command) {

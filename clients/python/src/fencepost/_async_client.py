@@ -8,6 +8,7 @@ from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, 
 from typing import TYPE_CHECKING, TypeVar
 
 from ._base_client import BaseClient
+from ._cancel import cancelled_on_loss
 from ._elect import campaign_job, next_leader
 from ._errors import LeaseLostError, NotGrantedError, StaleTokenError, WorkTimeoutError
 from ._group.runners import TaskRunner
@@ -29,10 +30,16 @@ class AsyncClient(BaseClient):
 
     @checked_decorator
     @contextlib.asynccontextmanager
-    async def lease(self, domain: str, **options: Unpack[AcquireOptions]) -> AsyncIterator[AsyncLease]:
-        """Works like `Client.lease`, for an `async with` block or an async function. A loss cancels neither."""
+    async def lease(
+        self, domain: str, *, cancel_on_loss: bool = False, **options: Unpack[AcquireOptions]
+    ) -> AsyncIterator[AsyncLease]:
+        """Works like `Client.lease`, for an `async with` block or an async function.
+
+        With `cancel_on_loss`, a loss or a close cancels the block, which ends with `LeaseLostError` or `ClosedError`.
+        """
         async with await self.acquire(domain, **options) as lease:
-            yield lease
+            with cancelled_on_loss([lease] if cancel_on_loss else []):
+                yield lease
 
     async def acquire(self, domain: str, **options: Unpack[AcquireOptions]) -> AsyncLease:
         """Works like `Client.acquire`. A cancellation withdraws the request, even if it has just been granted."""
@@ -51,12 +58,15 @@ class AsyncClient(BaseClient):
     @checked_decorator
     @contextlib.asynccontextmanager
     async def leases(
-        self, domains: Iterable[str], **options: Unpack[AcquireAllOptions]
+        self, domains: Iterable[str], *, cancel_on_loss: bool = False, **options: Unpack[AcquireAllOptions]
     ) -> AsyncIterator[tuple[AsyncLease, ...]]:
         """Works like `lease`, for the leases of `acquire_all`."""
         leases = await self.acquire_all(domains, **options)
         try:
-            yield leases
+            for lease in leases:
+                lease._begin_work(asyncio.current_task())
+            with cancelled_on_loss(leases if cancel_on_loss else []):
+                yield leases
         finally:
             await release_all_async(leases)
         for lease in leases:
@@ -140,7 +150,7 @@ class AsyncClient(BaseClient):
     async def close(self) -> None:
         """Works like `Client.close`."""
         if engine := self._mark_closed():
-            for duration in engine.close():
+            for duration in engine.close(asyncio.current_task()):
                 await engine.closed.wait_async(duration)
 
     async def __aenter__(self) -> AsyncClient:

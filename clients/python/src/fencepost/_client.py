@@ -74,6 +74,8 @@ class Client(BaseClient):
         """Works like `lease`, for the leases of `acquire_all`."""
         leases = self.acquire_all(domains, abort=abort, **options)
         try:
+            for lease in leases:
+                lease._begin_work(threading.get_ident())
             yield leases
         finally:
             release_all(leases)
@@ -133,7 +135,7 @@ class Client(BaseClient):
         up to 210 bytes, and `shards` is from 1 to 1 000. Another number than the group's raises `InvalidOptionsError`.
 
         After `abort` the worker stops its work, releases its shards and returns. An interrupt, such as Ctrl-C, is
-        raised after the same steps. `close` does not wait for the work, and ends this call with `ClosedError`.
+        raised after the same steps. `close` also stops the work, and ends this call with `ClosedError`.
         """
         check_work(work, awaited=False)
         ThreadRunner(self._engine(), name, shards, options, work).run(abort)
@@ -186,10 +188,13 @@ class Client(BaseClient):
     def close(self) -> None:
         """Ends open calls with `ClosedError`, and releases all leases.
 
+        The leases count as ended at once. Blocks, leaders and the work of groups then have two seconds to end before
+        their release is sent. Work that still runs, such as the caller's own, causes a warning.
+
         It waits for the releases in steps of two seconds, and gives up after a step in which none has succeeded.
         """
         if engine := self._mark_closed():
-            for duration in engine.close():
+            for duration in engine.close(threading.get_ident()):
                 engine.closed.wait(duration)
 
     def __enter__(self) -> Client:

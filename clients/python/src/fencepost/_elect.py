@@ -1,6 +1,7 @@
 """Campaigns for a lease, and waits for another leader."""
 
 import asyncio
+import logging
 from collections.abc import Awaitable, Callable
 from typing import TypeVar
 
@@ -10,6 +11,7 @@ from ._holding import Holding
 from ._observe import Position, Watch
 from ._options import LeaseRequest
 from ._retry import pause
+from ._threads import log, on_this_loop
 from ._views import LeaseInfo, Observation, QueueChanged, optional_lease_info
 from ._warnings import WaitWarnings, Warn
 from .v1 import lease_pb2 as pb
@@ -18,6 +20,8 @@ T = TypeVar("T")
 
 # All times are in seconds.
 RETRY_PAUSE = 1.0
+# A leader that still runs this long after its loss causes a warning.
+_STOP_TIMEOUT = 4.0
 # The leader is read again after this time, because a hung node looks like an idle one.
 _WATCH = 5.0
 _WATCH_PAUSE = 0.2
@@ -41,7 +45,28 @@ async def campaign(engine: Engine, wanted: LeaseRequest, warn: Warn) -> Holding:
 
 def campaign_job(engine: Engine, wanted: LeaseRequest) -> Job[Holding]:
     warn = WaitWarnings(wanted.domain).warn
-    return Job(lambda: campaign(engine, wanted, warn), lambda holding: engine.give_back(wanted, holding))
+
+    async def win() -> Holding:
+        holding = await campaign(engine, wanted, warn)
+        holding.listen(on_this_loop(lambda: _watch_leader(holding)))
+        return holding
+
+    return Job(win, lambda holding: engine.give_back(wanted, holding))
+
+
+def _watch_leader(holding: Holding) -> None:
+    def check() -> None:
+        if holding.work is not None and not holding.work.ended.is_set:
+            log(
+                logging.WARNING,
+                "The leader of %s still runs %g s after the loss of its lease, and blocks the next campaign. "
+                "Make the leader end with its lease.",
+                holding.info.domain,
+                _STOP_TIMEOUT,
+            )
+
+    if holding.state() == "lost":
+        asyncio.get_running_loop().call_later(_STOP_TIMEOUT, check)
 
 
 def next_leader(engine: Engine, domain: str, known: LeaseInfo | None) -> Job[LeaseInfo | None]:

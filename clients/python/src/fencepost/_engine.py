@@ -5,6 +5,7 @@ The thread keeps the renewals going while the program blocks, and gives the safe
 
 import asyncio
 import contextlib
+import logging
 import os
 import socket
 import threading
@@ -19,7 +20,7 @@ from ._options import LeaseRequest, valid_domain
 from ._renewer import Renewer
 from ._retry import Transport
 from ._settings import Settings
-from ._threads import Latch, Loop, native, resolve, start_thread
+from ._threads import Latch, Loop, log, native, resolve, start_thread
 from ._views import DomainInfo, domain_info
 from ._warnings import Warn
 from .v1 import lease_pb2 as pb
@@ -28,6 +29,8 @@ T = TypeVar("T")
 
 # An interrupt or the exit waits this many seconds for releases and withdrawals. A close waits again after progress.
 _CLEANUP_WAIT = 2.0
+# A close waits this many seconds for work. Renewals have ended by then, and a 3 s lease has about this much time left.
+_STOP_WAIT = 2.0
 _WITHDRAW_TIMEOUT = 30.0
 # A blocked caller wakes this often, in seconds. An event has no callbacks, and a signal may reach another thread.
 POLL_INTERVAL = 0.1
@@ -73,6 +76,7 @@ class Engine:
         self._lock = native("_thread", "RLock")()
         self._pid = os.getpid()
         self._closing = False
+        self._closer: object = None
         self._dropped = False
         start_thread("fencepost", self._serve)
 
@@ -128,13 +132,16 @@ class Engine:
             return
         job.done.wait(_CLEANUP_WAIT)
 
-    def close(self) -> Iterator[float]:
-        """Ends all operations, releases all leases, and stops the thread. Returns the steps of a wait for `closed`."""
+    def close(self, caller: object = None) -> Iterator[float]:
+        """Ends all operations, releases all leases, and stops the thread. Returns the steps of a wait for `closed`.
+
+        The work that `caller` owns is not awaited, because it cannot continue before the close has returned.
+        """
         with self._lock:
             if not self._closing:
-                self._closing = True
+                self._closing, self._closer = True, caller
                 self._loop.post(self._loop.stop)
-        return self._while_cleaning(2 * _CLEANUP_WAIT)
+        return self._while_cleaning(_STOP_WAIT + _CLEANUP_WAIT)
 
     def close_when_idle(self) -> None:
         """Closes after the last lease has ended. A finalizer may call this method, because it takes no lock."""
@@ -247,7 +254,10 @@ class Engine:
                 self._cleaned += 1
                 # An expiry is no loss here, because the work ended before the safe deadline.
                 if reply.response.ended.reason == pb.END_REASON_FORCE_RELEASED:
-                    return LeaseLostError(info.domain, info.token, "force_released", reply.response.ended.note)
+                    loss = LeaseLostError(info.domain, info.token, "force_released", reply.response.ended.note)
+                    if holding.state() == "released":
+                        log(logging.WARNING, "%s", loss)
+                    return loss
             return None
 
         self._renewer.remove(holding)
@@ -329,13 +339,30 @@ class Engine:
 
     async def _shut_down(self) -> None:
         await _cancel_all(self._tasks)
-        for holding in self._renewer.holdings():
+        holdings = list(self._renewer.holdings())
+        for holding in holdings:
             holding.mark_closed()
-            if holding.state() == "released":
-                self.start_release(holding)
+        await asyncio.gather(*[self._release_after_work(each) for each in holdings if each.state() == "released"])
         for _ in self._while_cleaning(_CLEANUP_WAIT):
             await self.await_cleanups()
         await _cancel_all(asyncio.all_tasks() - {asyncio.current_task()})
+
+    async def _release_after_work(self, holding: Holding) -> None:
+        work = holding.work if holding.closed else None
+        if work is not None and work.stop is not None:
+            work.stop()
+        if work is not None and (work.owner is None or work.owner != self._closer):
+            await work.ended.wait_async(_STOP_WAIT)
+        release = self.start_release(holding)
+        if work is not None and not work.ended.is_set:
+            # The release goes first, because the code under a signal handler may hold the lock of a log handler.
+            await asyncio.wait([release], timeout=_CLEANUP_WAIT / 2)
+            log(
+                logging.WARNING,
+                "The work under the lease on %s still runs after the close of the client, and the lease is released. "
+                "Make the work end with its lease, or close the client after the work.",
+                holding.info.domain,
+            )
 
 
 async def _cancel_all(tasks: Iterable[asyncio.Task[Any]]) -> None:

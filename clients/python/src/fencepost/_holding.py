@@ -22,6 +22,17 @@ _CLOSED = ("released", "The client was closed.")
 _FORKED = ("forked", "It belongs to the parent process. Acquire a new lease in this one.")
 
 
+class Work:
+    """The program's code that runs under a lease. The close of the client waits for it."""
+
+    def __init__(self, owner: object = None, stop: Callable[[], object] | None = None) -> None:
+        self.owner = owner
+        """The task, or the id of the thread, in which the work runs."""
+        self.stop = stop
+        """Tells work to stop that does not watch its lease. The engine's thread calls it."""
+        self.ended = Latch()
+
+
 class Holding:
     """Every query reads the clock, so the result does not depend on the renewer having run.
 
@@ -43,6 +54,7 @@ class Holding:
         self._jeopardy_since: float | None = None
         self._outcome: dict[str, list[tuple[str, str]]] = {}
         self.ended = Latch()
+        self.work: Work | None = None
 
     @property
     def _end(self) -> tuple[str, str] | None:
@@ -121,7 +133,10 @@ class Holding:
 
     def mark_released(self) -> bool:
         """Returns False if the lease had already ended. The caller must then send no Release."""
-        return self.remaining() > 0 and self._finish(_RELEASED)
+        released = self.remaining() > 0 and self._finish(_RELEASED)
+        if self.work is not None and not self.inherited:
+            self.work.ended.set()
+        return released
 
     def mark_closed(self) -> None:
         """Records that the client releases the lease, although its holder may still be working."""

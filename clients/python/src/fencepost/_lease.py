@@ -12,7 +12,7 @@ from typing import NoReturn
 from . import _clock
 from ._engine import Engine
 from ._errors import ClosedError, LeaseLostError, UnreachableError
-from ._holding import Holding, State
+from ._holding import Holding, State, Work
 from ._threads import on_this_loop, under_gevent
 from ._work import check_work, start_task
 
@@ -104,6 +104,11 @@ class BaseLease:
             if _clock.monotonic() >= ends_at:
                 return
 
+    def _begin_work(self, owner: object) -> None:
+        """The work lasts until the release."""
+        if self._holding.work is None:
+            self._holding.work = Work(owner)
+
     def _loss(self) -> LeaseLostError | None:
         return self._holding.error() if self.state == "lost" else self._loss_at_release
 
@@ -161,6 +166,7 @@ class Lease(BaseLease):
             self._holding.listen(on_end)
 
     def __enter__(self) -> "Lease":
+        self._begin_work(threading.get_ident())
         return self
 
     def __exit__(
@@ -195,6 +201,7 @@ class AsyncLease(BaseLease):
         self._listen(on_end)
 
     async def __aenter__(self) -> "AsyncLease":
+        self._begin_work(asyncio.current_task())
         return self
 
     async def __aexit__(

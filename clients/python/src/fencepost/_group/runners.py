@@ -11,7 +11,7 @@ from typing import Any, Generic, TypeVar
 
 from .._engine import POLL_INTERVAL, Engine, Job
 from .._errors import ClosedError, UnreachableError
-from .._holding import Holding
+from .._holding import Holding, Work
 from .._lease import AsyncLease, Lease
 from .._threads import Latch, under_gevent
 from .._work import run_for_effect, run_for_effect_async, start_task
@@ -89,6 +89,8 @@ class ThreadRunner(_Runner[threading.Event]):
 
     def start_work(self, shard: int, holding: Holding, done: Done) -> None:
         stop, context = self._running.setdefault(holding, threading.Event()), contextvars.copy_context()
+        # A signal handler that closes the client blocks this thread. Only a greenlet may set an event of gevent.
+        holding.work = work = Work(stop=None if under_gevent() else stop.set)
 
         def run() -> None:
             try:
@@ -97,6 +99,8 @@ class ThreadRunner(_Runner[threading.Event]):
                 done(error)
             else:
                 done(None)
+            finally:
+                work.ended.set()
 
         if under_gevent():
             # A patched `Thread` that survives a fork fails when it ends in the child.
@@ -131,6 +135,8 @@ class TaskRunner(_Runner[asyncio.Task[object]]):
         self._running[holding] = task = start_task(
             run_for_effect_async(self._work, shard, AsyncLease(self.engine, holding))
         )
+        holding.work = work = Work(task)
+        task.add_done_callback(lambda _: work.ended.set())
         task.add_done_callback(lambda _: done(asyncio.CancelledError() if task.cancelled() else task.exception()))
 
     def stop_work(self, holding: Holding) -> None:

@@ -23,20 +23,22 @@ final class Cleanup {
     this.retry = retry;
   }
 
-  /** Retries for up to {@code timeoutMs}. The future always succeeds. */
-  <Q> CompletableFuture<Void> send(Rpc<Q, ?> rpc, Q request, long timeoutMs) {
+  /** Retries for up to {@code timeoutMs}. The future has the response, or null after a failure. */
+  <Q, R> CompletableFuture<R> send(Rpc<Q, R> rpc, Q request, long timeoutMs) {
     var done = begin();
+    var response = new CompletableFuture<R>();
     long endsAt = Clock.ms() + timeoutMs;
     enqueue(() -> {
       try {
-        if (Clock.ms() < endsAt) retry.call(rpc, request, endsAt - Clock.ms());
+        if (Clock.ms() < endsAt) response.complete(retry.call(rpc, request, endsAt - Clock.ms()).body());
       } catch (RuntimeException | InterruptedException error) {
         Task.warn("A " + rpc.method().getBareMethodName() + " failed, so its lease must expire: " + error, null);
       } finally {
+        response.complete(null);
         done.complete(null);
       }
     });
-    return done;
+    return response;
   }
 
   /** Makes {@link #close} wait until the caller completes the returned future. */

@@ -5,6 +5,7 @@ import java.util.concurrent.ExecutionException;
 /** Leader election among clients: campaign, lead while the lease is held, and campaign again after a loss. */
 final class Elect {
   private static final long PAUSE_MS = 1_000;
+  private static final long STOP_MS = 4_000;
 
   private Elect() {}
 
@@ -16,7 +17,7 @@ final class Elect {
     while (true) {
       try (var lease = campaign(client, domain, options, new Acquire.Listener() {})) {
         var term = new Task<>(() -> leader.lead(lease));
-        lease.onLost(loss -> term.interrupt());
+        lease.onLost(loss -> depose(term, lease, loss));
         try {
           T value = term.result.get();
           if (lease.state() != Lease.State.LOST) return value;
@@ -34,12 +35,23 @@ final class Elect {
     }
   }
 
-  /** Waits without a time limit, and also outlasts a full queue. */
+  private static void depose(Task<?> term, Lease lease, LeaseLostException loss) {
+    term.interrupt();
+    if (loss.reason().equals("closed")) return;
+    Task.await(term.result, STOP_MS);
+    if (term.result.isDone()) return;
+    Task.warn("The leader of " + lease.domain() + " still runs " + STOP_MS + " ms after the loss of its lease, and "
+        + "blocks the next campaign. Make the leader end on an interrupt.", null);
+  }
+
+  /** Waits without a time limit, and also outlasts a full queue. The caller releases the lease after its work. */
   static Lease campaign(FencepostClient client, String domain, LeaseOptions options, Acquire.Listener listener)
       throws InterruptedException {
     while (true) {
       try {
-        return client.acquire(domain, options.withEndlessWait(), listener);
+        var lease = client.acquire(domain, options.withEndlessWait(), listener);
+        lease.beginWork();
+        return lease;
       } catch (FencepostException error) {
         pauseOrThrow(error, listener);
       }

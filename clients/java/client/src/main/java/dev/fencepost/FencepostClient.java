@@ -178,8 +178,9 @@ public final class FencepostClient implements AutoCloseable {
   }
 
   /**
-   * Ends all calls and watches with the code CLOSED, and releases all leases, whose holders see a loss. It does not
-   * wait for their work. It gives up after 3 s without progress, and the remaining leases then expire.
+   * Ends all calls and watches with the code CLOSED, and releases all leases, whose holders see a loss. The work of
+   * {@link #elect} and {@link #group} is interrupted first, and has 2 s to end. Work that still runs causes a warning.
+   * The call gives up after 3 s without progress, and the remaining leases then expire.
    */
   @Override
   public void close() {

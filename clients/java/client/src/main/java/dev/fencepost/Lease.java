@@ -3,6 +3,7 @@ package dev.fencepost;
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 
 import dev.fencepost.v1.AcquireResponse;
+import dev.fencepost.v1.EndReason;
 import dev.fencepost.v1.LeaseRef;
 import dev.fencepost.v1.ReleaseRequest;
 import java.time.Duration;
@@ -28,6 +29,9 @@ public final class Lease implements AutoCloseable, FencedLease {
     RELEASED
   }
 
+  /** How long a close waits for work. Renewals have ended by then, and a 3 s lease has about this much time left. */
+  private static final long STOP_MS = 2_000;
+
   final LeaseRef ref;
   final long ttlMs;
   /** The error of the last renewal, or null. */
@@ -46,6 +50,8 @@ public final class Lease implements AutoCloseable, FencedLease {
   private long visitedAt;
   private long jeopardySince;
   private CompletableFuture<Void> release = CompletableFuture.completedFuture(null);
+  /** Completes with true when the work under this lease ends. It is null unless the client runs such work. */
+  private CompletableFuture<Boolean> work;
 
   Lease(
       Retry.Reply<AcquireResponse> reply, Clock.Moment confirmedAt, Supplier<Clock.Moment> clock, Cleanup cleanup,
@@ -154,14 +160,22 @@ public final class Lease implements AutoCloseable, FencedLease {
     return LeaseRef.newBuilder().setDomain(lease.getDomain()).setToken(lease.getToken()).build();
   }
 
+  /** Records that work runs until {@link #release}, so that the close of the client waits for it. */
+  void beginWork() {
+    synchronized (lock) {
+      work = new CompletableFuture<>();
+    }
+  }
+
   /** Works like {@link #close}, without the wait. */
   CompletableFuture<Void> release() {
     synchronized (lock) {
       update(clock.get());
       if (isAlive()) {
         state = State.RELEASED;
-        sendRelease();
+        release = sendRelease();
       }
+      if (work != null) work.complete(true);
       return release;
     }
   }
@@ -172,7 +186,7 @@ public final class Lease implements AutoCloseable, FencedLease {
       update(clock.get());
       if (!isAlive()) return;
       lose(reason, detail);
-      sendRelease();
+      release = work != null && reason.equals("closed") ? releaseAfterWork() : sendRelease();
     }
   }
 
@@ -230,9 +244,27 @@ public final class Lease implements AutoCloseable, FencedLease {
     return Clock.safeMs(ttlMs) - now.msSince(confirmedAt);
   }
 
-  private void sendRelease() {
+  private CompletableFuture<Void> releaseAfterWork() {
+    var pending = cleanup.begin();
+    return work.completeOnTimeout(false, STOP_MS, MILLISECONDS).thenComposeAsync(inTime -> {
+      var sent = sendRelease();
+      if (!inTime) {
+        Task.warnNow("The work under the " + this + " still runs " + STOP_MS + " ms after the close of the client, "
+            + "and the lease is released. Make the work end on an interrupt, or close the client after the work.");
+      }
+      pending.complete(null);
+      return sent;
+    }, Task.POOL);
+  }
+
+  private CompletableFuture<Void> sendRelease() {
     // After one TTL the lease has expired anyway.
     var sent = cleanup.send(Rpc.RELEASE, ReleaseRequest.newBuilder().setLease(ref).build(), ttlMs);
-    release = sent.copy().completeOnTimeout(null, Math.min(ttlMs, callTimeoutMs), MILLISECONDS);
+    return sent.thenAccept(response -> {
+      // An expiry is no loss here, because the work ended before the safe deadline.
+      if (response != null && response.getEnded().getReason() == EndReason.END_REASON_FORCE_RELEASED) {
+        Task.warnNow(new LeaseLostException(this, "force_released", response.getEnded().getNote()).getMessage());
+      }
+    }).completeOnTimeout(null, Math.min(ttlMs, callTimeoutMs), MILLISECONDS);
   }
 }

@@ -47,6 +47,22 @@ final class Task<T> {
     return CompletableFuture.allOf(futures.toArray(CompletableFuture<?>[]::new));
   }
 
+  /** Logs on this thread, because the program may exit next. */
+  static void warnNow(String message) {
+    // The JDK's logging removes its handlers in a shutdown hook of its own.
+    if (isShuttingDown()) System.err.println("WARNING: " + message);
+    else System.getLogger("dev.fencepost").log(Level.WARNING, message);
+  }
+
+  private static boolean isShuttingDown() {
+    try {
+      Runtime.getRuntime().removeShutdownHook(daemon(() -> {}));
+      return false;
+    } catch (IllegalStateException shutdown) {
+      return true;
+    }
+  }
+
   /** Logs on another thread, because a log handler may block. The error may be null. */
   static void warn(String message, Throwable error) {
     POOL.execute(() -> System.getLogger("dev.fencepost").log(Level.WARNING, message, error));

@@ -18,13 +18,14 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 
 /** The adapter of docs/testing/client-conformance.md. Each command has a thread, and a cancel interrupts it. */
 final class Adapter {
   private record Command(
       int id, String op, int target, String domain, List<String> domains, String prefix, String name, String key,
-      long ttlMs, long waitMs, int slots, boolean shared, int shards) {
+      long ttlMs, long waitMs, int slots, boolean shared, int shards, String kind, boolean closes) {
     LeaseOptions options() {
       return new LeaseOptions()
           .withTtl(Duration.ofMillis(ttlMs))
@@ -38,10 +39,12 @@ final class Adapter {
   private static final FencepostClient CLIENT = FencepostClient.connect();
   private static final Map<Integer, Thread> THREADS = new ConcurrentHashMap<>();
   private static final Map<Integer, AutoCloseable> HELD = new ConcurrentHashMap<>();
+  private static final CompletableFuture<Void> FINISH = new CompletableFuture<>();
 
   private Adapter() {}
 
   public static void main(String[] args) {
+    Runtime.getRuntime().addShutdownHook(new Thread(CLIENT::close));
     write(Map.of("event", "ready"), Map.of("complete", true));
     new BufferedReader(new InputStreamReader(System.in, UTF_8)).lines().forEach(line -> {
       var command = JSON.fromJson(line, Command.class);
@@ -87,6 +90,17 @@ final class Adapter {
       case "shardOf" -> {
         return Map.of("shard", Names.shardOf(command.key(), command.shards()));
       }
+      case "slowWork" -> {
+        if (command.kind().equals("group")) {
+          var options = new GroupOptions(1).withTtl(Duration.ofMillis(command.ttlMs()));
+          CLIENT.group(command.domain(), options, (shard, lease) -> slowWork(command, lease));
+        } else {
+          // The client has no withLease.
+          CLIENT.elect(command.domain(), command.options(), lease -> slowWork(command, lease));
+        }
+      }
+      case "finish" -> FINISH.complete(null);
+      case "close" -> CLIENT.close();
       case "cancel" -> THREADS.get(command.target()).interrupt();
       case "release" -> HELD.get(command.target()).close();
       case "watch" -> watch(command);
@@ -123,6 +137,17 @@ final class Adapter {
     } finally {
       event(command, "stopped", fields);
     }
+  }
+
+  private static Void slowWork(Command command, Lease lease) {
+    event(command, "started", ref(lease.info()));
+    if (command.closes()) CLIENT.close();
+    try {
+      Thread.sleep(Long.MAX_VALUE);
+    } catch (InterruptedException stop) {
+      event(command, "stopping", Map.of());
+    }
+    return FINISH.join();
   }
 
   private static Map<String, String> ref(LeaseInfo lease) {

@@ -1,0 +1,57 @@
+package fencepost
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+)
+
+const (
+	// closeStopTimeout is how long Close waits for work. Renewals have ended by then, and a 3 s lease has about this
+	// much time left.
+	closeStopTimeout = 2 * time.Second
+	// leaderStopTimeout is how long a leader may run after its loss without a warning.
+	leaderStopTimeout = 4 * time.Second
+)
+
+// beginWork records that work runs until the holder releases the lease, so that Close waits for it.
+func (l *Lease) beginWork() {
+	l.update(func() {
+		if l.work == nil {
+			l.work, l.endWork = context.WithCancel(context.Background())
+		}
+	})
+}
+
+// awaitWork waits for the work under leases that have ended, and so lets their releases start. The wait has a limit,
+// because the work itself may have called Close.
+func awaitWork(leases []*Lease) {
+	deadline := time.Now().Add(closeStopTimeout)
+	for _, lease := range leases {
+		if lease.work == nil || lease.Err() != ErrClosed {
+			continue
+		}
+		if sleep(lease.work, time.Until(deadline)); lease.work.Err() == nil {
+			lease.endWork()
+			slog.Warn("fencepost: the work still runs after the close of the client, and its lease is released: make the "+
+				"work return when its context ends, or close the client after the work",
+				"domain", lease.ref.Domain, "waited", closeStopTimeout)
+		}
+	}
+}
+
+// watchLeader warns if a leader outlasts the loss of its lease. The caller calls returned after the leader.
+func watchLeader(lease *Lease) (returned func()) {
+	leading, cancel := context.WithCancel(context.Background())
+	context.AfterFunc(lease.ctx, func() {
+		if !errors.Is(lease.Err(), ErrLost) {
+			return
+		}
+		if sleep(leading, leaderStopTimeout); leading.Err() == nil {
+			slog.Warn("fencepost: the leader still runs after the loss of its lease, and blocks the next campaign: "+
+				"make it return when its context ends", "domain", lease.ref.Domain, "waited", leaderStopTimeout)
+		}
+	})
+	return cancel
+}
