@@ -153,6 +153,7 @@ describe('on a lost lease, fencepost run', () => {
     await forceRelease();
     expect(await run.exited).toBe(124);
     expect(run.stderr).toContain('ended by an operator (addr:127.0.0.1: stuck for an hour). The command gets SIGTERM');
+    expect(run.stderr, 'the client must not repeat the message').not.toContain('Warning');
   });
 
   it('kills a command that ignores SIGTERM, and its child processes', async () => {
