@@ -3,7 +3,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from 'fencepost';
 
 const [account = ''] = process.argv.slice(2);
-const client = connect();
+// The demo tells of the lost lease itself, so the client's warning would be a duplicate.
+const client = connect({ logger: { debug: () => undefined, warn: () => undefined } });
 
 for (;;) {
   await client.withLease(
