@@ -16,9 +16,16 @@ export function createPorts(
   closed: AbortSignal,
 ): { readonly timeline: Timeline; readonly transport: Transport; readonly observePorts: ObservePorts } {
   const timeline = new Timeline(runtime.clocks);
+  const transport = new Transport(endpoints, {
+    timeline,
+    timers: runtime.timers,
+    random: () => runtime.random(),
+    open,
+  });
+  const { liveness } = transport;
   return {
     timeline,
-    transport: new Transport(endpoints, { timeline, timers: runtime.timers, random: () => runtime.random(), open }),
-    observePorts: { endpoints, open: openWatch, timeline, runtime, giveUpMs: callTimeoutMs, closed },
+    transport,
+    observePorts: { endpoints, open: openWatch, liveness, timeline, runtime, giveUpMs: callTimeoutMs, closed },
   };
 }

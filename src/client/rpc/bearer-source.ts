@@ -46,17 +46,20 @@ export function bearerProblems(
   return problems;
 }
 
+/** Gives the current token. With `reread`, it reads the token's file even if it has just done so. */
+export type BearerSource = (reread?: boolean) => string;
+
 /** Returns a function that gives the current token, or undefined if `options` has none. See {@link bearerProblems}. */
-export function bearerSource({ bearerToken, bearerTokenFile }: BearerOptions): (() => string) | undefined {
+export function bearerSource({ bearerToken, bearerTokenFile }: BearerOptions): BearerSource | undefined {
   if (bearerTokenFile === undefined) {
     const fixed = tokenIn(bearerToken);
     return fixed === undefined ? undefined : () => fixed;
   }
   let token = '';
   let readAt = -Infinity;
-  const current = (): string => {
+  const current = (reread = false): string => {
     const now = performance.now();
-    if (now - readAt < REREAD_MS) return token;
+    if (!reread && now - readAt < REREAD_MS) return token;
     readAt = now;
     const read = readToken(bearerTokenFile);
     if (typeof read === 'string') token = read;

@@ -1,12 +1,13 @@
 /** Sends a bearer token with every call of a connection. */
 import type { experimental, Interceptor, StatusObject } from '@grpc/grpc-js';
 import { isLoopback } from '../../base/address.js';
+import type { BearerSource } from './bearer-source.js';
 import { customCredentials } from './credentials.js';
 import loadGrpc from './load-grpc.cjs';
 import { PLAIN, type Security } from './tls.js';
 
 /** Returns `security` with the token that `current` gives, or unchanged if `current` is undefined. */
-export function withBearer(security: Security, current: (() => string) | undefined): Security {
+export function withBearer(security: Security, current: BearerSource | undefined): Security {
   if (current === undefined) return security;
   const credentialsOf: Security = (endpoint) =>
     security === PLAIN ? customCredentials(false, loopbackConnector) : security(endpoint);
@@ -27,14 +28,14 @@ export function loopbackConnector(): experimental.SecureConnector {
   };
 }
 
-function interceptorOf(current: () => string): Interceptor {
+function interceptorOf(current: BearerSource): Interceptor {
   return (options, nextCall) => {
     const { InterceptingCall, Metadata, status } = loadGrpc();
     const sent = current();
     // A stream keeps the token with which it began, and a node ends it when that token is removed. If the client has a
     // new token by then, the end counts as a broken connection, so that the call is retried.
     const unlessRotated = (end: StatusObject): StatusObject =>
-      end.code === status.UNAUTHENTICATED && current() !== sent
+      end.code === status.UNAUTHENTICATED && current(true) !== sent
         ? { code: status.UNAVAILABLE, details: 'the bearer token was rotated', metadata: new Metadata() }
         : end;
     return new InterceptingCall(nextCall(options), {

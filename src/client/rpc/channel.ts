@@ -22,6 +22,15 @@ export type Reply =
   /** The response is not one that a Fencepost node would send. */
   | { readonly type: 'unexpected'; readonly why: string };
 
+/** The start of the `why` of a gRPC status that no node sends. */
+export const NOT_A_NODE = 'the endpoint is not a Fencepost node';
+
+/** Turns such a status into a missing response. A proxy sends one, such as 404, until it has loaded its routes. */
+export function asOutage<R extends Reply>(reply: R): R | Extract<Reply, { type: 'noResponse' }> {
+  if (reply.type !== 'unexpected' || !reply.why.startsWith(NOT_A_NODE)) return reply;
+  return { type: 'noResponse', reached: true, why: reply.why.replace(NOT_A_NODE, 'the response is not from a node') };
+}
+
 /** A connection to one endpoint. It connects on demand, and reconnects after a failure. */
 export interface Channel {
   /**

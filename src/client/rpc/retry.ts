@@ -2,9 +2,10 @@
  * Retries a call across endpoints until its deadline, if the error table allows it. Every attempt sends the same call,
  * so a retry keeps its request id. `endpoints.ts` chooses the endpoint for each attempt.
  */
-import type { Answer, Call } from '../../base/api.js';
+import type { Answer, Call, Header } from '../../base/api.js';
 import { LinkedList } from '../../base/collections/linked-list.js';
 import { ERRORS } from '../../base/errors.js';
+import type { Domain } from '../../base/ids.js';
 import { type Revision, ZERO_REVISION } from '../../base/revision.js';
 import type { Moment, Timeline } from '../clock.js';
 import {
@@ -15,9 +16,10 @@ import {
   UnreachableError,
 } from '../errors.js';
 import type { Timers } from '../runtime.js';
-import { type OpenChannel, type Reply, timeoutReason } from './channel.js';
+import { asOutage, type OpenChannel, type Reply, timeoutReason } from './channel.js';
 import { type Endpoint, Endpoints } from './endpoints.js';
 import { FailedAttempts } from './failed-attempts.js';
+import { Liveness, MOVED, subjectOf } from './liveness.js';
 import { failed, type OpenCall, PendingCall, type ResponseTo, type Succeeded } from './open-call.js';
 
 /** The dependencies of the {@link Transport}. */
@@ -52,9 +54,12 @@ const MAX_ATTEMPT_MS = 8_000;
 const MIN_ATTEMPT_MS = 150;
 /** The pause before the next attempt when every endpoint has just failed, in milliseconds. */
 const ROUND_PAUSE_MS = 100;
+/** The timeout of a liveness check, in milliseconds. */
+const CHECK_MS = 4_000;
 
 /** Sends the calls of one client to its endpoints. */
 export class Transport {
+  readonly liveness: Liveness;
   readonly #ports: TransportPorts;
   readonly #endpoints: Endpoints;
   readonly #open = new LinkedList<Pick<OpenCall<Call>, 'cancel'>>();
@@ -66,6 +71,7 @@ export class Transport {
       endpoints.map((address) => [address, ports.open(address)]),
       Math.floor(ports.random() * endpoints.length),
     );
+    this.liveness = new Liveness(endpoints, ports.timers, this.#check.bind(this));
   }
 
   /** The highest revision in any header so far, or 0 before the first header. */
@@ -100,6 +106,7 @@ export class Transport {
   /** Fails every open call with CLOSED and closes the connections. */
   close(): void {
     this.#closed = true;
+    this.liveness.stop();
     for (const open of this.#open.values()) open.cancel(closedError());
     for (const endpoint of this.#endpoints.all) endpoint.channel.close();
   }
@@ -162,6 +169,7 @@ export class Transport {
       if (!open) return;
       open = false;
       cancelTimer();
+      untrack();
       done(reply, sentAt);
     };
     const cancelTimer = this.#ports.timers.set(timeoutMs, () => {
@@ -169,13 +177,34 @@ export class Transport {
       const reached = cancelSend();
       finish({ type: 'noResponse', reached, why: timeoutReason(timeoutMs, reached ? undefined : phase) });
     });
-    const cancelSend = endpoint.channel.send(call, timeoutMs, finish);
+    const subject = subjectOf(call);
+    const cancelSend = endpoint.channel.send(call, timeoutMs, (reply) => {
+      // An older node may lack a method outside the lease service, and no retry would help.
+      finish(subject !== undefined && this.liveness.hasMetNode ? asOutage(reply) : reply);
+    });
+    const untrack = this.liveness.track(endpoint.address, subject, () => {
+      if (open) finish({ type: 'noResponse', reached: cancelSend(), why: MOVED });
+    });
     return () => {
       if (!open) return;
       open = false;
       cancelTimer();
+      untrack();
       cancelSend();
     };
+  }
+
+  /** A local Verify is the cheapest call with a header. A node without a leader must not erase the known leader. */
+  #check(address: string, domain: Domain, done: (header: Header | undefined) => void): () => void {
+    const endpoint = this.#endpoints.all.find((each) => each.address === address);
+    if (endpoint === undefined || this.#closed) return () => undefined;
+    const call = { type: 'verify', lease: { domain, token: 1 as Revision }, freshness: 'local' } as const;
+    return endpoint.channel.send(call, CHECK_MS, (reply) => {
+      const header = reply.type === 'answer' ? reply.header : undefined;
+      const isValid =
+        header?.leader !== undefined && this.#endpoints.learn(endpoint, header, this.#nowMs()) === undefined;
+      done(isValid ? header : undefined);
+    });
   }
 
   #classify<C extends Call>(call: C, endpoint: Endpoint, reply: Reply, sentAt: Moment): AttemptResult<C> {
@@ -188,6 +217,7 @@ export class Transport {
         const old = checkedHeader === undefined ? undefined : this.#endpoints.learn(endpoint, checkedHeader, nowMs);
         if (old !== undefined) return { type: 'retry', error: old, revision: ZERO_REVISION, delayMs: 0 };
         this.#endpoints.markHealthy(endpoint);
+        if (checkedHeader !== undefined) this.liveness.heard(endpoint.address, checkedHeader);
         if (isResponseTo(call, answer)) {
           return { type: 'answer', answer, header, sentAt, version, earlierUnknown: false };
         }

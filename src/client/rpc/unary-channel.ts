@@ -5,7 +5,7 @@ import { errorMessage } from '../../base/error-message.js';
 import { HANDSHAKE_FAILED, handshakeProblemIn } from '../../base/handshake.js';
 import { METHOD_OF, encodeCall } from '../../wire/public/methods.js';
 import { failureFromTrailers } from '../../wire/public/status.js';
-import { type Channel, type Reply, timeoutReason } from './channel.js';
+import { type Channel, NOT_A_NODE, type Reply, timeoutReason } from './channel.js';
 import type { Phase } from './connect-phase.js';
 import { GrpcConnection } from './connection.js';
 import loadGrpc from './load-grpc.cjs';
@@ -121,7 +121,7 @@ export function replyFor(
     case status.UNAUTHENTICATED:
       return {
         type: 'unexpected',
-        why: `the endpoint is not a Fencepost node (${status[error.code]}: ${error.details})`,
+        why: `${NOT_A_NODE} (${status[error.code]}: ${error.details})`,
       };
   }
 }

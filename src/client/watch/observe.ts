@@ -6,6 +6,7 @@ import type { Timeline } from '../clock.js';
 import { ClosedError, CompactedError, OldClusterError, UnexpectedAnswerError } from '../errors.js';
 import type { ObserveSettings } from '../options.js';
 import { pause } from '../pause.js';
+import type { Liveness } from '../rpc/liveness.js';
 import type { Runtime } from '../runtime.js';
 import { domainChange, type DomainChange } from '../views.js';
 import type { OpenWatch } from './channel.js';
@@ -23,6 +24,7 @@ export interface Observation {
 export interface ObservePorts {
   readonly endpoints: readonly string[];
   readonly open: OpenWatch;
+  readonly liveness: Liveness;
   readonly timeline: Timeline;
   readonly runtime: Runtime;
   /** The observer gets an error after no node has served it for this long, in milliseconds. */

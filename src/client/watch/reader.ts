@@ -3,6 +3,8 @@ import type { Revision } from '../../base/revision.js';
 import type { DecodedWatchMessage, WatchCall } from '../../base/watch.js';
 import { onAbort } from '../abort.js';
 import { errorFromFailure, type FencepostError, UnexpectedAnswerError, UnreachableError } from '../errors.js';
+import { asOutage } from '../rpc/channel.js';
+import { type Liveness, MOVED } from '../rpc/liveness.js';
 import type { Runtime } from '../runtime.js';
 import type { OpenedWatch, OpenWatch, WatchEnd, WatchListener } from './channel.js';
 
@@ -16,6 +18,13 @@ export type Ending =
 /** The next message, or the reason why there is none. */
 export type Next = { readonly type: 'message'; readonly message: DecodedWatchMessage } | Ending;
 
+interface ReaderPorts {
+  readonly open: OpenWatch;
+  readonly liveness: Liveness;
+  readonly runtime: Runtime;
+  readonly closed: AbortSignal;
+}
+
 /** A node sends a message at least every ten seconds. After this many milliseconds without one, the watch fails. */
 const SILENCE_MS = 15_000;
 
@@ -24,7 +33,8 @@ const SILENCE_MS = 15_000;
  * backlog stays on the server, which limits it.
  */
 export class WatchReader {
-  readonly #ports: { readonly runtime: Runtime; readonly closed: AbortSignal };
+  readonly #ports: ReaderPorts;
+  readonly #prefix: string;
   readonly #endpoint: string;
   readonly #signals: readonly AbortSignal[];
   readonly #subscriptions: readonly (() => void)[];
@@ -33,24 +43,22 @@ export class WatchReader {
   #ending: Ending | undefined;
   #waiting: ((next: Next) => void) | undefined;
 
-  constructor(
-    ports: { readonly open: OpenWatch; readonly runtime: Runtime; readonly closed: AbortSignal },
-    endpoint: string,
-    call: WatchCall,
-    signal: AbortSignal | undefined,
-  ) {
+  constructor(ports: ReaderPorts, endpoint: string, call: WatchCall, signal: AbortSignal | undefined) {
     this.#ports = ports;
+    this.#prefix = call.prefix;
     this.#endpoint = endpoint;
     this.#signals = signal === undefined ? [ports.closed] : [ports.closed, signal];
     const listener: WatchListener = {
       message: (message) => {
+        ports.liveness.heard(endpoint, message.header);
         if (this.#waiting === undefined) {
           this.#queue.push(message);
           this.#watch.pause();
         } else this.#deliver({ type: 'message', message });
       },
       end: (end) => {
-        this.#end({ type: 'failed', error: errorFor(end, endpoint) });
+        const cause = end.type === 'unexpected' && ports.liveness.hasMetNode ? asOutage(end) : end;
+        this.#end({ type: 'failed', error: errorFor(cause, endpoint) });
       },
     };
     this.#watch = ports.open(endpoint, call, listener, ports.closed);
@@ -69,7 +77,14 @@ export class WatchReader {
         const message = `${this.#endpoint}: the watch received no message for ${SILENCE_MS} ms`;
         this.#end({ type: 'failed', error: new UnreachableError(message, { outcome: 'not-done' }) });
       });
+      const untrack = this.#ports.liveness.track(this.#endpoint, this.#prefix, () => {
+        this.#end({
+          type: 'failed',
+          error: errorFor({ type: 'noResponse', reached: true, why: MOVED }, this.#endpoint),
+        });
+      });
       this.#waiting = (next) => {
+        untrack();
         cancel();
         resolve(next);
       };

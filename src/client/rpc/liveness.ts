@@ -1,0 +1,141 @@
+/**
+ * Moves the calls and watches of an endpoint that is frozen or partitioned. Silence is only a suspicion: nothing moves
+ * until another endpoint proves to be better. Time is counted in ticks, so a pause of the client is not a silence.
+ * `docs/other-languages.md` states the rule for all clients.
+ */
+import type { Call, Header } from '../../base/api.js';
+import type { Domain, NodeId } from '../../base/ids.js';
+import type { Timers } from '../runtime.js';
+
+const TICK_MS = 250;
+/** After this many quiet ticks, the endpoint is checked. */
+const CHECK_TICKS = 2;
+/** After this many, the other endpoints are checked too. */
+const SUSPECT_TICKS = 3;
+/** After this many, an endpoint that responds promptly is better even if it names the same leader. */
+const SILENT_TICKS = 6;
+/** Each tick that the other endpoint took adds this many, because the client's own link may be slow. */
+const SLOW_FACTOR = 4;
+/** After this many quiet ticks, only every fourth tick checks, so that a long outage stays cheap. */
+const OUTAGE_TICKS = 20;
+
+/** Why a moved attempt or watch has failed. */
+export const MOVED = 'the node is silent or has no leader, and another node has one';
+
+/** Checks one endpoint. `done` gets the header of a valid response. The returned function cancels the check. */
+type Check = (address: string, domain: Domain, done: (header: Header | undefined) => void) => () => void;
+
+interface Health {
+  readonly open: Set<{ readonly subject: string; readonly move: () => void }>;
+  /** The ticks with open calls since the endpoint last named a leader. */
+  quiet: number;
+  /** The last header that named a leader. */
+  header?: Header;
+  cancelCheck?: (() => void) | undefined;
+}
+
+/** The liveness checks of one client. */
+export class Liveness {
+  readonly #health: ReadonlyMap<string, Health>;
+  readonly #timers: Timers;
+  readonly #send: Check;
+  #ticks = 0;
+  #cancelTick: (() => void) | undefined;
+  #hasMetNode = false;
+
+  constructor(addresses: readonly string[], timers: Timers, send: Check) {
+    this.#health = new Map(addresses.map((address) => [address, { open: new Set(), quiet: 0 }]));
+    this.#timers = timers;
+    this.#send = send;
+  }
+
+  /** Whether any node has responded. A response that is not a node's then means a restarting proxy, not a mistake. */
+  get hasMetNode(): boolean {
+    return this.#hasMetNode;
+  }
+
+  /** Registers a call or watch on the domain or prefix `subject`, until the returned function is called. */
+  track(address: string, subject: string | undefined, move: () => void): () => void {
+    const open = this.#health.get(address)?.open;
+    if (open === undefined || subject === undefined || this.#health.size === 1) return () => undefined;
+    const entry = { subject, move };
+    open.add(entry);
+    this.#cancelTick ??= this.#timers.set(TICK_MS, this.#tick);
+    return () => {
+      open.delete(entry);
+      // A pending check outlasts the gap before a retry, because its timeout replaces a dead connection.
+      if (open.size === 0 && [...this.#health.values()].every(isIdle)) this.stop();
+    };
+  }
+
+  /** Records the header of a response or of a watch message. */
+  heard(address: string, header: Header): void {
+    this.#hasMetNode = true;
+    const health = this.#health.get(address);
+    if (health === undefined || header.leader === undefined) return;
+    health.quiet = 0;
+    health.header = header;
+  }
+
+  /** Cancels the timer and the checks, which would keep the process alive. */
+  stop(): void {
+    this.#cancelTick?.();
+    this.#cancelTick = undefined;
+    for (const health of this.#health.values()) {
+      health.quiet = 0;
+      health.cancelCheck?.();
+      health.cancelCheck = undefined;
+    }
+  }
+
+  readonly #tick = (): void => {
+    this.#ticks++;
+    for (const health of this.#health.values()) {
+      const [oldest] = health.open;
+      const quiet = (health.quiet = oldest === undefined ? 0 : health.quiet + 1);
+      if (oldest === undefined || quiet < CHECK_TICKS || (quiet > OUTAGE_TICKS && quiet % 4 !== 0)) continue;
+      for (const [address, each] of this.#health)
+        if (each === health || quiet >= SUSPECT_TICKS) this.#check(address, each, oldest.subject);
+    }
+    if ([...this.#health.values()].every(({ open }) => open.size === 0)) this.stop();
+    else this.#cancelTick = this.#timers.set(TICK_MS, this.#tick);
+  };
+
+  #check(address: string, health: Health, subject: string): void {
+    const sentAt = this.#ticks;
+    health.cancelCheck ??= this.#send(address, readableDomain(subject), (header) => {
+      health.cancelCheck = undefined;
+      if (header?.leader === undefined) return;
+      this.heard(address, header);
+      this.#moveSuspects(header.leader, this.#ticks - sentAt);
+    });
+  }
+
+  #moveSuspects(leader: NodeId, tookTicks: number): void {
+    for (const health of this.#health.values()) {
+      const { header, quiet, open } = health;
+      const isOutdated = header !== undefined && leader !== header.leader && leader !== header.node;
+      if (quiet < (isOutdated ? SUSPECT_TICKS : SILENT_TICKS + SLOW_FACTOR * tookTicks)) continue;
+      health.quiet = 0;
+      for (const { move } of [...open]) move();
+    }
+  }
+}
+
+function isIdle({ open, cancelCheck }: Health): boolean {
+  return open.size === 0 && cancelCheck === undefined;
+}
+
+/** Returns the domain or prefix of a call to the lease service. Every release has those calls, and all may be repeated. */
+export function subjectOf(call: Call): string | undefined {
+  if (call.type === 'acquire' || call.type === 'withdraw' || call.type === 'get') return call.domain;
+  if (call.type === 'release' || call.type === 'verify') return call.lease.domain;
+  if (call.type === 'renew') return call.leases[0]?.domain;
+  return call.type === 'list' ? call.prefix : undefined;
+}
+
+/** Returns a domain that every role for `subject` may read. */
+function readableDomain(subject: string): Domain {
+  const [name = ''] = subject.split('#');
+  return (name === '' || name.endsWith('/') ? `${name}x` : name) as Domain;
+}

@@ -1,0 +1,67 @@
+import { expect, it } from 'vitest';
+import type { NodeId } from '../../../src/base/ids.js';
+import { Liveness } from '../../../src/client/rpc/liveness.js';
+import { FakeTime, header } from '../world.js';
+
+/** How a node responds to checks. A node without an entry is silent. */
+type Nodes = Record<string, { readonly leader?: string; readonly delayMs?: number }>;
+
+/** Opens one call at the leader `a`. */
+function waiting(nodes: Nodes, addresses = ['a', 'b'], subject = 'jobs/1') {
+  const time = new FakeTime();
+  const seen = { checks: [] as string[], movedAtMs: undefined as number | undefined };
+  const from = (node: string, leader?: string) =>
+    header({ node: node as NodeId, leader: leader as NodeId | undefined });
+  const liveness = new Liveness(addresses, time.runtime.timers, (address, domain, done) => {
+    seen.checks.push(`${address} ${domain}`);
+    const node = nodes[address];
+    return time.runtime.timers.set(node === undefined ? 4_000 : (node.delayMs ?? 0), () => {
+      done(node && from(address, node.leader));
+    });
+  });
+  const startMs = time.reading.monotonicMs;
+  liveness.heard('a', from('a', 'a'));
+  const untrack = liveness.track('a', subject, () => {
+    seen.movedAtMs = time.reading.monotonicMs - startMs;
+    untrack();
+  });
+  return { time, seen };
+}
+
+it.for<[string, Nodes, number]>([
+  ['a frozen leader', { b: { leader: 'b' } }, 750],
+  ['a partitioned leader that still responds', { a: {}, b: { leader: 'b' } }, 750],
+  ['a leader that only this client cannot reach', { b: { leader: 'a' } }, 1_500],
+])('a call leaves %s, and the checks then end', async ([, nodes, atMs]) => {
+  const { time, seen } = waiting(nodes);
+  await time.run(2_000);
+  expect([seen.movedAtMs, time.timers]).toEqual([atMs, 0]);
+});
+
+it.for<[string, Nodes]>([
+  ['its node is busy', { a: { leader: 'a', delayMs: 900 }, b: { leader: 'a' } }],
+  ['all links are slow', { a: { leader: 'a', delayMs: 3_000 }, b: { leader: 'a', delayMs: 1_000 } }],
+  ['no node has a leader', { a: {}, b: {} }],
+  ['no node responds', {}],
+])('a call stays if %s', async ([, nodes]) => {
+  const { time, seen } = waiting(nodes);
+  await time.run(20_000);
+  expect(seen.movedAtMs).toBeUndefined();
+});
+
+it.for([
+  ['jobs/', 'jobs/x'],
+  ['', 'x'],
+  ['gpu#3', 'gpu'],
+])('an idle call on "%s" checks %s twice a second, even after a pause', async ([subject, domain = '']) => {
+  const { time, seen } = waiting({ a: { leader: 'a' }, b: { leader: 'a' } }, undefined, subject);
+  time.stall(60_000);
+  await time.run(5_000);
+  expect(seen).toEqual({ checks: Array<string>(10).fill(`a ${domain}`), movedAtMs: undefined });
+});
+
+it('a single endpoint is never checked', async () => {
+  const { time, seen } = waiting({}, ['a']);
+  await time.run(5_000);
+  expect(seen.checks).toEqual([]);
+});
