@@ -36,6 +36,14 @@ func (s *settings) bearerToken() string {
 	return s.bearer.current()
 }
 
+// wasRotated reports whether the token file holds another token now.
+func (s *settings) wasRotated(sent string) bool {
+	if s.bearer != nil {
+		s.bearer.expire()
+	}
+	return s.bearerToken() != sent
+}
+
 func authorize(request *http.Request, bearer string) {
 	if bearer != "" {
 		request.Header.Set("Authorization", "Bearer "+bearer)
@@ -62,7 +70,7 @@ func (x *exchange) post(method, contentType string, payload []byte, timeout time
 	if timeout > 0 {
 		request.Header.Set("Connect-Timeout-Ms", fmt.Sprint(toMillis(timeout)))
 	}
-	authorize(request, x.bearerToken())
+	authorize(request, x.sentBearer)
 	// Unlike http.Client, RoundTrip follows no redirect, which could take the bearer token to another host.
 	got, err := x.pool.RoundTrip(request)
 	if err != nil {

@@ -40,6 +40,13 @@ func (r *reloading[T]) current() T {
 	return r.value
 }
 
+// expire makes the next call of current read the files.
+func (r *reloading[T]) expire() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.loadedAt = time.Time{}
+}
+
 func (c Config) loadTLS() (*tls.Config, error) {
 	config := &tls.Config{MinVersion: tls.VersionTLS12}
 	if c.TLS != nil {

@@ -1,12 +1,14 @@
 package fencepost
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -31,12 +33,14 @@ const (
 	errPlaintextPort mismatch = "this port does not use TLS: remove https:// and the TLS settings, or enable TLS on the node"
 )
 
+type dialFunc func(ctx context.Context, network, address string) (net.Conn, error)
+
 // newPool returns an empty pool of HTTP/1.1 connections. It ignores HTTP_PROXY and its relatives, as the other clients
 // do. They are usually meant for traffic to the internet, and would put one more point of failure before every node.
-func newPool(s settings) *http.Transport {
+func newPool(s settings, dial dialFunc) *http.Transport {
 	return &http.Transport{
-		DialContext:         s.dial,
-		DialTLSContext:      s.dial,
+		DialContext:         dial,
+		DialTLSContext:      dial,
 		IdleConnTimeout:     idleTimeout,
 		MaxIdleConnsPerHost: maxIdle,
 		DisableCompression:  true,
@@ -45,17 +49,44 @@ func newPool(s settings) *http.Transport {
 	}
 }
 
-func (s settings) dial(ctx context.Context, network, address string) (net.Conn, error) {
+// dialInTurn skips one IP address of the name for each turn. Package net would always start at the first address, and
+// stay there if that address accepts connections but never responds.
+func (s settings) dialInTurn(ctx context.Context, address string, turn uint32) (conn net.Conn, err error) {
+	host, port, _ := net.SplitHostPort(address)
+	if turn == 0 || host == "" {
+		return s.dial(ctx, host, address)
+	}
+	ips, err := net.DefaultResolver.LookupHost(ctx, host)
+	// A name server may change the order with each response.
+	slices.Sort(ips)
+	for offset := range ips {
+		ip := ips[(turn+uint32(offset))%uint32(len(ips))]
+		if conn, err = s.dial(ctx, host, net.JoinHostPort(ip, port)); !isDialError(err) {
+			break
+		}
+	}
+	return conn, err
+}
+
+// isDialError is false for a failed TLS handshake, whose error the next address would hide.
+func isDialError(err error) bool {
+	var op *net.OpError
+	return errors.As(err, &op) && op.Op == "dial"
+}
+
+func (s settings) dial(ctx context.Context, host, address string) (net.Conn, error) {
 	dialer := &net.Dialer{Timeout: dialTimeout}
 	var conn net.Conn
 	var err error
 	if s.tls != nil {
-		conn, err = (&tls.Dialer{NetDialer: dialer, Config: s.tls.current()}).DialContext(ctx, network, address)
+		config := s.tls.current().Clone()
+		config.ServerName = cmp.Or(config.ServerName, host)
+		conn, err = (&tls.Dialer{NetDialer: dialer, Config: config}).DialContext(ctx, "tcp", address)
 	} else {
 		if s.bearer != nil {
 			dialer.Control = requireLoopback
 		}
-		conn, err = dialer.DialContext(ctx, network, address)
+		conn, err = dialer.DialContext(ctx, "tcp", address)
 	}
 	if err != nil {
 		return nil, explainHandshake(err)

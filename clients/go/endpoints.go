@@ -2,8 +2,10 @@ package fencepost
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"math/rand/v2"
+	"net"
 	"net/http"
 	"sync"
 	"sync/atomic"
@@ -28,6 +30,9 @@ type endpoint struct {
 	pool, renewalPool atomic.Pointer[http.Transport]
 	pipeline          pipeline
 	unary             [laneCount]*limiter
+	health            health
+	// silences counts the failures to reach the endpoint. Each makes new connections start at its next IP address.
+	silences atomic.Uint32
 
 	// The mutex of [endpoints] guards the other fields.
 	node       string
@@ -63,8 +68,12 @@ func newEndpoints(t *transport) *endpoints {
 	limits[polls] = t.maxLongPolls
 	for _, address := range t.addresses {
 		each := &endpoint{address: address, pipeline: pipeline{transport: t, address: address}}
-		each.pool.Store(newPool(t.settings))
-		each.renewalPool.Store(newPool(t.settings))
+		each.health.open = map[*context.CancelCauseFunc]any{}
+		each.pipeline.dial = func(ctx context.Context, _, _ string) (net.Conn, error) {
+			return t.dialInTurn(ctx, address, each.silences.Load())
+		}
+		each.pool.Store(newPool(t.settings, each.pipeline.dial))
+		each.renewalPool.Store(newPool(t.settings, each.pipeline.dial))
 		for l, limit := range limits {
 			each.unary[l] = newLimiter(limit)
 		}

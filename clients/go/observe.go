@@ -125,7 +125,9 @@ func (w *watcher) run(ctx context.Context) error {
 		if failures.wrongEndpoints() == len(all) || time.Since(since) >= t.callTimeout {
 			return t.withNextStep(failures.summary())
 		}
-		pause(ctx, watchPause)
+		if failure.cause != errMoved {
+			pause(ctx, watchPause)
+		}
 	}
 	return contextError(ctx)
 }
@@ -199,6 +201,8 @@ func changesOf(message *pb.WatchResponse) (changes []Change) {
 
 // watch passes the messages of one Watch stream to handle, until handle returns false or the stream ends.
 func (t *transport) watch(ctx context.Context, to *endpoint, request pb.WatchRequest, handle func(*pb.WatchResponse) bool) *Error {
+	ctx, untrack := t.liveness.track(ctx, to, request)
+	defer untrack()
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	limit := func(d time.Duration) *time.Timer { return time.AfterFunc(d, func() { cancel(silence(d)) }) }

@@ -24,6 +24,7 @@ var errNoStream = errors.New("the endpoint has no stream")
 type pipeline struct {
 	transport *transport
 	address   string
+	dial      dialFunc
 
 	// mu also guards the streams.
 	mu sync.Mutex

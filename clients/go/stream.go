@@ -187,7 +187,7 @@ func (s *stream) run(ctx context.Context) {
 			s.failAll(errNoStream)
 		}
 	})
-	conn, err := t.dial(ctx, "tcp", s.owner.address)
+	conn, err := s.owner.dial(ctx, "tcp", s.owner.address)
 	if err == nil {
 		err = s.serve(ctx, conn)
 	}
@@ -317,7 +317,7 @@ func (s *stream) endError(data []byte) error {
 	}
 	if failure.Code == codeUnauthenticated || failure.Code == codePermissionDenied {
 		// The token may have been replaced since the handshake.
-		failure.Retryable = failure.Retryable || s.bearer != s.owner.transport.bearerToken()
+		failure.Retryable = failure.Retryable || s.owner.transport.wasRotated(s.bearer)
 	} else {
 		// Only a denial states the outcome of all operations. Other errors describe one message.
 		failure.OutcomeUnknown = true

@@ -25,6 +25,7 @@ type transport struct {
 	settings
 	now       clock
 	endpoints *endpoints
+	liveness  liveness
 	// changes and joins limit the attempts of those lanes at all endpoints.
 	changes, joins *limiter
 	// minTimeout is the shortest timeout of an attempt. Tests raise it, so that a slow machine causes no retry.
@@ -45,6 +46,7 @@ func newTransport(s settings, now clock) *transport {
 		minTimeout: 400 * time.Millisecond,
 		surveying:  make(chan struct{}, 1),
 	}
+	t.liveness.transport = t
 	t.endpoints = newEndpoints(t)
 	return t
 }
@@ -111,6 +113,8 @@ func attempt[R response](ctx context.Context, t *transport, r *rpc) (reply[R], *
 }
 
 func attemptAt[R response](ctx context.Context, t *transport, to *endpoint, r *rpc) (reply[R], *Error) {
+	ctx, untrack := t.liveness.track(ctx, to, r.request)
+	defer untrack()
 	// Another cluster would grant the request, or take its seen revision for a rollback.
 	if acquire, ok := r.request.(*pb.AcquireRequest); ok && !t.endpoints.isOwn(to) {
 		if failure := t.identify(ctx, to, acquire.Domain, r.timeLeft()); failure != nil {
@@ -239,10 +243,15 @@ type exchange struct {
 	connected atomic.Bool
 	// hurried is true for the first shortened long poll of a call.
 	hurried bool
+	// isCheck is true for a liveness check, whose failure is only a suspicion.
+	isCheck bool
+	// silences is the endpoint's count at the start, so that calls that fail together count once.
+	silences   uint32
+	sentBearer string
 }
 
 func (t *transport) newExchange(ctx context.Context, to *endpoint, l lane) *exchange {
-	return &exchange{transport: t, ctx: ctx, to: to, lane: l, pool: to.poolOf(l).Load()}
+	return &exchange{transport: t, ctx: ctx, to: to, lane: l, pool: to.poolOf(l).Load(), silences: to.silences.Load(), sentBearer: t.bearerToken()}
 }
 
 // checkHeader validates and records the source of a response. The body is nil if it could not be decoded.
@@ -250,11 +259,26 @@ func checkHeader[R response](x *exchange, body *R) *Error {
 	if body == nil || (*body).GetHeader().NodeID == "" {
 		return x.fail(unexpected("the response is not one of a Fencepost node"))
 	}
-	return x.endpoints.succeeded(x.to, (*body).GetHeader())
+	failure := x.endpoints.succeeded(x.to, (*body).GetHeader())
+	if failure == nil {
+		x.liveness.heard(x.to, (*body).GetHeader())
+	}
+	return failure
 }
 
 func (x *exchange) fail(failure *Error) *Error {
 	failure.Message = x.to.address + ": " + failure.Message
+	switch {
+	case x.isCheck:
+		return failure
+	case failure.Code == CodeUnexpectedAnswer && x.endpoints.seenRevision() > 0:
+		// Settings that have worked are not mistaken. A proxy responds by itself until it has loaded its routes.
+		failure.Code, failure.Retryable = CodeUnreachable, true
+	case failure.Code == codeUnauthenticated && x.wasRotated(x.sentBearer):
+		failure.Retryable = true
+	case failure.Code == CodeUnreachable:
+		x.to.silences.CompareAndSwap(x.silences, x.silences+1)
+	}
 	// A healthy node can miss a short timeout. If all waiters then reconnected, many would lose their queue positions.
 	if x.hurried && (failure.Code == "NO_LEADER" || failure.Code == codeTimedOut) {
 		return failure
@@ -264,7 +288,7 @@ func (x *exchange) fail(failure *Error) *Error {
 	// can reach another one.
 	switch failure.Code {
 	case CodeUnreachable, codeTimedOut, "NO_LEADER", "SHUTTING_DOWN", "TOO_MANY_HELD_CALLS", "NOT_FORMED", "NODE_BEHIND":
-		if x.connected.Load() && x.to.poolOf(x.lane).CompareAndSwap(x.pool, newPool(x.settings)) {
+		if x.connected.Load() && x.to.poolOf(x.lane).CompareAndSwap(x.pool, newPool(x.settings, x.to.pipeline.dial)) {
 			x.pool.CloseIdleConnections()
 			x.to.pipeline.retire()
 		}
@@ -289,7 +313,9 @@ func (x *exchange) operationFailed(err error) *Error {
 // broken reports an error of the network, a timeout or a cancellation.
 func (x *exchange) broken(err error) *Error {
 	failure := &Error{Code: CodeUnreachable, Retryable: true, OutcomeUnknown: x.connected.Load(), cause: err}
-	if x.ctx.Err() != nil {
+	if context.Cause(x.ctx) == errMoved {
+		failure.cause = errMoved
+	} else if x.ctx.Err() != nil {
 		var timedOut silence
 		if !errors.As(context.Cause(x.ctx), &timedOut) {
 			return failure

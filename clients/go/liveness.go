@@ -1,0 +1,194 @@
+package fencepost
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"strings"
+	"sync"
+	"time"
+
+	pb "fencepost.invalid/fencepost/internal/generated"
+)
+
+const (
+	livenessTick = 250 * time.Millisecond
+	checkTimeout = 4 * time.Second
+	// After checkTicks quiet ticks, the endpoint is checked. After suspectTicks, the others are checked too.
+	checkTicks   = 2
+	suspectTicks = 3
+	// After silentTicks, an endpoint that responds promptly is better even if it names the same leader.
+	silentTicks = 6
+	// Each tick that the other endpoint took adds slowFactor ticks, because the client's own link may be slow.
+	slowFactor = 4
+	// After outageTicks, only every fourth tick checks, so that a long outage stays cheap.
+	outageTicks = 20
+)
+
+var errMoved = errors.New("the node is silent or has no leader, and another node has one")
+
+// liveness moves the calls and watches of an endpoint that is frozen or partitioned. Silence is only a suspicion:
+// nothing moves until another endpoint proves to be better. Time is counted in ticks, so a pause of the client is not a
+// silence. docs/other-languages.md states the rule for all clients.
+type liveness struct {
+	transport *transport
+
+	// mu also guards the health of each endpoint.
+	mu      sync.Mutex
+	ticks   int
+	running bool
+}
+
+type health struct {
+	// open has the request of each call and watch.
+	open map[*context.CancelCauseFunc]any
+	// quiet counts the ticks with open calls since the endpoint last named a leader.
+	quiet        int
+	node, leader string
+	checking     bool
+}
+
+// track returns a context that ends with errMoved if the request must move. The caller must call untrack.
+func (l *liveness) track(ctx context.Context, at *endpoint, request any) (_ context.Context, untrack func()) {
+	// In a bubble, the ticks say nothing about a node.
+	if len(l.transport.addresses) == 1 || l.transport.inBubble {
+		return ctx, func() {}
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	at.health.open[&cancel] = request
+	if !l.running {
+		l.running = true
+		go l.run()
+	}
+	return ctx, func() {
+		cancel(nil)
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		delete(at.health.open, &cancel)
+	}
+}
+
+func (l *liveness) heard(at *endpoint, h pb.ResponseHeader) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if h.LeaderID != "" {
+		at.health.quiet, at.health.node, at.health.leader = 0, h.NodeID, h.LeaderID
+	}
+}
+
+func (l *liveness) run() {
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	for running := true; running; running = l.tick(ctx) {
+		time.Sleep(livenessTick)
+	}
+}
+
+// tick reports whether any call is open.
+func (l *liveness) tick(ctx context.Context) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.ticks++
+	l.running = false
+	for _, at := range l.transport.endpoints.all {
+		h := &at.health
+		if len(h.open) == 0 {
+			h.quiet = 0
+			continue
+		}
+		l.running = true
+		if h.quiet++; h.quiet < checkTicks || h.quiet > outageTicks && h.quiet%4 != 0 {
+			continue
+		}
+		for _, each := range l.transport.endpoints.all {
+			if !each.health.checking && (each == at || h.quiet >= suspectTicks) {
+				each.health.checking = true
+				go l.check(ctx, each, h.readableDomain(), l.ticks)
+			}
+		}
+	}
+	return l.running
+}
+
+func (l *liveness) check(ctx context.Context, at *endpoint, domain string, sentAt int) {
+	leader := l.askForLeader(ctx, at, domain)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	at.health.checking = false
+	if leader == "" {
+		return
+	}
+	for _, each := range l.transport.endpoints.all {
+		h, limit := &each.health, silentTicks+slowFactor*(l.ticks-sentAt)
+		if h.leader != "" && leader != h.leader && leader != h.node {
+			limit = suspectTicks
+		}
+		if h.quiet >= limit {
+			h.quiet = 0
+			for move := range h.open {
+				(*move)(errMoved)
+			}
+		}
+	}
+}
+
+// askForLeader makes a local Verify, which is the cheapest call with a header. It returns "" after a failure.
+func (l *liveness) askForLeader(ctx context.Context, at *endpoint, domain string) string {
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	defer cancel()
+	x := l.transport.newExchange(ctx, at, probes)
+	x.isCheck = true
+	request := pb.VerifyRequest{Lease: pb.LeaseRef{Domain: domain, Token: 1}, Freshness: "FRESHNESS_LOCAL"}
+	body, failure := x.post("Verify", "application/json", encode(request), checkTimeout)
+	if failure != nil {
+		return ""
+	}
+	defer body.Close()
+	var got pb.VerifyResponse
+	data, err := io.ReadAll(io.LimitReader(body, maxMessageBytes))
+	// A node without a leader must not erase the known leader.
+	if err != nil || json.Unmarshal(data, &got) != nil || got.Header.LeaderID == "" || checkHeader(x, &got) != nil {
+		return ""
+	}
+	return got.Header.LeaderID
+}
+
+// readableDomain returns a domain that every role for one of the open requests may read.
+func (h *health) readableDomain() (name string) {
+	for _, request := range h.open {
+		name, _, _ = strings.Cut(subjectOf(request), "#")
+		break
+	}
+	if name == "" || strings.HasSuffix(name, "/") {
+		name += "x"
+	}
+	return name
+}
+
+// subjectOf returns the domain or prefix of a request.
+func subjectOf(request any) string {
+	switch request := request.(type) {
+	case *pb.AcquireRequest:
+		return request.Domain
+	case *pb.WithdrawRequest:
+		return request.Domain
+	case *pb.ReleaseRequest:
+		return request.Lease.Domain
+	case *pb.RenewRequest:
+		return request.Leases[0].Domain
+	case *pb.GetRequest:
+		return request.Domain
+	case pb.GetRequest:
+		return request.Domain
+	case pb.VerifyRequest:
+		return request.Lease.Domain
+	case pb.ListRequest:
+		return request.Prefix
+	case pb.WatchRequest:
+		return request.Prefix
+	}
+	return ""
+}
