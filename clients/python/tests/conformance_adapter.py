@@ -4,9 +4,12 @@ import asyncio
 import contextlib
 import json
 import os
+import re
 import signal
 import sys
 import threading
+
+import grpc
 
 import fencepost
 
@@ -18,6 +21,14 @@ ERRORS = {
 
 output_lock = threading.Lock()
 leases = {}
+
+
+def with_test_name(target, options, connect=grpc.insecure_channel):
+    """Gives nodes.test two addresses, for the scenario with a silent one."""
+    return connect(re.sub(r"dns:///nodes\.test(:\d+)", r"ipv4:127.0.0.1\1,127.0.0.2\1", target), options)
+
+
+grpc.insecure_channel = with_test_name
 
 
 def write(**message):

@@ -30,13 +30,14 @@ _UNTRUSTED_PAUSE = 10.0
 _UNTRUSTED = re.compile(r"certificate.verify.failed|handshake failed$", re.IGNORECASE)
 _CLOSED_BY_PEER = re.compile(r"socket closed|connection reset|broken pipe|end of tcp stream", re.IGNORECASE)
 _SET_CA = "pass tls=Tls(ca_file=...), or set FENCEPOST_CA_FILE and pass no endpoints."
+_MOVED = Failure("UNAVAILABLE", "the node is silent or has no leader, and another node has one")
 _CANNOT_SERVE = {"NO_LEADER", "LEADER_CHANGED", "SHUTTING_DOWN", "TOO_MANY_HELD_CALLS", "NOT_FORMED", "NODE_BEHIND"}
 
 
 class Endpoint:
     """Only the engine's thread uses an endpoint."""
 
-    def __init__(self, address: str, settings: Settings) -> None:
+    def __init__(self, address: str, settings: Settings, has_met_node: Callable[[], bool]) -> None:
         self.address = address
         self.node = ""
         """The node id in the last response."""
@@ -44,6 +45,7 @@ class Endpoint:
         """The cluster name in the last response."""
         self.avoid_until = -math.inf
         self._settings = settings
+        self._has_met_node = has_met_node
         self._channel: PipelineChannel | None = None
         self._calls: Counter[PipelineChannel] = Counter()
         """The number of calls in flight on each open channel, including replaced ones."""
@@ -55,16 +57,16 @@ class Endpoint:
 
     async def send(self, request: Message, kind: type[M], timeout: float, unary: bool = False) -> M:
         """Makes one attempt."""
-        channel, sent_at, bearer = self._channel or self._connect(), _clock.now(), self._settings.bearer
+        channel, sent_at, token = self._channel or self._connect(), _clock.now(), self._token()
         self._calls[channel] += 1
         try:
-            result = await channel.send(request, kind, timeout, bearer.current() if bearer else None, unary)
+            result = await channel.send(request, kind, timeout, token, unary)
         finally:
             self._calls[channel] -= 1
             if channel is not self._channel:
                 self._close_replaced()
         if isinstance(result, Failure):
-            raise self._on_failure(result, channel, sent_at)
+            raise self._on_failure(result, channel, sent_at, token)
         self._on_response(channel)
         self._failures = 0
         self.avoid_until = -math.inf
@@ -72,7 +74,7 @@ class Endpoint:
 
     async def watch(self, request: pb.WatchRequest, receive: Callable[[pb.WatchResponse], bool]) -> None:
         """Reads one watch until `receive` returns False, or raises the error that ends it."""
-        channel, sent_at, bearer = self._channel or self._connect(), _clock.now(), self._settings.bearer
+        channel, sent_at, token = self._channel or self._connect(), _clock.now(), self._token()
 
         def on_message(message: pb.WatchResponse) -> bool:
             self._on_response(channel)
@@ -80,12 +82,32 @@ class Endpoint:
 
         self._calls[channel] += 1
         try:
-            failure = await channel.watch(request, bearer.current() if bearer else None, on_message)
+            failure = await channel.watch(request, token, on_message)
         finally:
             self._calls[channel] -= 1
             self._close_replaced()
         if failure is not None:
-            raise self._on_failure(failure, channel, sent_at)
+            raise self._on_failure(failure, channel, sent_at, token)
+
+    async def check(self, request: pb.VerifyRequest, timeout: float) -> pb.ResponseHeader | None:
+        """Makes a liveness check. A failure is only a suspicion, so the endpoint is not avoided."""
+        channel, sent_at = self._channel or self._connect(), _clock.now()
+        self._calls[channel] += 1
+        try:
+            result = await channel.send(request, pb.VerifyResponse, timeout, self._token(), True)
+        finally:
+            self._calls[channel] -= 1
+            self._close_replaced()
+        if not isinstance(result, Failure):
+            return result.header
+        if not result.reason and channel is self._channel and self._needs_new_connection(result, sent_at):
+            self._reconnect()
+        return None
+
+    def move_calls(self) -> None:
+        """Fails all attempts and watches, so that their callers retry at another endpoint."""
+        for channel in self._calls:
+            channel.fail_all(_MOVED)
 
     def avoid(self, duration: float) -> None:
         self.avoid_until = _clock.now() + duration
@@ -93,6 +115,9 @@ class Endpoint:
     def close(self) -> None:
         for channel in self._calls:
             channel.close()
+
+    def _token(self, reread: bool = False) -> str | None:
+        return self._settings.bearer.current(reread) if self._settings.bearer else None
 
     def _connect(self) -> PipelineChannel:
         pems = None
@@ -107,13 +132,19 @@ class Endpoint:
         self._connected_at = _clock.now()
         return self._channel
 
-    def _on_failure(self, failure: Failure, channel: PipelineChannel, sent_at: float) -> FencepostError:
+    def _on_failure(
+        self, failure: Failure, channel: PipelineChannel, sent_at: float, token: str | None
+    ) -> FencepostError:
+        # A call keeps the token with which it began, and a node ends it when that token is removed.
+        if failure.reason == "UNAUTHENTICATED" and self._token(reread=True) != token:
+            return UnreachableError(f"{self.address}: the bearer token was rotated.")
         if failure.reason:
             return self._on_cluster_error(failure, channel)
         self._avoid_unresponsive()
         if channel is self._channel and self._needs_new_connection(failure, sent_at):
             self._reconnect()
-        if failure.status == "UNIMPLEMENTED":
+        # Settings that have worked are not mistaken. A proxy responds with 404 until it has loaded its routes.
+        if failure.status == "UNIMPLEMENTED" and not self._has_met_node():
             return UnexpectedResponseError(f"{self.address} is not the client port of a Fencepost node.")
         return UnreachableError(f"{self.address}: {failure.details} ({failure.status}){self._next_step(failure)}")
 

@@ -64,6 +64,7 @@ class Watch:
         for endpoint in itertools.cycle(self._endpoints):
             self._parts = []
             request = pb.WatchRequest(prefix=self._prefix, start_revision=self.position.revision)
+            untrack = self._engine.transport.liveness.track(endpoint, request)
             try:
                 await endpoint.watch(request, functools.partial(self._receive, endpoint))
                 return
@@ -74,6 +75,8 @@ class Watch:
                 error.outcome = "not-done"
                 self._errors[endpoint] = error
                 self._raise_if_hopeless(error, _clock.now() - failing_since)
+            finally:
+                untrack()
             await pause(min(_PAUSE * 2 ** min(failures // len(self._endpoints), 10), _MAX_PAUSE))
 
     def _raise_if_hopeless(self, error: FencepostError, failing_for: float) -> None:

@@ -36,7 +36,8 @@ class PipelineChannel:
         self._channel = channel
         self._streams: list[PipelineStream] = []
         self._has_pipeline = True
-        self._unary_calls = 0
+        self._unary: set[asyncio.Future[bytes | Failure]] = set()
+        self._watches: set[asyncio.Queue[bytes | Failure]] = set()
         self._lone_calls_at: list[float] = []
 
     async def send(
@@ -44,7 +45,7 @@ class PipelineChannel:
     ) -> M | Failure:
         if not unary and self._has_pipeline and type(request) in FIELDS and not self._take_lone_call():
             stream, name = self._stream_for(token), _name_of(request)
-            if name is None or stream.names.get(name, 0) < _MAX_PER_NAME or self._unary_calls >= _MAX_UNARY:
+            if name is None or stream.names.get(name, 0) < _MAX_PER_NAME or len(self._unary) >= _MAX_UNARY:
                 result: M | Failure = await stream.send(request, name, timeout)
                 if not isinstance(result, Failure) or result.reason or result.status not in _NOT_FORWARDED:
                     return result
@@ -58,6 +59,7 @@ class PipelineChannel:
         loop = asyncio.get_running_loop()
         inbox: asyncio.Queue[bytes | Failure] = asyncio.Queue()
         write = self._channel.open_stream(token, on_this_loop(inbox.put_nowait), request.SerializeToString())
+        self._watches.add(inbox)
         try:
             while True:
                 silence = loop.call_later(_WATCH_SILENCE, inbox.put_nowait, TIMED_OUT)
@@ -72,7 +74,16 @@ class PipelineChannel:
         except DecodeError:
             return UNREADABLE
         finally:
+            self._watches.remove(inbox)
             write(None)
+
+    def fail_all(self, failure: Failure) -> None:
+        for stream in self._streams:
+            stream.fail_all(failure)
+        for reply in self._unary:
+            resolve(reply, failure)
+        for inbox in self._watches:
+            inbox.put_nowait(failure)
 
     def close(self) -> None:
         self._channel.close()
@@ -97,7 +108,7 @@ class PipelineChannel:
         call = Call(kind.__name__.removesuffix("Response"), request.SerializeToString(), timeout, token)
         cancel = self._channel.start(call, on_this_loop(lambda result: resolve(reply, result)))
         backstop = loop.call_later(timeout + _BACKSTOP, resolve, reply, TIMED_OUT)
-        self._unary_calls += 1
+        self._unary.add(reply)
         try:
             result = await reply
             return result if isinstance(result, Failure) else kind.FromString(result)
@@ -105,7 +116,7 @@ class PipelineChannel:
             # The transport rejects a response without a header.
             return kind()
         finally:
-            self._unary_calls -= 1
+            self._unary.remove(reply)
             backstop.cancel()
             cancel()
 

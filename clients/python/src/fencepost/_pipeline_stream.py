@@ -132,7 +132,7 @@ class PipelineStream:
 
     def _receive(self, data: bytes | Failure) -> None:
         if isinstance(data, Failure):
-            self._fail_all(data)
+            self.fail_all(data)
             self._on_end(self)
             self._ended.set()
             return
@@ -140,7 +140,7 @@ class PipelineStream:
         try:
             message = pb.PipelineResponse.FromString(data)
         except DecodeError:
-            self._fail_all(UNREADABLE)
+            self.fail_all(UNREADABLE)
             return
         header = message.header
         for result in message.results:
@@ -154,7 +154,7 @@ class PipelineStream:
             else:
                 self._finish(result.id, _failure(result.error) if result.HasField("error") else UNREADABLE)
 
-    def _fail_all(self, failure: Failure) -> None:
+    def fail_all(self, failure: Failure) -> None:
         self._retired = True
         # A status describes the stream. Only the denial of a new stream shows that none of its operations has run.
         if self._responded or failure.reason not in DENIED:

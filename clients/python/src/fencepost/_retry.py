@@ -12,6 +12,7 @@ from google.protobuf.message import Message
 from . import _clock
 from ._endpoints import Endpoint
 from ._errors import ClusterError, FencepostError, UnexpectedResponseError
+from ._liveness import Liveness
 from ._settings import Settings
 from ._window import Window
 from .v1 import lease_pb2 as pb
@@ -72,7 +73,10 @@ class Transport:
         """Lets a few acquires of a new client read the revision and the cluster names for all."""
         self._windows: defaultdict[type[Message], Window] = defaultdict(lambda: Window(_WINDOW))
         self._windows[pb.WithdrawResponse] = Window(_WITHDRAW_WINDOW)
-        self._endpoints = [Endpoint(address, settings) for address in settings.addresses]
+        self._endpoints = [
+            Endpoint(address, settings, lambda: self.seen_revision > 0) for address in settings.addresses
+        ]
+        self.liveness = Liveness(self._endpoints, self.learn)
         self._preferred = random.choice(self._endpoints)
         self._leader = ""
         self._incarnation = ""
@@ -175,7 +179,11 @@ class Transport:
             await self._attempt(endpoint, probe, pb.GetResponse, timeout)
             timeout = max(timeout - (_clock.now() - started_at), 0.001)
         sent_at = _clock.now()
-        response = await endpoint.send(request, kind, timeout, unary)
+        untrack = self.liveness.track(endpoint, request)
+        try:
+            response = await endpoint.send(request, kind, timeout, unary)
+        finally:
+            untrack()
         self.learn(endpoint, response.header)
         return Reply(response, sent_at)
 
@@ -197,6 +205,7 @@ class Transport:
         self.seen_revision = max(self.seen_revision, header.revision)
         endpoint.node = header.node_id
         self._leader = header.leader_id
+        self.liveness.heard(endpoint, header.leader_id)
 
     def _reject_foreign(self, endpoint: Endpoint) -> None:
         if endpoint.cluster not in (None, self._cluster):

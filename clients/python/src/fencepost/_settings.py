@@ -45,8 +45,8 @@ class BearerToken:
         self._token = _valid_token("The bearer token", token) if path is None else _read_token(path)
         self._read_at = _clock.now()
 
-    def current(self) -> str:
-        if self._path is not None and _clock.now() - self._read_at >= _REREAD_SECONDS:
+    def current(self, reread: bool = False) -> str:
+        if self._path is not None and (reread or _clock.now() - self._read_at >= _REREAD_SECONDS):
             self._read_at = _clock.now()
             with contextlib.suppress(InvalidOptionsError):
                 self._token = _read_token(self._path)
