@@ -1,6 +1,8 @@
 package dev.fencepost;
 
 import dev.fencepost.v1.ResponseHeader;
+import dev.fencepost.v1.VerifyRequest;
+import java.util.Objects;
 import java.util.Set;
 
 /** One address: its current connection, its health, and single attempts. */
@@ -18,12 +20,16 @@ final class Endpoint {
   volatile ResponseHeader header = ResponseHeader.getDefaultInstance();
   volatile long avoidUntil;
   private final Settings settings;
+  private final Endpoints owner;
+  /** Whether a connection has stayed silent. gRPC never gets past a silent IP address to the name's next one. */
+  private volatile boolean hasSilentAddress;
   private Link link;
   private long avoidMs = AVOID_MS;
   /** The time that a new connection gets for its first response. It doubles, so that a slow link succeeds at last. */
   private long handshakeMs = HANDSHAKE_MS;
 
-  Endpoint(String address, Settings settings) {
+  Endpoint(String address, Settings settings, Endpoints owner) {
+    this.owner = owner;
     this.address = address;
     this.settings = settings;
   }
@@ -34,17 +40,54 @@ final class Endpoint {
     long sentAt = Clock.ms();
     var result = used.send(rpc, request, timeoutMs, token);
     try {
-      var response = scope.await(result, timeoutMs);
+      var response = owner.liveness.await(this, request, result, timeoutMs, scope);
       if (response == null) throw FencepostException.unreachable(address + ": no response in " + timeoutMs + " ms.");
       onResponse();
       return response;
     } catch (FencepostException error) {
       onFailure(error, used, sentAt, Clock.ms() - sentAt >= timeoutMs);
-      throw error;
+      throw classify(error, token);
     } finally {
       result.cancel(false);
       used.release();
     }
+  }
+
+  /** Makes a liveness check. A failure is only a suspicion, so the endpoint is not avoided. */
+  ResponseHeader check(VerifyRequest request, long timeoutMs, Scope scope) throws InterruptedException {
+    Link used = retainLink(scope);
+    long sentAt = Clock.ms();
+    try {
+      var response = scope.await(used.send(Rpc.VERIFY, request, timeoutMs, settings.token()), timeoutMs);
+      if (response == null) throw FencepostException.unreachable(address + ": no response to a liveness check.");
+      return response.header();
+    } catch (FencepostException error) {
+      replaceIfSilent(used, sentAt, Clock.ms() - sentAt >= timeoutMs);
+      throw error;
+    } finally {
+      used.release();
+    }
+  }
+
+  /** Makes the error of a call with this token retryable, if its cause is temporary. */
+  FencepostException classify(FencepostException error, String token) {
+    // A call keeps the token with which it began, and a node ends it when that token is removed.
+    if (error.is("UNAUTHENTICATED") && !Objects.equals(token, settings.rereadToken())) {
+      return FencepostException.unreachable(address + ": the bearer token was rotated.");
+    }
+    // Settings that have worked are not mistaken. A proxy responds with 404 until it has loaded its routes.
+    if (error.is(FencepostException.UNEXPECTED) && owner.seenRevision() > 0) {
+      return FencepostException.unreachable(error.getMessage() + " A proxy may be restarting.");
+    }
+    return error;
+  }
+
+  Link newLink() {
+    return new Link(address, settings, hasSilentAddress);
+  }
+
+  void noteIfSilent(Link used) {
+    if (used.respondedAt < 0 && Clock.ms() - used.openedAt >= HANDSHAKE_MS) hasSilentAddress = true;
   }
 
   void avoid(long ms) {
@@ -61,7 +104,7 @@ final class Endpoint {
     scope.requireOpen();
     if (link == null) {
       try {
-        link = new Link(address, settings);
+        link = newLink();
       } catch (FencepostException error) {
         avoid(AVOID_MS);
         throw error;
@@ -89,7 +132,12 @@ final class Endpoint {
     if (used != link) return;
     // A single address may be a load balancer, where only a new connection can reach a node that has a leader.
     if (cannotServe && settings.addresses.size() == 1) disconnect();
-    if (!unresponsive || used.respondedAt >= sentAt) return;
+    if (unresponsive) replaceIfSilent(used, sentAt, timedOut);
+  }
+
+  private synchronized void replaceIfSilent(Link used, long sentAt, boolean timedOut) {
+    if (used != link || used.respondedAt >= sentAt) return;
+    noteIfSilent(used);
     if (timedOut && used.respondedAt < 0) {
       if (Clock.ms() - used.openedAt < handshakeMs) return;
       handshakeMs = Math.min(2 * handshakeMs, MAX_HANDSHAKE_MS);

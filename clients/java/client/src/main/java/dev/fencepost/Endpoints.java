@@ -11,12 +11,14 @@ final class Endpoints {
   private static final long AVOID_WRONG_MS = 60_000;
 
   final List<Endpoint> all;
+  final Liveness liveness;
   private Endpoint preferred;
   private ResponseHeader latest = ResponseHeader.getDefaultInstance();
   private long seenRevision;
 
   Endpoints(Settings settings) {
-    all = settings.addresses.stream().map(address -> new Endpoint(address, settings)).toList();
+    all = settings.addresses.stream().map(address -> new Endpoint(address, settings, this)).toList();
+    liveness = new Liveness(this);
     preferred = all.get(ThreadLocalRandom.current().nextInt(all.size()));
   }
 
@@ -29,6 +31,11 @@ final class Endpoints {
         .thenComparing(each -> !each.header.getNodeId().isEmpty())
         .thenComparing(each -> each != preferred));
     return preferred;
+  }
+
+  void close() {
+    liveness.scope.close();
+    all.forEach(Endpoint::disconnect);
   }
 
   boolean areAllAvoided() {
@@ -49,6 +56,7 @@ final class Endpoints {
       throw wrong(endpoint, "belongs to an older incarnation. Stop that node, or remove it from the endpoints.");
     }
     latest = header;
+    liveness.heard(endpoint, header.getLeaderId());
     seenRevision = Math.max(seenRevision, header.getRevision());
   }
 

@@ -188,6 +188,6 @@ public final class FencepostClient implements AutoCloseable {
     watches.forEach(Watch::close);
     renewer.revokeAll();
     cleanup.close();
-    retry.endpoints.all.forEach(Endpoint::disconnect);
+    retry.endpoints.close();
   }
 }

@@ -28,10 +28,10 @@ final class Link {
   private Pipeline pipeline;
   private volatile boolean unaryOnly;
 
-  Link(String address, Settings settings) {
+  Link(String address, Settings settings, boolean allAddresses) {
     this.address = address;
     try {
-      channel = settings.channel(address);
+      channel = settings.channel(address, allAddresses);
     } catch (IllegalArgumentException error) {
       // The TLS files were valid at the start, so they may be half replaced.
       throw FencepostException.unreachable(error.getMessage());

@@ -66,12 +66,16 @@ final class Settings {
     addresses = Stream.of(endpoints.split(",")).filter(each -> !each.isBlank()).map(this::address).distinct().toList();
     Checks.range("The number of endpoints", addresses.size(), 1, 100);
     // An unused channel does not connect, but it validates the host name and the TLS files.
-    for (String address : addresses) channel(address).shutdownNow();
+    for (String address : addresses) channel(address, false).shutdownNow();
   }
 
   /** Returns the last valid bearer token, or null if the client has none. */
   String token() {
-    if (tokenFile != null && Clock.ms() - tokenReadAt >= REREAD_MS) {
+    return Clock.ms() - tokenReadAt >= REREAD_MS ? rereadToken() : token;
+  }
+
+  String rereadToken() {
+    if (tokenFile != null) {
       tokenReadAt = Clock.ms();
       try {
         token = readToken();
@@ -82,10 +86,12 @@ final class Settings {
     return token;
   }
 
-  ManagedChannel channel(String address) {
+  /** With {@code allAddresses}, the channel connects to every IP address of the name, and uses those that respond. */
+  ManagedChannel channel(String address, boolean allAddresses) {
     try {
       // The address is the path of a URI, where the brackets of IPv6 need escapes.
       return Grpc.newChannelBuilder("dns:///" + address.replace("[", "%5B").replace("]", "%5D"), credentials())
+          .defaultLoadBalancingPolicy(allAddresses ? "round_robin" : "pick_first")
           .directExecutor()
           .disableRetry()
           .disableServiceConfigLookUp()

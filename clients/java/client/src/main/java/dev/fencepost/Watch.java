@@ -81,6 +81,7 @@ public final class Watch implements AutoCloseable {
     int count = endpoints.all.size();
     long givesUpAt = Long.MAX_VALUE;
     FencepostException compacted = null;
+    int wrongInARow = 0;
     for (int failures = 0; ; failures++) {
       int rounds = failures / count + 1;
       try {
@@ -93,6 +94,8 @@ public final class Watch implements AutoCloseable {
         disconnect();
         if (error.is("COMPACTED")) compacted = error;
         else if (!error.isRetryable() && !error.is(FencepostException.UNEXPECTED)) throw error;
+        wrongInARow = error.is(FencepostException.UNEXPECTED) ? wrongInARow + 1 : 0;
+        if (wrongInARow == count && endpoints.seenRevision() == 0) throw error;
         // Every endpoint is tried first. A restarted node may have lost changes that another node still retains.
         if (compacted != null && failures >= count) throw compacted;
         givesUpAt = Math.min(givesUpAt, Clock.ms() + settings.callTimeoutMs);
@@ -141,27 +144,35 @@ public final class Watch implements AutoCloseable {
     final Link link;
     /** The events of a revision that continues in the next message. Another reader requests them again. */
     final Queue<Event> parts = new ArrayDeque<>();
+    private final String token = settings.token();
+    private final WatchRequest request = WatchRequest.newBuilder().setPrefix(prefix).setStartRevision(next).build();
     private final ClientCall<WatchRequest, WatchResponse> call;
     private volatile CompletableFuture<WatchResponse> wanted = new CompletableFuture<>();
     private volatile FencepostException end;
 
     Reader(Endpoint endpoint) {
       this.endpoint = endpoint;
-      link = new Link(endpoint.address, settings);
-      call = link.start(LeaseServiceGrpc.getWatchMethod(), CallOptions.DEFAULT, settings.token(),
+      link = endpoint.newLink();
+      call = link.start(LeaseServiceGrpc.getWatchMethod(), CallOptions.DEFAULT, token,
           message -> wanted.complete(message), this::onEnd);
-      call.sendMessage(WatchRequest.newBuilder().setPrefix(prefix).setStartRevision(next).build());
+      call.sendMessage(request);
       call.halfClose();
     }
 
     /** Requests one message at a time, so that a slow reader buffers nothing. */
     WatchResponse take(long firstTimeoutMs) throws InterruptedException {
       wanted = new CompletableFuture<>();
-      if (end != null) throw end;
-      call.request(1);
-      var message = scope.await(wanted, link.respondedAt < 0 ? firstTimeoutMs : SILENCE_MS);
-      if (message == null) throw FencepostException.unreachable(endpoint.address + ": the watch is silent.");
-      return message;
+      try {
+        if (end != null) throw end;
+        call.request(1);
+        long timeoutMs = link.respondedAt < 0 ? firstTimeoutMs : SILENCE_MS;
+        var message = endpoints.liveness.await(endpoint, request, wanted, timeoutMs, scope);
+        if (message == null) throw FencepostException.unreachable(endpoint.address + ": the watch is silent.");
+        return message;
+      } catch (FencepostException error) {
+        endpoint.noteIfSilent(link);
+        throw endpoint.classify(error, token);
+      }
     }
 
     private void onEnd(FencepostException error) {

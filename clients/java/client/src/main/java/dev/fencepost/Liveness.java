@@ -1,0 +1,156 @@
+package dev.fencepost;
+
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
+
+import dev.fencepost.v1.AcquireRequest;
+import dev.fencepost.v1.Freshness;
+import dev.fencepost.v1.GetRequest;
+import dev.fencepost.v1.LeaseRef;
+import dev.fencepost.v1.ListRequest;
+import dev.fencepost.v1.ReleaseRequest;
+import dev.fencepost.v1.RenewRequest;
+import dev.fencepost.v1.VerifyRequest;
+import dev.fencepost.v1.WatchRequest;
+import dev.fencepost.v1.WithdrawRequest;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+
+/**
+ * Moves the calls and watches of an endpoint that is frozen or partitioned. Silence is only a suspicion: nothing moves
+ * until another endpoint proves to be better. Time is counted in ticks, so a pause of the client is not a silence.
+ * docs/other-languages.md states the rule for all clients.
+ */
+final class Liveness {
+  private static final Executor NEXT_TICK = CompletableFuture.delayedExecutor(250, MILLISECONDS, Task.POOL);
+  private static final long CHECK_MS = 4_000;
+  /** After this many quiet ticks, the endpoint is checked. */
+  private static final int CHECK_TICKS = 2;
+  /** After this many, the other endpoints are checked too. */
+  private static final int SUSPECT_TICKS = 3;
+  /** After this many, an endpoint that responds promptly is better even if it names the same leader. */
+  private static final int SILENT_TICKS = 6;
+  /** Each tick that the other endpoint took adds this many, because the client's own link may be slow. */
+  private static final int SLOW_FACTOR = 4;
+  /** After this many quiet ticks, only every fourth tick checks, so that a long outage stays cheap. */
+  private static final int OUTAGE_TICKS = 20;
+
+  private static final class Health {
+    /** The request behind each awaited response. */
+    final Map<CompletableFuture<?>, Object> open = new LinkedHashMap<>();
+    /** The ticks with open calls since the endpoint last named a leader. */
+    int quiet;
+    String leader = "";
+    boolean checking;
+  }
+
+  final Scope scope = new Scope();
+  private final Endpoints endpoints;
+  private final Map<Endpoint, Health> healths = new HashMap<>();
+  private long ticks;
+  private boolean running;
+
+  Liveness(Endpoints endpoints) {
+    this.endpoints = endpoints;
+    for (var endpoint : endpoints.all) healths.put(endpoint, new Health());
+  }
+
+  /** Works like {@link Scope#await}, but fails with UNREACHABLE if the request must move. */
+  <T> T await(Endpoint endpoint, Object request, CompletableFuture<T> response, long timeoutMs, Scope callers)
+      throws InterruptedException {
+    synchronized (this) {
+      healths.get(endpoint).open.put(response, request);
+      if (!running && healths.size() > 1) {
+        running = true;
+        NEXT_TICK.execute(this::tick);
+      }
+    }
+    try {
+      return callers.await(response, timeoutMs);
+    } finally {
+      synchronized (this) {
+        healths.get(endpoint).open.remove(response);
+      }
+    }
+  }
+
+  synchronized void heard(Endpoint endpoint, String leader) {
+    if (leader.isEmpty()) return;
+    var health = healths.get(endpoint);
+    health.quiet = 0;
+    health.leader = leader;
+  }
+
+  private synchronized void tick() {
+    long now = ++ticks;
+    for (var health : healths.values()) {
+      health.quiet = health.open.isEmpty() ? 0 : health.quiet + 1;
+      if (health.quiet < CHECK_TICKS || (health.quiet > OUTAGE_TICKS && health.quiet % 4 != 0)) continue;
+      String domain = readableDomain(health.open.values().iterator().next());
+      healths.forEach((endpoint, each) -> {
+        if (each.checking || (each != health && health.quiet < SUSPECT_TICKS)) return;
+        each.checking = true;
+        Task.POOL.execute(() -> check(endpoint, domain, now));
+      });
+    }
+    running = healths.values().stream().anyMatch(health -> !health.open.isEmpty());
+    if (running) NEXT_TICK.execute(this::tick);
+  }
+
+  /** A local Verify is the cheapest call with a header. */
+  private void check(Endpoint endpoint, String domain, long sentAt) {
+    var lease = LeaseRef.newBuilder().setDomain(domain).setToken(1);
+    var request = VerifyRequest.newBuilder().setLease(lease).setFreshness(Freshness.FRESHNESS_LOCAL).build();
+    try {
+      var header = endpoint.check(request, CHECK_MS, scope);
+      // A node without a leader must not erase the known leader.
+      if (header.getLeaderId().isEmpty()) return;
+      endpoints.learn(endpoint, header);
+      // The moves run without the lock, because a pipeline takes its own when a response fails.
+      moves(header.getLeaderId(), sentAt).forEach(Runnable::run);
+    } catch (FencepostException ignored) {
+      // A failed check leaves the endpoint quiet.
+    } catch (InterruptedException error) {
+      Thread.currentThread().interrupt();
+    } finally {
+      synchronized (this) {
+        healths.get(endpoint).checking = false;
+      }
+    }
+  }
+
+  private synchronized List<Runnable> moves(String leader, long sentAt) {
+    List<Runnable> moves = new ArrayList<>();
+    healths.forEach((endpoint, health) -> {
+      boolean outdated =
+          !health.leader.isEmpty() && !leader.equals(health.leader) && !leader.equals(endpoint.header.getNodeId());
+      if (health.quiet < (outdated ? SUSPECT_TICKS : SILENT_TICKS + SLOW_FACTOR * (ticks - sentAt))) return;
+      health.quiet = 0;
+      String why = endpoint.address + ": the node is silent or has no leader, and another node has one.";
+      for (var response : health.open.keySet()) {
+        moves.add(() -> response.completeExceptionally(FencepostException.unreachable(why)));
+      }
+    });
+    return moves;
+  }
+
+  /** Returns a domain that every role for the request may read. */
+  private static String readableDomain(Object request) {
+    String name = subjectOf(request).split("#", 2)[0];
+    return name.isEmpty() || name.endsWith("/") ? name + "x" : name;
+  }
+
+  private static String subjectOf(Object request) {
+    if (request instanceof AcquireRequest acquire) return acquire.getDomain();
+    if (request instanceof WithdrawRequest withdraw) return withdraw.getDomain();
+    if (request instanceof GetRequest get) return get.getDomain();
+    if (request instanceof ReleaseRequest release) return release.getLease().getDomain();
+    if (request instanceof VerifyRequest verify) return verify.getLease().getDomain();
+    if (request instanceof RenewRequest renew) return renew.getLeases(0).getDomain();
+    return request instanceof ListRequest list ? list.getPrefix() : ((WatchRequest) request).getPrefix();
+  }
+}
