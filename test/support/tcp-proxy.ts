@@ -25,19 +25,24 @@ export class TcpProxy {
   readonly #sockets = new Set<Socket>();
   #server: Server | undefined;
   #port = 0;
+  #host = '';
   #silent = false;
+  #wanted: string | undefined;
   #chokeBytes = Infinity;
   /** Connections accepted so far. */
   accepted = 0;
+  /** Whether a chunk has contained the text of {@link lookFor}. */
+  hasCarried = false;
 
   private constructor(target: Target) {
     this.#target = typeof target === 'number' ? () => ({ host: '127.0.0.1', port: target }) : target;
   }
 
   /** Starts a proxy to `target`; it listens on loopback, on a free port or `port`. */
-  static async start(target: Target, port = 0): Promise<TcpProxy> {
+  static async start(target: Target, port = 0, host = '127.0.0.1'): Promise<TcpProxy> {
     const proxy = new TcpProxy(target);
     proxy.#port = port;
+    proxy.#host = host;
     await proxy.listen();
     return proxy;
   }
@@ -47,9 +52,9 @@ export class TcpProxy {
     return this.#port;
   }
 
-  /** `127.0.0.1:port`. */
+  /** `host:port`. */
   get address(): string {
-    return `127.0.0.1:${this.#port}`;
+    return `${this.#host}:${this.#port}`;
   }
 
   /** The number of open sockets. A forwarded connection has two. */
@@ -71,6 +76,11 @@ export class TcpProxy {
   /** Blocks a direction when one of its chunks contains `text`, even with a WebSocket mask, starting with that chunk. */
   blockAt(direction: Direction, text: string): void {
     this.#directions[direction].blockAt = text;
+  }
+
+  /** Sets {@link hasCarried} when a chunk contains `text`. */
+  lookFor(text: string): void {
+    this.#wanted = text;
   }
 
   /** Whether a block is holding back a delivery. */
@@ -138,7 +148,7 @@ export class TcpProxy {
     this.#server = server;
     await new Promise<void>((resolve, reject) => {
       server.once('error', reject);
-      server.listen(this.#port, '127.0.0.1', resolve);
+      server.listen(this.#port, this.#host, resolve);
     });
     this.#port = (server.address() as AddressInfo).port;
   }
@@ -173,6 +183,7 @@ export class TcpProxy {
 
   #pipe(from: Socket, to: Socket, state: DirectionState): void {
     from.on('data', (bytes: Buffer) => {
+      this.hasCarried ||= this.#wanted !== undefined && contains(bytes, this.#wanted);
       if (state.blockAt !== undefined && contains(bytes, state.blockAt)) state.blocked = true;
     });
     const pump: Pump = new Pump(

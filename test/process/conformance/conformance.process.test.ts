@@ -15,6 +15,7 @@ import * as features from './features.js';
 import * as scenarios from './scenarios.js';
 import { Stage, type Subject } from './stage.js';
 import { STOPPING } from './stopping.js';
+import * as transport from './transport.js';
 
 // Most of the time goes into waiting for a renewal or an expiry.
 vi.setConfig({ maxConcurrency: 8 });
@@ -70,7 +71,7 @@ let cluster: ProcessCluster;
 
 beforeAll(async () => {
   for (const { name, missing, build } of CANDIDATES) if (missing === undefined) subjects.set(name, await build());
-  built.push((cluster = await ProcessCluster.started()));
+  built.push((cluster = await ProcessCluster.started({ config: { apiHosts: ['nodes.test'] } })));
 });
 
 afterAll(async () => {
@@ -92,6 +93,18 @@ describe.concurrent.each([
     await scenario(stage);
   });
 });
+
+for (const [title, scenario] of Object.entries(transport))
+  describe.concurrent(
+    `transport: ${title}`,
+    { tags: ['proxyRestart', 'silentWatch'].includes(title) ? [] : [FULL_TAG] },
+    () => {
+      it.for(CANDIDATES)('$name', async ({ name, missing }, context) => {
+        context.skip(OTHERS.length > 0, 'the scenario needs watches, elections and credential files');
+        await scenario(cluster, subjects.get(name) ?? context.skip(missing));
+      });
+    },
+  );
 
 /** Starts a node that needs TLS and a bearer token. */
 async function startSecure() {

@@ -1,5 +1,6 @@
 /** The adapter of the TypeScript client. Its argument is the root of the package. */
 /* global AbortController */
+import dns from 'node:dns';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import process from 'node:process';
@@ -9,6 +10,9 @@ import { pathToFileURL } from 'node:url';
 const { connect, shardOf, AbortedError, NotGrantedError } = await import(
   pathToFileURL(join(process.argv[2], 'dist/client/index.js')).href
 );
+
+// Only the scenario with a silent address uses a name.
+dns.promises.lookup = async () => ['127.0.0.1', '127.0.0.2'].map((address) => ({ address, family: 4 }));
 
 const client = connect();
 const leases = new Map();
