@@ -188,7 +188,8 @@ export class Client implements AsyncDisposable {
    *
    * `stop` aborts when the shard must move, its lease is lost or the worker leaves. `work` must then return or throw
    * the abort error. Any other error goes to `options.onError`, and `work` starts again with back-off. If `work`
-   * returns early, the worker keeps the shard and does not call `work` again under that lease.
+   * returns early, the worker warns, keeps the shard and does not call `work` again under that lease. A worker whose
+   * work keeps failing on all its shards gives way to healthy workers for a while.
    *
    * Resolves after `options.signal` has aborted and the shards are released. Rejects with {@link InvalidOptionsError}
    * if an argument is invalid or the group has another number of shards, with {@link ClosedError} if the client is

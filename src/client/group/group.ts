@@ -3,12 +3,17 @@ import { errorMessage } from '../../base/error-message.js';
 import { follow, onAbort } from '../abort.js';
 import { ClosedError } from '../errors.js';
 import type { Lease } from '../lease/lease.js';
+import { Health } from './health.js';
 import { checkAgreement, followMembers, listLeases, pauseBeforeRetry, retry } from './members.js';
 import { membersPrefix, shardsName } from './names.js';
 import type { GroupSettings } from './options.js';
+import { attend, callRoll } from './roll-call.js';
 import { Shards } from './shards.js';
-import { Share } from './share.js';
+import { estimateSize, Share } from './share.js';
 import type { GroupPorts, Worker } from './worker.js';
+
+/** A long TTL must not keep a new worker waiting, or a failing one in place, for as long. */
+const MAX_PERIOD_MS = 30_000;
 
 /** Implements `Client.group`, which documents the behaviour. */
 export async function group(ports: GroupPorts, { signal, onError, ...settings }: GroupSettings): Promise<void> {
@@ -29,51 +34,72 @@ export async function group(ports: GroupPorts, { signal, onError, ...settings }:
     }
   };
   const id = ports.runtime.newRequestId();
-  const terms = { ttlMs, metadata: { member: id, shards: String(shards) }, onRetry: report };
-  const worker: Worker = { ...ports, ...settings, terms, report, fail };
+  const terms = { ttlMs, metadata: { member: id, shards: String(shards) } };
+  let lastWarning = '';
+  const warnOnce = (message: string): void => {
+    if (message !== lastWarning) warn(ports, name, message, undefined);
+    lastWarning = message;
+  };
+  const periodMs = Math.min(ttlMs, MAX_PERIOD_MS);
+  const worker: Worker = { ...ports, ...settings, id, terms, periodMs, warn: warnOnce, report, fail };
   const close = (): void => {
     fail(new ClosedError('The client was closed.'));
   };
   if (ports.closed.aborted) close();
   const unlink = [follow(signal, quit), onAbort(ports.closed, close)];
-  await join(worker, id, quit.signal).catch(fail);
+  await join(worker, quit.signal).catch(fail);
   for (const end of unlink) end();
   if (failures.length > 0) throw failures[0];
 }
 
-/** Holds a member lease until `quit` aborts. After a loss, the worker joins again as the youngest member. */
-async function join(worker: Worker, id: string, quit: AbortSignal): Promise<void> {
+/** Holds a member lease until `quit` aborts. After a loss or a rest, the worker joins again as the youngest member. */
+async function join(worker: Worker, quit: AbortSignal): Promise<void> {
   const prefix = membersPrefix(worker.name);
   // A misconfigured worker must not join even briefly, because a correct one that starts meanwhile would give way to it.
   await retry(worker, quit, async () => {
-    checkAgreement(worker, (await listLeases(worker, prefix, quit)).leases);
+    const { leases } = await listLeases(worker, prefix, quit);
+    checkAgreement(worker, leases);
+    await callRoll(worker, leases.length, quit);
   });
-  await worker.client.elect(prefix + id, { ...worker.terms, signal: quit }, (member, stop) =>
-    serve(worker, member, stop),
-  );
+  const attending = attend(worker, quit);
+  const health = new Health(worker);
+  const options = { ...worker.terms, onRetry: worker.report, signal: quit };
+  const lead = (member: Lease, stop: AbortSignal): Promise<boolean> => serve(worker, health, member, stop);
+  while ((await worker.client.elect(prefix + worker.id, options, lead).catch(worker.fail)) === true)
+    await health.rest(quit);
+  await attending;
 }
 
-/** Holds the worker's share of the shards until `stop` aborts. */
-async function serve(worker: Worker, member: Lease, stop: AbortSignal): Promise<void> {
+/** Holds the worker's share of the shards until `ended` aborts. Returns true if the worker gives way before that. */
+async function serve(worker: Worker, health: Health, member: Lease, ended: AbortSignal): Promise<boolean> {
+  const leave = new AbortController();
+  const stop = leave.signal;
+  follow(ended, leave);
   const shards = new Shards(worker, stop);
+  const givesWay = health.watch(shards, stop).finally(() => {
+    leave.abort();
+  });
   let share: Share | undefined;
   const listAndWatch = async (): Promise<void> => {
     const members = await listLeases(worker, membersPrefix(worker.name), stop);
     if (share === undefined) {
       const { leases } = await listLeases(worker, shardsName(worker.name), stop);
-      checkAgreement(worker, [...members.leases.filter(({ token }) => token < member.token), ...leases]);
-      share = new Share(worker, leases, shards);
+      const older = members.leases.filter(({ token }) => token < member.token);
+      checkAgreement(worker, [...older, ...leases]);
+      const queued = worker.rebalanceDelayMs === 0 ? 0 : (await worker.client.get(shardsName(worker.name))).queueLength;
+      share = new Share(worker, estimateSize(worker, leases, older.length, queued), shards);
     }
-    for await (const tokens of followMembers(worker, members, stop))
-      share.update(tokens.indexOf(member.token), tokens.length);
+    for await (const tokens of followMembers(worker, members, stop)) share.update(tokens, member.token);
   };
   while (!stop.aborted) {
     await retry(worker, stop, listAndWatch).catch(worker.fail);
     await pauseBeforeRetry(worker, stop);
   }
   share?.close();
+  if (member.state === 'lost') worker.report(member.signal.reason);
   // The member lease ends while the work stops. The others then already wait when each shard is released.
-  await Promise.all([member.release(), shards.ended()]);
+  const [mustRest] = await Promise.all([givesWay, member.release(), shards.ended()]);
+  return mustRest;
 }
 
 function warn({ logger }: GroupPorts, name: string, error: unknown, shard: number | undefined): void {

@@ -25,6 +25,16 @@ export function shardsName(group: string): string {
   return `${group}/shards`;
 }
 
+/** Returns the domain that a group's newcomers share. */
+export function newcomersName(group: string): string {
+  return `${group}/newcomers`;
+}
+
+/** Returns the prefix of the leases that mark a group's failing members. */
+export function failingPrefix(group: string): string {
+  return `${group}/failing/`;
+}
+
 /** Validates the name of a group. Returns the problem, or undefined if the name is valid. */
 export function groupNameProblem(name: string): string | undefined {
   if (name.length > MAX_NAME_BYTES) return `has ${name.length} bytes; at most ${MAX_NAME_BYTES} are allowed`;

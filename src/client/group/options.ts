@@ -37,7 +37,8 @@ export interface GroupOptions {
   readonly signal?: AbortSignal;
   /**
    * Called with each error after which the worker continues. `shard` is set if the work threw or did not stop in time,
-   * and undefined if a call to the cluster failed. If it throws, the worker leaves and `group` rejects with that error.
+   * or if the shard's lease was lost. It is undefined if a call to the cluster failed or the member lease was lost.
+   * If it throws, the worker leaves and `group` rejects with that error.
    * Default: a warning to the client's `logger`, or else a process warning.
    */
   readonly onError?: (error: unknown, shard: number | undefined) => void;

@@ -4,11 +4,11 @@ import { InvalidOptionsError, NotGrantedError } from '../errors.js';
 import type { Lease } from '../lease/lease.js';
 import { pauseBeforeRetry } from './members.js';
 import { shardNumber, shardsName } from './names.js';
-import { runWork } from './work.js';
+import { type Failures, runWork } from './work.js';
 import type { Worker } from './worker.js';
 
 /** The limit of open acquires. Without it, the first of many starting workers would ask for every shard at once. */
-const MAX_WAITING = 16;
+export const MAX_WAITING = 16;
 /**
  * The limit of open releases. A node before 0.3.0 runs a client's releases and renewals of one semaphore in order, so
  * hundreds of releases could delay the renewal of the other shards past their TTL.
@@ -21,7 +21,8 @@ export class Shards {
   readonly #stop: AbortSignal;
   /** The claims that count towards the share, oldest first. An aborted claim leaves these sets at once. */
   readonly #waiting = new Set<AbortController>();
-  readonly #held = new Set<AbortController>();
+  readonly #held = new Map<AbortController, number>();
+  readonly #failures: Failures = new Map();
   readonly #unfinished = new Set<Promise<void>>();
   /** The latest work on each shard. */
   readonly #runs = new Map<number, Promise<void>>();
@@ -38,13 +39,23 @@ export class Shards {
   /** Sets the number of shards to hold. Open acquires are given up first, and then the newest shards. */
   resize(share: number): void {
     this.#share = share;
-    for (const claim of [...this.#held, ...this.#waiting].slice(share)) claim.abort();
+    for (const claim of [...this.#held.keys(), ...this.#waiting].slice(share)) claim.abort();
     this.#fill();
   }
 
   /** Resolves when all shards are released. Call it after `stop` has aborted. */
   async ended(): Promise<void> {
     await Promise.all(this.#unfinished);
+  }
+
+  /** Returns a time since which the work has started and failed on every shard, or −∞ unless all are failing. */
+  failedAtMs(): number {
+    const nowMs = this.#worker.runtime.clocks.monotonicMs();
+    const times = [...this.#held.values()].map((shard) => {
+      const failure = this.#failures.get(shard);
+      return failure !== undefined && nowMs < failure.untilMs ? failure.startMs : -Infinity;
+    });
+    return times.length === 0 ? -Infinity : Math.min(...times);
   }
 
   #fill(): void {
@@ -55,7 +66,7 @@ export class Shards {
   }
 
   async #claim(): Promise<void> {
-    const { client, name, shards, terms, fail } = this.#worker;
+    const { client, name, shards, terms, report, fail } = this.#worker;
     const claim = new AbortController();
     const { signal } = claim;
     this.#waiting.add(claim);
@@ -64,10 +75,11 @@ export class Shards {
       this.#held.delete(claim);
       this.#fill();
     });
+    const options = { ...terms, onRetry: report, slots: shards, signal };
     const unfollow = follow(this.#stop, claim);
     try {
       while (!signal.aborted) {
-        await client.elect(shardsName(name), { ...terms, slots: shards, signal }, (lease) => this.#hold(claim, lease));
+        await client.elect(shardsName(name), options, (lease) => this.#hold(claim, lease));
         await pauseBeforeRetry(this.#worker, signal);
       }
     } catch (error) {
@@ -82,12 +94,13 @@ export class Shards {
     // a later attempt gets a shard once one is free.
     if (shard >= this.#worker.shards || claim.signal.aborted) return;
     this.#waiting.delete(claim);
-    this.#held.add(claim);
+    this.#held.set(claim, shard);
     follow(lease.signal, claim);
     this.#fill();
     // A lost shard may come back while its earlier work is still stopping.
-    await inTurn(this.#runs, shard, () => runWork(this.#worker, shard, lease, claim.signal));
+    await inTurn(this.#runs, shard, () => runWork(this.#worker, shard, lease, claim.signal, this.#failures));
     claim.abort();
+    if (lease.state === 'lost') this.#worker.report(lease.signal.reason, shard);
     await inTurn(this.#releases, shard % RELEASE_LANES, () => lease.release());
   }
 }

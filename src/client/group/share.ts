@@ -4,8 +4,25 @@
  */
 import type { LeaseInfo } from '../views.js';
 import { roleIn } from './names.js';
-import type { Shards } from './shards.js';
+import { MAX_WAITING, type Shards } from './shards.js';
 import type { Worker } from './worker.js';
+
+/** Estimates the size that the `older` members use, from their shard leases and their `queued` acquires. */
+export function estimateSize(
+  { name, shards }: Worker,
+  held: readonly LeaseInfo[],
+  older: number,
+  queued: number,
+): number {
+  const owners = held.flatMap((lease) => roleIn(name, lease)?.member ?? []);
+  if (owners.length === 0) return Infinity;
+  const counts = [...new Set(owners)].map((id) => owners.filter((each) => each === id).length);
+  const size = Math.ceil((shards * counts.length) / owners.length);
+  if (queued === 0 || older === 0) return size;
+  // The surplus workers of a deploy may own some shards already. Each adds about one share to the queue.
+  const surplus = Math.ceil(queued / Math.min(MAX_WAITING, Math.max(1, Math.floor(shards / older))));
+  return Math.min(size, Math.max(older - surplus, Math.ceil(shards / (Math.max(...counts) + 1))));
+}
 
 /** The share of one member. */
 export class Share {
@@ -13,30 +30,33 @@ export class Share {
   readonly #shards: Shards;
   /** The number of workers that the shards are divided by. It follows `#members` after the rebalance delay. */
   #size: number;
-  /** 0 before the first update. */
-  #members = 0;
+  /** Their tokens. The list is empty before the first update. */
+  #members: readonly bigint[] = [];
   #rank = -1;
   #cancelDelay: (() => void) | undefined;
 
-  /** `held` are the shard leases at the join. They show the size that the older members use. */
-  constructor(worker: Worker, held: readonly LeaseInfo[], shards: Shards) {
+  /** `size` is the result of {@link estimateSize}. */
+  constructor(worker: Worker, size: number, shards: Shards) {
     this.#worker = worker;
     this.#shards = shards;
-    const owners = held.flatMap((lease) => roleIn(worker.name, lease)?.member ?? []);
-    this.#size = owners.length === 0 ? Infinity : Math.ceil((worker.shards * new Set(owners).size) / owners.length);
+    this.#size = size;
   }
 
-  /** Applies a change of the members. `rank` counts from 0, and is −1 if this worker's member lease has ended. */
-  update(rank: number, members: number): void {
+  /** Applies a change of the members. `tokens` are in ascending order, and lack `own` if that lease has ended. */
+  update(tokens: readonly bigint[], own: bigint): void {
     const { rebalanceDelayMs, runtime } = this.#worker;
-    if (this.#members === 0) this.#size = Math.min(this.#size, members);
-    this.#rank = rank;
-    this.#members = members;
-    if (rebalanceDelayMs === 0 || members === this.#size) {
+    if (this.#members.length === 0) this.#size = Math.min(this.#size, tokens.length);
+    const present = new Set(tokens);
+    const isReplaced = this.#members.slice(0, this.#size).some((token) => !present.has(token));
+    // A deploy with a surge is making progress, so its surplus must not become the size.
+    if (isReplaced && tokens.length > this.#size) this.close();
+    this.#rank = tokens.indexOf(own);
+    this.#members = tokens;
+    if (rebalanceDelayMs === 0 || tokens.length === this.#size) {
       this.#rebalance();
       return;
     }
-    // A further change does not restart the delay. A worker in a crash loop would otherwise postpone it for ever.
+    // No other change restarts the delay. A worker in a crash loop would otherwise postpone it for ever.
     this.#cancelDelay ??= runtime.timers.set(rebalanceDelayMs, this.#rebalance);
     this.#apply();
   }
@@ -49,13 +69,13 @@ export class Share {
 
   readonly #rebalance = (): void => {
     this.close();
-    this.#size = this.#members;
+    this.#size = this.#members.length;
     this.#apply();
   };
 
   #apply(): void {
     // An additional worker already waits for its later share, because the others' delay may end before its own.
-    const divisor = this.#rank < this.#size ? this.#size : this.#members;
+    const divisor = this.#rank < this.#size ? this.#size : this.#members.length;
     this.#shards.resize(this.#rank < 0 ? 0 : Math.max(0, Math.ceil((this.#worker.shards - this.#rank) / divisor)));
   }
 }

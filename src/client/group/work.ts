@@ -11,14 +11,27 @@ import type { Worker } from './worker.js';
 const BACKOFF_MS = 200;
 /** The longest pause. Work that has run for this long starts again with the shortest one. */
 const MAX_BACKOFF_MS = 30_000;
+/** A shard is failing until its next run has lasted this long, which exceeds the usual timeouts of a connect. */
+const RECOVERY_MS = 60_000;
+const RETURNED_EARLY =
+  'The work returned before its stop signal, so its shard stays with this worker and is idle. Make the work run until the signal aborts.';
+
+/** For each shard, when its last failed run started, and until when it counts as failing. */
+export type Failures = Map<number, { readonly startMs: number; readonly untilMs: number }>;
 
 /** Resolves once the shard must go, and the work has ended or has exceeded the stop timeout. Never rejects. */
-export async function runWork(worker: Worker, shard: number, lease: Lease, stop: AbortSignal): Promise<void> {
+export async function runWork(
+  worker: Worker,
+  shard: number,
+  lease: Lease,
+  stop: AbortSignal,
+  failures: Failures,
+): Promise<void> {
   if (stop.aborted) return;
   const { runtime, stopTimeoutMs } = worker;
   const stopped = new Promise<void>((resolve) => onAbort(stop, resolve));
   const ended = new AbortController();
-  const running = runUntilReturn(worker, shard, lease, stop).then(() => {
+  const running = runUntilReturn(worker, shard, lease, stop, failures).then(() => {
     ended.abort();
   });
   await Promise.race([running, stopped]);
@@ -30,7 +43,13 @@ export async function runWork(worker: Worker, shard: number, lease: Lease, stop:
   worker.report(new Error(`${problem} Make the work return when the signal aborts, or raise stopTimeoutMs.`), shard);
 }
 
-async function runUntilReturn(worker: Worker, shard: number, lease: Lease, stop: AbortSignal): Promise<void> {
+async function runUntilReturn(
+  worker: Worker,
+  shard: number,
+  lease: Lease,
+  stop: AbortSignal,
+  failures: Failures,
+): Promise<void> {
   const { runtime, work } = worker;
   let backoffMs = BACKOFF_MS;
   do {
@@ -38,11 +57,15 @@ async function runUntilReturn(worker: Worker, shard: number, lease: Lease, stop:
     try {
       // Nothing reads the result, so a generator would never run.
       rejectGenerator('group', await work(shard, lease, stop));
+      failures.delete(shard);
+      if (!stop.aborted && lease.isHeld()) worker.warn(RETURNED_EARLY);
       return;
     } catch (error) {
       if (!stop.aborted || !isCausedByAbort(error, stop.reason)) worker.report(error, shard);
     }
-    if (runtime.clocks.monotonicMs() - startMs >= MAX_BACKOFF_MS) backoffMs = BACKOFF_MS;
+    const endMs = runtime.clocks.monotonicMs();
+    if (endMs - startMs >= MAX_BACKOFF_MS) backoffMs = BACKOFF_MS;
+    if (!stop.aborted) failures.set(shard, { startMs, untilMs: endMs + backoffMs + RECOVERY_MS });
     await pause(runtime.timers, backoffMs * (0.5 + runtime.random() / 2), stop);
     backoffMs = Math.min(2 * backoffMs, MAX_BACKOFF_MS);
   } while (lease.state !== 'released' && !stop.aborted);

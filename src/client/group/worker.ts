@@ -2,8 +2,10 @@
 import type { ElectOptions } from '../lease/elect.js';
 import type { Logger } from '../lease/events.js';
 import type { Lease } from '../lease/lease.js';
+import type { AcquireOptions } from '../options.js';
 import type { Transport } from '../rpc/retry.js';
 import type { Runtime } from '../runtime.js';
+import type { DomainInfo } from '../views.js';
 import type { Observation } from '../watch/observe.js';
 import type { GroupSettings } from './options.js';
 
@@ -16,15 +18,26 @@ export interface GroupPorts {
   /** Aborts when the client is closed. */
   readonly closed: AbortSignal;
   readonly client: {
-    elect(name: string, options: ElectOptions, lead: (lease: Lease, stop: AbortSignal) => Promise<void>): Promise<void>;
-    observe(prefix: string, options: { from: bigint; signal: AbortSignal }): AsyncIterable<Observation>;
+    acquire(domain: string, options: AcquireOptions): Promise<Lease>;
+    get(domain: string): Promise<DomainInfo>;
+    elect<T>(
+      name: string,
+      options: ElectOptions,
+      lead: (lease: Lease, stop: AbortSignal) => Promise<T>,
+    ): Promise<T | undefined>;
+    observe(prefix: string, options: { from?: bigint; signal: AbortSignal }): AsyncIterable<Observation>;
   };
 }
 
 /** One worker of a group. */
 export interface Worker extends GroupPorts, Omit<GroupSettings, 'signal' | 'onError'> {
-  /** The options of the member lease and of each shard lease. */
-  readonly terms: ElectOptions;
+  readonly id: string;
+  /** The options of all its leases. */
+  readonly terms: Pick<AcquireOptions, 'ttlMs' | 'metadata'>;
+  /** The unit of time for roll calls and rests, in milliseconds. */
+  readonly periodMs: number;
+  /** Logs a message, unless it repeats the last one. It is no error, and an `onError` that throws would end the worker. */
+  readonly warn: (message: string) => void;
   /** Reports an error after which the worker continues. Never throws. */
   readonly report: (error: unknown, shard?: number) => void;
   /** Makes the worker leave, and `group` reject with `error`. */

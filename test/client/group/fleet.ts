@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { type Client, createClient } from '../../../src/client/client.js';
 import type { GroupOptions, Lease, ShardWork } from '../../../src/client/index.js';
 import type { OpenWatch, WatchListener } from '../../../src/client/watch/channel.js';
-import { MemoryCluster } from '../../support/memory-cluster.js';
-import { FakeNet, FakeTime, REFUSED, successReply } from '../world.js';
+import { type ClusterCall, MemoryCluster } from '../../support/memory-cluster.js';
+import { errorReply, FakeNet, FakeTime, REFUSED, successReply } from '../world.js';
 
 export const TTL_MS = 3_000;
 /** The clients and the cluster exchange their messages this often. */
@@ -21,6 +21,8 @@ export interface TestWorker {
   readonly warnings: string[];
   /** While true, no call reaches the cluster, which cannot tell that from a crash. */
   offline: boolean;
+  /** Ends the process: its connections break, and it releases nothing. */
+  crash: () => void;
   /** `left`, or the error with which `group` rejected. */
   result?: unknown;
 }
@@ -62,15 +64,27 @@ export class Fleet {
     return worker;
   }
 
-  join(options: Readonly<Record<string, unknown>> = {}, work = untilStop): TestWorker {
+  join(
+    options: Readonly<Record<string, unknown>> = {},
+    work = untilStop,
+    { holder = `w${this.workers.length}`, create = createClient } = {},
+  ): TestWorker {
     const net = new FakeNet();
     const warnings: string[] = [];
     const logger = { debug: () => undefined, warn: (line: string) => warnings.push(line) };
-    const settings = { endpoints: ['n1:1'], holder: `w${this.workers.length}`, callTimeoutMs: 5_000, logger };
-    const client = createClient(settings, this.time.runtime, net.open, this.#openWatch);
+    const settings = { endpoints: ['n1:1'], holder, callTimeoutMs: 5_000, logger };
+    const client = create(settings, this.time.runtime, net.open, this.#openWatch);
     const quit = new AbortController();
-    const worker: TestWorker = { client, net, quit, running: new Map(), errors: [], warnings, offline: false };
-    this.#connect(worker);
+    const open = new Map<() => void, ClusterCall>();
+    const crash = (): void => {
+      worker.offline = true;
+      for (const [deliver, call] of open) if (this.#deliveries.delete(deliver)) this.cluster.cancel(call);
+      // Nothing reaches the cluster any more. The denial and the abort spare the test the dead worker's retries.
+      net.respond = () => errorReply('PERMISSION_DENIED');
+      quit.abort();
+    };
+    const worker: TestWorker = { client, net, quit, crash, running: new Map(), errors: [], warnings, offline: false };
+    this.#connect(worker, open);
     const onError: GroupOptions['onError'] = (error, shard) => worker.errors.push([String(error), shard]);
     const recorded: ShardWork = async (shard, lease, stop) => {
       this.starts.push({ shard, token: lease.token });
@@ -100,7 +114,7 @@ export class Fleet {
     return ascending(this.starts.slice(before).map(({ shard }) => shard));
   }
 
-  #connect(worker: TestWorker): void {
+  #connect(worker: TestWorker, open: Map<() => void, ClusterCall>): void {
     worker.net.respond = ({ call, timeoutMs, reply }) => {
       if (worker.offline) return REFUSED;
       const sent = this.cluster.call('n1', call, timeoutMs);
@@ -112,6 +126,7 @@ export class Fleet {
         else reply(result.type === 'failure' ? { ...result, retryDelayMs: 0 } : REFUSED);
       };
       this.#deliveries.add(deliver);
+      open.set(deliver, sent);
       return undefined;
     };
   }

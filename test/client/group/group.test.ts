@@ -77,6 +77,7 @@ describe('the division', () => {
 
   it('only renews once it has settled', async () => {
     const fleet = await Fleet.of(3, { shards: 2 });
+    await fleet.run(TTL_MS);
     for (const { net } of fleet.workers) net.arrived.length = 0;
     await fleet.run(20_000);
     const types = fleet.workers.flatMap(({ net }) => net.arrived.map(({ call }) => call.type));
@@ -90,7 +91,7 @@ describe('the division', () => {
     await grow(fleet, 8);
     const { net } = fleet.join();
     expect(await fleet.run(3_000)).toEqual([2, 3]);
-    expect(net.of('release')).toHaveLength(4);
+    expect(net.of('release').filter(({ call }) => JSON.stringify(call).includes('g/shards'))).toHaveLength(4);
     expect(await leasesOf(fleet, 'g/shards')).toHaveLength(4);
   });
 });
