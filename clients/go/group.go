@@ -23,6 +23,8 @@ const (
 	defaultStopTimeout = 4 * time.Second
 	// groupPause is the longest pause before a retry.
 	groupPause = time.Second
+	// maxPeriod applies to a long TTL, which must not keep a new worker waiting or a failing one in place.
+	maxPeriod = 30 * time.Second
 )
 
 // GroupOptions configures one worker of a group.
@@ -48,7 +50,8 @@ type GroupOptions struct {
 //
 // Group calls work in a new goroutine for each shard that the worker gets. The context of work ends when the shard must
 // move, its lease is lost, or the worker leaves. Work that fails starts again under the same lease, after a pause that
-// doubles from 0.2 s to 30 s. Work that returns nil keeps its shard. Group does not recover a panic.
+// doubles from 0.2 s to 30 s. Work that returns nil keeps its shard, with a warning. A worker whose work keeps failing
+// on all its shards gives way to healthy workers for a while. Group does not recover a panic.
 //
 // When ctx ends, the worker leaves, and Group returns nil once the shards are released. Otherwise it returns
 // [ErrClosed] or an [Error] that no retry can overcome, such as [CodeInvalidOptions] for another number of shards.
@@ -112,9 +115,13 @@ type worker struct {
 	name, id string
 	work     func(context.Context, int, *Lease) error
 	// fail makes the worker leave, and Group return the error. It has no effect on a worker that is already leaving.
-	fail      context.CancelCauseFunc
-	reporting sync.Mutex
+	fail        context.CancelCauseFunc
+	reporting   sync.Mutex
+	idleWarning sync.Once
 }
+
+// period is the unit of time for roll calls and rests.
+func (w *worker) period() time.Duration { return min(cmp.Or(w.TTL, defaultTTL), maxPeriod) }
 
 func (w *worker) report(err error) {
 	w.reporting.Lock()
@@ -128,21 +135,49 @@ func (w *worker) terms(slots int) Options {
 	return Options{TTL: w.TTL, Slots: slots, Metadata: labels, OnRetry: w.report}
 }
 
-// join holds a member lease until ctx ends. After a loss, the worker joins again as the youngest member.
+// join holds a member lease until ctx ends. After a loss or a rest, the worker joins again as the youngest member.
 func (w *worker) join(ctx context.Context) error {
 	// A misconfigured worker must not join even briefly, because a correct one that starts meanwhile would give way to it.
 	members, _, err := w.list(ctx, w.membersPrefix())
 	if err = cmp.Or(err, w.checkAgreement(members)); err != nil {
 		return err
 	}
-	return w.client.elect(ctx, w.membersPrefix()+w.id, w.terms(1), func(ctx context.Context, member *Lease) error {
-		shards := newShards(ctx, w)
-		if err := w.followMembers(ctx, member.Token, shards.resize); ctx.Err() == nil {
-			w.fail(err)
-		}
-		// The member lease ends while the work stops. The others then already wait when each shard is released.
-		member.end(ErrReleased)
-		shards.unfinished.Wait()
+	w.callRoll(ctx, members)
+	attended := make(chan struct{})
+	go func() {
+		defer close(attended)
+		w.attend(ctx)
+	}()
+	health := &health{worker: w}
+	lead := func(ctx context.Context, member *Lease) error {
+		w.serveAsMember(ctx, health, member)
 		return nil
-	})
+	}
+	for ctx.Err() == nil {
+		if err := w.client.elect(ctx, w.membersPrefix()+w.id, w.terms(1), lead); err != nil {
+			w.fail(err)
+		} else if ctx.Err() == nil {
+			health.rest(ctx)
+		}
+	}
+	<-attended
+	return nil
+}
+
+// serveAsMember holds the worker's share of the shards until ctx ends or the worker gives way.
+func (w *worker) serveAsMember(ctx context.Context, health *health, member *Lease) {
+	ctx, leave := context.WithCancel(ctx)
+	shards := newShards(ctx, w)
+	shards.unfinished.Add(1)
+	go func() {
+		defer shards.unfinished.Done()
+		defer leave()
+		health.watch(ctx, shards)
+	}()
+	if err := w.followMembers(ctx, member.Token, shards.resize); ctx.Err() == nil {
+		w.fail(err)
+	}
+	// The member lease ends while the work stops. The others then already wait when each shard is released.
+	member.end(ErrReleased)
+	shards.unfinished.Wait()
 }

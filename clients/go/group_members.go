@@ -80,10 +80,15 @@ func (w *worker) followMembers(ctx context.Context, token int64, resize func(int
 	if err = cmp.Or(err, w.checkAgreement(older), w.checkAgreement(held)); err != nil {
 		return err
 	}
-	share := &share{shards: w.Shards, delay: w.RebalanceDelay, resize: resize, size: sizeAtJoin(w.Shards, held)}
+	queued := 0
+	if w.RebalanceDelay > 0 {
+		queued = w.queued(ctx, w.shardsName())
+	}
+	size := sizeAtJoin(w.Shards, held, len(older), queued)
+	share := &share{shards: w.Shards, delay: w.RebalanceDelay, resize: resize, size: size}
 	defer share.close()
 	for err == nil {
-		w.watchMembers(ctx, members, revision, func(tokens []int64) { share.update(slices.Index(tokens, token), len(tokens)) })
+		w.watchMembers(ctx, members, revision, func(tokens []int64) { share.update(tokens, token) })
 		pause(ctx, groupPause)
 		members, revision, err = w.list(ctx, w.membersPrefix())
 	}
@@ -124,36 +129,51 @@ type share struct {
 
 	mu sync.Mutex
 	// size is the number of workers that the shards are divided by. It follows members after the delay.
-	size          int
-	rank, members int
-	timer         *time.Timer
+	size    int
+	rank    int
+	members []int64
+	timer   *time.Timer
 }
 
-// sizeAtJoin estimates the size that the older members use from their shard leases. It is 0 if they have none.
-func sizeAtJoin(shards int, held []*LeaseInfo) int {
+// sizeAtJoin estimates the size that the older members use from their shard leases and their queued acquires. It is 0
+// if they have no leases.
+func sizeAtJoin(shards int, held []*LeaseInfo, older, queued int) int {
 	if len(held) == 0 {
 		return 0
 	}
-	owners := map[string]bool{}
+	owners := map[string]int{}
 	for _, lease := range held {
-		owners[lease.Metadata["member"]] = true
+		owners[lease.Metadata["member"]]++
 	}
-	return divideUp(shards*len(owners), len(held))
+	size := divideUp(shards*len(owners), len(held))
+	if queued == 0 || older == 0 {
+		return size
+	}
+	// The surplus workers of a deploy may own some shards already. Each adds about one share to the queue.
+	surplus := divideUp(queued, min(maxOpenClaims, max(1, shards/older)))
+	largest := slices.Max(slices.Collect(maps.Values(owners)))
+	return min(size, max(older-surplus, divideUp(shards, largest+1)))
 }
 
-// update applies a change of the members. The rank counts from 0, and is -1 if this member's lease has ended.
-func (s *share) update(rank, members int) {
+// update applies a change of the members. The tokens are in ascending order, and lack own if that lease has ended.
+func (s *share) update(tokens []int64, own int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if isFirst := s.members == 0; isFirst {
+	members := len(tokens)
+	if isFirst := len(s.members) == 0; isFirst {
 		s.size = min(cmp.Or(s.size, members), members)
 	}
-	s.rank, s.members = rank, members
+	hasLeft := func(token int64) bool { return !slices.Contains(tokens, token) }
+	if members > s.size && slices.ContainsFunc(s.members[:min(s.size, len(s.members))], hasLeft) {
+		// A deploy with a surge is making progress, so its surplus must not become the size.
+		s.stopTimer()
+	}
+	s.rank, s.members = slices.Index(tokens, own), tokens
 	if s.delay == 0 || members == s.size {
 		s.stopTimer()
 		s.size = members
 	} else if s.timer == nil {
-		// A further change does not restart the delay. A worker in a crash loop would otherwise postpone it for ever.
+		// No other change restarts the delay. A worker in a crash loop would otherwise postpone it for ever.
 		s.startTimer()
 	}
 	s.apply()
@@ -173,7 +193,7 @@ func (s *share) startTimer() {
 		defer s.mu.Unlock()
 		// The timer may have been stopped while this function waited for the mutex.
 		if s.timer == timer {
-			s.timer, s.size = nil, s.members
+			s.timer, s.size = nil, len(s.members)
 			s.apply()
 		}
 	})
@@ -195,7 +215,7 @@ func (s *share) apply() {
 		s.resize(divideUp(s.shards-s.rank, s.size))
 	default:
 		// An additional worker already waits for its later share, because the others' delay may end before its own.
-		s.resize(divideUp(s.shards-s.rank, s.members))
+		s.resize(divideUp(s.shards-s.rank, len(s.members)))
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"sync"
 	"time"
@@ -16,10 +17,18 @@ const (
 	workBackoff = 200 * time.Millisecond
 	// maxWorkBackoff is the longest pause. Work that has run for this long starts again with the shortest one.
 	maxWorkBackoff = 30 * time.Second
+	// A shard is failing until its next run has lasted for recoveryTime, which exceeds the usual timeouts of a connect.
+	recoveryTime = time.Minute
 )
 
 // A claim stands for one shard, from its acquire to its release.
-type claim struct{ stop context.CancelFunc }
+type claim struct {
+	stop  context.CancelFunc
+	shard int
+}
+
+// failedRun has the start of a shard's last failed run, and the time until which the shard counts as failing.
+type failedRun struct{ started, until time.Time }
 
 // shards holds a worker's shards under one member lease, and runs their work.
 type shards struct {
@@ -34,10 +43,11 @@ type shards struct {
 	share int
 	// waiting and held have the claims that count towards the share, oldest first.
 	waiting, held []*claim
+	failures      []failedRun
 }
 
 func newShards(ctx context.Context, w *worker) *shards {
-	return &shards{worker: w, ctx: ctx, turns: make([]sync.Mutex, w.Shards)}
+	return &shards{worker: w, ctx: ctx, turns: make([]sync.Mutex, w.Shards), failures: make([]failedRun, w.Shards)}
 }
 
 // resize sets the number of shards to hold. Open acquires are given up first, and then the newest shards.
@@ -48,6 +58,28 @@ func (s *shards) resize(share int) {
 	s.waiting = keepOldest(s.waiting, max(share-len(s.held), 0))
 	s.held = keepOldest(s.held, share)
 	s.fill()
+}
+
+// failedAt returns a time since which the work has started and failed on every shard, or zero unless all are failing.
+func (s *shards) failedAt() (earliest time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, c := range s.held {
+		run := s.failures[c.shard]
+		if time.Now().After(run.until) {
+			return time.Time{}
+		}
+		if earliest.IsZero() || run.started.Before(earliest) {
+			earliest = run.started
+		}
+	}
+	return earliest
+}
+
+func (s *shards) record(shard int, run failedRun) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.failures[shard] = run
 }
 
 func keepOldest(claims []*claim, count int) []*claim {
@@ -62,7 +94,7 @@ func keepOldest(claims []*claim, count int) []*claim {
 func (s *shards) fill() {
 	for s.ctx.Err() == nil && len(s.waiting) < min(maxOpenClaims, s.share-len(s.held)) {
 		ctx, stop := context.WithCancel(s.ctx)
-		c := &claim{stop}
+		c := &claim{stop: stop}
 		s.waiting = append(s.waiting, c)
 		s.unfinished.Add(1)
 		go s.serve(ctx, c)
@@ -101,6 +133,7 @@ func (s *shards) serve(ctx context.Context, c *claim) {
 		}
 		return
 	}
+	c.shard = shard
 	if s.promote(c) {
 		s.hold(ctx, c, shard, lease)
 	}
@@ -156,16 +189,28 @@ func (s *shards) hold(ctx context.Context, c *claim, shard int, lease *Lease) {
 	}
 }
 
-func (w *worker) runUntilSuccess(ctx context.Context, shard int, lease *Lease) {
+func (s *shards) runUntilSuccess(ctx context.Context, shard int, lease *Lease) {
 	for backoff := workBackoff; ctx.Err() == nil; backoff = min(2*backoff, maxWorkBackoff) {
 		started := time.Now()
-		err := w.work(ctx, shard, lease)
+		err := s.work(ctx, shard, lease)
+		if err == nil {
+			s.record(shard, failedRun{})
+		}
+		if err == nil && ctx.Err() == nil && lease.Err() == nil {
+			s.idleWarning.Do(func() {
+				slog.Warn("fencepost: the work returned before its context ended, so its shard stays with this worker and "+
+					"is idle: make the work run until the context ends", "group", s.name)
+			})
+		}
 		if err == nil || errors.Is(err, ctx.Err()) || errors.Is(err, context.Cause(ctx)) {
 			return
 		}
-		w.report(&ShardError{shard, err})
+		s.report(&ShardError{shard, err})
 		if time.Since(started) >= maxWorkBackoff {
 			backoff = workBackoff
+		}
+		if ctx.Err() == nil {
+			s.record(shard, failedRun{started, time.Now().Add(backoff + recoveryTime)})
 		}
 		pause(ctx, backoff)
 	}

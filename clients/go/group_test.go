@@ -17,11 +17,15 @@ func TestSharesFollowTheMembersAfterTheDelay(t *testing.T) {
 		held = append(held, &LeaseInfo{Metadata: map[string]string{"member": fmt.Sprint(at % 5)}})
 	}
 	shares := make(chan int, 1)
-	s := &share{shards: 64, delay: time.Hour, resize: func(count int) { shares <- count }, size: sizeAtJoin(64, held)}
+	s := &share{shards: 64, delay: time.Hour, resize: func(count int) { shares <- count }, size: sizeAtJoin(64, held, 5, 0)}
 	defer s.close()
 	expect := func(rank, members, want int) {
 		t.Helper()
-		s.update(rank, members)
+		var tokens []int64
+		for at := range members {
+			tokens = append(tokens, int64(at))
+		}
+		s.update(tokens, int64(rank))
 		equal(t, receive(t, shares), want)
 	}
 	expect(5, 6, 10)
@@ -35,6 +39,11 @@ func TestSharesFollowTheMembersAfterTheDelay(t *testing.T) {
 	equal(t, receive(t, shares), 16)
 	expect(-1, 4, 0)
 	expect(200, 201, 0)
+	timer = s.timer
+	s.update([]int64{1, 2, 3, 4, 5}, 1)
+	equal(t, s.timer != timer, true)
+	// One of the five owners of eight shards is a surplus worker.
+	equal(t, sizeAtJoin(8, held[:8], 5, 1), 4)
 }
 
 // joinGroup starts a worker of the test's group. The channel has its errors. The result of leave is that of Group.

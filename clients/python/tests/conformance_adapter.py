@@ -38,6 +38,8 @@ def write(**message):
 
 def options_of(command):
     times = {name: command[f"{name}Ms"] / 1000 for name in ("ttl", "wait") if f"{name}Ms" in command}
+    if "rebalanceDelayMs" in command:
+        times["rebalance_delay"] = command["rebalanceDelayMs"] / 1000
     return times | {name: command[name] for name in ("slots", "shared", "shards") if name in command}
 
 
@@ -78,6 +80,12 @@ def reporting(command, shard, lease):
         yield
     finally:
         write(event="stopped", **fields)
+
+
+def ends_at_once(command):
+    if command.get("work") == "fails":
+        raise RuntimeError("the work failed")
+    return command.get("work") == "returns"
 
 
 def on_error(command, error):
@@ -121,6 +129,8 @@ def run_threads():
         abort = aborts[command["id"]]
 
         def work(shard, lease, stop):
+            if ends_at_once(command):
+                return
             with reporting(command, shard, lease):
                 stop.wait()
 
@@ -207,6 +217,8 @@ async def run_tasks():
 
     async def handle(command):
         async def work(shard, lease):
+            if ends_at_once(command):
+                return
             with reporting(command, shard, lease):
                 await asyncio.Future()
 

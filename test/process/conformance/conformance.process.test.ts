@@ -12,6 +12,7 @@ import { patchedPackage, ROOT } from '../harness/package.js';
 import { javaAdapter, javaMissing } from '../java/toolchain.js';
 import { installedWheel, pythonMissing } from '../python/environment.js';
 import * as features from './features.js';
+import { GROUP_RULES } from './groups.js';
 import * as scenarios from './scenarios.js';
 import { Stage, type Subject } from './stage.js';
 import { STOPPING } from './stopping.js';
@@ -151,6 +152,13 @@ for (const tls of [true, false])
         await feature(stages.get(name) ?? context.skip(missing));
       });
     });
+
+    for (const { rule, scenario, full } of tls ? GROUP_RULES : [])
+      describe(`groups: ${rule}`, { tags: full ? [FULL_TAG] : [] }, () => {
+        it.concurrent.for(CANDIDATES)('$name', async ({ name, missing = 'the adapter is not complete' }, context) => {
+          await scenario(stages.get(name) ?? context.skip(missing));
+        });
+      });
 
     // Each client has two workers, so that each both gives up shards and takes them over.
     it('workers of all clients share one group', async (context) => {

@@ -80,10 +80,11 @@ const OPERATIONS = {
     await observations.next();
     report(observations, id);
   },
-  group: ({ id, name, shards, ttlMs }) =>
-    client.group(name, { shards, ttlMs, signal: signalOf(id) }, (shard, lease, stop) =>
-      work({ target: id, shard }, lease, stop),
-    ),
+  group: ({ id, name, shards, ttlMs, rebalanceDelayMs, work: kind }) =>
+    client.group(name, { shards, ttlMs, rebalanceDelayMs, signal: signalOf(id) }, async (shard, lease, stop) => {
+      if (kind === 'fails') throw new Error('the work failed');
+      if (kind !== 'returns') await work({ target: id, shard }, lease, stop);
+    }),
   elect: ({ id, domain, ttlMs }) =>
     client.elect(domain, { ttlMs, signal: signalOf(id) }, (lease, stop) => work({ target: id }, lease, stop)),
   shardOf: ({ key, shards }) => ({ shard: shardOf(key, shards) }),

@@ -33,6 +33,8 @@ type command struct {
 	Shards  int      `json:"shards"`
 	Kind    string   `json:"kind"`
 	Closes  bool     `json:"closes"`
+	DelayMs int64    `json:"rebalanceDelayMs"`
+	Work    string   `json:"work"`
 }
 
 func (c command) options() fencepost.Options {
@@ -186,7 +188,14 @@ func (a *adapter) watch(ctx context.Context, c command) {
 
 func (a *adapter) group(ctx context.Context, c command) {
 	options := fencepost.GroupOptions{Shards: c.Shards, TTL: c.options().TTL}
+	options.RebalanceDelay = time.Duration(c.DelayMs) * time.Millisecond
 	err := a.client.Group(ctx, c.Name, options, func(ctx context.Context, shard int, lease *fencepost.Lease) error {
+		switch c.Work {
+		case "fails":
+			return errors.New("the work failed")
+		case "returns":
+			return nil
+		}
 		return a.work(ctx, c, shard, lease)
 	})
 	a.respond(c, message{}, err)

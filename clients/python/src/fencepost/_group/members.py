@@ -2,29 +2,37 @@
 
 import asyncio
 import math
-import re
+from collections import Counter
 from collections.abc import Coroutine, Iterable
 from typing import Any
 
 from .._elect import RETRY_PAUSE, campaign, persist
 from .._errors import FencepostError, InvalidOptionsError
-from .._observe import Position, Watch, list_page
+from .._observe import Watch
 from .._retry import pause
 from .._threads import on_this_loop
-from .._views import Ended, Granted, LeaseInfo, Observation, lease_info
-from .shards import Shards, shard_number, this_task
+from .._views import Ended, Granted, LeaseInfo, Observation
+from .health import Health
+from .listing import list_group, shard_count
+from .roll_call import attend, call_roll
+from .shards import MAX_WAITING, Shards, this_task
 from .worker import Worker
-
-_SHARD_COUNT = re.compile(r"[1-9][0-9]{0,2}|1000")
 
 
 async def take_part(worker: Worker) -> None:
-    """Returns after the leave. After the loss of its member lease, the worker joins again as the youngest member."""
-    await _run_step(worker, _check_before_join(worker))
+    """Returns after the leave. After a lost member lease or a rest, the worker joins again as the youngest member."""
+    await _run_step(worker, _prepare_join(worker))
+    attending, health = worker.engine.spawn(attend(worker)), Health(worker)
+    timer = asyncio.get_running_loop().call_later(worker.period, attending.cancel)
     while not worker.leaving:
         shards = Shards(worker)
-        await _run_step(worker, _serve(worker, shards))
+        await _run_step(worker, _serve(worker, health, shards))
         await shards.ended()
+        if health.must_rest:
+            await _run_step(worker, health.rest())
+    timer.cancel()
+    attending.cancel()
+    await asyncio.wait([attending])
     await worker.engine.await_cleanups()
 
 
@@ -37,22 +45,26 @@ async def _run_step(worker: Worker, work: Coroutine[Any, Any, None]) -> None:
         worker.leave(error)
 
 
-async def _check_before_join(worker: Worker) -> None:
+async def _prepare_join(worker: Worker) -> None:
     """A misconfigured worker must not join even briefly, because a correct one that starts meanwhile would give way."""
-    members, _ = await _list(worker, worker.members_prefix)
+    members, _ = await list_group(worker, worker.members_prefix)
     _check_agreement(worker, members)
+    await call_roll(worker, len(members))
 
 
-async def _serve(worker: Worker, shards: Shards) -> None:
-    """Holds a member lease and its share, until a leave or the loss of that lease cancels the task."""
+async def _serve(worker: Worker, health: Health, shards: Shards) -> None:
+    """Holds a member lease and its share, until a leave, a rest or the loss of that lease cancels the task."""
     member = await campaign(worker.engine, worker.member_request, worker.report)
     member.listen(on_this_loop(this_task().cancel))
+    serving, watching = this_task(), worker.engine.spawn(health.watch(shards))
+    watching.add_done_callback(lambda _: serving.cancel())
     share = Share(worker, member.info.token, shards)
     try:
-        members, position = await _list(worker, worker.members_prefix)
-        held, _ = await _list(worker, worker.shard_request.domain)
+        members, position = await list_group(worker, worker.members_prefix)
+        held, _ = await list_group(worker, worker.shard_request.domain)
         _check_agreement(worker, [*(each for each in members if each.token < member.info.token), *held])
-        share.join(members, held)
+        read = worker.engine.get(worker.shard_request.domain).work
+        share.join(members, held, (await persist(read, worker.report)).queue_length if worker.rebalance_delay else 0)
         while True:
             try:
                 await Watch(worker.engine, worker.members_prefix, position, share.observe).run()
@@ -60,37 +72,20 @@ async def _serve(worker: Worker, shards: Shards) -> None:
                 # Even a denial is not final, because the watch may have outlived a rotated bearer token.
                 worker.report(error)
             await pause(RETRY_PAUSE)
-            members, position = await _list(worker, worker.members_prefix)
+            members, position = await list_group(worker, worker.members_prefix)
             share.replace(members)
     finally:
+        watching.cancel()
         share.close()
+        worker.report_loss(member)
         # The member lease ends while the work stops. The others then already wait when each shard is released.
-        if member.mark_released():
-            worker.engine.start_release(member)
-
-
-async def _list(worker: Worker, prefix: str) -> tuple[list[LeaseInfo], Position]:
-    """Returns the group's leases under a prefix, and the position from which to watch them."""
-    pages = [await persist(list_page(worker.engine, prefix, None).work, worker.report)]
-    while pages[-1].next_page_token:
-        pages.append(await persist(list_page(worker.engine, prefix, pages[-1]).work, worker.report))
-    leases = (lease_info(domain.lease) for page in pages for domain in page.domains)
-    return [lease for lease in leases if _shard_count(worker, lease)], Position.after(pages[0].header)
-
-
-def _shard_count(worker: Worker, lease: LeaseInfo) -> int | None:
-    """Returns the `shards` of the lease's worker, or None if the lease only shares a prefix with the group."""
-    member, label = lease.metadata.get("member"), lease.metadata.get("shards", "")
-    if member is None or not _SHARD_COUNT.fullmatch(label):
-        return None
-    is_shard = lease.domain.partition("#")[0] == worker.shard_request.domain and shard_number(lease) < int(label)
-    return int(label) if is_shard or lease.domain == worker.members_prefix + member else None
+        worker.discard(member)
 
 
 def _check_agreement(worker: Worker, leases: Iterable[LeaseInfo]) -> None:
     """With two numbers of shards, a key would belong to two shards at once."""
     for lease in leases:
-        if (theirs := _shard_count(worker, lease)) != worker.shards:
+        if (theirs := shard_count(worker, lease)) != worker.shards:
             raise InvalidOptionsError(
                 f"group {worker.name}: this worker has shards={worker.shards}, but the worker {lease.holder!r} has "
                 f"{theirs}. Use {theirs}, or stop all workers before you change the number."
@@ -106,15 +101,22 @@ class Share:
         self._shards = shards
         self._members: dict[str, int] = {}
         """The token of each member lease."""
+        self._tokens: list[int] = []
+        """The members at the last update, oldest first."""
         self._size = 0
         """The number of workers that the shards are divided by. It follows the members after the rebalance delay."""
         self._delay: asyncio.TimerHandle | None = None
 
-    def join(self, members: list[LeaseInfo], held: list[LeaseInfo]) -> None:
-        """`held` are the shard leases. They show the size that the older members use."""
+    def join(self, members: list[LeaseInfo], held: list[LeaseInfo], queued: int) -> None:
+        """The shard leases and the queued acquires show the size that the older members use."""
         self._size = sum(map(self._counts, members))
-        if owners := {lease.metadata["member"] for lease in held}:
+        if owners := Counter(lease.metadata["member"] for lease in held):
             self._size = min(self._size, math.ceil(self._worker.shards * len(owners) / len(held)))
+        shards, older = self._worker.shards, sum(each.token < self._token for each in members)
+        if owners and queued and older:
+            # The surplus workers of a deploy may own some shards already. Each adds about one share to the queue.
+            surplus = math.ceil(queued / min(MAX_WAITING, max(1, shards // older)))
+            self._size = min(self._size, max(older - surplus, math.ceil(shards / (max(owners.values()) + 1))))
         self.replace(members)
 
     def replace(self, members: list[LeaseInfo]) -> None:
@@ -135,13 +137,18 @@ class Share:
         self._rebalance()
 
     def _counts(self, lease: LeaseInfo) -> bool:
-        return _shard_count(self._worker, lease) == self._worker.shards
+        return shard_count(self._worker, lease) == self._worker.shards
 
     def _update(self) -> None:
+        before, self._tokens = self._tokens, sorted(self._members.values())
+        # A deploy with a surge is making progress, so its surplus must not become the size.
+        if self._delay and len(self._tokens) > self._size and set(before[: self._size]) - set(self._tokens):
+            self._delay.cancel()
+            self._delay = None
         if self._worker.rebalance_delay == 0 or len(self._members) == self._size:
             self._rebalance()
             return
-        # A further change does not restart the delay. A worker in a crash loop would otherwise postpone it for ever.
+        # No other change restarts the delay. A worker in a crash loop would otherwise postpone it for ever.
         if self._delay is None:
             self._delay = asyncio.get_running_loop().call_later(self._worker.rebalance_delay, self._rebalance)
         self._shards.resize(self._share())

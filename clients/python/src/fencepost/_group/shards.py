@@ -1,6 +1,7 @@
 """Acquires, runs and releases the shards under one member lease. It runs on the engine."""
 
 import asyncio
+import math
 import random
 from typing import Any
 
@@ -14,10 +15,19 @@ from .._views import LeaseInfo
 from .worker import Worker
 
 # The limit of open acquires. Without it, the first of many starting workers would ask for every shard at once.
-_MAX_WAITING = 16
+MAX_WAITING = 16
 # The pause after the work's first failure, in seconds. It doubles, and starts over after a run of the longest pause.
 _BACKOFF = 0.2
 _MAX_BACKOFF = 30.0
+# A shard is failing until its next run has lasted this long, which exceeds the usual timeouts of a connect.
+_RECOVERY = 60.0
+_RETURNED_EARLY = (
+    "The work returned before its stop signal, so its shard stays with this worker and is idle. "
+    "Make the work run until that signal."
+)
+
+Failures = dict[int, tuple[float, float]]
+"""For each shard, when its last failed run started, and until when it counts as failing."""
 
 Claim = asyncio.Future[Any]
 """The task of an open acquire, or the stop signal of a held shard. A cancellation gives either up."""
@@ -40,9 +50,10 @@ class Shards:
     def __init__(self, worker: Worker) -> None:
         self._worker = worker
         self._share = 0
-        # These dicts are sets that keep the oldest claim first.
+        # These dicts keep the oldest claim first. A held claim has its shard.
         self._waiting: dict[Claim, None] = {}
-        self._held: dict[Claim, None] = {}
+        self._held: dict[Claim, int] = {}
+        self._failures: Failures = {}
         self._unfinished: set[asyncio.Task[None]] = set()
         self._latest: dict[int, asyncio.Task[None]] = {}
         """The last task that got each shard."""
@@ -59,6 +70,11 @@ class Shards:
         if self._unfinished:
             await asyncio.wait(self._unfinished)
 
+    def failed_at(self) -> float:
+        """Returns a time since which the work has started and failed on every shard, or -inf unless all are failing."""
+        runs = (self._failures.get(shard, (0, -math.inf)) for shard in self._held.values())
+        return min((start if _clock.now() < until else -math.inf for start, until in runs), default=-math.inf)
+
     def _drop(self, claim: Claim) -> None:
         claim.cancel()
         self._waiting.pop(claim, None)
@@ -66,7 +82,7 @@ class Shards:
         self._fill()
 
     def _fill(self) -> None:
-        while len(self._waiting) < min(_MAX_WAITING, self._share - len(self._held)):
+        while len(self._waiting) < min(MAX_WAITING, self._share - len(self._held)):
             task = self._worker.engine.spawn(self._claim())
             self._waiting[task] = None
             self._unfinished.add(task)
@@ -92,7 +108,7 @@ class Shards:
         loop, shard = asyncio.get_running_loop(), shard_number(holding.info)
         stop = loop.create_future()
         del self._waiting[this_task()]
-        self._held[stop] = None
+        self._held[stop] = shard
         self._fill()
 
         def on_end() -> None:
@@ -104,7 +120,8 @@ class Shards:
         earlier, self._latest[shard] = self._latest.get(shard), this_task()
         if earlier is not None:
             await asyncio.wait([earlier])
-        await _run_work(self._worker, shard, holding, stop)
+        await _run_work(self._worker, shard, holding, stop, self._failures)
+        self._worker.report_loss(holding, shard)
         await self._release(holding)
 
     async def _release(self, holding: Holding) -> None:
@@ -112,16 +129,18 @@ class Shards:
             await self._worker.engine.release([holding]).work()
 
 
-async def _run_work(worker: Worker, shard: int, holding: Holding, stop: Claim) -> None:
+async def _run_work(worker: Worker, shard: int, holding: Holding, stop: Claim, failures: Failures) -> None:
     """Returns once the shard must go, and the work has ended or has exceeded the stop timeout."""
     backoff, returned = _BACKOFF, None
     while not stop.done() and holding.remaining():
         started_at, returned = _clock.now(), _start_work(worker, shard, holding, stop)
         await asyncio.wait([returned, stop], return_when=asyncio.FIRST_COMPLETED)
         if stop.done() or returned.result():
+            failures.pop(shard, None)
             break
         if _clock.now() - started_at >= _MAX_BACKOFF:
             backoff = _BACKOFF
+        failures[shard] = started_at, _clock.now() + backoff + _RECOVERY
         await asyncio.wait([stop], timeout=backoff * random.uniform(0.5, 1))
         backoff = min(2 * backoff, _MAX_BACKOFF)
     await asyncio.wait([stop])
@@ -146,6 +165,8 @@ def _start_work(worker: Worker, shard: int, holding: Holding, stop: Claim) -> as
         obeyed = must_stop() and isinstance(error, asyncio.CancelledError | AbortedError | LeaseLostError)
         if error is not None and not obeyed:
             worker.report(error, shard)
+        if error is None and not must_stop():
+            worker.warn(_RETURNED_EARLY)
         resolve(returned, error is None)
 
     worker.tell(lambda: done(None) if must_stop() else worker.start_work(shard, holding, done))

@@ -8,6 +8,7 @@ import abc
 import asyncio
 import inspect
 import logging
+import math
 import uuid
 from collections import deque
 from collections.abc import Callable, Mapping
@@ -26,7 +27,7 @@ from .._options import (
     seconds,
     valid_domain,
 )
-from .._threads import Latch
+from .._threads import Latch, log
 from .._warnings import WaitWarnings
 from .._work import run_for_effect
 
@@ -34,6 +35,8 @@ Done = Callable[[BaseException | None], object]
 
 _MAX_NAME_BYTES = 210
 _MAX_DELAY = 3_600
+# A long TTL must not keep a new worker waiting, or a failing one in place, for as long.
+_MAX_PERIOD = 30
 
 
 class Worker(abc.ABC):
@@ -48,11 +51,18 @@ class Worker(abc.ABC):
         self.shards = integer("shards", shards, 1, MAX_SLOTS)
         self.rebalance_delay = seconds("rebalance_delay", options.get("rebalance_delay", 0), 0, _MAX_DELAY)
         self.stop_timeout = seconds("stop_timeout", options.get("stop_timeout", 4), 0.001, _MAX_DELAY)
-        member = str(uuid.uuid4())
-        terms = {"ttl": options.get("ttl", DEFAULT_TTL), "metadata": {"member": member, "shards": str(shards)}}
+        self.id = member = str(uuid.uuid4())
+        self.terms = terms = {
+            "ttl": options.get("ttl", DEFAULT_TTL),
+            "metadata": {"member": member, "shards": str(shards)},
+        }
         self.members_prefix = f"{name}/members/"
         self.member_request = campaign_request(self.members_prefix + member, terms)
         self.shard_request = campaign_request(f"{name}/shards", {**terms, "slots": shards})
+        self.newcomers_name = f"{name}/newcomers"
+        self.period = min(seconds("ttl", terms["ttl"], 0, math.inf), _MAX_PERIOD)
+        """The unit of time for roll calls and rests."""
+        self._last_warning = ""
         self._on_error = options.get("on_error", self._warn)
         if not callable(self._on_error) or inspect.iscoroutinefunction(self._on_error):
             raise InvalidOptionsError("on_error must be a function of (error, shard) that is not async.")
@@ -80,6 +90,22 @@ class Worker(abc.ABC):
     def report(self, error: BaseException, shard: int | None = None) -> None:
         """Reports an error after which the worker continues."""
         self.tell(lambda: run_for_effect(self._on_error, error, shard))
+
+    def report_loss(self, holding: Holding, shard: int | None = None) -> None:
+        """A lease logs its own loss, so only the program's handler needs it."""
+        if self._on_error != self._warn and holding.state() == "lost" and (error := holding.error()):
+            self.report(error, shard)
+
+    def warn(self, message: str) -> None:
+        """Logs a message, unless it repeats the last one. An `on_error` that raises would end the worker."""
+        if message != self._last_warning:
+            log(logging.WARNING, "Group %s: %s", self.name, message)
+        self._last_warning = message
+
+    def discard(self, holding: Holding | None) -> None:
+        """Runs on the engine, and starts the release of a lease that is still held."""
+        if holding is not None and holding.mark_released():
+            self.engine.start_release(holding)
 
     def leave(self, failure: BaseException | None = None) -> None:
         """Runs on the engine. `group` raises the first failure."""

@@ -1,6 +1,10 @@
 package dev.fencepost;
 
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
+import static java.util.stream.Collectors.toMap;
+
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.OptionalInt;
@@ -10,20 +14,26 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executors;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Stream;
 
 /** One worker of a group: its membership and its view of the other members. See docs/group-protocol.md. */
 final class Group implements Acquire.Listener {
   private static final int MAX_NAME_BYTES = 210;
+  /** A long TTL must not keep a new worker waiting, or a failing one in place, for as long. */
+  private static final long MAX_PERIOD_MS = 30_000;
 
   final GroupOptions options;
   final FencepostClient.ShardWork work;
-  private final FencepostClient client;
-  private final String name;
+  final FencepostClient client;
+  final String name;
+  final String id = UUID.randomUUID().toString();
+  final LeaseOptions leaseOptions;
+  /** The unit of time for roll calls and rests. */
+  final long periodMs;
   private final String membersPrefix;
   private final String shardsName;
-  private final String id = UUID.randomUUID().toString();
-  private final LeaseOptions leaseOptions;
+  private final AtomicReference<String> lastWarning = new AtomicReference<>();
   private final CompletableFuture<Throwable> failure = new CompletableFuture<>();
 
   Group(FencepostClient client, String name, GroupOptions options, FencepostClient.ShardWork work) {
@@ -35,14 +45,12 @@ final class Group implements Acquire.Listener {
     membersPrefix = name + "/members/";
     shardsName = name + "/shards";
     leaseOptions = options.lease.withMetadata(Map.of("member", id, "shards", Integer.toString(options.shards)));
+    periodMs = Math.min(leaseOptions.template.getTtlMs(), MAX_PERIOD_MS);
   }
 
   /** The worker has its own thread, so that a failure on any other thread can interrupt it. */
   void run() throws InterruptedException {
-    var worker = spawn(() -> {
-      requireAgreement(members(list(membersPrefix)));
-      while (true) participate();
-    });
+    var worker = spawn(this::join);
     try {
       Throwable error = failure.get();
       if (error instanceof Error fatal) throw fatal;
@@ -74,6 +82,24 @@ final class Group implements Acquire.Listener {
     spawn(Executors.callable(() -> options.onError.accept(error, shard)));
   }
 
+  /** Logs a message, unless it repeats the last one. An error handler that throws would end the worker. */
+  void warn(String message) {
+    if (!message.equals(lastWarning.getAndSet(message))) Task.warn("Group " + name + ": " + message, null);
+  }
+
+  /** The close of the client also ends a lease, but the group then fails with an error of its own. */
+  void reportLoss(LeaseLostException loss, OptionalInt shard) {
+    if (!loss.reason().equals("closed")) report(loss, shard);
+  }
+
+  List<LeaseInfo> listMembers() throws InterruptedException {
+    return members(list(membersPrefix)).toList();
+  }
+
+  static String idOf(LeaseInfo lease) {
+    return lease.metadata().get("member");
+  }
+
   Lease acquireShard() throws InterruptedException {
     while (true) {
       var lease = Elect.campaign(client, shardsName, leaseOptions.withSlots(options.shards), this);
@@ -90,21 +116,44 @@ final class Group implements Acquire.Listener {
     return mark < 0 ? 0 : Integer.parseInt(domain.substring(mark + 1));
   }
 
-  /** Joins, and leaves after an interrupt or the loss of the member lease. */
-  private void participate() throws InterruptedException {
+  private Void join() throws InterruptedException {
+    var members = listMembers();
+    requireAgreement(members.stream());
+    var rollCall = new RollCall(this);
+    rollCall.call(members.size());
+    // The group also works without this task, whose lease an old cluster or a quota may deny.
+    var attending = new Task<>(rollCall::attend);
+    CompletableFuture.delayedExecutor(periodMs, MILLISECONDS, Task.POOL).execute(attending::interrupt);
+    var health = new Health(this);
+    try {
+      while (true) if (participate(health)) health.rest();
+    } finally {
+      attending.interrupt();
+      Task.await(attending.result, LeaseOptions.ENDLESS_MS);
+    }
+  }
+
+  /** Joins, and leaves after an interrupt or the loss of the member lease. Returns true if it leaves to give way. */
+  private boolean participate(Health health) throws InterruptedException {
     var member = Elect.campaign(client, membersPrefix + id, leaseOptions, this);
-    var lost = new CountDownLatch(1);
-    member.onLost(loss -> lost.countDown());
+    var ended = new CountDownLatch(1);
+    member.onLost(loss -> ended.countDown());
+    member.onLost(loss -> reportLoss(loss, OptionalInt.empty()));
     var shards = new Shards(this);
     var follower = spawn(() -> followMembers(member.token(), shards));
+    var watcher = spawn(() -> health.watch(shards));
+    watcher.result.thenRun(ended::countDown);
     try {
-      lost.await();
+      ended.await();
+      return watcher.result.isDone() && !watcher.result.isCompletedExceptionally();
     } finally {
       follower.interrupt();
+      watcher.interrupt();
       var released = shards.close();
       // The other members then already wait in the queue when each shard is released.
       member.close();
       released.join();
+      Task.await(watcher.result, LeaseOptions.ENDLESS_MS);
     }
   }
 
@@ -112,8 +161,10 @@ final class Group implements Acquire.Listener {
     var listing = list(membersPrefix);
     var held = labelled(list(shardsName)).filter(this::isShard).toList();
     requireAgreement(Stream.concat(held.stream(), members(listing).filter(each -> each.token() < token)));
-    long owners = held.stream().map(each -> each.metadata().get("member")).distinct().count();
-    var share = new Share(options, held.size(), (int) owners, shards::resize);
+    var counts = held.stream().collect(toMap(Group::idOf, each -> 1, Integer::sum)).values();
+    int older = (int) members(listing).filter(each -> each.token() < token).count();
+    int size = Share.estimateSize(options.shards, counts, older, options.rebalanceDelayMs == 0 ? 0 : queued());
+    var share = new Share(options, size, shards::resize);
     while (true) {
       var tokens = new HashMap<String, Long>();
       members(listing).filter(this::agrees).forEach(each -> tokens.put(each.domain(), each.token()));
@@ -139,6 +190,16 @@ final class Group implements Acquire.Listener {
     }
   }
 
+  private int queued() throws InterruptedException {
+    while (true) {
+      try {
+        return client.get(shardsName).queueLength();
+      } catch (FencepostException error) {
+        Elect.pauseOrThrow(error, this);
+      }
+    }
+  }
+
   private Listing list(String prefix) throws InterruptedException {
     while (true) {
       try {
@@ -160,7 +221,7 @@ final class Group implements Acquire.Listener {
     return labelled(listing).filter(this::isMember);
   }
 
-  private static Stream<LeaseInfo> labelled(Listing listing) {
+  static Stream<LeaseInfo> labelled(Listing listing) {
     return listing.domains().stream().flatMap(domain -> domain.lease().stream()).filter(lease -> shardsOf(lease) > 0);
   }
 

@@ -10,14 +10,23 @@ import java.util.Map;
 import java.util.OptionalInt;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 /** Keeps a worker's claims equal to its share, and runs the work on each shard. The user's code never has the lock. */
 final class Shards {
-  private static final int MAX_OPEN = 16;
+  static final long NOT_FAILING = Long.MIN_VALUE;
+  static final int MAX_OPEN = 16;
   private static final long RESTART_MS = 200;
   private static final long MAX_RESTART_MS = 30_000;
+  /** A shard is failing until its next run has lasted this long, which exceeds the usual timeouts of a connect. */
+  private static final long RECOVERY_MS = 60_000;
+  private static final String RETURNED_EARLY = "The work returned before its interrupt, so its shard stays with this "
+      + "worker and is idle. Make the work run until it is interrupted.";
+
+  /** The start of a shard's last failed run, and the time until which the shard counts as failing. */
+  private record FailedRun(long startedAt, long until) {}
 
   /** Work may swallow its interrupt, so {@code stopping} also records the stop. */
   private record Shard(int number, Lease lease, Task<?> task, AtomicBoolean stopping) {}
@@ -28,6 +37,7 @@ final class Shards {
   /** For each shard, the end or the stop timeout of all its earlier work. */
   private final Map<Integer, CompletableFuture<?>> stopped = new HashMap<>();
   private final Set<CompletableFuture<?>> releases = new HashSet<>();
+  private final Map<Integer, FailedRun> failures = new ConcurrentHashMap<>();
   private int share;
   private boolean closed;
 
@@ -56,6 +66,13 @@ final class Shards {
     return Task.all(releases);
   }
 
+  /** Returns a time since which the work has started and failed on every shard, if all are failing. */
+  synchronized long failedAt() {
+    return held.stream().map(shard -> failures.get(shard.number()))
+        .mapToLong(run -> run != null && Clock.ms() < run.until() ? run.startedAt() : NOT_FAILING)
+        .min().orElse(NOT_FAILING);
+  }
+
   private void withdraw(Task<Lease> acquire) {
     acquire.interrupt();
     // The grant may win the race with the interrupt.
@@ -79,6 +96,7 @@ final class Shards {
     var shard = new Shard(number, lease, task, stopping);
     held.add(shard);
     lease.onLost(loss -> onEnded(shard));
+    lease.onLost(loss -> group.reportLoss(loss, OptionalInt.of(number)));
     task.result.whenCompleteAsync((value, error) -> {
       if (isReleased(lease)) onEnded(shard);
     }, Task.POOL);
@@ -109,11 +127,14 @@ final class Shards {
       long startedAt = Clock.ms();
       try {
         group.work.run(number, lease);
+        failures.remove(number);
+        if (!stopping.get() && lease.isHeld()) group.warn(RETURNED_EARLY);
         return;
       } catch (Throwable error) {
         if (!(stopping.get() && Elect.isStop(error))) group.report(error, OptionalInt.of(number));
       }
       if (Clock.ms() - startedAt >= MAX_RESTART_MS) pauseMs = RESTART_MS;
+      if (!stopping.get()) failures.put(number, new FailedRun(startedAt, Clock.ms() + pauseMs + RECOVERY_MS));
       // An interrupt that the work has left behind must not end the restarts.
       Thread.interrupted();
       if (isReleased(lease)) return;

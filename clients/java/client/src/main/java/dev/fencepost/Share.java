@@ -3,6 +3,8 @@ package dev.fencepost;
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 
 import java.util.Collection;
+import java.util.Collections;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 
@@ -12,14 +14,24 @@ final class Share {
   private final Consumer<Integer> resize;
   private int size;
   private int members = -1;
+  private List<Long> oldestFirst = List.of();
   private int rank;
   private CompletableFuture<Void> timer;
 
-  /** The held shards and their owners at the join estimate the size that the older members use. */
-  Share(GroupOptions options, int held, int owners, Consumer<Integer> resize) {
+  Share(GroupOptions options, int size, Consumer<Integer> resize) {
     this.options = options;
+    this.size = size;
     this.resize = resize;
-    size = held == 0 ? Integer.MAX_VALUE : ceilDiv(options.shards * owners, held);
+  }
+
+  /** Estimates the size that the older members use, from each owner's number of shards and the queued acquires. */
+  static int estimateSize(int shards, Collection<Integer> counts, int older, int queued) {
+    if (counts.isEmpty()) return Integer.MAX_VALUE;
+    int size = ceilDiv(shards * counts.size(), counts.stream().reduce(0, Integer::sum));
+    if (queued == 0 || older == 0) return size;
+    // The surplus workers of a deploy may own some shards already. Each adds about one share to the queue.
+    int surplus = ceilDiv(queued, Math.min(Shards.MAX_OPEN, Math.max(1, shards / older)));
+    return Math.min(size, Math.max(older - surplus, ceilDiv(shards, Collections.max(counts) + 1)));
   }
 
   synchronized void update(Collection<Long> tokens, long own) {
@@ -27,10 +39,14 @@ final class Share {
     members = tokens.size();
     rank = tokens.contains(own) ? (int) tokens.stream().filter(token -> token < own).count() : Integer.MAX_VALUE;
     if (options.rebalanceDelayMs == 0) size = members;
-    if (size == members && timer != null) {
+    // A deploy with a surge is making progress, so its surplus must not become the size.
+    boolean replaced = members > size && !oldestFirst.stream().limit(size).allMatch(tokens::contains);
+    oldestFirst = tokens.stream().sorted().toList();
+    if ((size == members || replaced) && timer != null) {
       timer.cancel(false);
       timer = null;
-    } else if (size != members && timer == null) {
+    }
+    if (size != members && timer == null) {
       var started = new CompletableFuture<Void>().completeOnTimeout(null, options.rebalanceDelayMs, MILLISECONDS);
       started.thenRunAsync(() -> onTimer(started), Task.POOL);
       timer = started;

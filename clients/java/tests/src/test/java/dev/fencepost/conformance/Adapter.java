@@ -25,7 +25,8 @@ import java.util.concurrent.ConcurrentHashMap;
 final class Adapter {
   private record Command(
       int id, String op, int target, String domain, List<String> domains, String prefix, String name, String key,
-      long ttlMs, long waitMs, int slots, boolean shared, int shards, String kind, boolean closes) {
+      long ttlMs, long waitMs, int slots, boolean shared, int shards, String kind, boolean closes,
+      long rebalanceDelayMs, String work) {
     LeaseOptions options() {
       return new LeaseOptions()
           .withTtl(Duration.ofMillis(ttlMs))
@@ -124,8 +125,12 @@ final class Adapter {
   }
 
   private static void group(Command command) throws InterruptedException {
-    var options = new GroupOptions(command.shards()).withTtl(Duration.ofMillis(command.ttlMs()));
-    CLIENT.group(command.name(), options, (shard, lease) -> work(command, shard, lease));
+    var options = new GroupOptions(command.shards()).withTtl(Duration.ofMillis(command.ttlMs()))
+        .withRebalanceDelay(Duration.ofMillis(command.rebalanceDelayMs()));
+    CLIENT.group(command.name(), options, (shard, lease) -> {
+      if ("fails".equals(command.work())) throw new IllegalStateException("the work failed");
+      if (!"returns".equals(command.work())) work(command, shard, lease);
+    });
   }
 
   private static Void work(Command command, int shard, Lease lease) throws InterruptedException {

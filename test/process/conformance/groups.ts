@@ -1,0 +1,143 @@
+/** The rules of docs/group-protocol.md against bad workers. The observer plays the other members with plain leases. */
+import { randomUUID } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { expect } from 'vitest';
+import type { AcquireOptions, LeaseInfo } from '../../../src/client/index.js';
+import { until } from '../../support/until.js';
+import type { Pending } from './adapter.js';
+import type { Stage } from './stage.js';
+
+const HOUR_MS = 3_600_000;
+const SHARDS = 8;
+
+function groupOn({ adapter, observer }: Stage) {
+  const name = `conformance/${randomUUID()}`;
+  let worker: Pending | undefined;
+  const hold = (part: string, member: string, options: AcquireOptions = {}) =>
+    observer.acquire(`${name}/${part}`, { ttlMs: HOUR_MS, metadata: { member, shards: `${SHARDS}` }, ...options });
+  /** The adapter's leases, whose ids are longer than those of the played members. */
+  const own = async (part: string) => {
+    const found: LeaseInfo[] = [];
+    for await (const { lease } of observer.list(`${name}/${part}`))
+      if (lease?.metadata['member']?.length === 36) found.push(lease);
+    return found;
+  };
+  return {
+    name,
+    hold,
+    own,
+    member: (id: string) => hold(`members/${id}`, id),
+    join: (fields = {}) => (worker = adapter.send('group', { name, shards: SHARDS, ttlMs: HOUR_MS, ...fields })),
+    untilOwn: (part: string, count: number) =>
+      until(`${count} leases under ${part}`, async () => (await own(part)).length === count),
+    untilQueued: (part: string, count: number) =>
+      until(`${count} waiters`, async () => (await observer.get(`${name}/${part}`)).queueLength === count),
+    async [Symbol.asyncDispose]() {
+      adapter.send('cancel', { target: worker?.id });
+      expect((await worker?.result())?.error).toBeUndefined();
+      await this.untilOwn('', 0);
+    },
+  };
+}
+
+async function rollCall(stage: Stage): Promise<void> {
+  await using group = groupOn(stage);
+  await Promise.all(['a', 'b'].map(group.member));
+  const dead = await group.hold('newcomers', 'b', { shared: true });
+  group.join();
+  await group.untilQueued('newcomers', 1);
+  expect(await group.own('members/')).toEqual([]);
+  await dead.release();
+  await group.untilOwn('shards', 2);
+  await group.untilOwn('newcomers#', 1);
+  await (await group.hold('newcomers', 'c', { waitMs: HOUR_MS })).release();
+  // A release at the end of the period would be final.
+  await group.untilOwn('newcomers#', 1);
+}
+
+async function drainedGroup(stage: Stage): Promise<void> {
+  await using group = groupOn(stage);
+  const members = await Promise.all(['a', 'b', 'c', 'd'].map(group.member));
+  await group.hold('newcomers', 'd', { shared: true });
+  const watch = stage.observer.observe(group.name);
+  await watch.next();
+  group.join();
+  let calls = 0;
+  for await (const { changes } of watch) {
+    if (changes.some((change) => change.type === 'granted' && change.lease.domain.includes('/members/'))) break;
+    calls += changes.filter((change) => change.type === 'queueChanged' && change.queueLength > 0).length;
+    if (calls >= 2) for (const member of members.slice(0, 2)) await member.release();
+  }
+  expect(calls).toBeGreaterThanOrEqual(2);
+  expect(calls, 'the worker must not make all 30 calls of a period').toBeLessThan(20);
+}
+
+async function givingWay(stage: Stage): Promise<void> {
+  await using group = groupOn(stage);
+  const ttlMs = 6_000;
+  const [other, mark] = await Promise.all([group.member('a'), group.hold('failing/a', 'a')]);
+  group.join({ ttlMs, work: 'fails' });
+  await group.untilOwn('failing/', 1);
+  const before = await group.own('members/');
+  await sleep(3 * ttlMs);
+  expect(await group.own('members/'), 'the worker must stay while all fail').toEqual(before);
+  await mark.release();
+  await group.untilOwn('', 0);
+  await other.release();
+  await group.untilOwn('shards', SHARDS);
+}
+
+async function surplusOwner(stage: Stage): Promise<void> {
+  await using group = groupOn(stage);
+  const members = await Promise.all(['a', 'b', 'c', 'd', 'e'].map(group.member));
+  const claim = (id: string) => group.hold('shards', id, { slots: SHARDS, waitMs: HOUR_MS });
+  const held = await Promise.all(['a', 'a', 'b', 'b', 'c', 'c', 'd', 'e'].map(claim));
+  const queued = claim('d');
+  await group.untilQueued('shards', 1);
+  group.join({ rebalanceDelayMs: HOUR_MS });
+  await group.untilQueued('shards', 2);
+  await Promise.all([...members.slice(0, 2), ...held.slice(0, 4)].map((lease) => lease.release()));
+  await queued;
+  // With a size of 5, the share would be 1.
+  await group.untilOwn('shards', 2);
+}
+
+async function replacement(stage: Stage): Promise<void> {
+  await using group = groupOn(stage);
+  const rebalanceDelayMs = 15_000;
+  const old = await group.member('a');
+  group.join({ rebalanceDelayMs });
+  await group.untilOwn('shards', 4);
+  await Promise.all(['b', 'c'].map(group.member));
+  await sleep(3_000);
+  const delayed = sleep(rebalanceDelayMs - 1_000, 'the delay');
+  await old.release();
+  const rebalanced = group.untilOwn('shards', 3);
+  expect(await Promise.race([delayed, rebalanced])).toBe('the delay');
+  await rebalanced;
+}
+
+async function lostShard(stage: Stage): Promise<void> {
+  await using group = groupOn(stage);
+  group.join({ shards: 1, ttlMs: 6_000 });
+  const { domain, token } = await until('a shard', async () => (await group.own('shards'))[0]);
+  await stage.observer.forceRelease(domain, token, 'test');
+  await stage.adapter.until('a report of the loss', () => stage.adapter.stderr.includes(domain));
+}
+
+async function earlyReturn(stage: Stage): Promise<void> {
+  await using group = groupOn(stage);
+  group.join({ work: 'returns' });
+  await stage.adapter.until('a warning', () => stage.adapter.stderr.includes('work returned before'));
+  await group.untilOwn('shards', SHARDS);
+}
+
+export const GROUP_RULES = [
+  { rule: 'a worker waits for a dead newcomer, and then responds itself', scenario: rollCall },
+  { rule: 'a surplus owner does not count towards the size', scenario: surplusOwner },
+  { rule: 'work that returns early causes a warning', scenario: earlyReturn },
+  { rule: 'a lost shard is reported', scenario: lostShard, full: true },
+  { rule: 'a worker stops waiting when the group drains', scenario: drainedGroup, full: true },
+  { rule: 'a failing worker gives way only to a healthy one', scenario: givingWay, full: true },
+  { rule: 'a replacement restarts the rebalance delay', scenario: replacement, full: true },
+];
