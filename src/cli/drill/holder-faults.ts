@@ -218,6 +218,8 @@ export class HolderFaults {
 }
 
 function succeeds(next: Holding, leases: readonly Holding[]): boolean {
+  // The workers of a group also take turns with the lease of their roll call, which protects no work.
+  if (next.groupRole === 'member') return false;
   return leases.some(({ domain, token }) => next.domain === domain && next.token > token);
 }
 
