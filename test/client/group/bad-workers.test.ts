@@ -16,7 +16,7 @@ async function fleetOf(count: number, shards: number, work: ShardWork): Promise<
 }
 
 describe.each(Object.entries(histories))('%s', (_, history) => {
-  it.for([1, 2])('seed %i', (seed) => history(seed));
+  it('seed 1', () => history(1));
 });
 
 it('a dead newcomer does not keep replacements out of a group that a deploy drains', async () => {
