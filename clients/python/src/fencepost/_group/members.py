@@ -77,7 +77,6 @@ async def _serve(worker: Worker, health: Health, shards: Shards) -> None:
     finally:
         watching.cancel()
         share.close()
-        worker.report_loss(member)
         # The member lease ends while the work stops. The others then already wait when each shard is released.
         worker.discard(member)
 

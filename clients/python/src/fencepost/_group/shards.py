@@ -121,7 +121,6 @@ class Shards:
         if earlier is not None:
             await asyncio.wait([earlier])
         await _run_work(self._worker, shard, holding, stop, self._failures)
-        self._worker.report_loss(holding, shard)
         await self._release(holding)
 
     async def _release(self, holding: Holding) -> None:

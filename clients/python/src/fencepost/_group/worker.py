@@ -91,11 +91,6 @@ class Worker(abc.ABC):
         """Reports an error after which the worker continues."""
         self.tell(lambda: run_for_effect(self._on_error, error, shard))
 
-    def report_loss(self, holding: Holding, shard: int | None = None) -> None:
-        """A lease logs its own loss, so only the program's handler needs it."""
-        if self._on_error != self._warn and holding.state() == "lost" and (error := holding.error()):
-            self.report(error, shard)
-
     def warn(self, message: str) -> None:
         """Logs a message, unless it repeats the last one. An `on_error` that raises would end the worker."""
         if message != self._last_warning:

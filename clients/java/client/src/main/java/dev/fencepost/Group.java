@@ -87,11 +87,6 @@ final class Group implements Acquire.Listener {
     if (!message.equals(lastWarning.getAndSet(message))) Task.warn("Group " + name + ": " + message, null);
   }
 
-  /** The close of the client also ends a lease, but the group then fails with an error of its own. */
-  void reportLoss(LeaseLostException loss, OptionalInt shard) {
-    if (!loss.reason().equals("closed")) report(loss, shard);
-  }
-
   List<LeaseInfo> listMembers() throws InterruptedException {
     return members(list(membersPrefix)).toList();
   }
@@ -138,7 +133,6 @@ final class Group implements Acquire.Listener {
     var member = Elect.campaign(client, membersPrefix + id, leaseOptions, this);
     var ended = new CountDownLatch(1);
     member.onLost(loss -> ended.countDown());
-    member.onLost(loss -> reportLoss(loss, OptionalInt.empty()));
     var shards = new Shards(this);
     var follower = spawn(() -> followMembers(member.token(), shards));
     var watcher = spawn(() -> health.watch(shards));

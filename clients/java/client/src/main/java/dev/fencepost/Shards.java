@@ -96,7 +96,6 @@ final class Shards {
     var shard = new Shard(number, lease, task, stopping);
     held.add(shard);
     lease.onLost(loss -> onEnded(shard));
-    lease.onLost(loss -> group.reportLoss(loss, OptionalInt.of(number)));
     task.result.whenCompleteAsync((value, error) -> {
       if (isReleased(lease)) onEnded(shard);
     }, Task.POOL);
