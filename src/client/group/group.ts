@@ -2,7 +2,7 @@
 import { errorMessage } from '../../base/error-message.js';
 import { follow, onAbort } from '../abort.js';
 import { ClosedError } from '../errors.js';
-import type { Lease } from '../lease/lease.js';
+import { type Lease, markSelfReporting } from '../lease/lease.js';
 import { Health } from './health.js';
 import { checkAgreement, followMembers, listLeases, pauseBeforeRetry, retry } from './members.js';
 import { membersPrefix, shardsName } from './names.js';
@@ -72,6 +72,7 @@ async function join(worker: Worker, quit: AbortSignal): Promise<void> {
 
 /** Holds the worker's share of the shards until `ended` aborts. Returns true if the worker gives way before that. */
 async function serve(worker: Worker, health: Health, member: Lease, ended: AbortSignal): Promise<boolean> {
+  markSelfReporting(member);
   const leave = new AbortController();
   const stop = leave.signal;
   follow(ended, leave);

@@ -1,7 +1,7 @@
 /** Takes and gives up shards until a worker has its share. */
 import { follow, onAbort } from '../abort.js';
 import { InvalidOptionsError, NotGrantedError } from '../errors.js';
-import type { Lease } from '../lease/lease.js';
+import { type Lease, markSelfReporting } from '../lease/lease.js';
 import { pauseBeforeRetry } from './members.js';
 import { shardNumber, shardsName } from './names.js';
 import { type Failures, runWork } from './work.js';
@@ -95,6 +95,7 @@ export class Shards {
     if (shard >= this.#worker.shards || claim.signal.aborted) return;
     this.#waiting.delete(claim);
     this.#held.set(claim, shard);
+    markSelfReporting(lease);
     follow(lease.signal, claim);
     this.#fill();
     // A lost shard may come back while its earlier work is still stopping.
