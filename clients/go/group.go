@@ -148,7 +148,7 @@ func (w *worker) join(ctx context.Context) error {
 		defer close(attended)
 		w.attend(ctx)
 	}()
-	health := &health{worker: w}
+	health := &workHealth{worker: w}
 	lead := func(ctx context.Context, member *Lease) error {
 		w.serveAsMember(ctx, health, member)
 		return nil
@@ -165,7 +165,7 @@ func (w *worker) join(ctx context.Context) error {
 }
 
 // serveAsMember holds the worker's share of the shards until ctx ends or the worker gives way.
-func (w *worker) serveAsMember(ctx context.Context, health *health, member *Lease) {
+func (w *worker) serveAsMember(ctx context.Context, health *workHealth, member *Lease) {
 	ctx, leave := context.WithCancel(ctx)
 	shards := newShards(ctx, w)
 	shards.unfinished.Add(1)

@@ -13,8 +13,8 @@ const (
 	minRest, maxRest = 8, 64
 )
 
-// health makes a worker whose work keeps failing give way, but only to a member that does better.
-type health struct {
+// workHealth makes a worker whose work keeps failing give way, but only to a member that does better.
+type workHealth struct {
 	*worker
 	lastRest time.Duration
 	// restEnd is the planned end of the last rest. An early return does not allow an early next rest.
@@ -24,7 +24,7 @@ type health struct {
 func (w *worker) failingPrefix() string { return w.name + "/failing/" }
 
 // watch returns when the worker must give way, or when ctx ends.
-func (h *health) watch(ctx context.Context, shards *shards) {
+func (h *workHealth) watch(ctx context.Context, shards *shards) {
 	var mark *Lease
 	defer func() { discard(mark) }()
 	var aloneSince time.Time
@@ -50,7 +50,7 @@ func (h *health) watch(ctx context.Context, shards *shards) {
 }
 
 // rest stays out of the group until the rest is over, no healthy member is left, or ctx ends.
-func (h *health) rest(ctx context.Context) {
+func (h *workHealth) rest(ctx context.Context) {
 	if longest := maxRest * h.period(); time.Since(h.restEnd) < h.RebalanceDelay+longest {
 		h.lastRest = min(2*h.lastRest, longest)
 	} else {
@@ -67,7 +67,7 @@ func (h *health) rest(ctx context.Context) {
 }
 
 // hasHealthyMember is false after an error. In doubt, a worker belongs in its group.
-func (h *health) hasHealthyMember(ctx context.Context) bool {
+func (h *workHealth) hasHealthyMember(ctx context.Context) bool {
 	marks, err := h.client.List(ctx, h.failingPrefix())
 	if err != nil {
 		return false
@@ -82,7 +82,7 @@ func (h *health) hasHealthyMember(ctx context.Context) bool {
 	return slices.ContainsFunc(members, func(member *LeaseInfo) bool { return !failing[member.Metadata["member"]] })
 }
 
-func (h *health) nextCheck(ctx context.Context) bool {
+func (h *workHealth) nextCheck(ctx context.Context) bool {
 	sleep(ctx, h.period()/checksPerPeriod)
 	return ctx.Err() == nil
 }
