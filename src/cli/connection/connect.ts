@@ -1,11 +1,14 @@
 import type { Call } from '../../base/api.js';
+import { UnreachableError } from '../../client/errors.js';
 import { observeSettings } from '../../client/options.js';
 import { createPorts } from '../../client/ports.js';
 import { type BearerOptions, bearerSource } from '../../client/rpc/bearer-source.js';
 import { withBearer } from '../../client/rpc/bearer.js';
+import { CONNECT_MS } from '../../client/rpc/connection.js';
 import { OneCluster } from '../../client/rpc/one-cluster.js';
 import type { OpenCall } from '../../client/rpc/open-call.js';
 import { ReconnectingChannel } from '../../client/rpc/reconnecting-channel.js';
+import type { Transport } from '../../client/rpc/retry.js';
 import type { TlsOptions } from '../../client/rpc/tls-files.js';
 import { securityOf } from '../../client/rpc/tls.js';
 import { openGrpcChannel } from '../../client/rpc/unary-channel.js';
@@ -42,7 +45,7 @@ export function connect(
   return {
     endpoints,
     call: (call) => responseOf(transport.call(call, timeoutMs)),
-    ask: (endpoint, call) => responseOf(transport.once(call, timeoutMs, endpoint)),
+    ask: (endpoint, call) => ask(transport, endpoint, call, timeoutMs),
     observe: (prefix, from) => observe(observePorts, observeSettings(prefix, from === undefined ? {} : { from })),
     close: () => {
       notice.close();
@@ -50,6 +53,27 @@ export function connect(
       transport.close();
     },
   };
+}
+
+/** An attempt waits only a second for its connection, which then continues in the background for the next attempt. */
+async function ask<C extends Call>(
+  transport: Transport,
+  endpoint: string,
+  call: C,
+  timeoutMs: number,
+): Promise<CallResponse<C>> {
+  const endsAt = performance.now() + timeoutMs;
+  for (let leftMs = timeoutMs; ;) {
+    const startedAt = performance.now();
+    try {
+      return await responseOf(transport.once(call, leftMs, endpoint));
+    } catch (error) {
+      leftMs = Math.floor(endsAt - performance.now());
+      const wasNotSent = error instanceof UnreachableError && error.outcome === 'not-done';
+      // A refused connection fails at once, and is final.
+      if (!wasNotSent || leftMs < CONNECT_MS / 2 || performance.now() - startedAt < CONNECT_MS / 2) throw error;
+    }
+  }
 }
 
 async function responseOf<C extends Call>(open: OpenCall<C>): Promise<CallResponse<C>> {

@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, describe, expect, it, vi } from 'vitest';
+import { connect as connectCommand } from '../../../src/cli/connection/connect.js';
 import { connect, type ConnectOptions } from '../../../src/client/index.js';
 import { openPipelineChannel } from '../../../src/client/rpc/pipeline-channel.js';
 import { ReconnectingChannel } from '../../../src/client/rpc/reconnecting-channel.js';
@@ -47,6 +48,16 @@ it('concurrent pipelined calls that time out before the connection is ready are 
   expect(JSON.stringify(server.calls.map(({ message }) => (message as { holder: string }).holder))).not.toMatch(
     'early',
   );
+});
+
+it("a command's call to one node waits for a slow connection", async () => {
+  const endpoint = `slow.test:${portOf((await serve(grantingHandler())).address)}`;
+  resolveWith(() => sleep(1_500, LOOPBACK));
+  const cluster = connectCommand([endpoint], 60_000);
+  cleanUp.push(() => {
+    cluster.close();
+  });
+  expect((await cluster.ask(endpoint, ACQUIRE)).answer.type).toBe('acquire');
 });
 
 it('concurrent calls get through when each connection takes two seconds', async () => {
