@@ -60,6 +60,13 @@ export function firstShare(state: State, name: Domain): Lease | undefined {
   return sharing && state.leases.get(slotDomain(name, Math.min(...sharing.numbers)));
 }
 
+/** Returns all shares of a domain. */
+export function sharesOf(state: State, name: Domain): Lease[] {
+  return [...(state.shared.get(name)?.numbers ?? [])].flatMap(
+    (number) => state.leases.get(slotDomain(name, number)) ?? [],
+  );
+}
+
 /** Returns a lease with the domain and the token that its holder presents to guards. */
 export function asPresented(lease: Lease): Lease {
   return lease.sharedToken === undefined ? lease : { ...lease, domain: nameOf(lease.domain), token: lease.sharedToken };

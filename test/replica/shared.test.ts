@@ -37,6 +37,15 @@ it('readers keep one token until the domain is free, through expiries and restar
   await expectEqualStates(cluster);
 });
 
+it('a shared domain has the time left of its longest share', async () => {
+  const made = await scene();
+  await read(made, { ttlMs: 5_000 });
+  await read(made, { ttlMs: 600_000 });
+  expect(await ask(made, { type: 'get', domain, freshness })).toMatchObject({
+    leftMs: expect.closeTo(600_000, -5) as number,
+  });
+});
+
 it('a handoff grants the readers up to the first writer, and the rest join when it leaves', async () => {
   const made = await heldScene();
   const { cluster, leader, lease, followers } = made;

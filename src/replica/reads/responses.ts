@@ -11,7 +11,7 @@ import type { Domain } from '../../base/ids.js';
 import { MAX_PAGE_SIZE } from '../../base/limits.js';
 import type { ListSemaphoresAnswer, ListSemaphoresCall } from '../../base/semaphores.js';
 import { leaseOf, listNames, listSemaphores, queueOf } from '../../lease/lookup.js';
-import { asPresented, firstShare } from '../../lease/shares.js';
+import { asPresented, firstShare, sharesOf } from '../../lease/shares.js';
 import { commitIndex, isMember, lastIndex, leaderOf, roleName, stableIndex } from '../../raft/view.js';
 import { grantFreezeAlarm, leaseLeftMs } from '../expiry/tracking.js';
 import { historyAlarms, raisedAlarms } from '../health/alarms.js';
@@ -63,11 +63,11 @@ function domainView(context: Context, domain: Domain): DomainView {
   const lease = leaseOf(context.lease, domain);
   // A client that knows no shared leases must not take the domain for free.
   const share = firstShare(context.lease, domain);
-  const held = lease ?? share;
+  const held = lease === undefined ? sharesOf(context.lease, domain) : [lease];
   return {
     domain,
     lease: share === undefined ? lease && leaseView(lease) : leaseView(asPresented(share)),
-    leftMs: held === undefined ? 0 : leaseLeftMs(context, held),
+    leftMs: Math.max(0, ...held.map((each) => leaseLeftMs(context, each))),
     queueLength: queueOf(context.lease, domain).length,
     coolDownLeftMs: coolDownLeftMs(context, domain),
   };
