@@ -1,5 +1,4 @@
 import { assert } from '../base/assert.js';
-import { nextInt } from '../base/random.js';
 import { backoff } from './backoff.js';
 import { configurationFor, currentConfiguration, isListed, isVoter, openConfigurations } from './configuration.js';
 import { becomeLeader } from './leader.js';
@@ -218,8 +217,8 @@ export function onNotMember(raft: Raft, message: NotMember): void {
 
 /**
  * Handles this member's own observation that the leader's process has exited. Leader stickiness ends for both pre-votes
- * and votes, as after a timeout. An early campaign starts after a short random delay: all followers see the exit at the
- * same moment, and would otherwise split the vote.
+ * and votes, as after a timeout. All followers see the exit at about the same moment, so their early campaigns start
+ * one after the other, in the order of the configuration. Random delays could coincide and split the vote.
  */
 export function onPeerDown(raft: Raft, leader: Member, term: number): void {
   if (raft.role.type !== 'follower' || term !== raft.hard.term || raft.leader === undefined) return;
@@ -229,7 +228,15 @@ export function onPeerDown(raft: Raft, leader: Member, term: number): void {
   const rested =
     early.lastAt === undefined || raft.ticks - early.lastAt >= EARLY_CAMPAIGN_GAP * options.electionMaxTicks;
   if (early.term === term || early.dueAt !== undefined || !rested) return;
-  early.dueAt = raft.ticks + nextInt(raft.random, 0, Math.floor(options.electionMinTicks / 4));
+  const survivors = currentConfiguration(raft.configurations).members.filter(
+    ({ voter, key }) => voter && key !== keyOf(leader),
+  );
+  const rank = Math.max(
+    0,
+    survivors.findIndex(({ key }) => key === raft.key),
+  );
+  // Even the first waits, because a follower that has not seen the exit yet would reject its pre-vote.
+  early.dueAt = raft.ticks + Math.floor((options.electionMinTicks * (1 + 2 * rank)) / 8);
 }
 
 /**

@@ -301,14 +301,14 @@ describe('peerDown', () => {
     expect(core.raft.early.dueAt).toBeUndefined();
   });
 
-  it('starts a campaign after a random delay of at most a quarter of the minimum election timeout', () => {
-    const delays = Array.from({ length: 40 }, (_, seed) => {
-      const core = new Core(B, fresh(VOTERS, { hard: { term: 1, vote: A } }), {
+  it('starts the campaigns of the survivors a quarter of the minimum election timeout apart', () => {
+    const delays = [B, C, B, C].map((self, seed) => {
+      const core = new Core(self, fresh(VOTERS, { hard: { term: 1, vote: A } }), {
         seed,
         electionMinTicks: 100,
         electionMaxTicks: 200,
       });
-      core.receive(heartbeat(A, B, 1));
+      core.receive(heartbeat(A, self, 1));
       core.feed(down);
       let ticks = 0;
       while (roleName(core.raft) === 'follower') {
@@ -317,8 +317,7 @@ describe('peerDown', () => {
       }
       return ticks;
     });
-    expect(Math.max(...delays)).toBeLessThanOrEqual(25);
-    expect(new Set(delays).size).toBeGreaterThan(10);
+    expect(delays).toEqual([12, 37, 12, 37]);
   });
 
   it('is cleared by a message from the leader, which also ends the pre-vote', () => {

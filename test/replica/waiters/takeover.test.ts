@@ -105,6 +105,8 @@ describe('a leader that inherits many cool-downs', () => {
     const made = await closed();
     const { cluster } = made;
     const until = cluster.now + COOL_MS;
+    // A follower counts from the moment at which it applies the expiry.
+    await cluster.run(100);
     const { next, leadership } = await successor(made);
     const { lease } = cluster.replica(next).context;
     const last = [...lease.coolDowns.keys()].at(-1);
