@@ -10,6 +10,7 @@ import { catchUp } from './workloads/catch-up.js';
 import { cold } from './workloads/cold.js';
 import { expiry } from './workloads/expiry.js';
 import { failover } from './workloads/failover.js';
+import { outage } from './workloads/outage.js';
 import { group } from './workloads/group.js';
 import { growth } from './workloads/growth.js';
 import { idle } from './workloads/idle.js';
@@ -29,6 +30,7 @@ const WORKLOADS = {
   'open-loop': steady,
   contended: steady,
   failover,
+  outage,
   cold,
   idle,
   startup,

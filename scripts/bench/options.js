@@ -8,6 +8,7 @@ const DEFAULT_WORKLOADS = [
   'open-loop',
   'contended',
   'failover',
+  'outage',
   'cold',
   'idle',
   'startup',
@@ -39,7 +40,7 @@ const TWINS = new Map([
   ['python', 'python-against'],
   ['unary', 'unary-against'],
 ]);
-const DEFAULT_SYSTEMS = [...TWINS.keys(), ...PEERS];
+const DEFAULT_SYSTEMS = [...TWINS.keys(), 'java', ...PEERS];
 const DEFAULT_LOADS = '1x1,64x1,1x256';
 
 const USAGE = `Usage: npm run bench -- [WORKLOAD …] [FLAG …]
@@ -48,7 +49,8 @@ Workloads: ${DEFAULT_WORKLOADS.join(', ')}.
 All of these run by default. million-memory, guards and heap run only when they are named. growth includes watchers.
 
   --systems NAME,…       some of ${DEFAULT_SYSTEMS.join(', ')} (default: all);
-                         fencepost is the TypeScript client, and go, python and unary (stock gRPC) run only in cycles
+                         fencepost is the TypeScript client; go and python run in cycles and outage,
+                         unary (stock gRPC) only in cycles, and java only in outage
   --against REF|DIR      also measure the nodes and clients of a release, a commit or a built directory;
                          --systems may limit that to some of ${[...TWINS.values()].join(', ')}
   --runs N               runs of every workload (default: 5, and fewer for the expensive ones)
@@ -121,7 +123,7 @@ export function optionsOrExit() {
  * @param {string | undefined} against
  */
 function chooseSystems(names, against) {
-  const known = [...TWINS, PEERS].flat();
+  const known = [...TWINS, 'java', PEERS].flat();
   const namedTwin = [...TWINS.values()].find((twin) => names.includes(twin));
   if (namedTwin !== undefined && against === undefined) throw new Error(`the system ${namedTwin} needs --against`);
   if (namedTwin !== undefined || against === undefined) return choose('system', names, known);

@@ -14,7 +14,7 @@ const parse = (line: string): Options => parseOptions(line.split(' '));
 
 test('a run without arguments measures every system but another build', () => {
   expect(parseOptions([])).toMatchObject({
-    systems: ['fencepost', 'go', 'python', 'unary', 'etcd', 'zookeeper', 'redis'],
+    systems: ['fencepost', 'go', 'python', 'unary', 'java', 'etcd', 'zookeeper', 'redis'],
     loads: [
       { clients: 1, inFlight: 1 },
       { clients: 64, inFlight: 1 },

@@ -6,12 +6,13 @@ import { killProcess, startProcess } from '../processes.js';
 
 /**
  * The commands that only the Go driver has.
- * @typedef {object} WatchCommands
+ * @typedef {object} GoCommands
  * @property {(target: { address: string, watchers: number }) => void} watch
  * @property {(expected: { events: number }) => void} awaitEvents
+ * @property {(target: { endpoints: string[][] }) => void} lockEtcd
  */
 
-/** @typedef {import('./child.js').Commands & WatchCommands} Commands */
+/** @typedef {import('./child.js').Commands & GoCommands} Commands */
 
 /** No command takes this long unless a client hangs. */
 const COMMAND_LIMIT_MS = 300_000;

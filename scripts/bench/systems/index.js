@@ -16,7 +16,7 @@ import { zookeeper } from './zookeeper.js';
  * @property {System[]} peers the installed ones of etcd, ZooKeeper and Redis
  */
 
-const WORKLOADS_WITH_PEERS = ['cycles', 'open-loop', 'contended', 'failover', 'cold', 'idle'];
+const WORKLOADS_WITH_PEERS = ['cycles', 'open-loop', 'contended', 'failover', 'outage', 'cold', 'idle'];
 
 const DRIVERS = {
   go: (/** @type {string} */ build) => goDriver('go', build),

@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"sync"
+	"time"
 
 	etcd "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
@@ -26,6 +27,22 @@ func openEtcd(endpoints []string) (recipe, error) {
 	}
 	locks := &etcdLocks{client: client, lease: session.Lease()}
 	return recipe{locks.acquire, locks.queue, func() error { return errors.Join(session.Close(), client.Close()) }}, nil
+}
+
+// lockEtcd waits for concurrency.Mutex with default options, and tries again after an error.
+func lockEtcd(endpoints []string) error {
+	client, err := etcd.New(etcd.Config{Endpoints: endpoints, Logger: zap.NewNop()})
+	if err != nil {
+		return err
+	}
+	session, err := concurrency.NewSession(client)
+	if err != nil {
+		return err
+	}
+	for concurrency.NewMutex(session, "outage").Lock(ctx) != nil {
+		time.Sleep(10 * time.Millisecond)
+	}
+	return nil
 }
 
 type etcdLocks struct {

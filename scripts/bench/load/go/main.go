@@ -81,6 +81,8 @@ func (p *process) run(command string, arg argument) (result any, err error) {
 		return openLoop(p.clients[0], arg)
 	case "failover":
 		return failover(p.clients[0], arg.LeaderPid)
+	case "lockEtcd":
+		return nil, lockEtcd(arg.Endpoints[0])
 	case "watch":
 		p.watchers = make([]*watcher, arg.Watchers)
 		return nil, concurrently(len(p.watchers), func(at int) (err error) {

@@ -1,0 +1,174 @@
+/**
+ * The workload `outage`: the time from a fault of the leader to the grant of a queued waiter. Each client has default
+ * options and all endpoints. The holder releases through a follower, as soon as the cluster lets it.
+ */
+import { randomUUID } from 'node:crypto';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { startTestCluster } from '../../../dist/testing/index.js';
+import { root } from '../../prepare.js';
+import { importTestModule } from '../builds.js';
+import { Load } from '../load/load.js';
+import { until } from '../processes.js';
+import { etcd } from '../systems/etcd.js';
+import { orSkip } from '../systems/index.js';
+
+const FAULTS = /** @type {const} */ (['killed', 'partitioned', 'frozen']);
+/** A waiter that has no grant after this time counts with it. */
+const LIMIT_MS = 15_000;
+const DEFAULT_TTL_MS = 15_000;
+
+/** @typedef {(typeof FAULTS)[number]} Fault */
+/** @typedef {{ name: string, command: string[] }} Program an adapter of the conformance suite */
+/** @typedef {{ name: string, granted: Promise<unknown>, release: () => Promise<unknown> }} Waiter */
+
+/** @param {import('../session.js').Session} session */
+export async function outage(session) {
+  /** @type {AsyncDisposable[]} */
+  const built = [];
+  const programs = await buildPrograms(session.options.systems, built);
+  const peers = session.systems.peers.filter(({ name }) => name === 'etcd');
+  const turns = FAULTS.flatMap((fault) => [
+    { name: `fencepost, ${fault}`, fault, measure: () => inFencepost(programs, fault) },
+    ...peers.map(({ driver }) => ({ name: `etcd, ${fault}`, fault, measure: () => inEtcd(driver, fault) })),
+  ]);
+  await session.alternate(turns, async ({ fault, measure }, run) => {
+    for (const { name, ms } of await measure())
+      session.results.add({ table: 'outage', load: fault, system: name }, run, { ms });
+  });
+  for (const each of built) await each[Symbol.asyncDispose]();
+}
+
+/**
+ * @param {readonly string[]} systems
+ * @param {AsyncDisposable[]} built gets what must be removed afterwards
+ * @returns {Promise<Program[]>}
+ */
+async function buildPrograms(systems, built) {
+  const keep = (/** @type {any} */ result) => (built.push(result), result);
+  const builders = {
+    fencepost: async () => [process.execPath, join(root, 'test/process/conformance/typescript-adapter.mjs'), root],
+    go: async () => [keep(await (await importTestModule('process/go/toolchain.ts')).buildAdapter()).path],
+    python: async () => [
+      keep(await (await importTestModule('process/python/environment.ts')).installedWheel()).python,
+      join(root, 'clients/python/tests/conformance_adapter.py'),
+    ],
+    java: async () => (await importTestModule('process/java/toolchain.ts')).javaAdapter(),
+  };
+  const programs = [];
+  for (const [name, build] of Object.entries(builders)) {
+    const command = systems.includes(name) ? await orSkip(name, build) : undefined;
+    if (command !== undefined) programs.push({ name, command });
+  }
+  return programs;
+}
+
+/**
+ * @param {readonly Program[]} programs
+ * @param {Fault} fault
+ */
+async function inFencepost(programs, fault) {
+  const { Adapter, granted } = await importTestModule('process/conformance/adapter.ts');
+  const cluster = await startTestCluster();
+  /** @type {AsyncDisposable[]} */
+  const adapters = [];
+  let [follower] = cluster.apiEndpoints;
+  const call = (/** @type {string} */ method, /** @type {object} */ body) =>
+    post(`${follower}/fencepost.v1.LeaseService/${method}`, body);
+  try {
+    const waiters = [];
+    for (const { name: domain, command } of programs) {
+      const adapter = await Adapter.start(command, domain === 'go' ? cluster.apiEndpoints : cluster.endpoints, {});
+      adapters.push(adapter);
+      // A client finds the leader within its first calls.
+      for (let cycle = 0; cycle < 5; cycle++) await adapter.release(await adapter.hold(domain, DEFAULT_TTL_MS));
+      const { token } = (await call('Acquire', { domain, holder: 'bench', ttlMs: 600_000, requestId: randomUUID() }))
+        .granted;
+      const pending = granted(adapter.send('acquire', { domain, ttlMs: DEFAULT_TTL_MS, waitMs: 600_000 }));
+      pending.catch(() => undefined);
+      waiters.push({ name: domain, granted: pending, release: () => call('Release', { lease: { domain, token } }) });
+    }
+    await settle();
+    const leader = await cluster.leader();
+    follower = cluster.apiEndpoints.find((_, at) => cluster.ids[at] !== leader);
+    const faults = {
+      killed: () => cluster.kill(leader),
+      partitioned: () => cluster.partition([leader]),
+      frozen: () => cluster.pause(leader),
+    };
+    return await timeGrants(waiters, faults[fault]);
+  } finally {
+    for (const each of [...adapters, cluster]) await each[Symbol.asyncDispose]();
+  }
+}
+
+/**
+ * @param {import('../load/drivers.js').Driver} driver
+ * @param {Fault} fault
+ */
+async function inEtcd(driver, fault) {
+  const cluster = await etcd.startBehindProxies();
+  const load = new Load(driver);
+  try {
+    const leader = await cluster.leader();
+    const kv = `${cluster.servers.find((server) => server !== leader)?.address}/v3/kv`;
+    const key = btoa('outage/holder');
+    await post(`${kv}/put`, { key });
+    const granted = load.run('lockEtcd', { endpoints: [cluster.servers.map(({ address }) => address)] });
+    granted.catch(() => undefined);
+    const range = { key: btoa('outage/'), range_end: btoa('outage0') };
+    await until('the waiter', async () => (await post(`${kv}/range`, range)).count === '2');
+    await settle();
+    const inject = () =>
+      fault === 'partitioned' ? cluster.isolate(leader) : leader.child.kill(fault === 'killed' ? 'SIGKILL' : 'SIGSTOP');
+    return await timeGrants([{ name: 'etcd', granted, release: () => post(`${kv}/deleterange`, { key }) }], inject);
+  } finally {
+    await load.kill();
+    await cluster.stop();
+  }
+}
+
+/** The fault must meet the clients' timers at any phase. */
+function settle() {
+  return sleep(1_000 + 2_000 * Math.random());
+}
+
+/**
+ * @param {readonly Waiter[]} waiters
+ * @param {() => unknown} inject
+ */
+async function timeGrants(waiters, inject) {
+  const start = performance.now();
+  await inject();
+  return Promise.all(
+    waiters.map(async ({ name, granted, release }) => {
+      // A follower may lose a call that it forwards to the failed leader.
+      const attempt = () =>
+        release().then(
+          () => clearInterval(timer),
+          () => undefined,
+        );
+      const timer = setInterval(attempt, 100);
+      void attempt();
+      await Promise.race([granted, sleep(LIMIT_MS, undefined, { ref: false })]).finally(() => clearInterval(timer));
+      return { name, ms: Math.min(performance.now() - start, LIMIT_MS) };
+    }),
+  );
+}
+
+/**
+ * @param {string} target
+ * @param {object} body
+ * @returns {Promise<any>}
+ */
+async function post(target, body) {
+  const headers = { 'content-type': 'application/json' };
+  const response = await fetch(`http://${target}`, {
+    method: 'POST',
+    headers,
+    body: JSON.stringify(body),
+    signal: AbortSignal.timeout(5_000),
+  });
+  if (!response.ok) throw new Error(await response.text());
+  return response.json();
+}
