@@ -9,6 +9,8 @@ import { scene } from '../replica/waiters/kit.js';
 import { START_UNIX_MS } from '../support/memory-cluster.js';
 
 afterEach(() => {
+  // Restoring a spy on a fake timer later would install that fake again.
+  vi.restoreAllMocks();
   vi.useRealTimers();
 });
 
