@@ -18,6 +18,8 @@ const FAULTS = /** @type {const} */ (['killed', 'partitioned', 'frozen']);
 const LIMIT_MS = 15_000;
 const DEFAULT_TTL_MS = 15_000;
 
+const base64 = (/** @type {string} */ text) => Buffer.from(text).toString('base64');
+
 /** @typedef {(typeof FAULTS)[number]} Fault */
 /** @typedef {{ name: string, command: string[] }} Program an adapter of the conformance suite */
 /** @typedef {{ name: string, granted: Promise<unknown>, release: () => Promise<unknown> }} Waiter */
@@ -112,11 +114,11 @@ async function inEtcd(driver, fault) {
   try {
     const leader = await cluster.leader();
     const kv = `${cluster.servers.find((server) => server !== leader)?.address}/v3/kv`;
-    const key = btoa('outage/holder');
+    const key = base64('outage/holder');
     await post(`${kv}/put`, { key });
     const granted = load.run('lockEtcd', { endpoints: [cluster.servers.map(({ address }) => address)] });
     granted.catch(() => undefined);
-    const range = { key: btoa('outage/'), range_end: btoa('outage0') };
+    const range = { key: base64('outage/'), range_end: base64('outage0') };
     await until('the waiter', async () => (await post(`${kv}/range`, range)).count === '2');
     await settle();
     const inject = () =>

@@ -3,7 +3,8 @@ import { once } from 'node:events';
 import { type Client, createClient } from '../../../src/client/client.js';
 import type { GroupOptions, Lease, ShardWork } from '../../../src/client/index.js';
 import type { OpenWatch, WatchListener } from '../../../src/client/watch/channel.js';
-import { type ClusterCall, MemoryCluster } from '../../support/memory-cluster.js';
+import type { ClusterCall } from '../../support/cluster-node.js';
+import { MemoryCluster } from '../../support/memory-cluster.js';
 import { errorReply, FakeNet, FakeTime, REFUSED, successReply } from '../world.js';
 
 export const TTL_MS = 3_000;

@@ -84,7 +84,8 @@ export async function failingWorkers(seed: number, other = createClient): Promis
 export async function churn(seed: number, other = createClient): Promise<void> {
   const { int, workers, joinAny, takeAny, run, expectSettled } = await start(seed, other);
   for (let event = 0; event < 20; event++) {
-    if (workers.length < 2 || int(0, 1) === 0) workers.push(joinAny());
+    const joins = workers.length < 2 || int(0, 1) === 0;
+    if (joins) workers.push(joinAny());
     else if (int(0, 1) === 0) takeAny()?.crash();
     else takeAny()?.quit.abort();
     await run(int(0, 1_000));
