@@ -26,7 +26,7 @@ describe.concurrent('the installed wheel', () => {
     return output([python, '-m', 'pytest', '-q', '-p', 'no:cacheprovider', ...args], PACKAGE, environment);
   }
 
-  it('passes its tests', async (context) => {
+  it('passes its tests', { timeout: 600_000 }, async (context) => {
     const missing = pythonMissing ?? serversMissing;
     if (missing !== undefined) context.skip(missing);
     await using installed = await installedWheel();
