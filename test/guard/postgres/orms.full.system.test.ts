@@ -6,11 +6,13 @@ import ts from 'typescript';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { postgresFence } from '../../../src/guard/postgres/index.js';
 import { fence as command } from '../../cli/fence/support.js';
+import { releasedFiles } from '../../compat/history.js';
+import { RELEASES } from '../../compat/releases.js';
 import { execute } from '../../process/harness/child.js';
 import { IpcChild } from '../../process/harness/ipc-child.js';
 import { PGBOUNCER, PgBouncer } from '../../servers/pgbouncer.js';
 import { type Pool, POSTGRES, PostgresServer } from '../../servers/postgres.js';
-import { UserProject } from '../../support/snippets.js';
+import { blocksIn, UserProject } from '../../support/snippets.js';
 import { until } from '../../support/until.js';
 
 const NPM = resolve('test/servers/node_modules');
@@ -161,6 +163,11 @@ describe.skipIf(newer?.bin === undefined || !PGBOUNCER.isHere)(
         });
       expect(await command(`${/migrate --grant .*/.exec(PAGE)?.[0]} --at ${pooler.url()}`)).toMatchObject({ code: 0 });
       expect(await run(WITH_LEASE.replace(/\['127.*?\]/, JSON.stringify(cluster.endpoints)))).toBe('');
+      for (const release of RELEASES.slice(1)) {
+        const [page = ''] = (await releasedFiles(release, 'docs/guards/orms.md')).values();
+        const step = blocksIn(page, 'ts').find((code) => code.includes('withLease')) ?? '';
+        expect(await run(DRIZZLE + step.replace(/\['127.*?\]/, JSON.stringify(cluster.endpoints)))).toBe('applied\n');
+      }
       expect(await run(WITH_ADVANCE)).toBe('stale\n');
       const outside = WITH_LEASE.replace(/\['127.*?\]/, JSON.stringify(cluster.endpoints)).replace(
         'tx.update(stock).set({ qty: 9 })',

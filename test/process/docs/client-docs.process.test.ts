@@ -51,9 +51,8 @@ const lease = JSON.parse(text, (_, value) => value?.digits === undefined ? value
 console.log((await memoryFence({}).open(lease)).status, await client.release(lease.domain, lease.token));
 await client.close();`;
 
-/** Pages whose current blocks run in other tests: those of each client, of the HTTP API, of the ORMs and of etcd. */
+/** Pages whose current blocks run in other tests: those of the HTTP API, of the ORMs and of etcd. */
 const RUN_ELSEWHERE: Readonly<Record<string, string>> = {
-  'clients/python/README.md': 'python',
   'docs/http-api.md': 'sh',
   'docs/guards/orms.md': 'ts',
   'docs/guards/mysql-orms.md': 'ts',
@@ -86,7 +85,8 @@ describe('programs of earlier releases', () => {
         expect(released, page).not.toEqual([]);
         const advice = `${page} changed these blocks: make the page's test run their released text too`;
         expect(
-          released.filter((code) => !current.includes(code)),
+          // The test of the ORM recipes runs the released text of the step that uses `open`.
+          released.filter((code) => !current.includes(code) && !code.includes('opened.value.run((tx) => tx.update')),
           advice,
         ).toEqual([]);
       }

@@ -3,6 +3,9 @@ import { cp, mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { releasedFiles } from '../../compat/history.js';
+import { RELEASES } from '../../compat/releases.js';
+import { blocksIn } from '../../support/snippets.js';
 import { installedWheel, output, PACKAGE, pythonMissing, pythonWith } from './environment.js';
 import { serversMissing, startServers } from './servers.js';
 
@@ -35,6 +38,25 @@ describe.concurrent('the installed wheel', () => {
     expect(typed).toContain('/venv/lib/');
     expect(await readFile(typed, 'utf8')).toBe('');
     expect(await pytest(installed.python, '--ignore=tests/test_servers.py')).toMatch(PASSED);
+  });
+
+  it('runs the examples of each release', { tags: ['full'], concurrent: false }, async (context) => {
+    const missing = pythonMissing ?? serversMissing;
+    if (missing !== undefined) context.skip(missing);
+    await using installed = await installedWheel();
+    const pages = await Promise.all(
+      RELEASES.slice(1).map((release) => releasedFiles(release, 'clients/python/README.md')),
+    );
+    const current = await readFile(join(PACKAGE, 'README.md'), 'utf8');
+    const changed = pages
+      .flatMap((page) => blocksIn([...page.values()].join(''), 'python'))
+      .filter((code) => !current.includes(code));
+    const environment = {
+      TEST_SERVERS: await (servers ??= startServers(started)),
+      BLOCKS: JSON.stringify([...new Set(changed)]),
+    };
+    const command = [installed.python, '-m', 'pytest', '-q', '-p', 'no:cacheprovider', 'tests/released_examples.py'];
+    expect(await output(command, PACKAGE, environment)).toMatch(PASSED);
   });
 
   it('passes the tests without a database on the oldest dependencies', { tags: ['full'] }, async (context) => {
