@@ -20,6 +20,7 @@ def test_block(code, tmp_path):
     # One block starts its own cluster, and a fence accepts only one.
     with psycopg.connect("postgresql://{user}@{host}:{port}/{database}".format(**SERVERS["postgres"])) as db:
         db.execute("delete from fencing.fence")
+        db.execute("create table if not exists stock (sku text, qty integer)")
     (tmp_path / "program.py").write_text(code)
     runner = ["-m", "pytest", "-q"] if "def test_" in code else []
     subprocess.run([sys.executable, *runner, "program.py"], cwd=tmp_path, env=environment, check=True, timeout=LIMIT)
