@@ -47,6 +47,12 @@ def test_failed_work_restarts_and_stuck_work_loses_its_shard(client, domain):
     assert [(type(error), shard) for error, shard in errors] == [(KeyError, 0), (TimeoutError, 0)]
 
 
+def test_work_that_returns_after_the_abort_is_not_early(client, domain, caplog):
+    abort = threading.Event()
+    client.group(domain, lambda *_: abort.set(), shards=1, abort=abort)
+    assert not [each for each in caplog.messages if domain in each]
+
+
 def test_an_error_of_on_error_ends_the_worker(client, domain):
     with pytest.raises(KeyError):
         client.group(domain, lambda *_: 1 / 0, shards=3, on_error=lambda *_: {}[0])

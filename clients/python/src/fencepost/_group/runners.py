@@ -71,6 +71,7 @@ class _Runner(Worker, Generic[Handle]):
 
 class ThreadRunner(_Runner[threading.Event]):
     def run(self, abort: threading.Event | None) -> None:
+        self.abort = abort
         self.leaving = abort is not None and abort.is_set()
         try:
             for duration in self._waits():

@@ -157,7 +157,8 @@ def _start_work(worker: Worker, shard: int, holding: Holding, stop: Claim) -> as
     returned: asyncio.Future[bool] = asyncio.get_running_loop().create_future()
 
     def must_stop() -> bool:
-        return stop.done() or worker.leaving or not holding.remaining()
+        aborted = worker.abort is not None and worker.abort.is_set()
+        return stop.done() or worker.leaving or aborted or not holding.remaining()
 
     @on_this_loop
     def done(error: BaseException | None) -> None:

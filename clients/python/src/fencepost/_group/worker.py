@@ -9,6 +9,7 @@ import asyncio
 import inspect
 import logging
 import math
+import threading
 import uuid
 from collections import deque
 from collections.abc import Callable, Mapping
@@ -68,6 +69,8 @@ class Worker(abc.ABC):
             raise InvalidOptionsError("on_error must be a function of (error, shard) that is not async.")
         self._warnings = WaitWarnings(f"the group {name}")
         self.leaving = False
+        self.abort: threading.Event | None = None
+        """The caller polls this event, so the work may see it before `leaving` is set."""
         self.failure: BaseException | None = None
         self.step: asyncio.Task[None] | None = None
         """The part of the protocol that a leave cancels."""
