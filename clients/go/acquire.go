@@ -116,6 +116,7 @@ func (a *acquisition) request(ctx context.Context) (lease *Lease, again bool, er
 		Holder:       a.transport.holder,
 		TTLMs:        toMillis(a.options.TTL),
 		WaitMs:       toMillis(min(max(a.waitLeft(), 0), day)),
+		WaitForever:  a.waitLeft() > day,
 		Metadata:     a.options.Metadata,
 		CoolDownMs:   toMillis(a.options.CoolDown),
 		Slots:        uint32(a.options.Slots),
@@ -143,6 +144,13 @@ func (a *acquisition) request(ctx context.Context) (lease *Lease, again bool, er
 		if err != nil {
 			failure := callError(err)
 			live = live || failure.OutcomeUnknown
+			// A node of an older release rejects the field in JSON.
+			if request.WaitForever && strings.Contains(failure.Message, "waitForever") {
+				older := *request
+				older.WaitForever = false
+				request, r.request = &older, &older
+				continue
+			}
 			// A queue position survives a failover, so the same id is retried until the wait ends.
 			if a.waitsAfter(ctx, err) {
 				continue
@@ -156,7 +164,7 @@ func (a *acquisition) request(ctx context.Context) (lease *Lease, again bool, er
 			return a.accept(ctx, request, got)
 		case body.Queued != nil:
 			live, poll, r.lane = true, longPoll, polls
-			// The cluster ends the wait with wait_over, unless a failover has extended it.
+			// The cluster ends the wait with wait_over, unless WaitForever or a failover has extended it.
 			if a.waitLeft() <= 0 {
 				return nil, false, &NotGrantedError{Domain: a.domain, Reason: "wait_over", Current: infoOf(body.Queued.Current, body.Header)}
 			}
@@ -165,7 +173,7 @@ func (a *acquisition) request(ctx context.Context) (lease *Lease, again bool, er
 			// After wait_over the cluster has recorded the id as ended, so no copy of the call can be granted.
 			waitOver := reasonOf(body.NotGranted.Reason) == "wait_over"
 			live = !waitOver && (live || got.earlierUnknown)
-			// The cluster limits the wait of one id to a day.
+			// A node of an older release limits the wait of one id to a day.
 			return nil, waitOver && request.WaitMs == toMillis(day) && a.waitLeft() > 0, rejection
 		case body.Ended != nil:
 			live = false

@@ -16,7 +16,7 @@ type Options struct {
 	// default is 15 s.
 	TTL time.Duration
 	// Wait is how long to wait in the domain's queue: 0, at least 1 ms, or [Forever]. An acquire takes at most Wait plus
-	// [Config.CallTimeout]. A longer wait than 24 h joins the end of the queue again once a day.
+	// [Config.CallTimeout].
 	Wait time.Duration
 	// CoolDown is how long the domain stays unavailable if this lease expires, up to 10 min.
 	CoolDown time.Duration

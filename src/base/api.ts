@@ -86,6 +86,8 @@ export interface AcquireCall extends LeaseOptions {
   readonly ttlMs: number;
   /** The total time that the request may spend in the queue. With 0 the request is never queued. */
   readonly waitMs: number;
+  /** Keeps a queued request beyond `waitMs`. It is not replicated: each leader learns it from the long polls. */
+  readonly waitForever?: boolean;
   readonly metadata: Metadata;
   /** How long the domain stays closed if this lease expires. */
   readonly coolDownMs: number;

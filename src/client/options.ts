@@ -73,7 +73,7 @@ export interface AcquireOptions {
   readonly ttlMs?: number;
   /**
    * How long to wait in the domain's FIFO queue, in milliseconds, from 0 to 86 400 000, or `Infinity`. Default:
-   * 0 (no wait). An endless wait joins the queue again once a day.
+   * 0 (no wait).
    *
    * A client that cannot reach the cluster keeps its queue position for five seconds. An acquire never takes longer
    * than `waitMs` plus `callTimeoutMs`.

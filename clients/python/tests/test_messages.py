@@ -41,6 +41,7 @@ def test_a_wait_repeats_a_warning_only_after_a_minute(node, scripted, suspend, c
 
     node.script["Acquire"] = failing
     scripted.acquire("warned", ttl=86_400, wait=math.inf)
+    assert all(request.wait_forever for request in node.received["Acquire"])
     assert len([each for each in caplog.messages if "warned" in each and "NO_LEADER" in each]) == 2
 
 

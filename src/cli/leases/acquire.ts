@@ -85,8 +85,9 @@ async function request(
   });
   try {
     let { waitMs } = args;
+    const waitForever = waitMs === Infinity;
     const ask = async (): Promise<AcquireAnswer['outcome']> => {
-      const call = cluster.call({ ...args, type: 'acquire', waitMs, requestId, seenRevision });
+      const call = cluster.call({ ...args, type: 'acquire', waitMs, waitForever, requestId, seenRevision });
       // A grant that is being withdrawn must not be printed. The withdrawal ends the process.
       return (await call.finally(() => withdrawal)).answer.outcome;
     };
@@ -107,7 +108,7 @@ async function request(
         throw ignoredOptionError(ignored, outcome.lease);
       }
     }
-    if (args.waitMs === Infinity && outcome.type === 'notGranted' && outcome.reason === 'wait_over') return undefined;
+    if (waitForever && outcome.type === 'notGranted' && outcome.reason === 'wait_over') return undefined;
     if (format !== 'token') return show(requestId, outcome, seenRevision, format === 'json', io);
     if (outcome.type !== 'granted') {
       // A script that captures the token must not capture an explanation.

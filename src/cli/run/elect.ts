@@ -144,7 +144,7 @@ function retryReporter({ say }: Session): (error: FencepostError) => void {
   let last = '';
   return (error) => {
     const cause = error instanceof NotGrantedError ? error.reason : error.code;
-    // A candidate's request times out once a day, which is routine.
+    // A node of an older release ends each wait after a day, which is routine.
     if (cause !== last && cause !== 'wait_over') say(`Still campaigning after ${error.code}: ${error.message}`);
     last = cause;
   };

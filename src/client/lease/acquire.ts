@@ -95,8 +95,9 @@ export async function acquire(ports: AcquirePorts, acquisition: Acquisition): Pr
       seenRevision: seen > seenRevision ? seen : seenRevision,
       waitMs: Math.min(MAX_WAIT_MS, Math.ceil(Math.max(0, settings.waitMs - waitedMs()))),
     });
-    // The cluster limits the wait of one request id.
-    if (attempt.type === 'notGranted' && attempt.reason === 'wait_over' && settings.waitMs === Infinity) continue;
+    // A node of an older release limits the wait of one request id. A campaign reports that, and retries by itself.
+    const waitsOn = settings.waitMs === Infinity && acquisition.retrying === undefined;
+    if (attempt.type === 'notGranted' && attempt.reason === 'wait_over' && waitsOn) continue;
     if (attempt.type === 'notGranted') return withWaitOverReason(attempt, settings.waitMs, waitedMs());
     if (attempt.type !== 'again') return attempt;
     if (ports.timeline.monotonicMs() >= endsAtMs) throw attempt.error;
@@ -213,10 +214,11 @@ async function acquireWithId(
 function callOf({ holder }: AcquirePorts, settings: Acquisition['settings'], request: RequestIdentity): AcquireCall {
   const { domain, ttlMs, metadata, coolDownMs, slots } = settings;
   const { requestId, seenRevision, waitMs } = request;
-  return withOptions(
+  const call: AcquireCall = withOptions(
     { type: 'acquire', domain, holder, ttlMs, metadata, coolDownMs, slots, requestId, seenRevision, waitMs },
     settings,
   );
+  return settings.waitMs === Infinity ? { ...call, waitForever: true } : call;
 }
 
 /** The result when the request is still queued at the client's own deadline. */

@@ -1,6 +1,5 @@
 /** Leader election among clients: campaign, lead while the lease is held, and campaign again after a loss. */
 import { isError } from '../../base/is-error.js';
-import { MAX_WAIT_MS } from '../../base/limits.js';
 import { follow, onAbort } from '../abort.js';
 import { FencepostError } from '../errors.js';
 import { type AcquireOptions, warnOfGenerator } from '../options.js';
@@ -49,7 +48,7 @@ export async function elect<T>(ports: ElectPorts, options: ElectOptions, lead: L
     for (;;) {
       ports.close.throwIfAborted();
       if (signal?.aborted === true) return undefined;
-      const lease = await campaign(ports, { ...acquireOptions, waitMs: MAX_WAIT_MS }, quit, onRetry);
+      const lease = await campaign(ports, { ...acquireOptions, waitMs: Infinity }, quit, onRetry);
       const term = lease === undefined ? undefined : await leadOnce(ports, lease, quit.signal, lead);
       if (term !== undefined) return term.value;
     }

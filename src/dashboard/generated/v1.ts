@@ -252,6 +252,7 @@ export interface AcquireRequest {
   readonly seenRevision?: string;
   readonly minHoldMs?: number;
   readonly shared?: boolean;
+  readonly waitForever?: boolean;
 }
 
 export interface AcquireResponse {

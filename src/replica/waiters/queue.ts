@@ -52,6 +52,7 @@ export function startLongPoll(context: Context, leadership: Leadership, request:
   const trackedWaiter = trackedWaiterOf(context, leadership, waiter);
   if (trackedWaiter.offered === request) trackedWaiter.offered = undefined;
   trackedWaiter.calls.add(request);
+  if (request.call.type === 'acquire' && request.call.waitForever === true) trackedWaiter.waitUntil = Infinity;
   reschedule(context, leadership, trackedWaiter);
   offer(context, leadership, waiter.domain);
 }

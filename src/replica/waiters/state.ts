@@ -15,8 +15,8 @@ export interface TrackedWaiter extends Scheduled {
   silentSince: number;
   /** False for an inherited waiter until one of its calls ends at this leader. */
   seen: boolean;
-  /** The time at which its `waitMs` runs out. */
-  readonly waitUntil: number;
+  /** The time at which its `waitMs` runs out, or `Infinity` after a call with `waitForever`. */
+  waitUntil: number;
   /** The long poll that was proposed as an Acquire because the domain is free. */
   offered: LeaderRequest | undefined;
   /** Set while its EndWait is in flight. `timedOut` says that `waitMs` ran out; `waiting` holds the deferred calls. */

@@ -748,6 +748,11 @@ export const OPENAPI: object = {
               'Requests a shared lease: up to 1 000 readers hold the domain together, and exclude every exclusive lease. A reader\nwaits behind an earlier exclusive request. The domain has at most 247 bytes, and slots, cool_down_ms and\nmin_hold_ms must be unset. It needs cluster version 5. A node of an older release ignores this field, so withdraw\na grant that has no `share`.',
             type: 'boolean',
           },
+          waitForever: {
+            description:
+              'Keeps a queued request in its position beyond wait_ms, for as long as its client keeps calling. Set it in every\ncall, with the highest wait_ms: a node of an older release still ends the wait then, and rejects the field in JSON.',
+            type: 'boolean',
+          },
         },
         additionalProperties: false,
       },

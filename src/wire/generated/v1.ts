@@ -1852,6 +1852,7 @@ export interface AcquireRequest {
   readonly seenRevision: runtime.Int64;
   readonly minHoldMs: number;
   readonly shared: boolean;
+  readonly waitForever: boolean;
 }
 
 export const AcquireRequest: runtime.MessageType<AcquireRequest> = {
@@ -1868,6 +1869,7 @@ export const AcquireRequest: runtime.MessageType<AcquireRequest> = {
     { id: 9, name: 'seenRevision', protoName: 'seen_revision', kind: 'int64' },
     { id: 10, name: 'minHoldMs', protoName: 'min_hold_ms', kind: 'uint32' },
     { id: 11, name: 'shared', protoName: 'shared', kind: 'bool' },
+    { id: 12, name: 'waitForever', protoName: 'wait_forever', kind: 'bool', omitDefault: true },
   ],
   read: readAcquireRequest,
   write: writeAcquireRequest,
@@ -1885,6 +1887,7 @@ function readAcquireRequest(from: FieldReader, outer: number): AcquireRequest {
   let $seenRevision: runtime.Int64 = 0;
   let $minHoldMs: number = 0;
   let $shared: boolean = false;
+  let $waitForever: boolean = false;
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
@@ -1921,6 +1924,9 @@ function readAcquireRequest(from: FieldReader, outer: number): AcquireRequest {
       case 11:
         $shared = from.bool();
         break;
+      case 12:
+        $waitForever = from.bool();
+        break;
       default:
         from.skipType(tag & 7);
     }
@@ -1938,6 +1944,7 @@ function readAcquireRequest(from: FieldReader, outer: number): AcquireRequest {
     seenRevision: $seenRevision,
     minHoldMs: $minHoldMs,
     shared: $shared,
+    waitForever: $waitForever,
   };
 }
 
@@ -1959,6 +1966,7 @@ function writeAcquireRequest(to: FieldWriter, message: runtime.Init<AcquireReque
     to.int64(9, message.seenRevision, 'seenRevision');
   if (message.minHoldMs !== undefined && message.minHoldMs !== 0) to.uint32(10, message.minHoldMs, 'minHoldMs');
   if (message.shared !== undefined && message.shared !== false) to.bool(11, message.shared);
+  if (message.waitForever !== undefined && message.waitForever !== false) to.bool(12, message.waitForever);
 }
 
 export interface AcquireResponse {

@@ -138,7 +138,9 @@ function acquire(message: v1.AcquireRequest, limits: TtlLimits, problems: string
     );
   }
   if (message.shared) problems.push(...sharingProblems(message));
-  return withOptions(call, message);
+  if (!message.waitForever) return withOptions(call, message);
+  if (waitMs === 0) problems.push(`wait_forever needs wait_ms; set that to ${MAX_WAIT_MS}`);
+  return withOptions({ ...call, waitForever: true }, message);
 }
 
 function leases(message: v1.RenewRequest, problems: string[]): readonly LeaseRef[] {

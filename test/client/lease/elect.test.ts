@@ -63,7 +63,12 @@ describe('elect', () => {
   test('queues for up to a day, leads, returns the result of lead, and releases the lease', async () => {
     const { time, net, term, elected } = candidate({ metadata: { zone: 'eu' } });
     await time.run(100);
-    expect(net.last('acquire').call).toMatchObject({ waitMs: 86_400_000, ttlMs: TTL, metadata: [['zone', 'eu']] });
+    expect(net.last('acquire').call).toMatchObject({
+      waitMs: 86_400_000,
+      waitForever: true,
+      ttlMs: TTL,
+      metadata: [['zone', 'eu']],
+    });
     await time.run(10 * TTL);
     expect(term(0).lease.isHeld()).toBe(true);
     expect(term(0).stop.aborted).toBe(false);

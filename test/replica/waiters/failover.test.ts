@@ -214,3 +214,19 @@ describe('a leader with long polls for a free domain', () => {
     expect(taken).toEqual(['d#0', 'd#1']);
   });
 });
+
+it('an endless wait keeps its position beyond waitMs under each leader, until its client stops calling', async () => {
+  const { cluster, leader, followers } = await heldScene();
+  const first = await wait(cluster, followers[0], 'w1', { waitMs: 1_000, waitForever: true });
+  await wait(cluster, followers[0], 'w2', { waitMs: 1_000 });
+  await wait(cluster, followers[0], 'w3');
+  await cluster.run(2_000);
+  expect(waiters(cluster)).toEqual(['w1', 'w3']);
+  cluster.kill(leader);
+  await cluster.untilLeader();
+  await cluster.run(6_000);
+  expect(waiters(cluster)).toEqual(['w1', 'w3']);
+  cluster.cancel(first.call);
+  await cluster.run(6_000);
+  expect(waiters(cluster)).toEqual(['w3']);
+});

@@ -147,6 +147,7 @@ type AcquireRequest struct {
 	SeenRevision int64             `json:"seenRevision,omitempty,string"`
 	MinHoldMs    uint32            `json:"minHoldMs,omitempty"`
 	Shared       bool              `json:"shared,omitempty"`
+	WaitForever  bool              `json:"waitForever,omitempty"`
 }
 
 func (m *AcquireRequest) Encode(to *protobuf.Writer) {
@@ -161,6 +162,7 @@ func (m *AcquireRequest) Encode(to *protobuf.Writer) {
 	to.Int64(9, m.SeenRevision)
 	to.Uint32(10, m.MinHoldMs)
 	to.Bool(11, m.Shared)
+	to.Bool(12, m.WaitForever)
 }
 
 func (m *AcquireRequest) Decode(from *protobuf.Reader, end int) {
@@ -188,6 +190,8 @@ func (m *AcquireRequest) Decode(from *protobuf.Reader, end int) {
 			m.MinHoldMs = from.Uint32()
 		case 11<<3 | protobuf.Varint:
 			m.Shared = from.Bool()
+		case 12<<3 | protobuf.Varint:
+			m.WaitForever = from.Bool()
 		default:
 			from.Skip(tag)
 		}

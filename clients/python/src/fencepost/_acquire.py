@@ -108,6 +108,7 @@ class Acquisition:
             holder=self._holder,
             ttl_ms=milliseconds(wanted.ttl),
             wait_ms=math.ceil(1000 * min(max(self._wait_ends_at - _clock.now(), 0), DAY)),
+            wait_forever=wanted.wait == math.inf,
             metadata=wanted.metadata,
             cool_down_ms=milliseconds(wanted.cool_down),
             slots=wanted.slots,
@@ -193,7 +194,7 @@ class Acquisition:
         if isinstance(error, ClusterError) and error.code == "REQUEST_TOO_OLD":
             self._seen_revision = error.revision
             return _clock.now() < self._ends_at
-        # The cluster limits the wait of one request id to a day.
+        # A node of an older release limits the wait of one request id to a day.
         return isinstance(error, NotGrantedError) and error.reason == "wait_over" and self._wanted.wait == math.inf
 
     async def _pause_or_raise(self, error: FencepostError) -> None:

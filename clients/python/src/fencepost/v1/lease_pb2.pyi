@@ -25,7 +25,7 @@ NOT_GRANTED_REASON_UNSPECIFIED: NotGrantedReason
 NOT_GRANTED_REASON_WAIT_OVER: NotGrantedReason
 
 class AcquireRequest(_message.Message):
-    __slots__ = ["cool_down_ms", "domain", "holder", "metadata", "min_hold_ms", "request_id", "seen_revision", "shared", "slots", "ttl_ms", "wait_ms"]
+    __slots__ = ["cool_down_ms", "domain", "holder", "metadata", "min_hold_ms", "request_id", "seen_revision", "shared", "slots", "ttl_ms", "wait_forever", "wait_ms"]
     class MetadataEntry(_message.Message):
         __slots__ = ["key", "value"]
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -43,6 +43,7 @@ class AcquireRequest(_message.Message):
     SHARED_FIELD_NUMBER: _ClassVar[int]
     SLOTS_FIELD_NUMBER: _ClassVar[int]
     TTL_MS_FIELD_NUMBER: _ClassVar[int]
+    WAIT_FOREVER_FIELD_NUMBER: _ClassVar[int]
     WAIT_MS_FIELD_NUMBER: _ClassVar[int]
     cool_down_ms: int
     domain: str
@@ -54,8 +55,9 @@ class AcquireRequest(_message.Message):
     shared: bool
     slots: int
     ttl_ms: int
+    wait_forever: bool
     wait_ms: int
-    def __init__(self, domain: _Optional[str] = ..., request_id: _Optional[str] = ..., holder: _Optional[str] = ..., ttl_ms: _Optional[int] = ..., wait_ms: _Optional[int] = ..., metadata: _Optional[_Mapping[str, str]] = ..., cool_down_ms: _Optional[int] = ..., slots: _Optional[int] = ..., seen_revision: _Optional[int] = ..., min_hold_ms: _Optional[int] = ..., shared: bool = ...) -> None: ...
+    def __init__(self, domain: _Optional[str] = ..., request_id: _Optional[str] = ..., holder: _Optional[str] = ..., ttl_ms: _Optional[int] = ..., wait_ms: _Optional[int] = ..., metadata: _Optional[_Mapping[str, str]] = ..., cool_down_ms: _Optional[int] = ..., slots: _Optional[int] = ..., seen_revision: _Optional[int] = ..., min_hold_ms: _Optional[int] = ..., shared: bool = ..., wait_forever: bool = ...) -> None: ...
 
 class AcquireResponse(_message.Message):
     __slots__ = ["ended", "granted", "header", "not_granted", "queued", "request_id"]

@@ -64,7 +64,7 @@ final class Acquire {
         }
         if (Clock.ms() >= endsAt) throw FencepostException.unreachable(domain + ": no grant arrived in time.");
       } catch (NotGrantedException error) {
-        // The cluster limits the wait of one request id to a day.
+        // A node of an older release limits the wait of one request id to a day.
         if (!error.reason().equals("wait_over") || options.waitMs <= Checks.DAY_MS) throw error;
       } catch (FencepostException error) {
         if (!error.is("REQUEST_TOO_OLD") || Clock.ms() >= endsAt) throw error;
@@ -93,6 +93,7 @@ final class Acquire {
         .setRequestId(UUID.randomUUID().toString())
         .setHolder(settings.holder)
         .setWaitMs((int) Math.min(Math.max(waitEndsAt - Clock.ms(), 0), Checks.DAY_MS))
+        .setWaitForever(options.waitMs > Checks.DAY_MS)
         .setSeenRevision(Math.max(seenRevision, retry.endpoints.seenRevision()))
         .build();
   }
