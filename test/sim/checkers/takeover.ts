@@ -245,8 +245,9 @@ export class TakeoverChecker implements Observer {
       }
     }
     if (sameTokens(context.lease.leases, seen.leases)) return;
-    const shares = [...context.lease.leases.values(), ...seen.leases.values()].filter(({ shared }) => shared);
-    for (const domain of [...this.#domains, ...shares.map((share) => share.domain)]) {
+    // Shares, and the domains of a profile's own clients, are not among the known domains.
+    const leases = [...context.lease.leases.values(), ...seen.leases.values()];
+    for (const domain of new Set([...this.#domains, ...leases.map((lease) => lease.domain)])) {
       const now = context.lease.leases.get(domain);
       const before = seen.leases.get(domain);
       if (now?.token === before?.token) continue;
