@@ -62,3 +62,9 @@ test('the benchmark measures each change of a group, and its idle load', async (
 
   expect(countRows(output, 'fencepost'), output).toBe(7);
 });
+
+test('the benchmark measures an outage for each fault', async () => {
+  const output = await bench('outage --systems fencepost', {});
+
+  expect(countRows(output, 'fencepost'), output).toBe(3);
+});
