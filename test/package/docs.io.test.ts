@@ -85,7 +85,7 @@ it('pages and messages start the command with npx only where the package is inst
     'docs/cli.md': 'in a project that depends on the package',
     'docs/client.md': 'npm install git+',
     'docs/guards/orms.md': '[Install the package]',
-    'docs/operations/deploy.md': 'in the root of the repository',
+    'docs/operations/containers.md': 'in the root of the repository',
     'docs/three-languages.md': 'npm install "$REPO"',
     'docs/tutorial.md': 'in the same directory',
     'scripts/postprepare.js': 'an install script',
