@@ -17,6 +17,7 @@
     <module>client</module>
     <module>junit</module>
     <module>shedlock</module>
+    <module>spring-boot-starter</module>
   </modules>
 
   <properties>
@@ -28,6 +29,7 @@
     <junit.version>5.13.4</junit.version>
     <lettuce.version>6.6.0.RELEASE</lettuce.version>
     <spring.version>6.2.11</spring.version>
+    <spring-boot.version>3.5.6</spring-boot.version>
   </properties>
 
   <build>
