@@ -12,6 +12,7 @@ const MAVEN = /<artifactId>fencepost[a-z-]*<\/artifactId>\s*<version>/;
 
 /** The files that hold a copy, each with a pattern for the text before it. */
 const COPIES = {
+  'clients/go/README.md': /fencepost@v(?!0\.0\.0)/,
   'clients/go/version.go': /Version = "/,
   'clients/java/pom.xml': MAVEN,
   'clients/java/client/pom.xml': MAVEN,

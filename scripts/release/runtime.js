@@ -55,7 +55,7 @@ export function writeRuntime(node, to) {
 function describe(node) {
   // The user's machine will not have this one's LD_LIBRARY_PATH.
   const env = { PATH: process.env['PATH'] };
-  const text = execFileSync(node, ['--print'], { input: DESCRIBE, env, encoding: 'utf8', stdio: 'pipe' });
+  const text = execFileSync(node, ['--print', DESCRIBE], { env, encoding: 'utf8', stdio: 'pipe' });
   if (!text.startsWith('{')) throw new Error('it is not Node.js');
   /** @type {unknown} */
   const runtime = JSON.parse(text);
