@@ -19,11 +19,13 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { version } from './package-version.js';
 import { checkNode, install, root } from './prepare.js';
 import { filesIn } from './release/files.js';
 import { buildGoProxy } from './release/go-proxy.js';
+import { buildMavenRepository } from './release/maven.js';
 import { writeRuntime } from './release/runtime.js';
 import { buildServerWheel } from './release/server-wheel.js';
 import { buildServerArchive, SERVER } from './release/server.js';
@@ -59,10 +61,12 @@ try {
 } catch (error) {
   fail(messageOf(error));
 }
+// The build is synchronous, so the handler of a signal can run only now.
+await setTimeout(50);
 const sums = checksums(partial);
 writeFileSync(join(partial, 'SHA256SUMS'), sums);
 renameSync(partial, target);
-console.log(`${sums}Fencepost ${version} is in ${target}`);
+console.log(`${sums.replace(/^.*\/.*\n/gm, '')}Fencepost ${version} is in ${target}`);
 for (const warning of warnings) console.error(`WARNING: ${warning}`);
 
 /** Parses the command line. Exits with code 2 if it is invalid. */
@@ -148,6 +152,15 @@ function buildArtefacts(from, to) {
     console.log('Building the server archive and its wheel …');
     buildServerArchive(from, server, to);
     buildServerWheel(server, to);
+  }
+
+  console.log('Building the Maven repository …');
+  try {
+    buildMavenRepository(from, to);
+  } catch (error) {
+    // The other artefacts need no Java, so a missing or outdated toolchain must not prevent them.
+    rmSync(join(to, 'maven'), { recursive: true, force: true });
+    warnings.push(`The Maven repository is LEFT OUT. It needs Maven and a JDK. ${messageOf(error)}`);
   }
 }
 

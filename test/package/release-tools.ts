@@ -63,7 +63,9 @@ async function builtOnce(kind: string, [program = '', ...words]: string[], args:
   mkdirSync(join(ROOT, '.cache'), { recursive: true });
   const script = 'test -e "$2" && exit; rm -rf "$1"; shift 2; exec "$@"';
   const build = ['sh', '-ec', script, 'build', cache, folder, process.execPath, ...args, folder];
-  await execute('flock', [`${cache}.lock`, ...build], { cwd: ROOT });
+  const { stderr } = await execute('flock', [`${cache}.lock`, ...build], { cwd: ROOT });
+  // A warning explains why a test will miss an artefact.
+  if (stderr !== '') console.warn(stderr);
   return folder;
 }
 

@@ -1,9 +1,19 @@
 /** Uses the server archive as a host without Node.js does: from a path with spaces, through chained symbolic links. */
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readFileSync, readlinkSync, realpathSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  readlinkSync,
+  realpathSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
-import { basename, join, resolve } from 'node:path';
+import { basename, dirname, join, resolve } from 'node:path';
 import { beforeAll, beforeEach, expect, it } from 'vitest';
+import { configText, type Settings } from '../../src/testing/processes/config.js';
 import { Child, type ChildOptions, execute } from '../process/harness/child.js';
 import { ProcessCluster } from '../process/harness/cluster.js';
 import { archiveMissing, pathWithoutNode, RUNTIME, serverArchive } from './release-tools.js';
@@ -26,6 +36,13 @@ function start(words: readonly string[], options: ChildOptions = {}): Child {
 
 async function fencepost(line: string, ...more: string[]): Promise<string> {
   return (await start([...line.split(' '), ...more]).success()).stdout;
+}
+
+/** Writes the configuration of a cluster's only node into a new folder, and returns its path. */
+function writeConfig(cluster: ProcessCluster, settings: Settings = {}): string {
+  const file = join(mkdtempSync(join(home, 'config-')), 'n1.json');
+  writeFileSync(file, configText(cluster.node(), cluster.nodes, { cluster: 'archive', ...settings }));
+  return file;
 }
 
 beforeAll(async () => {
@@ -64,7 +81,8 @@ it('has the licences of the packages, the runtime and their libraries', () => {
   for (const text of ['node_modules/@grpc/grpc-js ', 'The LevelDB Authors']) expect(packages).toContain(text);
   const runtime = readFileSync(join(server, 'runtime/LICENSE'), 'utf8');
   expect(runtime).toContain('Node.js is licensed');
-  if (IS_NODE_24) for (const text of ['===== openssl', 'GCC RUNTIME LIBRARY EXCEPTION']) expect(runtime).toContain(text);
+  if (IS_NODE_24)
+    for (const text of ['===== openssl', 'GCC RUNTIME LIBRARY EXCEPTION']) expect(runtime).toContain(text);
 });
 
 it('runs a command with its own arguments, environment and exit code', async () => {
@@ -79,16 +97,23 @@ it('runs a command with its own arguments, environment and exit code', async () 
   const given = { ...env, PWD: home, SHLVL: '1', 'spring.profiles.active': 'a b' };
   const { stdout } = await execute('fencepost', [...run, 'env'], { cwd: home, env: given });
   const inherited = stdout.split('\n').filter((line) => line !== '' && !line.startsWith('FENCING_'));
-  expect(inherited.sort()).toEqual(Object.entries(given).map((pair) => pair.join('=')).sort());
+  expect(inherited.sort()).toEqual(
+    Object.entries(given)
+      .map((pair) => pair.join('='))
+      .sort(),
+  );
   dev.process.stdin?.end();
   expect(await dev.untilExit()).toBe(0);
 });
 
 it('serves TLS in the process that was started, and stops at its signal', async () => {
   await fencepost('cert --dir certs --node n1=127.0.0.1 --client app');
-  const config = { clientCertFile: join(home, 'certs/n1/server.pem'), clientKeyFile: join(home, 'certs/n1/server-key.pem') };
-  await using cluster = await ProcessCluster.create({ nodes: 1, config });
-  await using node = start(['start', '--config', cluster.node().configFile]);
+  const config = {
+    clientCertFile: join(home, 'certs/n1/server.pem'),
+    clientKeyFile: join(home, 'certs/n1/server-key.pem'),
+  };
+  await using cluster = await ProcessCluster.create({ nodes: 1 });
+  await using node = start(['start', '--config', writeConfig(cluster, config)]);
   await node.until('the node to serve', () => node.output.includes('"serving"'));
   expect(readlinkSync(`/proc/${String(node.process.pid)}/exe`)).toBe(join(server, 'runtime/bin/node'));
   const acquire = 'acquire orders --wait 1m --ca-file certs/app/ca.pem --endpoints';
@@ -99,9 +124,7 @@ it('serves TLS in the process that was started, and stops at its signal', async 
 
 it('does not advise npx, even in its own folder', async () => {
   await using cluster = await ProcessCluster.create({ nodes: 1 });
-  const configs = mkdtempSync(join(home, 'configs-'));
-  writeFileSync(join(configs, 'n1.json'), readFileSync(cluster.node().configFile));
-  await using dev = start(['dev', '--config-dir', configs], { cwd: server });
+  await using dev = start(['dev', '--config-dir', dirname(writeConfig(cluster))], { cwd: server });
   await dev.untilOutput(/fencepost acquire/);
   await dev.kill('SIGTERM');
   expect(dev.output).not.toMatch(/\bnp[mx] /);
@@ -116,7 +139,7 @@ it('migrates SQLite without a package', async (context) => {
   context.skip(!IS_NODE_24, 'needs FENCEPOST_NODE_24_BIN');
   writeFileSync(join(home, 'orders.db'), '');
   await fencepost('fence migrate --at sqlite:orders.db');
-  expect(readFileSync(join(home, 'orders.db'), 'latin1')).toMatch(/create table fencing/i);
+  expect(readFileSync(join(home, 'orders.db'), 'latin1')).toContain('fencepost_fence');
 });
 
 it('runs a drill up to its check', { tags: ['full'], timeout: 300_000 }, async () => {

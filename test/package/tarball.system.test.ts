@@ -97,7 +97,11 @@ async function output(program: string, ...args: string[]): Promise<string> {
 
 describe('npm run release', () => {
   /** Runs a release into `folder` that must fail and leave nothing behind. Returns its error output. */
-  async function failedRelease(folder: string, variables: Record<string, string> = {}, ...flags: string[]): Promise<string> {
+  async function failedRelease(
+    folder: string,
+    variables: Record<string, string> = {},
+    ...flags: string[]
+  ): Promise<string> {
     const before = readdirSync(project.home);
     const env = { ...process.env, ...variables };
     const release = execute(process.execPath, ['scripts/release.js', join(project.home, folder), ...flags], { env });
@@ -124,7 +128,9 @@ describe('npm run release', () => {
   });
 
   it('rejects a runtime that is not Node.js', async () => {
-    expect(await failedRelease('other', {}, '--runtime', '/bin/true')).toMatch(/\/bin\/true cannot be bundled.*Node 24/);
+    expect(await failedRelease('other', {}, '--runtime', '/bin/true')).toMatch(
+      /\/bin\/true cannot be bundled.*Node 24/,
+    );
   });
 
   it('says what it leaves out without Maven, Go and a runtime', { tags: ['full'], timeout: 300_000 }, async () => {

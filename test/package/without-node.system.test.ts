@@ -78,35 +78,39 @@ it('a Python project installs, writes through a fence and passes a test', { time
   expect(report).toContain('1 passed');
 });
 
-it('a Go project installs, writes through a fence and passes a test', { tags: ['full'], timeout: 300_000 }, async (context) => {
-  if (goMissing !== undefined) context.skip(goMissing);
-  const { home, cwd, shell, startNode, pool, app, owner } = await createProject(context);
-  const blocks = blocksIn(readFileSync(join(MODULE, 'README.md'), 'utf8'), 'go');
-  mkdirSync(join(cwd, 'migrate'));
-  writeFileSync(join(cwd, 'migrate/main.go'), blocks.find((code) => code.includes('Migrate(')) ?? '');
-  writeFileSync(join(cwd, 'main.go'), manualBlock('Fence a transaction'));
-  writeFileSync(join(cwd, 'main_test.go'), GO_TEST_HEAD + manualBlock('Test your application'));
-  await pool.query(manualBlock('Set up the database'));
+it(
+  'a Go project installs, writes through a fence and passes a test',
+  { tags: ['full'], timeout: 300_000 },
+  async (context) => {
+    if (goMissing !== undefined) context.skip(goMissing);
+    const { home, cwd, shell, startNode, pool, app, owner } = await createProject(context);
+    const blocks = blocksIn(readFileSync(join(MODULE, 'README.md'), 'utf8'), 'go');
+    mkdirSync(join(cwd, 'migrate'));
+    writeFileSync(join(cwd, 'migrate/main.go'), blocks.find((code) => code.includes('Migrate(')) ?? '');
+    writeFileSync(join(cwd, 'main.go'), manualBlock('Fence a transaction'));
+    writeFileSync(join(cwd, 'main_test.go'), GO_TEST_HEAD + manualBlock('Test your application'));
+    await pool.query(manualBlock('Set up the database'));
 
-  // The machine's module cache would keep an earlier build of this version, so it only serves the pinned driver.
-  await run(['go', 'mod', 'download', 'github.com/lib/pq'], DRIVER_TESTS);
-  const driver = await run(['go', 'list', '-m', '-f', '{{.Path}}@{{.Version}}', 'github.com/lib/pq'], DRIVER_TESTS);
-  copyFileSync(join(DRIVER_TESTS, 'go.sum'), join(cwd, 'go.sum'));
-  const [modules = '', builds = ''] = (await run(['go', 'env', 'GOMODCACHE', 'GOCACHE'])).split('\n');
-  const go = {
-    HOME: home,
-    GOPROXY: `file://${modules}/cache/download`,
-    GOMODCACHE: join(home, 'modules'),
-    GOCACHE: builds,
-    GOFLAGS: '-modcacherw -buildvcs=false',
-  };
-  const install = `go mod init project; go mod edit -require ${driver}${manualBlock('Install')}go mod tidy`;
-  const report = await shell(`${install}\n${manualBlock('The command')}go test -race -v .`, go);
-  expect(report).toContain('--- PASS: TestALossStopsTheWork');
-  expect(readFileSync(join(cwd, 'go.mod'), 'utf8')).not.toContain('replace');
+    // The machine's module cache would keep an earlier build of this version, so it only serves the pinned driver.
+    await run(['go', 'mod', 'download', 'github.com/lib/pq'], DRIVER_TESTS);
+    const driver = await run(['go', 'list', '-m', '-f', '{{.Path}}@{{.Version}}', 'github.com/lib/pq'], DRIVER_TESTS);
+    copyFileSync(join(DRIVER_TESTS, 'go.sum'), join(cwd, 'go.sum'));
+    const [modules = '', builds = ''] = (await run(['go', 'env', 'GOMODCACHE', 'GOCACHE'])).split('\n');
+    const go = {
+      HOME: home,
+      GOPROXY: `file://${modules}/cache/download`,
+      GOMODCACHE: join(home, 'modules'),
+      GOCACHE: builds,
+      GOFLAGS: '-modcacherw -buildvcs=false',
+    };
+    const install = `go mod init project; go mod edit -require ${driver}${manualBlock('Install')}go mod tidy`;
+    const report = await shell(`${install}\n${manualBlock('The command')}go test -race -v .`, go);
+    expect(report).toContain('--- PASS: TestALossStopsTheWork');
+    expect(readFileSync(join(cwd, 'go.mod'), 'utf8')).not.toContain('replace');
 
-  const node = await startNode(join(home, '.local/fencepost/bin/fencepost'));
-  await shell('go run -race ./migrate; go run -race .', { ...go, ...node, DATABASE_URL: app, OWNER_URL: owner });
-  expect((await pool.query('select qty, sold from stock')).rows).toEqual([{ qty: 999, sold: 1 }]);
-  await expect(pool.query('update stock set qty = 0')).rejects.toThrow('protected');
-});
+    const node = await startNode(join(home, '.local/fencepost/bin/fencepost'));
+    await shell('go run -race ./migrate; go run -race .', { ...go, ...node, DATABASE_URL: app, OWNER_URL: owner });
+    expect((await pool.query('select qty, sold from stock')).rows).toEqual([{ qty: 999, sold: 1 }]);
+    await expect(pool.query('update stock set qty = 0')).rejects.toThrow('protected');
+  },
+);
