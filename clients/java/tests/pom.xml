@@ -57,7 +57,7 @@
       <artifactId>mysql-connector-j</artifactId>
       <version>26.10.0</version>
       <exclusions>
-        <!-- These tests run on protobuf 3. The Spring Boot application runs on protobuf 4. -->
+        <!-- The client must work without protobuf on the class path. -->
         <exclusion>
           <groupId>com.google.protobuf</groupId>
           <artifactId>protobuf-java</artifactId>

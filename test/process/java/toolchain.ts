@@ -62,6 +62,14 @@ export async function javaClasses(root: string): Promise<string[]> {
     .filter((folder) => existsSync(folder));
 }
 
+/** Builds like {@link javaCommand}, and returns the paths of the client's published files. */
+export async function javaArtefacts(): Promise<{ jar: string; pom: string }> {
+  await javaCommand();
+  const target = join(ROOT, '.cache/java/clients/java/client/target');
+  const [jar = ''] = readdirSync(target).filter((name) => /^fencepost-.*\.jar$/.test(name));
+  return { jar: join(target, jar), pom: join(target, 'published-pom.xml') };
+}
+
 /** Returns the command of the adapter of docs/testing/client-conformance.md. */
 export async function javaAdapter(): Promise<string[]> {
   return [...(await javaCommand()), 'dev.fencepost.conformance.Adapter'];
