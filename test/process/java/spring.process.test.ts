@@ -134,7 +134,7 @@ describe.skipIf(missing)('the Spring Boot application', { tags: [FULL_TAG] }, ()
     await create('guarded', [pomWith(), ...SOURCES, block('FailoverTest.java')]);
     await shell('guarded', BUILD).success();
     expect(passedIn('guarded/target/surefire-reports')).toEqual(['ExpiryTest', 'FailoverTest', 'LedgerTest']);
-    expect((await shell('guarded', DRILL).success()).stderr).toContain('FenceRejectedException');
+    expect((await shell('guarded', EXPORTS + DRILL).success()).stderr).toContain('FenceRejectedException');
   });
 
   it.skipIf(gradleMissing)('builds with Gradle on Spring Boot 3.5 (needs gradle or FENCEPOST_GRADLE_BIN)', async () => {
