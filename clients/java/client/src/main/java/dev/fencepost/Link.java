@@ -28,10 +28,6 @@ final class Link {
   private Pipeline pipeline;
   private volatile boolean unaryOnly;
 
-  static {
-    ResolverWarnings.install();
-  }
-
   Link(String address, Settings settings, boolean allAddresses) {
     this.address = address;
     try {

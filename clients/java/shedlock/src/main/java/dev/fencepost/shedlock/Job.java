@@ -19,7 +19,6 @@ final class Job {
   /** Locked methods may call each other, and another thread may unlock. */
   private static final ThreadLocal<Deque<Job>> NESTED = ThreadLocal.withInitial(ConcurrentLinkedDeque::new);
 
-  final String name;
   final Lease lease;
   private final Thread thread = Thread.currentThread();
   private final Deque<Job> nested = NESTED.get();
@@ -31,8 +30,7 @@ final class Job {
   private boolean overdue;
   private volatile boolean interrupted;
 
-  Job(String name, Lease lease, Duration minHold, Set<Job> running) {
-    this.name = name;
+  Job(Lease lease, Duration minHold, Set<Job> running) {
     this.lease = lease;
     this.minHold = minHold;
     this.running = running;
