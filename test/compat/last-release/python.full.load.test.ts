@@ -5,6 +5,7 @@ import { expect, test } from 'vitest';
 import { Child } from '../../process/harness/child.js';
 import { installedWheel, output, pythonMissing } from '../../process/python/environment.js';
 import { serversMissing, startServers } from '../../process/python/servers.js';
+import { newPool } from '../../servers/postgres.js';
 import { checkOutLastRelease, LIMIT_MS } from './checkout.js';
 import { expectCompatible, junitResults } from './results.js';
 import { runConformance } from './vitest.js';
@@ -32,6 +33,10 @@ test("the last release's Python tests pass", { timeout: LIMIT_MS }, async (conte
     for (const each of started.reverse()) await each[Symbol.asyncDispose]();
   });
   const env = { ...process.env, PYTHONPATH: undefined, TEST_SERVERS: await startServers(started) };
+  const database = newPool((JSON.parse(env.TEST_SERVERS) as { postgres: object }).postgres);
+  // The release's README writes to this table.
+  await database.query('create table stock (sku text, qty integer)');
+  await database.end();
   const words = ['-m', 'pytest', '-q', '--junit-xml=report.xml', ...LEFT_OUT.map((file) => `--ignore=${file}`)];
   await using pytest = new Child(python, words, { cwd, env, timeout: LIMIT_MS });
   const adapter = [python, join(cwd, 'tests/conformance_adapter.py')];
