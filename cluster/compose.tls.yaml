@@ -1,4 +1,4 @@
-# Overlay for compose.yaml: mutual TLS for clients and between members. See "Containers" in docs/operations/deploy.md.
+# Overlay for compose.yaml: mutual TLS for clients and between members. See docs/operations/containers.md.
 
 x-tls: &tls
   environment:

@@ -1,4 +1,4 @@
-# Three nodes on one machine, without TLS, published on loopback only. See "Containers" in docs/operations/deploy.md.
+# Three nodes on one machine, without TLS, published on loopback only. See docs/operations/containers.md.
 #
 #     npm run image
 #     docker compose -f cluster/compose.yaml up -d

@@ -9,9 +9,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { writeBaseContext } from './image/base.js';
-import { copyProgram } from './image/program.js';
 import { version } from './package-version.js';
 import { build, checkNode, install, root } from './prepare.js';
+import { copyProgram } from './release/program.js';
 
 const LOCAL_BASE = 'fencepost-base';
 
@@ -45,7 +45,7 @@ if (base === undefined && process.platform === 'linux') {
 // Use a minimal build context. The repository root would send all of node_modules to the Docker engine.
 const context = join(home, 'program');
 copyProgram(root, context);
-for (const path of ['package-lock.json', 'scripts/image'])
+for (const path of ['package-lock.json', 'scripts/image', 'scripts/release'])
   cpSync(join(root, path), join(context, path), { recursive: true });
 cpSync(join(root, 'cluster/Dockerfile'), join(context, 'Dockerfile'));
 const baseFlags = base === undefined ? [] : ['--build-arg', `BASE_IMAGE=${base}`];

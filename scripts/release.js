@@ -1,7 +1,7 @@
 /**
- * `npm run release [-- FOLDER]`: writes the tarball, the wheel, the chart and their checksums into a new folder, by
+ * `npm run release -- [FOLDER] [--runtime NODE]`: writes the artefacts that CONTRIBUTING.md lists into a new folder, by
  * default `release/VERSION`. It publishes nothing. It uses the `helm` in FENCEPOST_KUBERNETES_BIN, or else the one on
- * the PATH.
+ * the PATH. The server's default runtime is the `node` in FENCEPOST_NODE_24_BIN, or else the running one.
  */
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -11,7 +11,6 @@ import {
   lstatSync,
   mkdirSync,
   mkdtempSync,
-  readdirSync,
   readFileSync,
   renameSync,
   rmSync,
@@ -20,8 +19,16 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
+import { parseArgs } from 'node:util';
 import { version } from './package-version.js';
 import { checkNode, install, root } from './prepare.js';
+import { filesIn } from './release/files.js';
+import { buildGoProxy } from './release/go-proxy.js';
+import { buildMavenRepository } from './release/maven.js';
+import { writeRuntime } from './release/runtime.js';
+import { buildServerWheel } from './release/server-wheel.js';
+import { buildServerArchive, SERVER } from './release/server.js';
 
 const HELM = join(process.env['FENCEPOST_KUBERNETES_BIN'] ?? '', 'helm');
 const TOOLS = [
@@ -30,34 +37,72 @@ const TOOLS = [
   { program: HELM, args: ['version'], remedy: 'Install Helm, or name its folder in FENCEPOST_KUBERNETES_BIN.' },
 ];
 
+/**
+ * What this release lacks. These lines come last, where they are seen.
+ * @type {string[]}
+ */
+const warnings = [];
+
 checkNode();
-const target = targetFolder();
+const { target, runtime } = options();
 checkPrerequisites();
 install();
 
 // Without a handler, a signal would skip the removal of the temporary folders.
 for (const signal of ['SIGHUP', 'SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(1));
+const server = startServerFolder();
 const source = temporaryFolder(join(tmpdir(), 'fencepost-release-'));
 copySources(source);
 // The folder gets its name only when it is complete. A sibling is on the same file system, so the rename is atomic.
 const partial = join(temporaryFolder(`${target}.partial-`), version);
 mkdirSync(partial);
-buildArtefacts(source, partial);
+try {
+  buildArtefacts(source, partial);
+} catch (error) {
+  fail(messageOf(error));
+}
+// The build is synchronous, so the handler of a signal can run only now.
+await setTimeout(50);
 const sums = checksums(partial);
 writeFileSync(join(partial, 'SHA256SUMS'), sums);
 renameSync(partial, target);
-console.log(`${sums}Fencepost ${version} is in ${target}`);
+console.log(`${sums.replace(/^.*\/.*\n/gm, '')}Fencepost ${version} is in ${target}`);
+for (const warning of warnings) console.error(`WARNING: ${warning}`);
+
+/** Parses the command line. Exits with code 2 if it is invalid. */
+function options() {
+  // npm runs scripts in the root, and names the caller's directory in INIT_CWD.
+  const absolute = (/** @type {string} */ path) => resolve(process.env['INIT_CWD'] ?? '', path);
+  try {
+    const { values, positionals } = parseArgs({ options: { runtime: { type: 'string' } }, allowPositionals: true });
+    const [folder = join(root, 'release', version), ...rest] = positionals;
+    if (rest.length > 0) throw new Error('A release has only one folder.');
+    return { target: absolute(folder), runtime: values.runtime === undefined ? undefined : absolute(values.runtime) };
+  } catch (error) {
+    console.error(`${messageOf(error)}\nusage: npm run release -- [FOLDER] [--runtime NODE]`);
+    process.exit(2);
+  }
+}
 
 /**
- * Parses the command line. Exits with code 2 if it is invalid.
- * @returns {string}
+ * Creates the server's folder with its runtime. An unusable runtime fails the release only if `--runtime` names it.
+ * @returns {string | undefined} the folder, unless the server is left out
  */
-function targetFolder() {
-  const [folder = join(root, 'release', version), ...rest] = process.argv.slice(2);
-  // npm runs scripts in the root, and names the caller's directory in INIT_CWD.
-  if (rest.length === 0 && !folder.startsWith('-')) return resolve(process.env['INIT_CWD'] ?? '', folder);
-  console.error('usage: npm run release -- [FOLDER]');
-  process.exit(2);
+function startServerFolder() {
+  const folder = join(temporaryFolder(join(tmpdir(), 'fencepost-server-')), SERVER);
+  const node24 = process.env['FENCEPOST_NODE_24_BIN'];
+  const node = runtime ?? (node24 === undefined ? process.execPath : join(node24, 'node'));
+  const remedy = 'On Linux, name the bin/node of an official or conda-forge Node 24 with --runtime.';
+  try {
+    const bundled = writeRuntime(node, join(folder, 'runtime')).version;
+    if (parseInt(bundled) < 24)
+      warnings.push(`The server has Node ${bundled}. Node 24 is faster, and SQLite needs 22.13 or newer. ${remedy}`);
+    return folder;
+  } catch (error) {
+    if (runtime !== undefined) fail(`${messageOf(error)} ${remedy}`);
+    warnings.push(`The server archive and its wheel are LEFT OUT. ${messageOf(error)} ${remedy}`);
+    return undefined;
+  }
 }
 
 /** Exits with a message if a tool is missing, the folder exists, or a copy of the version is stale. */
@@ -99,6 +144,24 @@ function buildArtefacts(from, to) {
   // The `prepack` script would reinstall the linked node_modules. `postprepare` only builds.
   run(from, process.execPath, 'scripts/postprepare.js');
   run(from, 'npm', 'pack', '--ignore-scripts', '--dry-run=false', '--loglevel=error', '--pack-destination', to);
+
+  console.log('Building the Go proxy folder …');
+  buildGoProxy(from, to);
+
+  if (server !== undefined) {
+    console.log('Building the server archive and its wheel …');
+    buildServerArchive(from, server, to);
+    buildServerWheel(server, to);
+  }
+
+  console.log('Building the Maven repository …');
+  try {
+    buildMavenRepository(from, to);
+  } catch (error) {
+    // The other artefacts need no Java, so a missing or outdated toolchain must not prevent them.
+    rmSync(join(to, 'maven'), { recursive: true, force: true });
+    warnings.push(`The Maven repository is LEFT OUT. It needs Maven and a JDK. ${messageOf(error)}`);
+  }
 }
 
 /**
@@ -108,7 +171,7 @@ function buildArtefacts(from, to) {
  */
 function checksums(folder) {
   let lines = '';
-  for (const name of readdirSync(folder).sort()) {
+  for (const name of filesIn(folder)) {
     const bytes = readFileSync(join(folder, name));
     lines += `${createHash('sha256').update(bytes).digest('hex')}  ${name}\n`;
   }
@@ -140,6 +203,11 @@ function run(cwd, program, ...args) {
   const { status, error, stdout, stderr } = spawnSync(program, args, { cwd, encoding: 'utf8', maxBuffer: Infinity });
   if (status !== 0) fail(`\`${program} ${args.join(' ')}\` failed:\n${error?.message ?? (stdout + stderr).trim()}`);
   return stdout;
+}
+
+/** @param {unknown} error */
+function messageOf(error) {
+  return error instanceof Error ? error.message : String(error);
 }
 
 /**

@@ -12,13 +12,15 @@ const MAVEN = /<artifactId>fencepost[a-z-]*<\/artifactId>\s*<version>/;
 
 /** The files that hold a copy, each with a pattern for the text before it. */
 const COPIES = {
+  'clients/go/README.md': /fencepost@v(?!0\.0\.0)/,
   'clients/go/version.go': /Version = "/,
   'clients/java/pom.xml': MAVEN,
   'clients/java/client/pom.xml': MAVEN,
   'clients/java/junit/pom.xml': MAVEN,
   'clients/java/shedlock/pom.xml': MAVEN,
+  'clients/java/spring-boot-starter/pom.xml': MAVEN,
   'clients/java/tests/pom.xml': MAVEN,
-  'clients/java/README.md': new RegExp(`${MAVEN.source}|:fencepost:`),
+  'clients/java/README.md': new RegExp(`${MAVEN.source}|:fencepost[a-z-]*:|/fencepost-`),
   'clients/python/src/fencepost/__init__.py': /__version__ = "/,
   'cluster/Dockerfile': /image\.version="/,
   'cluster/chart/Chart.yaml': /^(?:version|appVersion): /,

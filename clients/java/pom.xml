@@ -17,6 +17,7 @@
     <module>client</module>
     <module>junit</module>
     <module>shedlock</module>
+    <module>spring-boot-starter</module>
   </modules>
 
   <properties>
@@ -28,6 +29,7 @@
     <junit.version>5.13.4</junit.version>
     <lettuce.version>6.6.0.RELEASE</lettuce.version>
     <spring.version>6.2.11</spring.version>
+    <spring-boot.version>3.5.6</spring-boot.version>
   </properties>
 
   <build>
@@ -56,6 +58,46 @@
   </build>
 
   <profiles>
+    <!-- scripts/release/maven.js deploys to a folder. -->
+    <profile>
+      <id>release</id>
+      <build>
+        <plugins>
+          <plugin>
+            <artifactId>maven-deploy-plugin</artifactId>
+            <version>3.1.4</version>
+          </plugin>
+          <plugin>
+            <artifactId>maven-javadoc-plugin</artifactId>
+            <version>3.11.2</version>
+            <configuration>
+              <excludePackageNames>dev.fencepost.internal:dev.fencepost.v1</excludePackageNames>
+              <!-- The profile "check" lints the comments. -->
+              <doclint>none</doclint>
+              <detectOfflineLinks>false</detectOfflineLinks>
+            </configuration>
+            <executions>
+              <execution>
+                <goals>
+                  <goal>jar</goal>
+                </goals>
+              </execution>
+            </executions>
+          </plugin>
+          <plugin>
+            <artifactId>maven-source-plugin</artifactId>
+            <version>3.3.1</version>
+            <executions>
+              <execution>
+                <goals>
+                  <goal>jar-no-fork</goal>
+                </goals>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
     <!-- An installation needs neither the tests nor the linter, and a new JDK's warnings must not fail it. -->
     <profile>
       <id>check</id>

@@ -24,6 +24,7 @@ interface Entry {
 export const COMMANDS: readonly Entry[] = [
   { name: 'dev', about: 'run a local cluster for development', load: () => import('./dev/dev.js') },
   { name: 'drill', about: 'test a worker with pauses, kills and partitions', load: () => import('./drill/drill.js') },
+  { name: 'init', about: 'write the files of a secure cluster', load: () => import('./init/init.js') },
   { name: 'start', about: 'run one node', load: () => import('./node/start.js') },
   { name: 'config', about: "check a node's configuration", load: () => import('./node/config.js') },
   { name: 'status', about: 'show the leader, members and alarms', load: () => import('./cluster/status.js') },
@@ -81,7 +82,7 @@ export const COMMANDS: readonly Entry[] = [
     load: () => import('./fence/fence.js'),
   },
   { name: 'token', about: 'create a bearer token for the access file', load: () => import('./node/token.js') },
-  { name: 'cert', about: 'create TLS certificates for development', load: () => import('./cert/cert.js') },
+  { name: 'cert', about: 'create or renew TLS certificates', load: () => import('./cert/cert.js') },
   {
     name: 'update-pods',
     about: 'in Kubernetes: update the members one at a time',

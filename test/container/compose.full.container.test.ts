@@ -1,4 +1,4 @@
-/** Tests the image and the compose files as `docs/operations/deploy.md` describes them, but on free ports. */
+/** Tests the image and the compose files as `docs/operations/containers.md` describes them, but on free ports. */
 import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';

@@ -80,12 +80,11 @@ it('pages and messages start the command with npx only where the package is inst
   /** The words that put the reader into a clone or a project with the package. They must precede the first use. */
   const installedAfter: Record<string, string> = {
     'README.md': 'another terminal in the clone',
-    'clients/java/README.md': 'Install the [`fencepost` command]',
     'cluster/examples/README.md': 'In the root of the clone',
     'docs/cli.md': 'in a project that depends on the package',
     'docs/client.md': 'npm install git+',
     'docs/guards/orms.md': '[Install the package]',
-    'docs/operations/deploy.md': 'in the root of the repository',
+    'docs/operations/containers.md': 'in the root of the repository',
     'docs/three-languages.md': 'npm install "$REPO"',
     'docs/tutorial.md': 'in the same directory',
     'scripts/postprepare.js': 'an install script',

@@ -17,8 +17,9 @@ import { startTestServer, type TestServer } from 'fencepost/testing';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { execute } from '../process/harness/child.js';
 import { ProcessCluster } from '../process/harness/cluster.js';
+import { javaMissing } from '../process/java/toolchain.js';
 import { snippetsIn, UserProject } from '../support/snippets.js';
-import { HELM, releaseMissing } from './release-tools.js';
+import { HELM, releaseFolder, releaseMissing } from './release-tools.js';
 
 /** The addresses of `npm start`. */
 const ADDRESSES = /\['127\.0\.0\.1:7101', [^\]]*\]/g;
@@ -64,7 +65,7 @@ beforeAll(async () => {
   server = await startTestServer();
   project = await UserProject.create();
   if (releaseMissing !== undefined) return;
-  await execute('npm', ['run', 'release', '--', join(project.home, 'release')]);
+  cpSync(await releaseFolder(), join(project.home, 'release'), { recursive: true });
   // The installation replaces the project's links to the checkout.
   rmSync(join(project.home, 'node_modules'), { recursive: true });
   await output(
@@ -78,7 +79,7 @@ beforeAll(async () => {
   );
   const all = [...snippets, ...MISTAKES].map(({ code }) => code).concat(RIGHT, TYPED);
   for (const [at, found] of (await project.typeErrors(all)).entries()) faults.set(all[at] ?? '', found);
-}, 300_000);
+}, 600_000);
 
 beforeEach((context) => {
   if (releaseMissing !== undefined) context.skip(releaseMissing);
@@ -96,20 +97,50 @@ async function output(program: string, ...args: string[]): Promise<string> {
 
 describe('npm run release', () => {
   /** Runs a release into `folder` that must fail and leave nothing behind. Returns its error output. */
-  async function failedRelease(folder: string, variables: Record<string, string> = {}): Promise<string> {
+  async function failedRelease(
+    folder: string,
+    variables: Record<string, string> = {},
+    ...flags: string[]
+  ): Promise<string> {
     const before = readdirSync(project.home);
     const env = { ...process.env, ...variables };
-    const release = execute(process.execPath, ['scripts/release.js', join(project.home, folder)], { env });
+    const release = execute(process.execPath, ['scripts/release.js', join(project.home, folder), ...flags], { env });
     await expect(release).rejects.toMatchObject({ code: 1 });
     expect(readdirSync(project.home)).toEqual(before);
     return release.then(() => '', String);
   }
 
-  it('writes three artefacts whose checksums verify', async () => {
+  it('writes all artefacts, with a checksum for every file', async () => {
     const files = readdirSync(join(project.home, 'release')).map((name) => `release/${name}`);
-    expect(files.sort()).toEqual(['release/SHA256SUMS', WHEEL, TARBALL, CHART]);
+    expect(files.sort()).toEqual([
+      'release/SHA256SUMS',
+      `release/fencepost-${VERSION}-linux-${process.arch}.tar.gz`,
+      WHEEL,
+      TARBALL,
+      CHART,
+      expect.stringMatching(/fencepost_server-[\d.]+-py3-none-manylinux_2_\d+_\w+\.whl$/),
+      'release/go',
+      ...(javaMissing === undefined ? ['release/maven'] : []),
+    ]);
     const report = await output('sh', '-c', 'cd release && sha256sum --check --strict SHA256SUMS');
-    expect(report.trim().split('\n')).toHaveLength(3);
+    const all = await output('find', 'release', '-type', 'f', '!', '-name', 'SHA256SUMS', '-printf', '%P: OK\n');
+    expect(report.split('\n').sort()).toEqual(all.split('\n').sort());
+  });
+
+  it('rejects a runtime that is not Node.js', async () => {
+    expect(await failedRelease('other', {}, '--runtime', '/bin/true')).toMatch(
+      /\/bin\/true cannot be bundled.*Node 24/,
+    );
+  });
+
+  it('says what it leaves out without Maven, Go and a runtime', { tags: ['full'], timeout: 300_000 }, async () => {
+    const folder = mkdtempSync(join(project.home, 'few-tools-'));
+    for (const name of ['mvn', 'go']) symlinkSync('/bin/false', join(folder, name));
+    const env = { ...process.env, PATH: `${folder}:${process.env['PATH'] ?? ''}`, FENCEPOST_NODE_24_BIN: folder };
+    const { stderr } = await execute('npm', ['run', 'release', '--', join(folder, 'release')], { env });
+    expect(stderr).toMatch(/server archive and its wheel are LEFT OUT.*Maven repository is LEFT OUT/s);
+    const files = readdirSync(join(folder, 'release')).map((name) => `release/${name}`);
+    expect(files.sort()).toEqual(['release/SHA256SUMS', WHEEL, TARBALL, CHART, 'release/go']);
   });
 
   it('includes the internal packages that the Go client imports', async () => {

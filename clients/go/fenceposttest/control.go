@@ -66,7 +66,8 @@ func findCommand() (string, error) {
 		}
 	}
 	return "", errors.New("the fencepost command is neither on the PATH nor in node_modules/.bin: " +
-		"install Fencepost's npm package, or set " + commandVariable + " to the command's path")
+		"unpack a release's server archive and add its bin folder to the PATH, install the npm package, " +
+		"or set " + commandVariable + " to the command's path")
 }
 
 func startControl(arguments ...string) (*control, error) {

@@ -11,21 +11,25 @@
   <description>The Fencepost client and its guards</description>
 
   <dependencies>
+    <!-- The jar contains gRPC, and the published pom omits it. "optional" hides it from the other modules too. -->
     <dependency>
       <groupId>io.grpc</groupId>
       <artifactId>grpc-netty-shaded</artifactId>
       <version>${grpc.version}</version>
       <scope>runtime</scope>
+      <optional>true</optional>
     </dependency>
     <dependency>
       <groupId>io.grpc</groupId>
       <artifactId>grpc-protobuf</artifactId>
       <version>${grpc.version}</version>
+      <optional>true</optional>
     </dependency>
     <dependency>
       <groupId>io.grpc</groupId>
       <artifactId>grpc-stub</artifactId>
       <version>${grpc.version}</version>
+      <optional>true</optional>
     </dependency>
     <dependency>
       <groupId>org.springframework</groupId>
@@ -50,6 +54,13 @@
       <artifactId>jedis</artifactId>
       <version>${jedis.version}</version>
       <scope>provided</scope>
+      <exclusions>
+        <!-- The jar must contain the version that gRPC asks for. -->
+        <exclusion>
+          <groupId>com.google.code.gson</groupId>
+          <artifactId>gson</artifactId>
+        </exclusion>
+      </exclusions>
     </dependency>
     <dependency>
       <groupId>io.lettuce</groupId>
@@ -67,7 +78,7 @@
         <!-- Newer versions need Maven 3.9. -->
         <version>3.10.3</version>
         <configuration>
-          <!-- Generated code fails on an older runtime, and Spring Boot chooses the runtime. This code runs on 3.25 and 4. -->
+          <!-- Generated code fails on an older runtime, so this is the version of gRPC's protobuf-java. -->
           <protocVersion>3.25.9</protocVersion>
           <sourceDirectories>
             <sourceDirectory>${project.basedir}/../../../proto/fencepost/v1</sourceDirectory>
@@ -88,6 +99,84 @@
           <execution>
             <goals>
               <goal>generate</goal>
+            </goals>
+          </execution>
+        </executions>
+      </plugin>
+      <plugin>
+        <artifactId>maven-jar-plugin</artifactId>
+        <configuration>
+          <!-- A second build would otherwise start from the relocated jar of the first. -->
+          <forceCreation>true</forceCreation>
+        </configuration>
+      </plugin>
+      <!-- A private copy of gRPC and protobuf cannot conflict with the versions of an application. -->
+      <plugin>
+        <artifactId>maven-shade-plugin</artifactId>
+        <version>3.6.0</version>
+        <configuration>
+          <dependencyReducedPomLocation>${project.build.directory}/published-pom.xml</dependencyReducedPomLocation>
+          <artifactSet>
+            <!-- META-INF/fencepost/NOTICE.txt credits each of these. -->
+            <includes>
+              <include>com.google.code.gson:gson</include>
+              <include>com.google.errorprone:error_prone_annotations</include>
+              <include>com.google.guava:*</include>
+              <include>com.google.protobuf:protobuf-java</include>
+              <include>io.grpc:*</include>
+              <include>io.perfmark:perfmark-api</include>
+            </includes>
+          </artifactSet>
+          <relocations>
+            <relocation>
+              <pattern>com.google.</pattern>
+              <shadedPattern>dev.fencepost.shaded.com.google.</shadedPattern>
+            </relocation>
+            <relocation>
+              <pattern>io.grpc.</pattern>
+              <shadedPattern>dev.fencepost.shaded.io.grpc.</shadedPattern>
+            </relocation>
+            <relocation>
+              <pattern>io.perfmark.</pattern>
+              <shadedPattern>dev.fencepost.shaded.io.perfmark.</shadedPattern>
+            </relocation>
+            <!-- An application may generate its own stubs from lease.proto. -->
+            <relocation>
+              <pattern>dev.fencepost.v1.</pattern>
+              <shadedPattern>dev.fencepost.shaded.v1.</shadedPattern>
+            </relocation>
+          </relocations>
+          <filters>
+            <filter>
+              <artifact>*:*</artifact>
+              <!-- Any other file could replace one of the application's, when that is packed as one jar. -->
+              <includes>
+                <include>com/**</include>
+                <include>dev/**</include>
+                <include>io/**</include>
+                <include>META-INF/fencepost/**</include>
+                <include>META-INF/maven/**</include>
+                <include>META-INF/services/io.grpc.*</include>
+              </includes>
+              <excludes>
+                <!-- Without these and their native libraries, gRPC uses the JDK's sockets and TLS. -->
+                <exclude>**/netty/channel/epoll/**</exclude>
+                <exclude>**/netty/internal/tcnative/**</exclude>
+                <!-- gRPC uses neither, and they contain code under further licences. -->
+                <exclude>**/netty/handler/codec/compression/**</exclude>
+                <exclude>**/netty/handler/codec/http/websocketx/**</exclude>
+              </excludes>
+            </filter>
+          </filters>
+          <transformers>
+            <transformer implementation="org.apache.maven.plugins.shade.resource.ManifestResourceTransformer"/>
+            <transformer implementation="org.apache.maven.plugins.shade.resource.ServicesResourceTransformer"/>
+          </transformers>
+        </configuration>
+        <executions>
+          <execution>
+            <goals>
+              <goal>shade</goal>
             </goals>
           </execution>
         </executions>

@@ -57,7 +57,7 @@
       <artifactId>mysql-connector-j</artifactId>
       <version>26.10.0</version>
       <exclusions>
-        <!-- These tests run on protobuf 3. The Spring Boot application runs on protobuf 4. -->
+        <!-- The client must work without protobuf on the class path. -->
         <exclusion>
           <groupId>com.google.protobuf</groupId>
           <artifactId>protobuf-java</artifactId>
@@ -103,6 +103,31 @@
       <groupId>com.github.ben-manes.caffeine</groupId>
       <artifactId>jcache</artifactId>
       <version>3.2.2</version>
+    </dependency>
+    <dependency>
+      <groupId>dev.fencepost</groupId>
+      <artifactId>fencepost-spring-boot-starter</artifactId>
+      <version>${project.version}</version>
+    </dependency>
+    <dependency>
+      <groupId>org.springframework.boot</groupId>
+      <artifactId>spring-boot-autoconfigure</artifactId>
+      <version>${spring-boot.version}</version>
+    </dependency>
+    <dependency>
+      <groupId>org.springframework.boot</groupId>
+      <artifactId>spring-boot-actuator</artifactId>
+      <version>${spring-boot.version}</version>
+    </dependency>
+    <dependency>
+      <groupId>org.springframework.boot</groupId>
+      <artifactId>spring-boot-test</artifactId>
+      <version>${spring-boot.version}</version>
+    </dependency>
+    <dependency>
+      <groupId>com.fasterxml.jackson.core</groupId>
+      <artifactId>jackson-annotations</artifactId>
+      <version>2.19.2</version>
     </dependency>
   </dependencies>
 

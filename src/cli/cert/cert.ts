@@ -1,14 +1,10 @@
-import { isIP } from 'node:net';
 import { join, resolve } from 'node:path';
-import { isNodeId } from '../../base/ids.js';
 import { UsageError } from '../../node/config/usage-error.js';
 import type { CommandSpec } from '../arguments/command.js';
-import type { Input } from '../arguments/input.js';
 import { EXIT } from '../io.js';
 import { VALID_DAYS } from './authority.js';
-import { CA_DIRECTORY, type NodeHosts, writeCertificates } from './folder.js';
-
-const HOST_NAME = /^(\*\.)?[\w-]{1,63}(\.[\w-]{1,63})*$/;
+import { writeCertificates } from './folder.js';
+import { CA_DIRECTORY, checkNames, readDirectory, readNode } from './names.js';
 
 /** `fencepost cert`. */
 export const spec: CommandSpec = {
@@ -25,19 +21,20 @@ export const spec: CommandSpec = {
   ],
   notes: `Creates two CAs in FOLDER/${CA_DIRECTORY}, one for the client port and one for the peer port, and a directory for each node
 and client. A later run keeps the CAs and issues new certificates for the given names. Certificates are valid for
-${VALID_DAYS} days. Keys are readable only by their owner.
+${VALID_DAYS} days. New keys are readable only by their owner. The CA keys are stored unencrypted.
 
-For development only: the CA keys are stored unencrypted, and certificates cannot be revoked.`,
+fencepost init also writes the configuration and the roles of a whole cluster.`,
   exitCodes: 'Exit codes: 0 success; 2 usage error, or the directory cannot be used.',
   async run(input, io) {
-    const dir = input.text('dir') ?? '';
-    if (!input.has('dir') || input.value('dir') === '') input.addProblem('--dir is missing: give the output directory');
+    const dir = readDirectory(input);
     const nodes = input.texts('node').map((text) => readNode(input, text));
     const clients = input.texts('client');
+    if (nodes.length + clients.length === 0) input.addProblem('give at least one --node or --client');
     checkNames(input, [...nodes.map(({ name }) => name), ...clients]);
     input.finish();
     try {
-      await writeCertificates(resolve(io.folder, dir), nodes, clients);
+      const warnings = await writeCertificates(resolve(io.folder, dir), nodes, clients);
+      for (const warning of warnings) io.err(`warning: ${warning}`);
     } catch (error) {
       throw new UsageError(`fencepost cert cannot use ${dir}`, [(error as Error).message]);
     }
@@ -52,27 +49,3 @@ For development only: the CA keys are stored unencrypted, and certificates canno
     return EXIT.ok;
   },
 };
-
-function readNode(input: Input, text: string): NodeHosts {
-  const [, name = text, list] = /^(.*?)=(.*)$/.exec(text) ?? [];
-  if (list === undefined) input.addProblem(`--node must be ID=HOST,…, not ${JSON.stringify(text)}`);
-  const hosts = list?.split(',').map((host) => host.trim()) ?? [];
-  for (const host of hosts)
-    if (isIP(host) === 0 && !HOST_NAME.test(host))
-      input.addProblem(`--node ${name}: ${JSON.stringify(host)} must be a host name or an IP address, without a port`);
-  return { name, hosts };
-}
-
-/** Checks that every name can be used as a directory of its own. */
-function checkNames(input: Input, names: readonly string[]): void {
-  if (names.length === 0) input.addProblem('give at least one --node or --client');
-  for (const [at, name] of names.entries()) {
-    if (name === CA_DIRECTORY)
-      input.addProblem(`${name} is reserved for the directory of the CAs: choose another name`);
-    else if (!isNodeId(name) || name.startsWith('.'))
-      input.addProblem(
-        `the name ${JSON.stringify(name)} must be 1–63 characters of [A-Za-z0-9._-] and not start with a dot`,
-      );
-    else if (names.indexOf(name) !== at) input.addProblem(`${name} is named twice`);
-  }
-}

@@ -1,79 +1,123 @@
-/** The output directory of `fencepost cert`: one subdirectory for the CAs, and one for each node and client. */
-import { createPrivateKey, randomUUID, X509Certificate } from 'node:crypto';
-import { existsSync } from 'node:fs';
-import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
+/** The certificates in the directory of `cert` or `init`: one folder for the CAs, and one for each node and client. */
+import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { readdirSync } from 'node:fs';
 import { isIP } from 'node:net';
-import { dirname, join } from 'node:path';
 import { nodeUri } from '../../base/ids.js';
 import { createAuthority, issue, type CertificateSpec, type CertifiedKey } from './authority.js';
+import { Changes, SECRET } from './changes.js';
+import { CA_DIRECTORY, type NodeHosts } from './names.js';
 
-/** The subdirectory that holds the CAs. */
-export const CA_DIRECTORY = 'ca';
-
-/** A node, and the host names and IP addresses that clients use to reach it. */
-export interface NodeHosts {
-  readonly name: string;
-  readonly hosts: readonly string[];
+/** The CAs of the client port and of the peer port. */
+export interface Authorities {
+  readonly ca: CertifiedKey;
+  readonly peerCa: CertifiedKey;
 }
 
 /**
- * Issues new certificates for the given nodes and clients, and creates the CAs if they do not exist. Rejects with an
- * Error that names the file.
+ * Issues new certificates for the given nodes and clients, and returns the warnings. Rejects with an Error that names
+ * the file.
  */
-export async function writeCertificates(
+export function writeCertificates(
   dir: string,
   nodes: readonly NodeHosts[],
   clients: readonly string[],
+): Promise<readonly string[]> {
+  return Changes.apply(dir, async (changes) => {
+    const authorities = await loadAuthorities(changes);
+    for (const node of nodes) await certifyNode(changes, authorities, node);
+    for (const name of clients)
+      await certify(changes, authorities.ca, 'ca', 'client', {
+        commonName: name,
+        altNames: [],
+        usages: ['clientAuth'],
+      });
+    return changes.warnings;
+  });
+}
+
+/** Loads the CAs, or creates them in a directory without certificates. Rejects if a CA is missing or is another one. */
+export async function loadAuthorities(changes: Changes): Promise<Authorities> {
+  return {
+    ca: await loadOrCreateCa(changes, 'ca', 'Fencepost CA'),
+    peerCa: await loadOrCreateCa(changes, 'peer-ca', 'Fencepost peer CA'),
+  };
+}
+
+/** Issues both certificates of a node. */
+export async function certifyNode(changes: Changes, { ca, peerCa }: Authorities, node: NodeHosts): Promise<void> {
+  await certify(changes, ca, 'ca', 'server', {
+    commonName: node.name,
+    altNames: node.hosts.map((value) => ({ type: isIP(value) === 0 ? 'dns' : 'ip', value })),
+    usages: ['serverAuth'],
+  });
+  await certify(changes, peerCa, 'peer-ca', 'peer', {
+    commonName: node.name,
+    altNames: [{ type: 'url', value: nodeUri(node.name) }],
+    usages: ['serverAuth', 'clientAuth'],
+  });
+}
+
+/** Keeps the roots and certificates of other CAs, which an operator has put there on purpose. */
+async function certify(
+  changes: Changes,
+  ca: CertifiedKey,
+  caStem: string,
+  ownStem: string,
+  spec: CertificateSpec,
 ): Promise<void> {
-  const ca = await loadOrCreateCa(join(dir, CA_DIRECTORY, 'ca'), 'Fencepost development CA');
-  const peerCa = await loadOrCreateCa(join(dir, CA_DIRECTORY, 'peer-ca'), 'Fencepost development peer CA');
-  for (const { name, hosts } of nodes) {
-    const server: CertificateSpec = {
-      commonName: name,
-      altNames: hosts.map((value) => ({ type: isIP(value) === 0 ? 'dns' : 'ip', value })),
-      usages: ['serverAuth'],
-    };
-    const peer: CertificateSpec = {
-      commonName: name,
-      altNames: [{ type: 'url', value: nodeUri(name) }],
-      usages: ['serverAuth', 'clientAuth'],
-    };
-    await replace(join(dir, name, 'ca.pem'), ca.cert);
-    await replace(join(dir, name, 'peer-ca.pem'), peerCa.cert);
-    await writePair(join(dir, name, 'server'), await issue(ca, server));
-    await writePair(join(dir, name, 'peer'), await issue(peerCa, peer));
-  }
-  for (const name of clients) {
-    const client: CertificateSpec = { commonName: name, altNames: [], usages: ['clientAuth'] };
-    await replace(join(dir, name, 'ca.pem'), ca.cert);
-    await writePair(join(dir, name, 'client'), await issue(ca, client));
-  }
+  const [caFile, stem] = [`${spec.commonName}/${caStem}.pem`, `${spec.commonName}/${ownStem}`];
+  const root = new X509Certificate(ca.cert);
+  const roots = certificatesIn(changes.read(caFile));
+  if (roots.length === 0) changes.write(caFile, ca.cert);
+  else if (!includes(roots, root))
+    changes.warnings.push(`${changes.path(caFile)} has only other CAs and was kept: to replace it, delete it first`);
+  const [current] = certificatesIn(changes.read(`${stem}.pem`));
+  if (current === undefined || current.checkIssued(root)) writePair(changes, stem, await issue(ca, spec));
+  else
+    changes.warnings.push(
+      `${changes.path(stem)}.pem is from another CA and was not renewed: to replace it, delete it first`,
+    );
 }
 
-/** Loads or creates a CA. An incomplete CA is never replaced, because that would invalidate all its certificates. */
-async function loadOrCreateCa(stem: string, name: string): Promise<CertifiedKey> {
-  const [certFile, keyFile] = [`${stem}.pem`, `${stem}-key.pem`];
-  if (!existsSync(certFile) && !existsSync(keyFile)) await writePair(stem, await createAuthority(name));
+/** A new CA would invalidate all certificates, and running nodes would lock their clients out. */
+async function loadOrCreateCa(changes: Changes, file: string, name: string): Promise<CertifiedKey> {
+  const stem = `${CA_DIRECTORY}/${file}`;
+  const trusted = readdirSync(changes.path('.'))
+    .filter((folder) => folder !== CA_DIRECTORY)
+    .flatMap((folder) => certificatesIn(changes.read(`${folder}/${file}.pem`)))
+    .filter(({ subject }) => subject.startsWith('CN=Fencepost '));
+  if (trusted.length === 0 && !changes.existed(`${stem}.pem`) && !changes.existed(`${stem}-key.pem`))
+    writePair(changes, stem, await createAuthority(name));
   try {
-    const pair = { cert: await readFile(certFile, 'utf8'), key: await readFile(keyFile, 'utf8') };
-    if (!new X509Certificate(pair.cert).checkPrivateKey(createPrivateKey(pair.key)))
-      throw new Error('the key does not match the certificate');
-    return pair;
+    const [cert, key] = [changes.read(`${stem}.pem`), changes.read(`${stem}-key.pem`)];
+    if (cert === undefined || key === undefined) throw new Error('a file is missing');
+    const root = new X509Certificate(cert);
+    if (!root.checkPrivateKey(createPrivateKey(key))) throw new Error('the key does not match the certificate');
+    if (trusted.length > 0 && !includes(trusted, root)) throw new Error('the other folders trust a different one');
+    return { cert, key };
   } catch (cause) {
-    const next = 'restore them, or delete both and issue all certificates again';
-    throw new Error(`${certFile} and ${keyFile} are not a valid CA (${(cause as Error).message}): ${next}`, { cause });
+    const files = `${changes.path(stem)}.pem and ${changes.path(stem)}-key.pem`;
+    const next = 'put the original files back, or give a new --dir to create another CA';
+    throw new Error(`${files} are not a valid CA (${(cause as Error).message}): ${next}`, { cause });
   }
 }
 
-async function writePair(stem: string, { cert, key }: CertifiedKey): Promise<void> {
-  await replace(`${stem}-key.pem`, key, 0o600);
-  await replace(`${stem}.pem`, cert);
+function writePair(changes: Changes, stem: string, { cert, key }: CertifiedKey): void {
+  changes.write(`${stem}-key.pem`, key, SECRET);
+  changes.write(`${stem}.pem`, cert);
 }
 
-/** Renames a new file into place, so a running node never reads a partial file and the old mode is not inherited. */
-async function replace(path: string, text: string, mode = 0o644): Promise<void> {
-  const draft = `${path}.${randomUUID()}`;
-  await mkdir(dirname(path), { recursive: true });
-  await writeFile(draft, text, { mode, flag: 'wx' });
-  await rename(draft, path);
+function includes(certificates: readonly X509Certificate[], { raw }: X509Certificate): boolean {
+  return certificates.some((each) => each.raw.equals(raw));
+}
+
+/** Skips damaged certificates, so that a renewal repairs them. */
+function certificatesIn(text = ''): X509Certificate[] {
+  return (text.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? []).flatMap((pem) => {
+    try {
+      return [new X509Certificate(pem)];
+    } catch {
+      return [];
+    }
+  });
 }

@@ -9,6 +9,8 @@ const PACKAGE_ROOT = fileURLToPath(new URL('../../..', import.meta.url));
  * finds the package. Elsewhere it would download and run whatever the registry has under that name.
  */
 export function commandName(folder: string): string {
+  // The self-contained server runs on machines without npx.
+  if (existsSync(join(PACKAGE_ROOT, 'runtime/bin/node'))) return 'fencepost';
   return relative(PACKAGE_ROOT, folder) === '' || isInstalledFor(folder) ? 'npx fencepost' : 'fencepost';
 }
 

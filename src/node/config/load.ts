@@ -5,7 +5,7 @@
 import { resolve } from 'node:path';
 import { environmentName, type Field, FIELD_NAMES, FIELDS, flagName } from './fields.js';
 import { checkRelations, type Valid } from './relations.js';
-import { type ConfigSources, expandHome, type Findings, isBlank, mergeSources, type RawValue } from './sources.js';
+import { type ConfigSources, expandPath, type Findings, isBlank, mergeSources, type RawValue } from './sources.js';
 import type { NodeConfig } from './types.js';
 import { unknownVariables } from './unknown-variables.js';
 import { UsageError } from './usage-error.js';
@@ -92,7 +92,7 @@ function checkPath(path: string, raw: RawValue, sources: ConfigSources, findings
   // A path is logged and printed, so a private key in its place must be stopped here.
   const expanded = path.includes('-----BEGIN')
     ? { problem: 'must be the path of a file, not PEM text' }
-    : expandHome(path, sources.environment['HOME']);
+    : expandPath(path, sources);
   if ('problem' in expanded) {
     findings.problems.push(`${subject} ${expanded.problem}`);
     return undefined;

@@ -1,7 +1,7 @@
 /** Merges the file, the `FENCEPOST_*` variables and the flags. Later sources override earlier ones, setting by setting. */
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { distance } from 'fastest-levenshtein';
 import { environmentName, FIELDS, flagName, SPELLINGS } from './fields.js';
 import { readConfigFile, type ValuePath } from './file.js';
@@ -101,11 +101,22 @@ function unknownSetting(key: string): string {
 /** The path to use, possibly with a warning, or the reason why there is none. Both texts follow the setting's name. */
 export type Expansion = { readonly path: string; readonly warning?: string } | { readonly problem: string };
 
+/** At the start of a path, this stands for the folder of the configuration file. */
+export const CONFIG_DIR = '${configDir}';
+
+/** Replaces a leading {@link CONFIG_DIR} or `~` in the value of a setting. */
+export function expandPath(path: string, { file, environment }: ConfigSources): Expansion {
+  if (!`${path}/`.startsWith(`${CONFIG_DIR}/`) || existsSync(path)) return expandHome(path, environment['HOME']);
+  if (file === undefined) return { problem: `begins with ${CONFIG_DIR}, but there is no file: give --config` };
+  const config = expandHome(file, environment['HOME']);
+  return 'path' in config ? { path: join(dirname(resolve(config.path)), path.slice(CONFIG_DIR.length)) } : config;
+}
+
 /**
  * Replaces a leading `~` with `home`, or with the user's home directory if `home` is unset. No shell does that for a
  * file, for a service's variables or for `--flag=~/x`.
  */
-export function expandHome(path: string, home: string | undefined): Expansion {
+function expandHome(path: string, home: string | undefined): Expansion {
   if (!path.startsWith('~')) return { path };
   // Earlier releases took `~` literally. A node that moved to an empty directory would forget its votes and tokens.
   if (existsSync(path))

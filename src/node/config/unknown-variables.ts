@@ -13,6 +13,7 @@ const KUBERNETES_PORT = /^(tcp|udp|sctp):\/\//;
 /** Variables of the CLI's client commands. Each is harmless if the node's corresponding setting has a value. */
 const CLIENT_VARIABLES: Readonly<Record<string, keyof NodeConfig>> = {
   FENCEPOST_ENDPOINTS: 'clientAddress',
+  FENCEPOST_API_ENDPOINTS: 'apiAddress',
   FENCEPOST_CA_FILE: 'clientCaFile',
   FENCEPOST_CERT_FILE: 'clientCertFile',
   FENCEPOST_KEY_FILE: 'clientKeyFile',

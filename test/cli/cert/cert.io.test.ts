@@ -1,6 +1,6 @@
 /** Tests `fencepost cert` and the TLS flags. `test/process/node/tls.full.process.test.ts` runs nodes with such certificates. */
 import { X509Certificate } from 'node:crypto';
-import { chmodSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { appendFileSync, chmodSync, chownSync, cpSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { temporaryFolder } from '../../support/cleanup.js';
@@ -50,6 +50,35 @@ describe('fencepost cert', () => {
       err: expect.stringContaining('ca-key.pem are not a valid CA') as string,
     });
     expect(read('ca/ca').serialNumber).toBe(serialNumber);
+  });
+
+  it.each(['a file is missing', 'trust a different one'])('renews nothing with a wrong CA: %s', async (cause) => {
+    const { folder, resend: again, read } = await filled();
+    const { serialNumber } = read('n1/server');
+    rmSync(join(folder, 'ca'), { recursive: true });
+    if (cause !== 'a file is missing')
+      cpSync(join((await filled()).folder, 'ca'), join(folder, 'ca'), { recursive: true });
+    expect(await again()).toMatchObject({ code: 2, err: expect.stringContaining(cause) as string });
+    expect(read('n1/server').serialNumber).toBe(serialNumber);
+  });
+
+  it("keeps another CA's root and certificate", async () => {
+    const [{ folder, resend: again, read }, other] = [await filled(), await filled()];
+    appendFileSync(join(folder, 'n1/ca.pem'), other.read('ca/ca').toString());
+    cpSync(join(other.folder, 'n1/server.pem'), join(folder, 'n1/server.pem'));
+    expect((await again()).err).toContain('server.pem is from another CA and was not renewed');
+    expect(read('n1/server').serialNumber).toBe(other.read('n1/server').serialNumber);
+    expect(readFileSync(join(folder, 'n1/ca.pem'), 'utf8').match(/BEGIN/g)).toHaveLength(2);
+  });
+
+  it("keeps a key's owner and its group's access", async (context) => {
+    context.skip(process.getuid?.() !== 0, 'needs root');
+    const { folder, resend: again } = await filled();
+    const key = join(folder, 'n1/peer-key.pem');
+    chownSync(key, 1234, 2345);
+    chmodSync(key, 0o640);
+    await again();
+    expect(statSync(key)).toMatchObject({ uid: 1234, gid: 2345, mode: 0o100640 });
   });
 
   it('lists every problem and writes nothing', async () => {

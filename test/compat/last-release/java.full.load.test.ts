@@ -15,6 +15,8 @@ import { runConformance } from './vitest.js';
 const TASK = 'client/src/main/java/dev/fencepost/Task.java';
 /** Replaces a client on the private fake clock, for the tests that never move it. That client's calls never time out. */
 const REAL_CLIENT = 'FencepostClient.builder().endpoints($1).callTimeout(java.time.Duration.ofSeconds(90)).connect();';
+/** The private packages that the jar relocates. Tests use them as a tool, to script a node. */
+const RELOCATED = /(?<![\w.])(?:(io\.grpc\.[\w.]+)|dev\.fencepost\.(v1\.))/g;
 
 /** Moves the tests into the package `released`, prunes them, and returns the folder of their classes. */
 async function compileTests(cwd: string, libraries: string): Promise<string> {
@@ -23,6 +25,8 @@ async function compileTests(cwd: string, libraries: string): Promise<string> {
       cwd,
       env: { ...ENVIRONMENT, ...QUICK_JAVA },
     });
+  for (const file of filesUnder(cwd, '.java'))
+    rewrite(file, (text) => text.replace(RELOCATED, 'dev.fencepost.shaded.$1$2'));
   const sources = filesUnder(cwd, '.java').filter((file) => file.includes('/src/main/'));
   await javac('-cp', libraries, '-d', 'client-classes', ...sources).success();
 

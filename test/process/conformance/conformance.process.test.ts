@@ -98,7 +98,7 @@ describe.concurrent.each([
 for (const [title, scenario] of Object.entries(transport))
   describe.concurrent(
     `transport: ${title}`,
-    { tags: ['proxyRestart', 'silentWatch'].includes(title) ? [] : [FULL_TAG] },
+    { tags: ['proxyRestart', 'silentWatch', 'initFolder'].includes(title) ? [] : [FULL_TAG] },
     () => {
       it.for(CANDIDATES)('$name', async ({ name, missing }, context) => {
         context.skip(OTHERS.length > 0, 'the scenario needs watches, elections and credential files');

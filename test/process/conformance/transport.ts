@@ -1,4 +1,4 @@
-/** The scenarios in which long calls outlast a change on the way to the cluster. */
+/** The scenarios of the way to the cluster: its addresses, proxies and credentials. */
 import { createHash, randomBytes, randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, renameSync, writeFileSync } from 'node:fs';
@@ -18,9 +18,11 @@ import {
   writeCertificateFiles,
 } from '../../support/certificates.js';
 import { issue } from '../../../src/cli/cert/authority.js';
+import { loopbackNetwork } from '../../support/loopback.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
 import { until } from '../../support/until.js';
 import { ProcessCluster } from '../harness/cluster.js';
+import { fencepost } from '../harness/package.js';
 import { Adapter, granted } from './adapter.js';
 import { Stage, type Subject } from './stage.js';
 
@@ -210,4 +212,17 @@ export async function silentAddress(cluster: ProcessCluster, { command, port }: 
   } finally {
     await Promise.all([first.close(), second.close()]);
   }
+}
+
+/** A client has no other settings than the folder from `fencepost init`, which has been moved. */
+export async function initFolder(cluster: ProcessCluster, { command }: Subject): Promise<void> {
+  const [dir, moved] = [folderIn(cluster), join(folderIn(cluster), 'my app')];
+  await fencepost(['init', '--dir', dir, '--node', `n1=${loopbackNetwork()}1`, '--client', 'app=app/']).success();
+  renameSync(join(dir, 'app'), moved);
+  await using node = fencepost(['start', '--config', join(dir, 'n1/node.yaml')]);
+  await node.until('a leader', () => node.output.includes('raising the cluster version'));
+  await using adapter = await Adapter.start(['sh', '-c', '. "$0/env" && exec "$@"', moved, ...command], [], {});
+  await granted(adapter.send('acquire', { domain: 'app/job', ...HOUR }));
+  const denied = await adapter.send('acquire', { domain: 'other/job', ...HOUR }).result();
+  expect(denied).toMatchObject({ error: 'failed' });
 }

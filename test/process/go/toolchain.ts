@@ -99,7 +99,10 @@ export async function buildProgram(source: string): Promise<Temporary> {
     const driver = await run(['go', 'list', '-m', '-f', '{{.Path}}@{{.Version}}', 'github.com/lib/pq'], DRIVER_TESTS);
     await run(['go', 'mod', 'edit', '-require', driver.trim()], folder);
     await copyFile(join(DRIVER_TESTS, 'go.sum'), join(folder, 'go.sum'));
-    await run(['sh', '-ec', manualBlock('Install').replace('/path/to/fencepost/clients/go', `'${MODULE}'`)], folder);
+    await run(
+      ['sh', '-ec', manualBlock('From a clone').replace('/path/to/fencepost/clients/go', `'${MODULE}'`)],
+      folder,
+    );
     await run([...BUILD, 'program', '.'], folder);
     await run(['go', 'vet', '-race', '.'], folder);
   });

@@ -1,7 +1,7 @@
 /** Builds `clients/java` with the JDK and the Maven on the path. */
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { mkdirSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { execute } from '../harness/child.js';
 import { ROOT } from '../harness/package.js';
@@ -56,7 +56,18 @@ export async function javaCommand(root = ROOT): Promise<string[]> {
 /** Builds like {@link javaCommand}, and returns the folders with the classes that users get. */
 export async function javaClasses(root: string): Promise<string[]> {
   await javaCommand(root);
-  return ['client', 'junit', 'shedlock'].map((name) => join(root, '.cache/java/clients/java', name, 'target/classes'));
+  // An earlier release lacks some modules.
+  return ['client', 'junit', 'shedlock', 'spring-boot-starter']
+    .map((name) => join(root, '.cache/java/clients/java', name, 'target/classes'))
+    .filter((folder) => existsSync(folder));
+}
+
+/** Builds like {@link javaCommand}, and returns the paths of the client's published files. */
+export async function javaArtefacts(): Promise<{ jar: string; pom: string }> {
+  await javaCommand();
+  const target = join(ROOT, '.cache/java/clients/java/client/target');
+  const [jar = ''] = readdirSync(target).filter((name) => /^fencepost-.*\.jar$/.test(name));
+  return { jar: join(target, jar), pom: join(target, 'published-pom.xml') };
 }
 
 /** Returns the command of the adapter of docs/testing/client-conformance.md. */

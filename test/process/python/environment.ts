@@ -78,6 +78,6 @@ export async function installedWheel(requirements?: Requirements): Promise<{ pyt
   }
 }
 
-function sitePackages(python: string): Promise<string> {
+export function sitePackages(python: string): Promise<string> {
   return output([python, '-c', 'import sysconfig; print(sysconfig.get_path("purelib"), end="")'], PACKAGE);
 }

@@ -5,6 +5,7 @@ The package has no pytest entry point, so other test runs never load gRPC. The m
 """
 
 import contextlib
+import importlib.metadata
 import itertools
 import json
 import os
@@ -171,10 +172,22 @@ def fencepost_cluster(monkeypatch: pytest.MonkeyPatch) -> Iterator[Cluster]:
         yield cluster
 
 
-def _start(nodes: int) -> "subprocess.Popen[bytes]":
-    next_step = "Install the npm package fencepost, or set FENCEPOST_TEST_COMMAND to the path of its executable."
+def _find_command() -> str | None:
+    # The wheel's command is not on the PATH unless its virtual environment is activated.
+    with contextlib.suppress(importlib.metadata.PackageNotFoundError):
+        for file in importlib.metadata.files("fencepost-server") or []:
+            if file.match("bin/fencepost") and (command := shutil.which(str(file.locate()))):
+                return command
     folders = [*os.get_exec_path(), *(str(each / "node_modules/.bin") for each in (Path.cwd(), *Path.cwd().parents))]
-    command = os.environ.get("FENCEPOST_TEST_COMMAND") or shutil.which("fencepost", path=os.pathsep.join(folders))
+    return shutil.which("fencepost", path=os.pathsep.join(folders))
+
+
+def _start(nodes: int) -> "subprocess.Popen[bytes]":
+    next_step = (
+        "Install a release's wheel fencepost-server (Linux) or its npm package, "
+        "or set FENCEPOST_TEST_COMMAND to the path of the executable."
+    )
+    command = os.environ.get("FENCEPOST_TEST_COMMAND") or _find_command()
     if command is None:
         raise ControlError(f"The command fencepost is neither on the PATH nor in node_modules/.bin. {next_step}")
     try:

@@ -2,18 +2,26 @@ package dev.fencepost;
 
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.Objects;
+import java.util.function.Supplier;
+import javax.net.ssl.KeyManager;
+import javax.net.ssl.TrustManager;
+import javax.net.ssl.X509ExtendedKeyManager;
+import javax.net.ssl.X509TrustManager;
 
 /**
  * The settings of a client. Without {@link #endpoints}, the FENCEPOST_ variables fill in the rest. With it they are
  * ignored, because their credentials belong to the cluster that they name.
+ *
+ * <p>The last call of {@link #caFile}, {@link #trustStore} or {@link #trustManagers} decides whom the client trusts. The
+ * last call of {@link #certificate}, {@link #keyStore} or {@link #keyManagers} decides its identity.
  */
 public final class ClientBuilder {
   String endpoints;
   String holder;
-  Path caFile;
-  Path certFile;
-  Path keyFile;
+  Supplier<TrustManager[]> trust;
+  Supplier<KeyManager[]> keys;
   String bearerToken;
   Path bearerTokenFile;
   long callTimeoutMs = 30_000;
@@ -38,14 +46,45 @@ public final class ClientBuilder {
 
   /** Turns TLS on, and trusts the CAs of a PEM file instead of the JVM's. Each connection reads the file again. */
   public ClientBuilder caFile(Path caFile) {
-    this.caFile = Objects.requireNonNull(caFile);
+    trust = Tls.pemTrust(Objects.requireNonNull(caFile));
     return this;
   }
 
-  /** Turns mutual TLS on. The files are PEM, and the key is PKCS #8 without a passphrase. */
+  /** Like {@link #caFile}, for a PKCS #12 or JKS file. The password is null if the store has none. */
+  public ClientBuilder trustStore(Path file, char[] password) {
+    trust = Tls.storedTrust(Objects.requireNonNull(file), password == null ? null : password.clone());
+    return this;
+  }
+
+  /** Turns TLS on, and lets the first {@link X509TrustManager} verify the nodes. */
+  public ClientBuilder trustManagers(TrustManager... managers) {
+    var copy = List.of(managers);
+    Checks.require(copy.stream().anyMatch(X509TrustManager.class::isInstance), "trustManagers needs an X509TrustManager.");
+    trust = () -> copy.toArray(TrustManager[]::new);
+    return this;
+  }
+
+  /**
+   * Turns mutual TLS on. The files are PEM, and the key is PKCS #8, SEC 1 or PKCS #1 without a passphrase. Each
+   * connection reads the files again.
+   */
   public ClientBuilder certificate(Path certFile, Path keyFile) {
-    this.certFile = Objects.requireNonNull(certFile);
-    this.keyFile = Objects.requireNonNull(keyFile);
+    keys = Tls.pemKeys(Objects.requireNonNull(certFile), Objects.requireNonNull(keyFile));
+    return this;
+  }
+
+  /** Like {@link #certificate}, for a PKCS #12 or JKS file. The password opens both the store and its key. */
+  public ClientBuilder keyStore(Path file, char[] password) {
+    keys = Tls.storedKeys(Objects.requireNonNull(file), password.clone());
+    return this;
+  }
+
+  /** Turns mutual TLS on, and lets the first {@link X509ExtendedKeyManager} choose the client's certificate. */
+  public ClientBuilder keyManagers(KeyManager... managers) {
+    // An SSLEngine silently sends no certificate for a plain X509KeyManager.
+    var usable = List.of(managers).stream().filter(X509ExtendedKeyManager.class::isInstance).toList();
+    Checks.require(!usable.isEmpty(), "keyManagers needs an X509ExtendedKeyManager, as from a KeyManagerFactory.");
+    keys = () -> usable.toArray(KeyManager[]::new);
     return this;
   }
 

@@ -4,6 +4,7 @@ import dev.fencepost.v1.GetRequest;
 import dev.fencepost.v1.LeaseRef;
 import dev.fencepost.v1.ListRequest;
 import dev.fencepost.v1.VerifyRequest;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
@@ -156,6 +157,16 @@ public final class FencepostClient implements AutoCloseable {
       request.setPageToken(page.getNextPageToken());
     } while (!request.getPageToken().isEmpty());
     return new Listing(revision, List.copyOf(domains));
+  }
+
+  /**
+   * Checks that the cluster has a quorum and accepts this client. A reader or holder role for any prefix is enough.
+   *
+   * @param timeout the limit in place of the call timeout, from 100 ms to an hour
+   * @throws FencepostException if the check fails
+   */
+  public void ping(Duration timeout) throws InterruptedException {
+    Ping.run(retry, Checks.millis("timeout", timeout, 100, Checks.HOUR_MS));
   }
 
   /** Starts a watch of the changes under a prefix. It reports every change after this call has returned. */

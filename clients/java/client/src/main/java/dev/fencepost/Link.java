@@ -28,6 +28,10 @@ final class Link {
   private Pipeline pipeline;
   private volatile boolean unaryOnly;
 
+  static {
+    ResolverWarnings.install();
+  }
+
   Link(String address, Settings settings, boolean allAddresses) {
     this.address = address;
     try {

@@ -75,7 +75,7 @@ final class Retry {
     }
     var sentAt = clock.get();
     var response = endpoint.send(rpc, request, Math.max(1, endsAt - Clock.ms()), scope);
-    endpoints.learn(endpoint, response.header());
+    if (response.header() != null) endpoints.learn(endpoint, response.header());
     return new Reply<>(response.body(), response.header(), sentAt, false);
   }
 

@@ -43,6 +43,6 @@ record Rpc<Q, R>(
   static final Rpc<ListRequest, ListResponse> LIST =
       new Rpc<>(LeaseServiceGrpc.getListMethod(), ListResponse::getHeader, null, null);
 
-  /** The header is separate, because the results of a pipeline share one. */
+  /** The header is separate, because the results of a pipeline share one. It is null for GetStatus. */
   record Response<R>(R body, ResponseHeader header) {}
 }

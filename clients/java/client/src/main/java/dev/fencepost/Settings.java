@@ -15,8 +15,11 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import javax.net.ssl.KeyManager;
+import javax.net.ssl.TrustManager;
 
 /** Validates the settings of a client, and completes them from the environment. No message quotes a bearer token. */
 final class Settings {
@@ -32,9 +35,8 @@ final class Settings {
   final String holder;
   final long callTimeoutMs;
   private final boolean tls;
-  private final Path caFile;
-  private final Path certFile;
-  private final Path keyFile;
+  private final Supplier<TrustManager[]> trust;
+  private final Supplier<KeyManager[]> keys;
   private final Path tokenFile;
   private volatile String token;
   private volatile long tokenReadAt = Clock.ms();
@@ -44,10 +46,8 @@ final class Settings {
     holder = Objects.requireNonNullElseGet(given.holder, () -> defaultHolder(environment));
     callTimeoutMs = given.callTimeoutMs;
 
-    caFile = tlsFile(given.caFile, variables.get("FENCEPOST_CA_FILE"));
-    certFile = tlsFile(given.certFile, variables.get("FENCEPOST_CERT_FILE"));
-    keyFile = tlsFile(given.keyFile, variables.get("FENCEPOST_KEY_FILE"));
-    Checks.require((certFile == null) == (keyFile == null), "Set both FENCEPOST_CERT_FILE and FENCEPOST_KEY_FILE.");
+    trust = given.trust != null ? given.trust : trustFrom(variables);
+    keys = given.keys != null ? given.keys : keysFrom(variables);
 
     if (given.bearerToken == null && given.bearerTokenFile == null) {
       token = variable(variables, "FENCEPOST_BEARER_TOKEN").orElse(null);
@@ -62,7 +62,7 @@ final class Settings {
 
     String fallback = variable(variables, "FENCEPOST_ENDPOINTS").orElse(DEFAULT_ENDPOINTS);
     String endpoints = Objects.requireNonNullElse(given.endpoints, fallback).toLowerCase(Locale.ROOT);
-    tls = caFile != null || certFile != null || SECURE.matcher(endpoints).find();
+    tls = trust != null || keys != null || SECURE.matcher(endpoints).find();
     addresses = Stream.of(endpoints.split(",")).filter(each -> !each.isBlank()).map(this::address).distinct().toList();
     Checks.range("The number of endpoints", addresses.size(), 1, 100);
     // An unused channel does not connect, but it validates the host name and the TLS files.
@@ -88,9 +88,10 @@ final class Settings {
 
   /** With {@code allAddresses}, the channel connects to every IP address of the name, and uses those that respond. */
   ManagedChannel channel(String address, boolean allAddresses) {
+    var credentials = credentials();
     try {
       // The address is the path of a URI, where the brackets of IPv6 need escapes.
-      return Grpc.newChannelBuilder("dns:///" + address.replace("[", "%5B").replace("]", "%5D"), credentials())
+      return Grpc.newChannelBuilder("dns:///" + address.replace("[", "%5B").replace("]", "%5D"), credentials)
           .defaultLoadBalancingPolicy(allAddresses ? "round_robin" : "pick_first")
           .directExecutor()
           .disableRetry()
@@ -98,18 +99,16 @@ final class Settings {
           .proxyDetector(target -> null)
           .keepAliveTime(20, SECONDS)
           .build();
-    } catch (IOException | RuntimeException error) {
-      var files = Stream.of(caFile, certFile, keyFile).filter(Objects::nonNull).toList();
-      String advice = files.isEmpty() ? "" : " The TLS files " + files + " must be PEM, with a plain PKCS #8 key.";
-      throw new IllegalArgumentException("Cannot create a channel to " + address + ": " + error + "." + advice, error);
+    } catch (RuntimeException error) {
+      throw new IllegalArgumentException("Cannot create a channel to " + address + ": " + error + ".", error);
     }
   }
 
-  private ChannelCredentials credentials() throws IOException {
+  private ChannelCredentials credentials() {
     if (!tls) return InsecureChannelCredentials.create();
     var credentials = TlsChannelCredentials.newBuilder();
-    if (caFile != null) credentials.trustManager(caFile.toFile());
-    if (certFile != null) credentials.keyManager(certFile.toFile(), keyFile.toFile());
+    if (trust != null) credentials.trustManager(trust.get());
+    if (keys != null) credentials.keyManager(keys.get());
     return credentials.build();
   }
 
@@ -148,8 +147,16 @@ final class Settings {
   }
 
   /** An empty path stays and fails validation, because ignoring it could turn TLS off. */
-  private static Path tlsFile(Path given, String variable) {
-    return given != null || variable == null ? given : Path.of(variable);
+  private static Supplier<TrustManager[]> trustFrom(Map<String, String> variables) {
+    String caFile = variables.get("FENCEPOST_CA_FILE");
+    return caFile == null ? null : Tls.pemTrust(Path.of(caFile));
+  }
+
+  private static Supplier<KeyManager[]> keysFrom(Map<String, String> variables) {
+    String certFile = variables.get("FENCEPOST_CERT_FILE");
+    String keyFile = variables.get("FENCEPOST_KEY_FILE");
+    Checks.require((certFile == null) == (keyFile == null), "Set both FENCEPOST_CERT_FILE and FENCEPOST_KEY_FILE.");
+    return certFile == null ? null : Tls.pemKeys(Path.of(certFile), Path.of(keyFile));
   }
 
   /** Java's own host name needs a DNS lookup, which may hang. */

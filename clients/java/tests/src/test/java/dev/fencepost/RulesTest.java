@@ -7,10 +7,10 @@ import static dev.fencepost.Support.until;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.fencepost.v1.AcquireRequest;
-import dev.fencepost.v1.WatchCompacted;
-import dev.fencepost.v1.WatchResponse;
-import io.grpc.Context;
+import dev.fencepost.shaded.v1.AcquireRequest;
+import dev.fencepost.shaded.v1.WatchCompacted;
+import dev.fencepost.shaded.v1.WatchResponse;
+import dev.fencepost.shaded.io.grpc.Context;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;

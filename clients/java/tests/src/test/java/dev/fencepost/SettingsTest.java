@@ -9,7 +9,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.google.gson.Gson;
-import io.grpc.TlsServerCredentials;
+import dev.fencepost.shaded.io.grpc.TlsServerCredentials;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;

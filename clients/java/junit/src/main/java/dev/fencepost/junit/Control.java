@@ -45,7 +45,8 @@ final class Control {
         .filter(file -> file.isFile() && file.canExecute())
         .findFirst()
         .orElseThrow(() -> new IllegalStateException("The command fencepost is neither on the PATH nor in "
-            + "node_modules/.bin. Install its npm package, or set " + VARIABLE + " to its path."))
+            + "node_modules/.bin. Unpack fencepost-VERSION-linux-ARCH.tar.gz of the release and add its bin folder to "
+            + "the PATH, or install the npm package, or set " + VARIABLE + " to the command's path."))
         .getPath();
   }
 

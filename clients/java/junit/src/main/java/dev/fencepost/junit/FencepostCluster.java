@@ -5,8 +5,10 @@ import com.google.gson.JsonObject;
 import dev.fencepost.FencepostClient;
 import dev.fencepost.Grant;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import org.junit.jupiter.api.extension.AfterAllCallback;
 import org.junit.jupiter.api.extension.AfterEachCallback;
 import org.junit.jupiter.api.extension.BeforeAllCallback;
@@ -23,6 +25,8 @@ public final class FencepostCluster
   /** The owner is the class or test that started the cluster. Its nested classes and tests share the cluster. */
   private record Running(String owner, Control control, String endpoints, FencepostClient client) {}
 
+  private static final Map<Integer, FencepostCluster> SHARED = new ConcurrentHashMap<>();
+
   private final int nodes;
   private volatile Running running;
 
@@ -35,6 +39,22 @@ public final class FencepostCluster
   public FencepostCluster(int nodes) {
     if (!Set.of(1, 3, 5).contains(nodes)) throw new IllegalArgumentException("nodes must be 1, 3 or 5, not " + nodes);
     this.nodes = nodes;
+  }
+
+  /**
+   * Returns this JVM's cluster of 1, 3 or 5 nodes, which the first call starts. The cluster stops when the JVM has
+   * exited, so it outlasts Spring's cached test contexts. Leases and faults carry over from one test to the next.
+   */
+  public static FencepostCluster shared(int nodes) {
+    return SHARED.computeIfAbsent(nodes, size -> {
+      var cluster = new FencepostCluster(size);
+      try {
+        cluster.start("the JVM");
+      } catch (IOException error) {
+        throw new UncheckedIOException(error);
+      }
+      return cluster;
+    });
   }
 
   /** Returns the comma-separated addresses for a client. */
@@ -104,12 +124,15 @@ public final class FencepostCluster
 
   @Override
   public void beforeAll(ExtensionContext context) throws IOException {
-    if (running != null) return;
+    if (running == null) start(context.getUniqueId());
+  }
+
+  private void start(String owner) throws IOException {
     var control = new Control(nodes);
     try {
       String endpoints = String.join(",", new Gson().fromJson(control.read().get("endpoints"), String[].class));
       var client = FencepostClient.builder().endpoints(endpoints).connect();
-      running = new Running(context.getUniqueId(), control, endpoints, client);
+      running = new Running(owner, control, endpoints, client);
     } finally {
       if (running == null) control.stop();
     }
@@ -139,6 +162,7 @@ public final class FencepostCluster
 
   private Running running() {
     if (running != null) return running;
-    throw new IllegalStateException("The cluster runs only during tests. Mark its field with @RegisterExtension.");
+    throw new IllegalStateException(
+        "The cluster runs only during tests. Mark its field with @RegisterExtension, or use FencepostCluster.shared.");
   }
 }

@@ -28,6 +28,7 @@ public final class FencepostLockProvider implements LockProvider, ExtensibleLock
 
   private final FencepostClient client;
   private final LeaseOptions options;
+  private final String prefix;
   private final CircuitBreaker breaker = new CircuitBreaker();
   private final Set<Job> jobs = ConcurrentHashMap.newKeySet();
   /** Makes a close wait for the acquires in flight, whose jobs it would otherwise miss. */
@@ -41,6 +42,12 @@ public final class FencepostLockProvider implements LockProvider, ExtensibleLock
 
   /** Uses the TTL, the cool-down and the metadata of the options. A lock is always exclusive, and never waits. */
   public FencepostLockProvider(FencepostClient client, LeaseOptions options) {
+    this(client, options, "shedlock/");
+  }
+
+  /** Replaces {@code shedlock/} with a prefix that the client's role covers. All instances need the same prefix. */
+  public FencepostLockProvider(FencepostClient client, LeaseOptions options, String prefix) {
+    this.prefix = Objects.requireNonNull(prefix);
     this.client = Objects.requireNonNull(client);
     this.options = options.withWait(Duration.ZERO).withSlots(1).withShared(false).withCallTimeout(CALL_TIMEOUT);
   }
@@ -65,7 +72,7 @@ public final class FencepostLockProvider implements LockProvider, ExtensibleLock
    */
   public static Lease currentLease(String name) {
     for (var job : Job.ofThisThread()) {
-      if (job.lease.domain().equals(domainOf(name))) return job.lease;
+      if (job.name.equals(name)) return job.lease;
     }
     throw new IllegalStateException("This thread has no lock \"" + name + "\". Pass the name of its @SchedulerLock.");
   }
@@ -76,14 +83,14 @@ public final class FencepostLockProvider implements LockProvider, ExtensibleLock
    */
   @Override
   public Optional<SimpleLock> lock(LockConfiguration lock) {
-    String domain = domainOf(lock.getName());
+    String domain = Names.encodeDomain(prefix + lock.getName());
     var starting = closing.readLock();
     starting.lock();
     try {
       // A job that the close waits for may still need a nested lock.
       if (closed && Job.ofThisThread().isEmpty()) return Optional.empty();
       breaker.throwIfOpen();
-      return acquire(domain, lock).map(lease -> new Job(lease, lock.getLockAtLeastFor(), jobs).start(lock));
+      return acquire(domain, lock).map(lease -> new Job(lock.getName(), lease, lock.getLockAtLeastFor(), jobs).start(lock));
     } catch (InterruptedException shutdown) {
       Thread.currentThread().interrupt();
       return Optional.empty();
@@ -120,9 +127,5 @@ public final class FencepostLockProvider implements LockProvider, ExtensibleLock
       if (error.isRetryable()) breaker.open(error, client, domain);
       throw error;
     }
-  }
-
-  private static String domainOf(String name) {
-    return Names.encodeDomain("shedlock/" + name);
   }
 }

@@ -19,6 +19,7 @@ final class Job {
   /** Locked methods may call each other, and another thread may unlock. */
   private static final ThreadLocal<Deque<Job>> NESTED = ThreadLocal.withInitial(ConcurrentLinkedDeque::new);
 
+  final String name;
   final Lease lease;
   private final Thread thread = Thread.currentThread();
   private final Deque<Job> nested = NESTED.get();
@@ -30,7 +31,8 @@ final class Job {
   private boolean overdue;
   private volatile boolean interrupted;
 
-  Job(Lease lease, Duration minHold, Set<Job> running) {
+  Job(String name, Lease lease, Duration minHold, Set<Job> running) {
+    this.name = name;
     this.lease = lease;
     this.minHold = minHold;
     this.running = running;

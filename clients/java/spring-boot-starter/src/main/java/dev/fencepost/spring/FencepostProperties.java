@@ -1,0 +1,108 @@
+package dev.fencepost.spring;
+
+import dev.fencepost.FencepostClient;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.springframework.beans.factory.ObjectProvider;
+import org.springframework.boot.context.properties.ConfigurationProperties;
+import org.springframework.boot.context.properties.bind.BindException;
+import org.springframework.boot.context.properties.bind.BindHandler;
+import org.springframework.boot.context.properties.bind.Bindable;
+import org.springframework.boot.context.properties.bind.Binder;
+import org.springframework.boot.context.properties.bind.DataObjectPropertyName;
+import org.springframework.boot.context.properties.bind.DefaultValue;
+import org.springframework.boot.context.properties.bind.UnboundConfigurationPropertiesException;
+import org.springframework.boot.context.properties.bind.handler.NoUnboundElementsBindHandler;
+import org.springframework.boot.ssl.SslBundles;
+import org.springframework.core.env.Environment;
+import org.springframework.core.env.SystemEnvironmentPropertySource;
+import org.springframework.util.Assert;
+import org.springframework.util.StringUtils;
+
+/**
+ * The properties that spring-configuration-metadata.json describes. Paths are strings, because Spring would convert an
+ * empty one to null, which could turn TLS off.
+ */
+@ConfigurationProperties("fencepost")
+record FencepostProperties(
+    @DefaultValue({"127.0.0.1:7101", "127.0.0.1:7102", "127.0.0.1:7103"}) List<String> endpoints,
+    String holder,
+    String caFile,
+    String certFile,
+    String keyFile,
+    String sslBundle,
+    boolean insecure,
+    String bearerToken,
+    String bearerTokenFile,
+    Duration callTimeout,
+    @DefaultValue ShedLock shedlock) {
+
+  record ShedLock(
+      @DefaultValue("shedlock/") String prefix, @DefaultValue("15s") Duration ttl, @DefaultValue("0s") Duration coolDown) {}
+
+  private static final Pattern SECURE = Pattern.compile("(?i)(https|grpcs)://");
+  private static final Pattern LOOPBACK =
+      Pattern.compile("(?i)\\s*(\\w+://)?(localhost|127(\\.\\d{1,3}){3}|\\[::1])?(:\\d+)?/?\\s*");
+
+  /**
+   * Rejects unknown properties. Spring's own check would log their values, which may be secrets. Variables are exempt,
+   * because the command and Kubernetes have others with this prefix.
+   */
+  static void rejectUnknown(Environment environment) {
+    var strict = new NoUnboundElementsBindHandler(
+        BindHandler.DEFAULT, source -> !(source.getUnderlyingSource() instanceof SystemEnvironmentPropertySource));
+    try {
+      Binder.get(environment).bind("fencepost", Bindable.of(FencepostProperties.class), strict);
+    } catch (BindException error) {
+      if (!(error.getCause() instanceof UnboundConfigurationPropertiesException unbound)) throw error;
+      var unknown = unbound.getUnboundProperties().stream().map(each -> each.getName().toString()).toList();
+      throw new IllegalArgumentException(
+          "The properties " + unknown + " are unknown. Use one of " + namesOf("fencepost", FencepostProperties.class) + ".");
+    }
+  }
+
+  static List<String> namesOf(String prefix, Class<?> type) {
+    if (!type.isRecord()) return List.of(prefix);
+    return Stream.of(type.getRecordComponents())
+        .flatMap(each -> namesOf(prefix + "." + DataObjectPropertyName.toDashedForm(each.getName()), each.getType()).stream())
+        .toList();
+  }
+
+  FencepostClient connect(ObjectProvider<SslBundles> bundles) {
+    var builder = FencepostClient.builder().endpoints(String.join(",", endpoints));
+    if (StringUtils.hasText(holder)) builder.holder(holder);
+    if (StringUtils.hasText(bearerToken)) builder.bearerToken(bearerToken);
+    if (StringUtils.hasText(bearerTokenFile)) builder.bearerTokenFile(Path.of(bearerTokenFile));
+    if (callTimeout != null) builder.callTimeout(callTimeout);
+
+    Assert.isTrue((certFile == null) == (keyFile == null), "Set both fencepost.cert-file and fencepost.key-file.");
+    if (caFile != null) builder.caFile(tlsFile("ca-file", caFile));
+    if (certFile != null) builder.certificate(tlsFile("cert-file", certFile), tlsFile("key-file", keyFile));
+    boolean hasFiles = caFile != null || certFile != null;
+    if (sslBundle != null) {
+      Assert.isTrue(!hasFiles, "Set either fencepost.ssl-bundle, or fencepost.ca-file and fencepost.cert-file.");
+      var managers = bundles.getObject().getBundle(sslBundle).getManagers();
+      builder.keyManagers(managers.getKeyManagers()).trustManagers(managers.getTrustManagers());
+    } else if (!hasFiles && endpoints.stream().noneMatch(SECURE.asPredicate())) {
+      // No check of names can notice a misspelt variable or prefix, so plaintext needs consent.
+      Assert.isTrue(insecure || endpoints.stream().allMatch(LOOPBACK.asMatchPredicate()),
+          "TLS is off, but fencepost.endpoints has an address beyond loopback. Set fencepost.ca-file or "
+              + "fencepost.ssl-bundle, and check their spelling. For a cluster without TLS, set fencepost.insecure=true.");
+    }
+    return builder.connect();
+  }
+
+  private static Path tlsFile(String name, String path) {
+    Assert.hasText(path, "fencepost." + name + " is empty. Set it to the path of a PEM file, or remove it.");
+    return Path.of(path);
+  }
+
+  /** Omits the bearer token. */
+  @Override
+  public String toString() {
+    return "FencepostProperties" + endpoints;
+  }
+}

@@ -1,0 +1,31 @@
+/** The Java modules as a Maven repository, which Maven and Gradle read from a folder or a web server. */
+import { spawnSync } from 'node:child_process';
+import { cpSync } from 'node:fs';
+import { join } from 'node:path';
+
+/** The optimising JIT compiler costs a short build more than it saves. */
+const QUICK_JAVA = '-XX:TieredStopAtLevel=1';
+/** Relative to the parent module, because Maven misreads a file URL with characters outside ASCII. */
+const STAGE = 'target/repository';
+
+/**
+ * Writes all modules with their sources, Javadoc and checksums to `releaseFolder/maven`. It installs none of them in
+ * the local repository. Throws with Maven's output.
+ * @param {string} sourceCopy a copy of the sources, which receives the build's output
+ * @param {string} releaseFolder
+ */
+export function buildMavenRepository(sourceCopy, releaseFolder) {
+  const cwd = join(sourceCopy, 'clients/java');
+  const args = [
+    ...['--batch-mode', '--quiet', '-Prelease', 'deploy', '-Dmaven.install.skip'],
+    `-DaltDeploymentRepository=fencepost-release::file:${STAGE}`,
+  ];
+  const { status, error, stdout, stderr } = spawnSync('mvn', args, {
+    cwd,
+    env: { JAVA_TOOL_OPTIONS: QUICK_JAVA, ...process.env },
+    encoding: 'utf8',
+    maxBuffer: Infinity,
+  });
+  if (status !== 0) throw new Error(`\`mvn ${args.join(' ')}\` failed:\n${error?.message ?? (stdout + stderr).trim()}`);
+  cpSync(join(cwd, STAGE), join(releaseFolder, 'maven'), { recursive: true });
+}

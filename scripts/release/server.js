@@ -1,0 +1,37 @@
+/** The self-contained server: a plain folder with the program, its runtime and `bin/fencepost`. */
+import { execFileSync } from 'node:child_process';
+import { basename, dirname, join } from 'node:path';
+import { version } from '../package-version.js';
+import { put } from './files.js';
+import { writeProgram } from './program.js';
+
+/** The name of the archive and of its top folder. */
+export const SERVER = `fencepost-${version}-linux-${process.arch}`;
+
+/**
+ * Returns the script that starts the server.
+ * @param {string} path leads from the parent of the script's folder to the server: empty, or with a leading slash
+ */
+export function launcher(path) {
+  return `#!/bin/bash -p
+# The children of \`fencepost run\` inherit the environment, so this script assigns no variable. It uses bash because dash
+# drops variables with names such as a.b. The flag -p keeps bash from running the file in BASH_ENV.
+set -- "$(command -p readlink -f -- "$0")" "$@"
+exec "\${1%/*/*}${path}/runtime/bin/node" "\${1%/*/*}${path}/dist/cli/main.js" "\${@:2}"
+`;
+}
+
+/**
+ * Completes the server's folder, and packs it.
+ * @param {string} from the root of an installed and built repository
+ * @param {string} server a folder named {@link SERVER}, in which `writeRuntime` has written `runtime`
+ * @param {string} to the folder for the archive
+ * @param {number} [level] gzip's compression level
+ */
+export function buildServerArchive(from, server, to, level = 6) {
+  put(join(server, 'bin/fencepost'), launcher(''), 0o755);
+  writeProgram(from, server, join(server, 'runtime/bin/node'));
+  // When root unpacks an archive, tar restores the recorded owner, who could then replace the program.
+  const flags = ['--owner=0', '--group=0', '--numeric-owner', '--sort=name', `--use-compress-program=gzip -${level}`];
+  execFileSync('tar', [...flags, '-cf', join(to, `${SERVER}.tar.gz`), '-C', dirname(server), basename(server)]);
+}

@@ -1,0 +1,123 @@
+/** Collects the files that `cert` and `init` write, so that a problem leaves the directory unchanged. */
+import { randomUUID } from 'node:crypto';
+import {
+  chmodSync,
+  chownSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  renameSync,
+  rmdirSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
+import { dirname, join } from 'node:path';
+
+/** The mode of a key or a bearer token. */
+export const SECRET = 0o600;
+const GROUP_READ = 0o040;
+
+/** The pending changes to one directory. All names are relative to it. */
+export class Changes {
+  readonly warnings: string[] = [];
+  readonly #dir: string;
+  readonly #files = new Map<string, { readonly text: string; readonly mode: number }>();
+
+  private constructor(dir: string) {
+    this.#dir = dir;
+  }
+
+  /** Locks `dir`, and writes the changes of `plan` unless it throws. */
+  static async apply<T>(dir: string, plan: (changes: Changes) => Promise<T>): Promise<T> {
+    const created = mkdirSync(dir, { recursive: true });
+    const lock = join(dir, '.fencepost-lock');
+    await createLock(lock);
+    try {
+      const changes = new Changes(dir);
+      const result = await plan(changes);
+      changes.#commit();
+      return result;
+    } finally {
+      rmSync(lock);
+      for (
+        let at = dir;
+        created !== undefined && at.startsWith(created) && readdirSync(at).length === 0;
+        at = dirname(at)
+      )
+        rmdirSync(at);
+    }
+  }
+
+  path(name: string): string {
+    return join(this.#dir, name);
+  }
+
+  /** Whether the file or folder existed before this run. */
+  existed(name: string): boolean {
+    return existsSync(this.path(name));
+  }
+
+  /** Returns the pending or stored text, or undefined if there is none. */
+  read(name: string): string | undefined {
+    return this.#files.get(name)?.text ?? (this.existed(name) ? readFileSync(this.path(name), 'utf8') : undefined);
+  }
+
+  write(name: string, text: string, mode = 0o644): void {
+    this.#files.set(name, { text, mode });
+  }
+
+  /** Writes the file only if it does not exist. */
+  create(name: string, text: string): void {
+    if (!this.existed(name)) this.write(name, text);
+  }
+
+  /** Writes all drafts before the first rename, so a full disk changes nothing and no node reads a partial file. */
+  #commit(): void {
+    const created: string[] = [];
+    const drafts = new Map<string, string>();
+    try {
+      for (const [name, { text, mode }] of this.#files) {
+        const path = this.existed(name) ? realpathSync(this.path(name)) : this.path(name);
+        const draft = `${path}.${randomUUID()}`;
+        created.push(mkdirSync(dirname(path), { recursive: true }) ?? draft);
+        writeFileSync(draft, text, { mode, flag: 'wx', flush: true });
+        if (existsSync(path)) this.#keepAccess(path, draft, mode === SECRET);
+        drafts.set(draft, path);
+      }
+    } catch (error) {
+      for (const path of created) rmSync(path, { recursive: true, force: true });
+      throw error;
+    }
+    for (const [draft, path] of drafts) renameSync(draft, path);
+  }
+
+  /** A node that runs as another user must still read its files. A secret that everyone could read becomes private. */
+  #keepAccess(path: string, draft: string, isSecret: boolean): void {
+    const { uid, gid, mode } = statSync(path);
+    try {
+      chownSync(draft, uid, gid);
+    } catch {
+      this.warnings.push(`${path} cannot keep its owner: run chown ${uid}:${gid} on it as root`);
+      return;
+    }
+    if (!isSecret) chmodSync(draft, mode);
+    else if ((mode & 0o007) === 0) chmodSync(draft, SECRET | (mode & GROUP_READ));
+  }
+}
+
+/** Two runs at once could create two CAs, or each drop the other's client. A run takes under a second. */
+async function createLock(path: string): Promise<void> {
+  for (let attempt = 0; attempt < 300; attempt++) {
+    try {
+      writeFileSync(path, '', { flag: 'wx' });
+      return;
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
+      await new Promise((resolve) => setTimeout(resolve, 100));
+    }
+  }
+  throw new Error(`another run has held ${path} for 30 s: if that run has ended, delete the file`);
+}

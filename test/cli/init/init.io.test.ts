@@ -1,0 +1,166 @@
+/** Tests the files of `fencepost init`. `test/deploy/three-hosts.system.test.ts` runs a cluster from them. */
+import { X509Certificate } from 'node:crypto';
+import {
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { loadConfig } from '../../../src/node/config/load.js';
+import { checkNamedFiles } from '../../../src/node/config/named-files.js';
+import { execute } from '../../process/harness/child.js';
+import { temporaryFolder } from '../../support/cleanup.js';
+import { NOTHING, run } from '../kit.js';
+
+const FIRST = '--node n1=a.test --node n2=b.test --node n3=c.test --client billing=billing/';
+const NODES = ['n1', 'n2', 'n3'];
+
+const configAt = (folder: string) => loadConfig({ file: join(folder, 'node.yaml'), environment: {}, flags: {} });
+
+async function deployed(flags = FIRST) {
+  const folder = temporaryFolder();
+  const path = (name: string): string => join(folder, name);
+  const read = (name: string): string => readFileSync(path(name), 'utf8');
+  const names = (): string[] =>
+    readdirSync(folder, { recursive: true, encoding: 'utf8' })
+      .filter((name) => statSync(path(name), { throwIfNoEntry: false })?.isFile())
+      .sort();
+  const init = async (more: string) => {
+    const before = new Map(names().map((name) => [name, read(name)]));
+    const result = await run(`init --dir . ${more}`.trim(), NOTHING, { folder });
+    return { ...result, changed: names().filter((name) => before.get(name) !== read(name)) };
+  };
+  const edit = (name: string, from: string | RegExp, to: string): void => {
+    expect(read(name)).toMatch(from);
+    writeFileSync(path(name), read(name).replace(from, to));
+  };
+  const first = await init(flags);
+  expect(first.code, first.err).toBe(0);
+  return { folder, path, read, names, init, edit, first };
+}
+
+describe('the first run', () => {
+  it('stores each secret once, for its owner only, and prints none', async () => {
+    const { path, read, names, first } = await deployed();
+    const secrets = names().filter((name) => /PRIVATE KEY|fpbt_/.test(read(name)));
+    const ofNodes = NODES.flatMap((node) => [`${node}/peer-key.pem`, `${node}/server-key.pem`]);
+    expect(secrets).toEqual(['admin/token', 'billing/token', 'ca/ca-key.pem', 'ca/peer-ca-key.pem', ...ofNodes]);
+    expect(new Set(secrets.map(read)).size).toBe(secrets.length);
+    expect(new Set(secrets.map((name) => statSync(path(name)).mode & 0o777))).toEqual(new Set([0o600]));
+    expect(first.out).toMatch(/ssh root@c.test sh n3\/install.sh .*https:\/\/a.test:7401\//s);
+    expect(first.out + first.err).not.toMatch(/fpbt_|warning/);
+  });
+
+  it('writes folders that work after a move', async () => {
+    const { path } = await deployed();
+    const moved = join(temporaryFolder(), "it's $here");
+    mkdirSync(moved);
+    for (const name of ['n2', 'billing']) renameSync(path(name), join(moved, name));
+    const config = configAt(join(moved, 'n2'));
+    expect(config).toMatchObject({ dataDir: join(moved, 'n2/data'), apiAddress: '0.0.0.0:7401', form: true });
+    expect(checkNamedFiles(config)).toEqual({ problems: [], warnings: [] });
+    for (const shell of ['sh', 'bash']) {
+      const script = '. "$1" && printenv FENCEPOST_BEARER_TOKEN_FILE';
+      const { stdout } = await execute(shell, ['-euc', script, shell, join(moved, 'billing/env')], {
+        cwd: path('admin'),
+      });
+      expect(stdout).toBe(`${moved}/billing/token\n`);
+    }
+  });
+
+  it('separates the ports of nodes on one host, and quotes what YAML would misread', async () => {
+    const { path, first } = await deployed('--cluster 007 --node 1=localhost --node null=127.0.0.1 --node n=::1');
+    expect(['1', 'null', 'n'].map((name) => configAt(path(name)))).toMatchObject([
+      { cluster: '007', nodeId: '1', peerAddress: 'localhost:7201' },
+      { nodeId: 'null', peerAddress: '127.0.0.1:7202' },
+      { peerAddress: '[::1]:7201' },
+    ]);
+    expect(first.err).toContain('the loss of one host');
+  });
+
+  it('lists every problem and writes nothing', async () => {
+    const folder = temporaryFolder();
+    const flags = '--node n1 --node n2=0.0.0.0 --node n3=localhost --client b= --client c=c/* --client admin=a/';
+    const { code, err } = await run(`init --dir a/b ${flags}`, NOTHING, { folder });
+    expect(err).toMatch(/6 problems.*ID=HOST.*NAME=PREFIX.*"c\/\*".*creates admin.*cannot dial.*cannot reach/s);
+    expect([code, readdirSync(folder)]).toEqual([2, []]);
+  });
+});
+
+describe('a later run', () => {
+  it.each(['', FIRST])('with "%s" renews only the certificates, and readmits no revoked client', async (flags) => {
+    const { init, edit, read } = await deployed();
+    for (const node of NODES) edit(`${node}/access.yaml`, / {2}- name: billing.*/s, '');
+    edit('n1/node.yaml', 'form: true', 'form: false');
+    edit('n1/fencepost.service', 'TasksMax=256', 'TasksMax=512');
+    const files = ['peer-key', 'peer', 'server-key', 'server'];
+    expect((await init(flags)).changed).toEqual(NODES.flatMap((node) => files.map((file) => `${node}/${file}.pem`)));
+    const root = new X509Certificate(read('billing/ca.pem'));
+    expect(new X509Certificate(read('n1/server.pem')).verify(root.publicKey)).toBe(true);
+  });
+
+  it('adds a client to edited access files, without the CA keys', async () => {
+    const { path, init, edit, read } = await deployed();
+    rmSync(path('ca'), { recursive: true });
+    edit('n2/access.yaml', '- billing/', '- billing/eu/ # for now');
+    const { changed, err } = await init('--client orders=orders/');
+    expect(changed).toEqual([
+      'cluster.json',
+      ...NODES.map((node) => `${node}/access.yaml`),
+      'orders/ca.pem',
+      'orders/env',
+      'orders/token',
+    ]);
+    expect(read('n2/access.yaml')).toMatch(/billing\/eu\/ # for now.*name: orders/s);
+    expect(read('orders/ca.pem')).toBe(read('billing/ca.pem'));
+    expect(err).toMatch(/^warning: \S+n2\/access.yaml and \S+ have different rules[^\n]*$/);
+  });
+
+  it('adds a node that joins, and updates the endpoints unless they were edited', async () => {
+    const { path, init, edit, read } = await deployed();
+    edit('billing/env', /ENDPOINTS='.*/, 'ENDPOINTS=locks.test:7101');
+    const { changed, out, err } = await init('--node n4=d.test');
+    expect(changed.filter((name) => !name.startsWith('n4/'))).toEqual(['admin/env', 'billing/env', 'cluster.json']);
+    expect(configAt(path('n4'))).toMatchObject({ form: false, members: [{ peerAddress: 'd.test:7201' }] });
+    expect(read('n4/access.yaml')).toBe(read('n1/access.yaml'));
+    expect(read('billing/env')).toMatch(/=locks.test:7101\n.*,d.test:7401/);
+    expect(out).toContain('fencepost member add n4 d.test:7201');
+    expect(err).toContain('billing/env has an edit');
+  });
+
+  it('moves a node to another host', async () => {
+    const { path, init, read } = await deployed();
+    expect((await init('--node n3=d.test')).out).toContain('fencepost member replace n3 d.test:7201');
+    expect(new X509Certificate(read('n3/server.pem')).checkHost('d.test')).toBe('d.test');
+    expect(configAt(path('n1')).members[2]?.peerAddress).toBe('d.test:7201');
+  });
+
+  it('lists the problems of the flags and of the directory together, and changes nothing', async () => {
+    const { path, init, edit } = await deployed();
+    for (const name of ['ca', 'n3']) rmSync(path(name), { recursive: true });
+    edit('n2/access.yaml', 'holder', 'holders');
+    const { code, err, changed } = await init('--cluster other --client billing=b/ --client n1=n/ --node n4=d.test');
+    expect(err).toMatch(
+      /belongs to.*created for billing\/.*n1 is already in use.*n3 is missing.*"holders".*not a valid CA/s,
+    );
+    expect([code, changed]).toEqual([2, []]);
+  });
+
+  it('changes nothing if a write fails', async () => {
+    const { path, init } = await deployed();
+    symlinkSync('nowhere/at/all', path('n4'));
+    expect(await init('--client orders=orders/ --node n4=d.test')).toMatchObject({ code: 2, changed: [] });
+  });
+
+  it('waits for another run', async () => {
+    const { init, read } = await deployed();
+    await Promise.all([init('--node n4=d.test --client a=a/'), init('--client b=b/')]);
+    expect(read('n4/access.yaml').match(/name: [ab]$/gm)).toHaveLength(2);
+  });
+});
