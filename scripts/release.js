@@ -25,7 +25,7 @@ import { version } from './package-version.js';
 import { checkNode, install, root } from './prepare.js';
 import { filesIn } from './release/files.js';
 import { buildGoProxy } from './release/go-proxy.js';
-import { buildMavenRepository } from './release/maven.js';
+import { buildMavenRepository, hasJavaToolchain } from './release/maven.js';
 import { writeRuntime } from './release/runtime.js';
 import { buildServerWheel } from './release/server-wheel.js';
 import { buildServerArchive, SERVER } from './release/server.js';
@@ -154,14 +154,11 @@ function buildArtefacts(from, to) {
     buildServerWheel(server, to);
   }
 
-  console.log('Building the Maven repository …');
-  try {
+  // The other artefacts need no Java, so a missing or outdated toolchain must not prevent them.
+  if (hasJavaToolchain()) {
+    console.log('Building the Maven repository …');
     buildMavenRepository(from, to);
-  } catch (error) {
-    // The other artefacts need no Java, so a missing or outdated toolchain must not prevent them.
-    rmSync(join(to, 'maven'), { recursive: true, force: true });
-    warnings.push(`The Maven repository is LEFT OUT. It needs Maven and a JDK. ${messageOf(error)}`);
-  }
+  } else warnings.push('The Maven repository is LEFT OUT. It needs Maven and JDK 17 or newer.');
 }
 
 /**

@@ -1,12 +1,20 @@
 /** The Java modules as a Maven repository, which Maven and Gradle read from a folder or a web server. */
 import { spawnSync } from 'node:child_process';
-import { cpSync } from 'node:fs';
+import { cpSync, existsSync } from 'node:fs';
 import { join } from 'node:path';
 
 /** The optimising JIT compiler costs a short build more than it saves. */
 const QUICK_JAVA = '-XX:TieredStopAtLevel=1';
 /** Relative to the parent module, because Maven misreads a file URL with characters outside ASCII. */
 const STAGE = 'target/repository';
+
+/** Returns whether Maven runs on JDK 17 or newer. A JRE has no compiler. */
+export function hasJavaToolchain() {
+  const { status, stdout } = spawnSync('mvn', ['--batch-mode', '--version'], { encoding: 'utf8' });
+  if (status !== 0) return false;
+  const [, major, home = ''] = /^Java version: (\d+).*runtime: (.*)$/m.exec(stdout) ?? [];
+  return Number(major) >= 17 && existsSync(join(home, 'bin/javac'));
+}
 
 /**
  * Writes all modules with their sources, Javadoc and checksums to `releaseFolder/maven`. It installs none of them in

@@ -143,6 +143,11 @@ describe('npm run release', () => {
     expect(files.sort()).toEqual(['release/SHA256SUMS', WHEEL, TARBALL, CHART, 'release/go']);
   });
 
+  it('fails if Maven cannot build', { tags: ['full'], timeout: 300_000 }, async () => {
+    const variables = { MAVEN_OPTS: '-Dmaven.compiler.release=1', FENCEPOST_NODE_24_BIN: project.home };
+    expect(await failedRelease('other', variables)).toMatch(/`mvn .* failed/);
+  });
+
   it('includes the internal packages that the Go client imports', async () => {
     expect(await output('ls', 'node_modules/fencepost/clients/go/internal')).toMatch(
       /^fences\ngenerated\nprotobuf\nwebsocket\n?$/,
