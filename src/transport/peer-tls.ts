@@ -7,6 +7,7 @@ import type { Socket } from 'node:net';
 import { connect, type PeerCertificate, type SecureContext, type TLSSocket } from 'node:tls';
 import { handshakeError } from '../base/handshake.js';
 import { type NodeId, nodeUri } from '../base/ids.js';
+import { closeAtExpiry } from './certificate-expiry.js';
 
 /** The current certificates of the peer port. They may be reloaded at any time. */
 export interface PeerTls {
@@ -45,6 +46,7 @@ export function secureDial(socket: Socket, node: NodeId, tls: PeerTls): Promise<
       },
     });
     secure.once('secureConnect', () => {
+      closeAtExpiry(secure);
       resolve(secure);
     });
     secure.on('error', (error: Error) => {

@@ -3,6 +3,7 @@ import { constants } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { createServer, type PeerCertificate, type TLSSocket } from 'node:tls';
 import { handshakeReason, type TlsError } from '../../base/handshake.js';
+import { closeAtExpiry } from '../../transport/certificate-expiry.js';
 import type { Log } from '../log/log.js';
 import type { Certificates, Port } from './certificates.js';
 
@@ -57,6 +58,7 @@ export function createAcceptor(
     const certificate = socket.getPeerCertificate(true);
     // grpc-js reads the certificate on every call, and Node.js would parse and hash it each time.
     socket.getPeerCertificate = () => certificate;
+    if (requestCert) closeAtExpiry(socket);
     const problem = requestCert ? problemOf(certificate) : undefined;
     if (problem === undefined) secured(socket);
     else {

@@ -1,0 +1,29 @@
+/** TLS checks a certificate only in the handshake, so a connection would outlive it. */
+import type { DetailedPeerCertificate, TLSSocket } from 'node:tls';
+
+/** One timer for the moment of the expiry would miss a step of the wall clock. */
+const CHECK_MS = 10_000;
+
+/** Closes `socket` when the other end's certificate, or one in its chain, expires. A renewed party then reconnects. */
+export function closeAtExpiry(socket: TLSSocket): void {
+  const expiresAt = expiryOf(socket.getPeerCertificate(true));
+  const schedule = (): NodeJS.Timeout =>
+    setTimeout(check, Math.max(1, Math.min(CHECK_MS, expiresAt - Date.now()))).unref();
+  const check = (): void => {
+    if (Date.now() >= expiresAt) socket.destroy();
+    else timer = schedule();
+  };
+  let timer = schedule();
+  socket.once('close', () => {
+    clearTimeout(timer);
+  });
+}
+
+function expiryOf(leaf: DetailedPeerCertificate): number {
+  // A root is its own issuer. Despite its type, an unknown issuer is undefined.
+  const chain = new Set<DetailedPeerCertificate | undefined>([leaf]);
+  for (const each of chain) chain.add(each?.issuerCertificate);
+  // A CA that has already expired cannot be on the verified path. It was only sent along, as for cross-signing.
+  const ends = [...chain].map((each) => Date.parse(each?.valid_to ?? '')).filter((end) => end > Date.now());
+  return Math.min(Date.parse(leaf.valid_to), ...ends);
+}
