@@ -55,7 +55,10 @@ export class Pipelines {
     const account = call.account?.bidirectional();
     const reading: Reading = { windowFull: false, deferred: false, ended: false };
     const connection = call.caller.peer;
-    const stream = new PipelineStream(duplexOf(raw, account, reading), this.#portsFor(session));
+    // A client replaces a stream whose token has expired, but it takes the denial of one operation as final.
+    let expiry: Failure | undefined;
+    const ports = this.#portsFor(session, (error) => (expiry = error));
+    const stream = new PipelineStream(duplexOf(raw, account, reading), ports);
     const denied = (error: Failure): void => {
       // The status also applies to the operations in flight.
       reject({ ...error, outcome: 'unknown' });
@@ -80,6 +83,7 @@ export class Pipelines {
       try {
         const problem = stream.receive(bytes);
         if (problem !== undefined) reject(problem);
+        else if (expiry !== undefined) denied(expiry);
       } catch (error) {
         if (error instanceof UnreadablePipeline) {
           reject(failure('INVALID_REQUEST', error.message));
@@ -113,18 +117,21 @@ export class Pipelines {
     if (this.#closing) stream.finish();
   }
 
-  #portsFor(session: Session): StreamPorts {
+  #portsFor(session: Session, expired: (error: Failure) => void): StreamPorts {
     return {
       scheduler: this.#admission.scheduler,
       meter: this.#admission.meter,
       isWaiting: (request) => session.isWaiting(request),
-      parse: ({ request, problem }) =>
-        request === undefined || problem !== undefined
-          ? failure(
-              'INVALID_REQUEST',
-              problem ?? 'operation must be exactly one of acquire, renew, release and withdraw',
-            )
-          : (session.admit(request) as PipelineCall | Failure),
+      parse: ({ request, problem }) => {
+        if (request === undefined || problem !== undefined)
+          return failure(
+            'INVALID_REQUEST',
+            problem ?? 'operation must be exactly one of acquire, renew, release and withdraw',
+          );
+        const call = session.admit(request) as PipelineCall | Failure;
+        if ('reason' in call && call.reason === 'UNAUTHENTICATED') expired(call);
+        return call;
+      },
       open: (call, timeoutMs, receiver) => session.open(call, timeoutMs, receiver),
       outcomeOf: (call, header, result) => {
         this.#header = header;

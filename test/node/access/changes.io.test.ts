@@ -169,6 +169,21 @@ it('the expiry of a token ends its waits and watches', async () => {
   expect(await Promise.all([next, ...results])).toMatchObject([denial, denial, denial]);
 });
 
+it('an acquire on a pipeline whose token has just expired is repeated with the new token', async () => {
+  const [fresh, bearerTokenFile] = [newBearerToken(), join(cluster.folder, 'expiring')];
+  await cluster.leader.load(app(['a/'], [{ hash, expires: new Date(Date.now() + 600_000) }, fresh.hash]));
+  writeFileSync(bearerTokenFile, token);
+  const client = clientAt(cluster.leader, { bearerTokenFile });
+  await client.acquire('a/before-expiry');
+  writeFileSync(bearerTokenFile, fresh.token);
+  const now = Date.now;
+  const clock = vi.spyOn(Date, 'now').mockImplementation(() => now() + 600_000);
+  onTestFinished(() => {
+    clock.mockRestore();
+  });
+  expect((await client.acquire('a/after-expiry')).isHeld()).toBe(true);
+});
+
 describe('the status', () => {
   async function send({ address }: AccessNode, bearer: string, call: Call): Promise<Reply> {
     const channel = openGrpcChannel(
