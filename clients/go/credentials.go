@@ -95,10 +95,13 @@ func (c Config) loadKeyPair() (pair tls.Certificate, err error) {
 	return pair, nil
 }
 
+// jwtStart matches the header and the claims of a JSON Web Token, which are JSON objects in base64url.
+const jwtStart = `e[wy][\w-]{16,}\.e[wy][\w-]{16,}`
+
 var (
-	bearerForm = regexp.MustCompile(`^fpbt_[\w-]{43}$`)
+	bearerForm = regexp.MustCompile(`^(fpbt_[\w-]{43}|` + jwtStart + `\.[\w-]*)$`)
 	// secretForm matches a PEM block or a bearer token, even a truncated one.
-	secretForm = regexp.MustCompile(`-----|fpbt_[\w-]{16}`)
+	secretForm = regexp.MustCompile(`-----|fpbt_[\w-]{16}|\b` + jwtStart)
 
 	errPlaintextBearer = errors.New("a bearer token is sent only over TLS or loopback")
 )
@@ -117,7 +120,7 @@ func (c Config) loadBearer() (string, error) {
 		source, token = fmt.Sprintf("BearerTokenFile (%s)", c.BearerTokenFile), string(contents)
 	}
 	if token = strings.TrimSpace(token); !bearerForm.MatchString(token) {
-		return "", fmt.Errorf("%s must hold only a token from `fencepost token create`, which starts with fpbt_", source)
+		return "", fmt.Errorf("%s must hold only a token from `fencepost token create`, which starts with fpbt_, or a JSON Web Token", source)
 	}
 	return token, nil
 }

@@ -287,7 +287,8 @@ func (x *exchange) fail(failure *Error) *Error {
 	// Behind a load balancer, the open connections may lead to the same silent or isolated node. Only a new connection
 	// can reach another one.
 	switch failure.Code {
-	case CodeUnreachable, codeTimedOut, "NO_LEADER", "SHUTTING_DOWN", "TOO_MANY_HELD_CALLS", "NOT_FORMED", "NODE_BEHIND":
+	case CodeUnreachable, codeTimedOut, "NO_LEADER", "SHUTTING_DOWN", "TOO_MANY_HELD_CALLS", "NOT_FORMED", "NODE_BEHIND",
+		"KEYS_UNAVAILABLE":
 		if x.connected.Load() && x.to.poolOf(x.lane).CompareAndSwap(x.pool, newPool(x.settings, x.to.pipeline.dial)) {
 			x.pool.CloseIdleConnections()
 			x.to.pipeline.retire()

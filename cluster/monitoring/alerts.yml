@@ -177,6 +177,14 @@ groups:
         annotations:
           summary: 'The access file of {{ $labels.instance }} is invalid, so the older roles remain in use.'
           description: 'Fix the problems that the log lists; a restart would fail.'
+      - alert: FencepostIssuerFailing
+        expr: fencepost_issuers_failing > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} cannot read the keys of a token issuer.'
+          description: 'The log says why. The node misses new and withdrawn keys until then.'
       - alert: FencepostBearerTokenExpiring
         expr: min by (namespace, job) (fencepost_bearer_token_expiry_timestamp_seconds) - time() < 14 * 86400
         labels:

@@ -168,6 +168,13 @@ export const ERRORS = {
     remedy:
       'This node has not bootstrapped or joined a cluster yet. `fencepost status` and the log of the node give the reason.',
   },
+  KEYS_UNAVAILABLE: {
+    code: UNAVAILABLE,
+    retryable: true,
+    outcome: 'not-done',
+    retryDelayMs: 100,
+    remedy: "This node cannot read the keys of the bearer token's issuer, and its log says why. Retry on another node.",
+  },
   UNAUTHENTICATED: {
     code: UNAUTHENTICATED,
     retryable: false,

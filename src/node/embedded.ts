@@ -158,6 +158,7 @@ function configOf(cluster: string): NodeConfig {
     clientCertFile: '',
     clientKeyFile: '',
     clientCaFile: '',
+    spiffeIds: false,
     peerCertFile: '',
     peerKeyFile: '',
     peerCaFile: '',

@@ -24,6 +24,7 @@ import { isClientCall } from '../transport/snapshot-pace.js';
 import type { Transport } from '../transport/transport.js';
 import { entryCodec } from '../wire/record/command.js';
 import { checkForwarded } from './access/forwarded.js';
+import type { Issuers } from './access/jwt/issuers.js';
 import { loadAccess } from './access/node-access.js';
 import { backupSource } from './backup/source.js';
 import { BootstrapDriver } from './bootstrap.js';
@@ -74,6 +75,7 @@ export class Node {
   readonly #transport: Transport;
   readonly #monitor: Monitor;
   readonly #files: readonly PolledFiles[];
+  readonly #issuers: Issuers | undefined;
   #directory: DirectoryId | undefined;
   #bootstrap: BootstrapDriver | undefined;
   #waitingFor: string[] = [];
@@ -115,6 +117,7 @@ export class Node {
     const { nodeId: node, cluster } = config;
     const tls = loadTls(config, log);
     const access = loadAccess(config, log);
+    this.#issuers = access.file?.issuers;
     this.#files = [...tls.certificates, access.file].filter((each) => each !== undefined);
     const connections = new Connections(log);
     this.#monitor = new Monitor(config.httpAddress, connections.pools.http, version, log, () => ({
@@ -202,6 +205,7 @@ export class Node {
     if (found.type === 'member') this.#store = await this.#ports.openStore(path, expected);
     this.#directory =
       found.type === 'member' ? found.identity.directory : await this.#ports.prepareDirectory(path, expected);
+    this.#issuers?.start(path);
     this.#bootstrap = this.#createBootstrapDriver(this.#directory, found.restored);
     this.#bootstrap.start();
   }

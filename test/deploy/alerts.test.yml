@@ -402,6 +402,23 @@ tests:
             exp_annotations:
               summary: 'The access file of a is invalid, so the older roles remain in use.'
               description: 'Fix the problems that the log lists; a restart would fail.'
+  - name: FencepostIssuerFailing
+    interval: 1m
+    input_series:
+      - series: 'fencepost_issuers_failing{job="fencepost", instance="a"}'
+        values: 0 1 1 0x16 1x20
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertname="FencepostIssuerFailing", alertstate="firing"}[19m])
+        eval_time: 19m
+        exp_samples: []
+    alert_rule_test:
+      - alertname: FencepostIssuerFailing
+        eval_time: 40m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: fencepost, instance: a }
+            exp_annotations:
+              summary: 'a cannot read the keys of a token issuer.'
+              description: 'The log says why. The node misses new and withdrawn keys until then.'
   - name: FencepostBearerTokenExpiring
     interval: 1m
     input_series:

@@ -3,9 +3,9 @@
  * `kubernetes-server` and `kubernetes-helm`). There is no scheduler and no kubelet, so tests set the status of pods.
  */
 import { spawnSync } from 'node:child_process';
-import { generateKeyPairSync, randomUUID } from 'node:crypto';
+import { createPrivateKey, generateKeyPairSync, type KeyObject, randomUUID } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { appendFile, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import type { IncomingMessage } from 'node:http';
 import { request } from 'node:https';
 import { tmpdir } from 'node:os';
@@ -42,6 +42,7 @@ export class ControlPlane implements AsyncDisposable {
   readonly #etcd: EtcdServer;
   readonly #token = randomUUID();
   readonly #children: Child[] = [];
+  #apiServer: Child | undefined;
 
   private constructor(home: string, etcd: EtcdServer, port: number) {
     this.#home = home;
@@ -67,10 +68,7 @@ export class ControlPlane implements AsyncDisposable {
   }
 
   async #start(): Promise<void> {
-    const [key, tokens] = [join(this.#home, 'accounts.key'), join(this.#home, 'tokens.csv')];
-    const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
-    await writeFile(key, privateKey.export({ type: 'pkcs1', format: 'pem' }));
-    await writeFile(tokens, `${this.#token},admin,admin,system:masters\n`);
+    await writeFile(join(this.#home, 'tokens.csv'), `${this.#token},admin,admin,system:masters\n`);
     const server = `https://127.0.0.1:${this.port}`;
     const config = {
       apiVersion: 'v1',
@@ -81,22 +79,7 @@ export class ControlPlane implements AsyncDisposable {
       'current-context': 'test',
     };
     await writeFile(this.kubeconfig, JSON.stringify(config), { mode: 0o600 });
-    this.#run('kube-apiserver', {
-      'etcd-servers': this.#etcd.url,
-      'cert-dir': this.#home,
-      'bind-address': '127.0.0.1',
-      'advertise-address': '127.0.0.1',
-      'endpoint-reconciler-type': 'none',
-      'secure-port': this.port,
-      'token-auth-file': tokens,
-      'authorization-mode': 'RBAC',
-      'service-account-key-file': key,
-      'service-account-signing-key-file': key,
-      'service-account-issuer': server,
-      'service-cluster-ip-range': '10.0.0.0/24',
-    });
-    const exists = (path: string) => () => this.call('GET', path).then(Boolean, () => false);
-    await until('the API server', exists('/api/v1/namespaces/default'), { limitMs: 180_000, everyMs: 250 });
+    await this.startApiServer();
     const controllers = 'statefulset,disruption,serviceaccount';
     this.#run('kube-controller-manager', {
       kubeconfig: this.kubeconfig,
@@ -104,13 +87,50 @@ export class ControlPlane implements AsyncDisposable {
       'leader-elect': false,
       'secure-port': 0,
     });
-    const account = exists('/api/v1/namespaces/default/serviceaccounts/default');
-    await until('the controller manager', account, { limitMs: 180_000, everyMs: 250 });
+    await this.#untilExists('/api/v1/namespaces/default/serviceaccounts/default');
   }
 
-  #run(program: string, flags: Record<string, string | number | boolean>): void {
+  /** The key that signs new service-account tokens. */
+  get signingKey(): KeyObject {
+    return createPrivateKey(readFileSync(join(this.#home, 'signing.key')));
+  }
+
+  /** Starts the API server with a new signing key. The tokens of its earlier keys stay valid. */
+  async startApiServer(): Promise<void> {
+    const [key, allKeys] = [join(this.#home, 'signing.key'), join(this.#home, 'accounts.key')];
+    const pem = generateKeyPairSync('rsa', { modulusLength: 2048 }).privateKey.export({ type: 'pkcs1', format: 'pem' });
+    await Promise.all([writeFile(key, pem), appendFile(allKeys, pem)]);
+    this.#apiServer = this.#run('kube-apiserver', {
+      'etcd-servers': this.#etcd.url,
+      'cert-dir': this.#home,
+      'bind-address': '127.0.0.1',
+      'advertise-address': '127.0.0.1',
+      'endpoint-reconciler-type': 'none',
+      'secure-port': this.port,
+      'token-auth-file': join(this.#home, 'tokens.csv'),
+      'authorization-mode': 'RBAC',
+      'service-account-key-file': allKeys,
+      'service-account-signing-key-file': key,
+      'service-account-issuer': `https://127.0.0.1:${this.port}`,
+      'service-cluster-ip-range': '10.0.0.0/24',
+    });
+    await this.#untilExists('/readyz');
+    await this.#untilExists('/api/v1/namespaces/default');
+  }
+
+  async stopApiServer(): Promise<void> {
+    await this.#apiServer?.kill();
+  }
+
+  async #untilExists(path: string): Promise<void> {
+    await until(path, () => this.call('GET', path).then(Boolean, () => false), { limitMs: 180_000, everyMs: 250 });
+  }
+
+  #run(program: string, flags: Record<string, string | number | boolean>): Child {
     const args = Object.entries(flags).map(([flag, value]) => `--${flag}=${String(value)}`);
-    this.#children.push(new Child(...confined(join(BIN, program), args)));
+    const child = new Child(...confined(join(BIN, program), args));
+    this.#children.push(child);
+    return child;
   }
 
   /** Calls the API as the administrator. A PATCH is a merge patch. Rejects unless the call succeeds. */
@@ -125,16 +145,20 @@ export class ControlPlane implements AsyncDisposable {
     });
     const said = await text(response);
     if ((response.statusCode ?? 0) >= 300) throw new Error(`${method} ${path}: ${said}`);
-    return JSON.parse(said) as T;
+    return (path === '/readyz' ? said : JSON.parse(said)) as T;
+  }
+
+  /** Requests a token of a service account, as the kubelet does for a projected volume. */
+  async token(account: string, spec: object = {}): Promise<string> {
+    const path = `/api/v1/namespaces/default/serviceaccounts/${account}/token`;
+    return (await this.call<{ status: { token: string } }>('POST', path, { spec })).status.token;
   }
 
   /** Returns a directory with the files that the kubelet mounts for a service account. */
   async mount(account: string): Promise<string> {
-    const path = `/api/v1/namespaces/default/serviceaccounts/${account}/token`;
-    const { status } = await this.call<{ status: { token: string } }>('POST', path, {});
     const directory = join(this.#home, account);
     await mkdir(directory);
-    const files = { token: status.token, 'ca.crt': readFileSync(this.#caFile), namespace: 'default' };
+    const files = { token: await this.token(account), 'ca.crt': readFileSync(this.#caFile), namespace: 'default' };
     for (const [name, contents] of Object.entries(files)) await writeFile(join(directory, name), contents);
     return directory;
   }

@@ -223,6 +223,7 @@ const NOT_UP: ReadonlySet<ErrorCode> = new Set([
   'NO_LEADER',
   'LEADER_CHANGED',
   'NODE_BEHIND',
+  'KEYS_UNAVAILABLE',
   'SHUTTING_DOWN',
   'TIMED_OUT',
   'TOO_MANY_HELD_CALLS',

@@ -7,9 +7,9 @@ import { errorMessage } from '../../base/error-message.js';
 /** The bearer token with which a client identifies itself to nodes that have an access file. Give at most one. */
 export interface BearerOptions {
   /**
-   * A token from `fencepost token create`. It needs `tls`, unless every endpoint is a loopback address. Leases belong
-   * to the token's principal, even if the client also has a certificate. White space around the token is ignored.
-   * Default: none.
+   * A token from `fencepost token create`, or a JSON Web Token. It needs `tls`, unless every endpoint is a loopback
+   * address. Leases belong to the token's principal, even if the client also has a certificate. White space around the
+   * token is ignored. Default: none.
    */
   readonly bearerToken?: string | undefined;
   /**
@@ -21,7 +21,7 @@ export interface BearerOptions {
 
 /** How long the contents of a token file are reused, in milliseconds. */
 const REREAD_MS = 1_000;
-const A_TOKEN = `a token from \`fencepost token create\`, which starts with ${BEARER_TOKEN_PREFIX}`;
+const A_TOKEN = `a token from \`fencepost token create\`, which starts with ${BEARER_TOKEN_PREFIX}, or a JSON Web Token`;
 
 /**
  * Returns all current problems with `options`. `plaintext` lists the endpoints that are dialled without TLS, and

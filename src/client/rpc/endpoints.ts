@@ -125,6 +125,7 @@ export class Endpoints {
       case 'TOO_MANY_HELD_CALLS':
       case 'NOT_FORMED':
       case 'NODE_BEHIND':
+      case 'KEYS_UNAVAILABLE':
       case 'UNAUTHENTICATED':
       case 'PERMISSION_DENIED':
         this.#leader = undefined;

@@ -1,15 +1,18 @@
 import { createHash } from 'node:crypto';
-import { basename } from 'node:path';
+import { basename, dirname, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
+import { isSpiffeId } from '../../server/access/certificate.js';
 import { Gate } from '../../server/access/gate.js';
-import type { Policy } from '../../server/access/policy.js';
+import type { Issuer, Policy } from '../../server/access/policy.js';
 import { expiryWarnings } from '../../server/access/status.js';
 import { type FileContents, type FileSetting, type PolledFiles, read, readNow } from '../config/polled-files.js';
 import type { NodeConfig } from '../config/types.js';
 import { UsageError } from '../config/usage-error.js';
 import type { Log } from '../log/log.js';
 import { DenialLog } from './denial-log.js';
-import { parsePolicy } from './parse.js';
+import { Issuers } from './jwt/issuers.js';
+import { fileProblems } from './jwt/key-set.js';
+import { isCertificateSubject, parsePolicy } from './parse.js';
 
 /** A valid file. */
 interface Loaded {
@@ -24,8 +27,9 @@ interface Loaded {
 export class AccessFile implements PolledFiles {
   readonly gate: Gate;
   readonly denials: DenialLog;
+  readonly issuers: Issuers;
   readonly #setting: FileSetting;
-  readonly #seesSubjects: boolean;
+  readonly #config: NodeConfig;
   readonly #log: Log;
   /** The contents at the last poll. */
   #seen: FileContents;
@@ -39,20 +43,31 @@ export class AccessFile implements PolledFiles {
   /** Reads `config.accessFile`. @throws {@link UsageError} that lists the problems of the file. */
   constructor(config: NodeConfig, log: Log) {
     this.#setting = { name: `accessFile (${config.accessFile})`, path: config.accessFile };
-    this.#seesSubjects = config.clientCaFile !== '';
+    this.#config = config;
     this.#log = log;
     this.#seen = readNow(this.#setting);
     this.#checked = this.#seen;
-    const loaded = load(config.accessFile, this.#seen);
+    const loaded = load(config, this.#seen);
     if ('problems' in loaded) throw new UsageError(`${this.#setting.name} cannot be used`, loaded.problems);
-    this.denials = new DenialLog(log);
-    this.gate = new Gate({
-      policy: loaded.policy,
-      encrypted: config.clientCertFile !== '',
-      denied: (denial) => {
-        this.denials.add(denial);
-      },
+    // A reload skips this check, because a missing key file must not hold up a revocation.
+    const problems = loaded.policy.issuers.flatMap(fileProblems);
+    if (problems.length > 0) throw new UsageError(`${this.#setting.name} cannot be used`, problems);
+    this.issuers = new Issuers(log, () => {
+      this.gate.recheck();
     });
+    this.issuers.trust(loaded.policy.issuers);
+    this.denials = new DenialLog(log);
+    this.gate = new Gate(
+      {
+        policy: loaded.policy,
+        jwts: this.issuers,
+        encrypted: config.clientCertFile !== '',
+        denied: (denial) => {
+          this.denials.add(denial);
+        },
+      },
+      config.spiffeIds,
+    );
     this.#loaded = loaded;
     this.#announce();
     this.checkExpiries();
@@ -64,8 +79,10 @@ export class AccessFile implements PolledFiles {
   }
 
   get alarm(): string | undefined {
-    if (!this.#reloadFailing) return undefined;
-    return 'the access file is invalid and was not loaded, so the older roles remain in use and a restart would fail; fix the problems that the log lists';
+    if (this.#reloadFailing)
+      return 'the access file is invalid and was not loaded, so the older roles remain in use and a restart would fail; fix the problems that the log lists';
+    const name = this.issuers.failing.find(({ keys }) => keys.length === 0)?.issuer.name;
+    return name && `this node has no keys of the issuer ${name}, and cannot serve its tokens; the log says why`;
   }
 
   /** Identifies the rules in use. The file's format, order and comments do not change it. */
@@ -97,7 +114,7 @@ export class AccessFile implements PolledFiles {
     this.#seen = contents;
     if (!stable || isDeepStrictEqual(contents, this.#checked)) return;
     this.#checked = contents;
-    const loaded = load(this.#setting.path, contents);
+    const loaded = load(this.#config, contents);
     this.#reloadFailing = 'problems' in loaded;
     if ('problems' in loaded) {
       this.#log.error('the access file cannot be used; its last valid contents remain in use', {
@@ -110,6 +127,7 @@ export class AccessFile implements PolledFiles {
     this.#announce();
     // The denials that this change causes get their own lines, even if the same clients were denied a moment ago.
     this.denials.endInterval();
+    this.issuers.trust(loaded.policy.issuers);
     this.gate.replace(loaded.policy);
   }
 
@@ -117,20 +135,36 @@ export class AccessFile implements PolledFiles {
     const { policy, warnings, sha256, digest } = this.#loaded;
     this.#log.audit('access file loaded', { path: this.#setting.path, principals: policy.roles.size, sha256, digest });
     for (const warning of warnings) this.#log.warn(warning);
-    if (!this.#seesSubjects && [...policy.roles.keys()].some((name) => name.includes('=')))
+    const names = [...policy.roles.keys()];
+    if (!this.#config.spiffeIds && names.some(isSpiffeId))
+      this.#log.warn('the access file lists SPIFFE ids, but this node uses subjects: set spiffeIds');
+    if (this.#config.clientCaFile === '' && names.some(isCertificateSubject))
       this.#log.warn('the access file lists certificate subjects, but this node asks for none: set clientCaFile');
   }
 }
 
-function load(path: string, contents: FileContents): Loaded | { readonly problems: readonly string[] } {
+function load(
+  { accessFile: path, spiffeIds }: NodeConfig,
+  contents: FileContents,
+): Loaded | { readonly problems: readonly string[] } {
   if ('error' in contents) return { problems: [`the file cannot be read: ${contents.error}`] };
   const parsed = parsePolicy(basename(path), contents.bytes);
-  return 'problems' in parsed ? parsed : { ...parsed, sha256: hashOf(contents.bytes), digest: digestOf(parsed.policy) };
+  if ('problems' in parsed) return parsed;
+  const policy = { ...parsed.policy, issuers: parsed.policy.issuers.map((issuer) => locatedIn(dirname(path), issuer)) };
+  return { ...parsed, policy, sha256: hashOf(contents.bytes), digest: digestOf(policy, spiffeIds) };
+}
+
+function locatedIn(folder: string, issuer: Issuer): Issuer {
+  const paths = [issuer.jwksFile, issuer.caFile, issuer.tokenFile];
+  const [jwksFile, caFile, tokenFile] = paths.map((path) => path && resolve(folder, path));
+  return { ...issuer, jwksFile, caFile, tokenFile };
 }
 
 /** Members of different versions compare digests. Only granted rights count, so a new kind of role changes none. */
-function digestOf({ roles, tokens }: Policy): string {
-  const grants = new Set<string>();
+function digestOf({ roles, tokens, issuers }: Policy, spiffeIds: boolean): string {
+  const grants = new Set<string>(spiffeIds ? ['spiffeIds'] : []);
+  // Each member may have its own way to the keys.
+  for (const { name, issuer, audience } of issuers) grants.add(JSON.stringify({ name, issuer, audience }));
   for (const [principal, granted] of roles)
     for (const [role, value] of Object.entries<boolean | readonly string[]>({ ...granted }))
       for (const scope of [value].flat()) if (scope !== false) grants.add(JSON.stringify([principal, role, scope]));

@@ -2,7 +2,7 @@
  * Checks forwarded calls at the leader. The member that received a call has checked it already, but its access file
  * may be older, or it may have none. The leader trusts that member to name the principal; a token is never forwarded.
  */
-import type { Failure } from '../../base/errors.js';
+import { failure, type Failure } from '../../base/errors.js';
 import type { NodeId } from '../../base/ids.js';
 import type { PeerPort } from '../../replica/ports.js';
 import type { Leadership } from '../../replica/state.js';
@@ -23,8 +23,8 @@ export interface ForwardedPorts {
  * policy also ends the forwarded long polls that it denies.
  */
 export function checkForwarded(gate: Gate, { leadership, peers, dispatch }: ForwardedPorts): (event: Event) => void {
-  const deny = (to: NodeId, id: CallId, failure: Failure): void => {
-    peers().perform({ type: 'forwardResult', to, id, result: { type: 'failure', failure } });
+  const deny = (to: NodeId, id: CallId, denial: Failure): void => {
+    peers().perform({ type: 'forwardResult', to, id, result: { type: 'failure', failure: denial } });
   };
   gate.onChange(() => {
     for (const { origin, principal, call } of leadership()?.requests.values() ?? []) {
@@ -50,5 +50,6 @@ export function checkForwarded(gate: Gate, { leadership, peers, dispatch }: Forw
 function identityOf(principal: Principal, node: NodeId): Identity {
   const from = `node:${node}`;
   if (principal.authenticated) return { principal, from };
-  return { principal, from, problem: `the leader has an access file, and node ${node} has none to identify clients` };
+  const problem = `the leader has an access file, and node ${node} has none to identify clients`;
+  return { principal, from, lapse: () => failure('UNAUTHENTICATED', problem) };
 }

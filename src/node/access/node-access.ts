@@ -24,7 +24,7 @@ export function loadAccess(config: NodeConfig, log: Log): NodeAccess {
   if (config.accessFile === '') {
     warnIfReachable(config, log);
     return {
-      gate: new Gate(),
+      gate: new Gate(undefined, config.spiffeIds),
       start(registry) {
         addMetrics(registry, undefined);
         return () => undefined;
@@ -42,6 +42,7 @@ export function loadAccess(config: NodeConfig, log: Log): NodeAccess {
       });
       const expiries = setInterval(() => {
         file.checkExpiries();
+        file.issuers.tick();
       }, EXPIRY_CHECK_MS).unref();
       return () => {
         clearInterval(expiries);
@@ -75,6 +76,11 @@ function addMetrics(registry: Registry, file: AccessFile | undefined): void {
     'fencepost_bearer_token_expiry_timestamp_seconds',
     'Unix time of the earliest expiry among the tokens in the access file; +Inf if none expires.',
     () => (file?.firstExpiry ?? Infinity) / 1_000,
+  );
+  gauge(
+    'fencepost_issuers_failing',
+    'Issuers in the access file whose keys cannot be read. Their last good keys remain in use.',
+    () => file?.issuers.failing.length ?? 0,
   );
   gauge(
     'fencepost_access_reload_failing',

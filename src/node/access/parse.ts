@@ -3,8 +3,15 @@ import { z } from 'zod';
 import { withoutBearerTokens } from '../../base/bearer-token.js';
 import { prefixProblem } from '../../base/domain.js';
 import { isNodeId } from '../../base/ids.js';
-import { MAX_SUBJECT_BYTES } from '../../server/access/identity.js';
-import { type ListedToken, type Policy, type Roles, tokenPrincipal } from '../../server/access/policy.js';
+import { isSpiffeId, MAX_SUBJECT_BYTES } from '../../server/access/certificate.js';
+import {
+  isJwtSubject,
+  type Issuer,
+  type ListedToken,
+  type Policy,
+  type Roles,
+  tokenPrincipal,
+} from '../../server/access/policy.js';
 import { type FileRules, parseFile } from '../config/file.js';
 import { parseSetting } from '../config/values.js';
 
@@ -69,16 +76,45 @@ const prefixes = list(
   })
   .default([]);
 
+/** Whether the name of a principal is the subject of a certificate. */
+export const isCertificateSubject = (value: string): boolean => /^[\w.]+=/.test(value);
+const JWT_PRINCIPAL = /^jwt:([\w.-]+):(.*)$/;
+/** For a value that appears in logs or responses. */
+const isPublic = (value: string): boolean => value !== '' && withoutBearerTokens(value) === value;
+
+const shortName = text(
+  (value) => isNodeId(value) && isPublic(value),
+  'must be 1–63 characters of [A-Za-z0-9._-], and not a token',
+);
+const filePath = text(
+  (value) => isPublic(value) && !/[\n{]/.test(value),
+  'must be the path of a file, not its contents',
+).optional();
+
+const issuer = object({
+  name: shortName,
+  issuer: text(
+    isPublic,
+    'must be the "iss" claim of its tokens, such as "https://kubernetes.default.svc.cluster.local"',
+  ),
+  audience: text(isPublic, 'must be the "aud" claim of the tokens for this cluster, such as "fencepost"'),
+  jwksFile: filePath,
+  jwksUrl: text(
+    (value) => isPublic(value) && /^https:\/\/[^/\\@]+(\/|$)/i.test(value) && URL.canParse(value),
+    'must be an https address without a user name',
+  ).optional(),
+  caFile: filePath,
+  tokenFile: filePath,
+});
+
 const principal = object({
   subject: text(
-    (value) => /^[\w.]+=/.test(value) && Buffer.byteLength(value) <= MAX_SUBJECT_BYTES,
-    `must be a certificate subject of at most ${MAX_SUBJECT_BYTES} bytes, such as "O=Shop,CN=billing"`,
+    (value) =>
+      Buffer.byteLength(value) <= MAX_SUBJECT_BYTES &&
+      (isCertificateSubject(value) || isSpiffeId(value) || isJwtSubject(JWT_PRINCIPAL.exec(value)?.[2])),
+    `must be a certificate subject of at most ${MAX_SUBJECT_BYTES} bytes, such as "O=Shop,CN=billing", or "spiffe://DOMAIN/PATH", or "jwt:ISSUER_NAME:SUB"`,
   ).optional(),
-  name: text(
-    // The name appears in logs and responses.
-    (value) => isNodeId(value) && withoutBearerTokens(value) === value,
-    'must be 1–63 characters of [A-Za-z0-9._-], and not a token',
-  ).optional(),
+  name: shortName.optional(),
   tokenHashes: list(token, 'hashes').optional(),
   operator: flag,
   backup: flag,
@@ -86,13 +122,14 @@ const principal = object({
   reader: prefixes,
 });
 
-const file = object({ principals: list(principal, 'principals') });
+const file = object({ principals: list(principal, 'principals'), issuers: list(issuer, 'issuers').default([]) });
+
+type Contents = z.infer<typeof file>;
 
 /** Parses the access file with the name `name`. Each problem and warning begins with its position. */
 export function parsePolicy(name: string, bytes: Buffer): ParsedPolicy {
   const parsed = parseFile(name, bytes, RULES);
   if ('problem' in parsed) return { problems: shown([parsed.problem]) };
-  const listed = parsed.entries.find(({ key }) => key === 'principals');
   const problems: string[] = [];
   const warnings: string[] = [];
   const into =
@@ -100,13 +137,16 @@ export function parsePolicy(name: string, bytes: Buffer): ParsedPolicy {
     (path, message) => {
       // Finding a position takes a pass over the file.
       const located = path.length > 0 && findings.length < MAX_PROBLEMS;
+      const listed = parsed.entries.find(({ key }) => key === path[0]);
       const position = located ? listed?.locate(path.slice(1).filter((key) => typeof key !== 'symbol')) : undefined;
       findings.push(`${position ?? name}: ${z.core.toDotPath(path) || 'the file'} ${message}`);
     };
   const { data, error } = file.safeParse(Object.fromEntries(parsed.entries.map(({ key, value }) => [key, value])));
   for (const { path, message } of error?.issues ?? []) into(problems)(path, message);
-  const policy = policyOf(data?.principals ?? [], into(problems));
-  findMistakes(data?.principals ?? [], into(warnings));
+  const contents = data ?? { principals: [], issuers: [] };
+  const policy = policyOf(contents, into(problems));
+  checkIssuers(contents.issuers, into(problems));
+  findMistakes(contents, into(warnings));
   return problems.length > 0 ? { problems: shown(problems) } : { policy, warnings: shown(warnings) };
 }
 
@@ -116,9 +156,28 @@ function shown(findings: readonly string[]): string[] {
   return more > 0 ? [...first, `${more} more problems are not shown`] : first;
 }
 
-function findMistakes(principals: readonly z.infer<typeof principal>[], warn: Report): void {
+function checkIssuers(issuers: readonly Issuer[], reject: Report): void {
+  for (const [at, entry] of issuers.entries()) {
+    if ((entry.jwksFile === undefined) === (entry.jwksUrl === undefined))
+      reject(['issuers', at], 'must have either jwksFile or jwksUrl');
+    else if (entry.jwksUrl === undefined && (entry.caFile ?? entry.tokenFile) !== undefined)
+      reject(['issuers', at], 'has caFile or tokenFile, which only jwksUrl uses; remove them');
+    for (const field of ['name', 'issuer'] as const)
+      if (issuers.findIndex((other) => other[field] === entry[field]) < at)
+        reject(['issuers', at, field], 'repeats that of an earlier issuer; each needs its own');
+  }
+}
+
+function findMistakes({ principals, issuers }: Contents, warn: Report): void {
   for (const [at, entry] of principals.entries()) {
-    if (entry.subject !== undefined && !canMatch(entry.subject))
+    const { subject = '' } = entry;
+    const [, issuerName, sub] = JWT_PRINCIPAL.exec(subject) ?? [];
+    // This is no error, because the removal of an issuer is a revocation.
+    if (issuerName !== undefined && !issuers.some(({ name }) => name === issuerName))
+      warn(['principals', at, 'subject'], 'matches no token, because issuers has no entry with the name after "jwt:"');
+    if (sub?.includes('*') === true)
+      warn(['principals', at, 'subject'], 'has a *, which is no wildcard; list each subject');
+    if (isCertificateSubject(subject) && !canMatch(subject))
       warn(
         ['principals', at, 'subject'],
         'matches no certificate; write it as a denial shows it, such as O=Shop\\, Inc.,CN=billing: the same letter case, commas without spaces between the parts, and a backslash before any of ,+;<>" in a value',
@@ -146,7 +205,7 @@ function canMatch(subject: string): boolean {
 }
 
 /** A principal may have no role or no token. Rejecting such a file would keep the rights that the edit took away. */
-function policyOf(principals: readonly z.infer<typeof principal>[], reject: Report): Policy {
+function policyOf({ principals, issuers }: Contents, reject: Report): Policy {
   const roles = new Map<string, Roles>();
   const tokens = new Map<string, ListedToken>();
   for (const [at, { subject, name, tokenHashes, ...granted }] of principals.entries()) {
@@ -163,5 +222,5 @@ function policyOf(principals: readonly z.infer<typeof principal>[], reject: Repo
       tokens.set(hash, { principal: key, expiresAt: expires === undefined ? Infinity : Date.parse(expires) });
     }
   }
-  return { roles, tokens };
+  return { roles, tokens, issuers };
 }

@@ -186,6 +186,13 @@ export const FIELDS: { readonly [K in keyof NodeConfig]: Field<NodeConfig[K]> } 
   clientCertFile: optionalFile('PEM file with the server certificate; enables TLS on the client port'),
   clientKeyFile: optionalFile('PEM file with the private key of clientCertFile'),
   clientCaFile: optionalFile('PEM file with the CAs of clients; requires client certificates and TLS between members'),
+  spiffeIds: {
+    kind: 'boolean',
+    schema: boolean,
+    fallback: false,
+    about: 'identify a client by the SPIFFE id in its certificate, if it has one, instead of its subject',
+    protective: true,
+  },
   peerCertFile: optionalFile('PEM file with the certificate that names this node; enables mutual TLS between members'),
   peerKeyFile: optionalFile('PEM file with the private key of peerCertFile'),
   peerCaFile: optionalFile('PEM file with the CAs of the members'),

@@ -1,6 +1,5 @@
 import type { PeerCertificate } from 'node:tls';
 import { nodeUri } from '../../base/ids.js';
-import { subjectProblem } from '../../server/access/identity.js';
 import type { ClientTls } from '../../server/listener.js';
 import { nodesNamed, type PeerTls } from '../../transport/peer-tls.js';
 import { keepPolling } from '../config/polled-files.js';
@@ -9,6 +8,7 @@ import { UsageError } from '../config/usage-error.js';
 import type { Log } from '../log/log.js';
 import { createAcceptor } from './acceptor.js';
 import { Certificates } from './certificates.js';
+import { clientCheck } from './client-check.js';
 
 /** The TLS configuration of the client and peer ports. `client` or `peer` is undefined if that port has no TLS. */
 export interface NodeTls {
@@ -27,10 +27,11 @@ export function loadTls(config: NodeConfig, log: Log): NodeTls {
   const peer = Certificates.load(config, 'peer', log, problems);
   if (problems.length > 0) throw new UsageError('The certificate files cannot be used', problems);
   const certificates = [client, peer].filter((each) => each !== undefined);
+  const clientProblem = clientCheck(config.spiffeIds, log);
   return {
     client: client && {
       authenticates: config.clientCaFile !== '',
-      acceptor: (secured, protocol) => createAcceptor(client, subjectProblem, secured, log, protocol),
+      acceptor: (secured, protocol) => createAcceptor(client, clientProblem, secured, log, protocol),
     },
     peer: peer && {
       get context() {

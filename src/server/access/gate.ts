@@ -1,8 +1,8 @@
 /** Enforces the access file. The admission layer asks the gate before a call reaches the replica. */
 import type { Call, GetStatusAnswer } from '../../base/api.js';
-import { type DenialReason, failure, type Failure } from '../../base/errors.js';
+import { type DenialReason, failure, type Failure, isDenial } from '../../base/errors.js';
 import type { Principal } from '../../replica/types.js';
-import { type Caller, callerOf, identify, type Identity } from './identity.js';
+import { type Caller, callerOf, identify, type Identity, type TokenRules } from './identity.js';
 import { type Action, missingRole, type MissingRole, type Policy } from './policy.js';
 import { statusFor } from './status.js';
 
@@ -18,10 +18,7 @@ export interface Denial {
 }
 
 /** The settings of a {@link Gate} on a node with an access file. */
-export interface GateOptions {
-  readonly policy: Policy;
-  /** Whether the client port uses TLS. */
-  readonly encrypted: boolean;
+export interface GateOptions extends TokenRules {
   /** Called for each denial. It must not throw. */
   readonly denied: (denial: Denial) => void;
 }
@@ -34,27 +31,30 @@ export function isLongPoll(call: Call): boolean {
 /** Decides who may do what on one node. */
 export class Gate {
   #options: GateOptions | undefined;
+  readonly #spiffeIds: boolean;
   readonly #listeners = new Set<() => void>();
 
   /** Without `options` the gate allows everything and ignores bearer tokens. */
-  constructor(options?: GateOptions) {
+  constructor(options?: GateOptions, spiffeIds = false) {
+    this.#spiffeIds = spiffeIds;
     this.#options = options;
   }
 
   /** Returns the identity of `caller`. Bad credentials yield an identity that fails every {@link check}. */
-  identify(caller: Caller): Identity {
-    if (this.#options === undefined) return { principal: callerOf(caller), from: '' };
-    return identify(caller, this.#options.policy, this.#options.encrypted);
+  identify(caller: Caller): Identity | Promise<Identity> {
+    if (this.#options === undefined) return { principal: callerOf(caller, this.#spiffeIds), from: '' };
+    return identify(caller, this.#options, this.#spiffeIds);
   }
 
   /** Returns undefined if the current policy allows `action`. Otherwise audits the denial and returns its error. */
   check(identity: Identity, action: Action): Failure | undefined {
     if (this.#options === undefined) return undefined;
-    const denial = denialOf(this.#options.policy, identity, action);
-    if (denial === undefined) return undefined;
+    const error = identity.lapse?.() ?? denialOf(this.#options.policy, identity, action);
+    if (error === undefined) return undefined;
     const { principal, from } = identity;
-    this.#options.denied({ ...denial, principal: principal.name, from, call: action.type });
-    return failure(denial.reason, denial.why);
+    const { reason, message: why } = error;
+    if (isDenial(reason)) this.#options.denied({ reason, why, principal: principal.name, from, call: action.type });
+    return error;
   }
 
   /** Returns `status` as `identity` may see it. */
@@ -82,16 +82,15 @@ export class Gate {
   }
 }
 
-function denialOf(policy: Policy, identity: Identity, action: Action): Pick<Denial, 'reason' | 'why'> | undefined {
-  const { principal, tokenHash, problem = 'the call has no bearer token and no client certificate' } = identity;
-  if (!principal.authenticated) return { reason: 'UNAUTHENTICATED', why: problem };
+function denialOf(policy: Policy, { principal, tokenHash }: Identity, action: Action): Failure | undefined {
+  if (!principal.authenticated)
+    return failure('UNAUTHENTICATED', 'the call has no bearer token and no client certificate');
   const invalid = tokenHash === undefined ? undefined : tokenProblem(policy, tokenHash, principal);
-  if (invalid !== undefined)
-    return { reason: 'UNAUTHENTICATED', why: `this bearer token of ${principal.name} ${invalid}` };
+  if (invalid !== undefined) return failure('UNAUTHENTICATED', `this bearer token of ${principal.name} ${invalid}`);
   const roles = policy.roles.get(principal.name);
-  if (roles === undefined) return { reason: 'PERMISSION_DENIED', why: `${principal.name} is not in the access file` };
+  if (roles === undefined) return failure('PERMISSION_DENIED', `${principal.name} is not in the access file`);
   const missing = missingRole(roles, action);
-  return missing && { reason: 'PERMISSION_DENIED', why: `${principal.name} ${lacks(missing, action)}` };
+  return missing && failure('PERMISSION_DENIED', `${principal.name} ${lacks(missing, action)}`);
 }
 
 function tokenProblem({ tokens }: Policy, hash: string, { name }: Principal): string | undefined {

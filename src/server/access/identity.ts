@@ -2,17 +2,17 @@
  * Finds out who sent a call, from its bearer token or its certificate. An authenticated principal owns its request ids,
  * so another client that learns an id cannot use it to renew or release the lease.
  */
-import { X509Certificate } from 'node:crypto';
 import type { PeerCertificate } from 'node:tls';
 import { isLoopback } from '../../base/address.js';
+import { isJwt } from '../../base/bearer-token.js';
+import { failure, type Failure } from '../../base/errors.js';
 import type { Principal } from '../../replica/types.js';
+import { principalIn } from './certificate.js';
 import { hashOfToken, type Policy } from './policy.js';
 
 /** RFC 6750, section 2.1. The name of the scheme is case-insensitive. */
 const BEARER = /^Bearer +(\S+)$/i;
 const IPV4_IN_IPV6 = '::ffff:';
-/** The subject is stored with every lease and request of its client, so its size is limited. */
-export const MAX_SUBJECT_BYTES = 512;
 
 /** What a port knows about the sender of a call. */
 export interface Caller {
@@ -31,55 +31,55 @@ export interface Identity {
   readonly from: string;
   /** The hash of the bearer token that proved the identity. */
   readonly tokenHash?: string;
-  /** Why the credentials that the call presented prove nothing. */
-  readonly problem?: string;
+  /** Returns the reason why the call's credentials prove nothing, or no longer do. */
+  readonly lapse?: () => Failure | undefined;
+}
+
+/** What a verified JSON Web Token proves. It lapses with the token's expiry, its key and its issuer. */
+export type Proof = Required<Pick<Identity, 'principal' | 'lapse'>>;
+
+/** Verifies JSON Web Tokens. */
+export interface JwtVerifier {
+  /** Responds at once for a token that it remembers by `hash`. */
+  verify(token: string, hash: string): Proof | Failure | Promise<Proof | Failure>;
+}
+
+/** What a node needs to identify the owner of a bearer token. */
+export interface TokenRules {
+  readonly policy: Policy;
+  readonly jwts: JwtVerifier;
+  /** Whether the client port uses TLS. */
+  readonly encrypted: boolean;
 }
 
 /**
  * Identifies `caller`. A bearer token takes precedence over a certificate, and a bad token never falls back
- * to the certificate: the client would silently act as another principal. `encrypted` is true on a port with TLS.
+ * to the certificate: the client would silently act as another principal. Only a new JSON Web Token takes time.
  */
-export function identify(caller: Caller, policy: Policy, encrypted: boolean): Identity {
+export function identify(caller: Caller, rules: TokenRules, spiffeIds: boolean): Identity | Promise<Identity> {
   const { peer, authorization: header } = caller;
   const from = addressOf(peer);
-  if (header === undefined) return { principal: callerOf(caller), from };
-  const unproven = (problem: string): Identity => ({ principal: principalOf(peer), from, problem });
-  if (!encrypted && !isLoopback({ host: from, port: 0 }))
+  if (header === undefined) return { principal: callerOf(caller, spiffeIds), from };
+  const identityOf = (verdict: Proof | Failure): Identity =>
+    'reason' in verdict ? { principal: principalOf(peer), from, lapse: () => verdict } : { ...verdict, from };
+  const unproven = (problem: string): Identity => identityOf(failure('UNAUTHENTICATED', problem));
+  if (!rules.encrypted && !isLoopback({ host: from, port: 0 }))
     return unproven('a bearer token is accepted only over TLS or loopback; replace this one, and enable TLS');
   const token = BEARER.exec(header)?.[1];
   if (token === undefined) return unproven('the authorization header must be "Bearer" and a token');
   const tokenHash = hashOfToken(token);
-  const name = policy.tokens.get(tokenHash)?.principal;
-  if (name === undefined) return unproven('the bearer token is not in the access file');
-  return { principal: { name, authenticated: true }, from, tokenHash };
+  const name = rules.policy.tokens.get(tokenHash)?.principal;
+  if (name !== undefined) return { principal: { name, authenticated: true }, from, tokenHash };
+  if (!isJwt(token)) return unproven('the bearer token is not in the access file');
+  const verdict = rules.jwts.verify(token, tokenHash);
+  return verdict instanceof Promise ? verdict.then(identityOf) : identityOf(verdict);
 }
 
-const subjects = new WeakMap<PeerCertificate, string>();
-
-/** Returns the subject of the caller's verified certificate, or the caller's address if it has no certificate. */
-export function callerOf(caller: Caller): Principal {
+/** Returns the principal of the caller's verified certificate, or the caller's address if it has no certificate. */
+export function callerOf(caller: Caller, spiffeIds: boolean): Principal {
   const { certificate } = caller;
-  return certificate === undefined ? principalOf(caller.peer) : { name: subjectOf(certificate), authenticated: true };
-}
-
-/** Returns the reason why a client certificate cannot identify a principal, or undefined if it can. */
-export function subjectProblem(certificate: PeerCertificate): string | undefined {
-  const bytes = Buffer.byteLength(subjectOf(certificate));
-  if (bytes > 0 && bytes <= MAX_SUBJECT_BYTES) return undefined;
-  return `the subject of its certificate has ${bytes} bytes; it identifies the client and must have 1 to ${MAX_SUBJECT_BYTES}`;
-}
-
-/** Formats the subject as `O=Shop,CN=billing`, in certificate order. Escaped commas keep it unambiguous. */
-function subjectOf(certificate: PeerCertificate): string {
-  let subject = subjects.get(certificate);
-  if (subject === undefined) {
-    // Despite its type, this is undefined for an empty subject.
-    const lines = new X509Certificate(certificate.raw).subject as string | undefined;
-    // No log entry may contain U+FFFD, so it is escaped as RFC 4514 escapes any character.
-    subject = lines?.replaceAll('\n', ',').replaceAll('\ufffd', '\\EF\\BF\\BD') ?? '';
-    subjects.set(certificate, subject);
-  }
-  return subject;
+  if (certificate === undefined) return principalOf(caller.peer);
+  return { name: principalIn(certificate, spiffeIds), authenticated: true };
 }
 
 /** Returns the principal for a remote address. It is used for quotas and audit lines, but does not own request ids. */

@@ -19,15 +19,31 @@ export interface ListedToken {
   readonly expiresAt: number;
 }
 
+/** An issuer of JSON Web Tokens. It has either `jwksFile` or `jwksUrl`. */
+export interface Issuer {
+  /** A part of its principals' names. */
+  readonly name: string;
+  /** The `iss` claim of its tokens. */
+  readonly issuer: string;
+  readonly audience: string;
+  readonly jwksFile?: string | undefined;
+  readonly jwksUrl?: string | undefined;
+  /** The CAs of `jwksUrl`, in place of the public ones. */
+  readonly caFile?: string | undefined;
+  /** The bearer token with which a node reads `jwksUrl`. */
+  readonly tokenFile?: string | undefined;
+}
+
 /** A backup reads this domain to learn the current revision. The leader checks that read if it is forwarded. */
 export const BACKUP_DOMAIN = 'fencepost/backup';
 
 /** The validated contents of an access file. */
 export interface Policy {
-  /** The roles by principal name: a certificate subject, or the result of {@link tokenPrincipal}. */
+  /** The roles by principal name: a certificate's name, a {@link tokenPrincipal} or a {@link jwtPrincipal}. */
   readonly roles: ReadonlyMap<string, Roles>;
   /** The tokens by the result of {@link hashOfToken}. */
   readonly tokens: ReadonlyMap<string, ListedToken>;
+  readonly issuers: readonly Issuer[];
 }
 
 /** Something that a client asks for. */
@@ -55,6 +71,16 @@ export function hashOfToken(token: string): string {
 /** Returns the principal of the bearer tokens that are listed under `name`. It has no `=`, so no subject equals it. */
 export function tokenPrincipal(name: string): string {
   return `token:${name}`;
+}
+
+/** Returns the principal of a JSON Web Token. Neither an issuer's name nor a subject's first attribute has a colon. */
+export function jwtPrincipal(issuerName: string, subject: string): string {
+  return `jwt:${issuerName}:${subject}`;
+}
+
+/** Whether `value` is a `sub` claim within the limit of OpenID Connect Core, section 2. */
+export function isJwtSubject(value: unknown): value is string {
+  return typeof value === 'string' && /^[ -~]{1,255}$/.test(value);
 }
 
 /**

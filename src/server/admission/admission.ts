@@ -4,7 +4,7 @@ import { failure, type Failure } from '../../base/errors.js';
 import type { Caller } from '../access/identity.js';
 import { type Connection, openConnection } from './account.js';
 import type { Backlog } from './backlog.js';
-import type { IncomingCall, StreamingCall } from './call.js';
+import { type IncomingCall, type StreamingCall, UNEXPECTED } from './call.js';
 import { Intake } from './intake.js';
 import type { CallMeter } from './meter.js';
 import { StreamScheduler } from './scheduler.js';
@@ -59,16 +59,30 @@ export class Admission {
     return undefined;
   }
 
-  /** Identifies the sender of `call`. Returns undefined if the call must be dropped. */
-  session({ caller, account }: IncomingCall): Session | undefined {
+  /** Identifies the sender of `call`, and passes its session to `serve`, unless the call has closed by then. */
+  withSession(call: IncomingCall, serve: (session: Session) => void): void {
+    const { caller, account } = call;
     // The certificate is unavailable once the connection has closed. Such a call must not be served as unauthenticated.
-    if (this.#options.authenticates && caller.certificate === undefined) return undefined;
-    return new Session(this.#context, caller, account);
+    if (this.#options.authenticates && caller.certificate === undefined) return;
+    const identity = this.#context.access.identify(caller);
+    if (!(identity instanceof Promise)) {
+      serve(new Session(this.#context, identity, account));
+      return;
+    }
+    identity
+      .then((verified) => {
+        if (!call.closed) serve(new Session(this.#context, verified, account));
+      })
+      .catch((error: unknown) => {
+        this.report(error);
+        call.fail(UNEXPECTED);
+      });
   }
 
   /** Returns the denial if `caller` may not see the node's status. */
-  statusDenial(caller: Caller): Failure | undefined {
-    return new Session(this.#context, caller, undefined).check({ type: 'getStatus' });
+  async statusDenial(caller: Caller): Promise<Failure | undefined> {
+    const { access } = this.#context;
+    return access.check(await access.identify(caller), { type: 'getStatus' });
   }
 
   /** Returns the handler of the streaming method `name`. It counts each call, and passes it to `serve` with a session. */
@@ -80,8 +94,9 @@ export class Admission {
     return (call, request) => {
       meter?.opened();
       call.onClose(() => meter?.ended(call.ending));
-      const session = this.session(call);
-      if (session !== undefined) serve(session, call, request);
+      this.withSession(call, (session) => {
+        serve(session, call, request);
+      });
     };
   }
 }

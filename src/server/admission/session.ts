@@ -10,7 +10,7 @@ import { parseRequest, type TtlLimits } from '../../wire/public/request-parse.js
 import type { PublicResponse } from '../../wire/public/response-encode.js';
 import type { WireRequest } from '../../wire/public/messages.js';
 import type { Gate } from '../access/gate.js';
-import type { Caller, Identity } from '../access/identity.js';
+import type { Identity } from '../access/identity.js';
 import type { Action } from '../access/policy.js';
 import type { CallAccount } from './account.js';
 import type { CallTable } from './call-table.js';
@@ -48,9 +48,9 @@ export class Session {
   readonly #identity: Identity;
   readonly #account: CallAccount | undefined;
 
-  constructor(context: HandlerContext, caller: Caller, account: CallAccount | undefined) {
+  constructor(context: HandlerContext, identity: Identity, account: CallAccount | undefined) {
     this.#context = context;
-    this.#identity = context.access.identify(caller);
+    this.#identity = identity;
     this.#account = account;
   }
 

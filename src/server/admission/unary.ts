@@ -66,23 +66,27 @@ class OpenCall {
   start(request: WireRequest): void {
     this.#mayWait = request.type === 'acquire' && (request.message?.waitMs ?? 0) > 0;
     this.#guarded(() => {
-      const session = this.#admission.session(this.#incoming);
-      if (session === undefined) return;
-      this.#session = session;
-      const call = session.admit(request);
-      if ('reason' in call) {
-        this.fail(call);
-        return;
-      }
-      if (isLongPoll(call)) {
-        this.#incoming.account?.polls();
-        this.#unsubscribe = session.whenDenied(this.#incoming, call, (denial) => {
-          this.#cancel();
-          this.fail({ ...denial, outcome: 'unknown' });
-        });
-      }
-      this.#dispatch(session, call);
+      this.#admission.withSession(this.#incoming, (session) => {
+        this.#admit(session, request);
+      });
     });
+  }
+
+  #admit(session: Session, request: WireRequest): void {
+    this.#session = session;
+    const call = session.admit(request);
+    if ('reason' in call) {
+      this.fail(call);
+      return;
+    }
+    if (isLongPoll(call)) {
+      this.#incoming.account?.polls();
+      this.#unsubscribe = session.whenDenied(this.#incoming, call, (denial) => {
+        this.#cancel();
+        this.fail({ ...denial, outcome: 'unknown' });
+      });
+    }
+    this.#dispatch(session, call);
   }
 
   fail(error: Failure): void {

@@ -55,7 +55,7 @@ export const OPENAPI_PAGE: ApiPage = {
 /** Responds with `page`. If its body throws, the error is reported and the response is INTERNAL. */
 export async function servePage(exchange: Exchange, page: ApiPage, admission: Admission): Promise<void> {
   try {
-    const denial = page.restricted ? admission.statusDenial(exchange) : undefined;
+    const denial = page.restricted ? await admission.statusDenial(exchange) : undefined;
     if (denial !== undefined) exchange.fail(denial);
     else
       exchange.send(

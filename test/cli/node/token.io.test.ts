@@ -19,6 +19,7 @@ describe('token create', () => {
         ['token:billing', { operator: false, backup: false, holder: ['billing/', 'jobs/'], reader: ['orders/'] }],
       ]),
       tokens: new Map([[hashOfToken(token), { principal: 'token:billing', expiresAt: Infinity }]]),
+      issuers: [],
     });
     expect((await run(line)).out).not.toContain(token);
   });

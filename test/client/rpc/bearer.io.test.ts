@@ -26,7 +26,7 @@ it('a token may keep the line ending of the file that it came from', () => {
 
 it.each([hash, 17n, `${token}\n${token}`])('a value that is not a token is rejected without being shown', (value) => {
   expect(() => clientSettings({ endpoints: ['127.0.0.1:1'], bearerToken: value as string })).toThrow(
-    /^connect: bearerToken must be a token from `fencepost token create`, which starts with fpbt_\.$/,
+    /^connect: bearerToken must be a token from `fencepost token create`, which starts with fpbt_, or a JSON Web Token\.$/,
   );
 });
 

@@ -59,16 +59,16 @@ export class AccessNode {
   }
 
   /** Writes the node's access file, and returns its digest. */
-  write(principals: readonly object[]): string {
+  write(principals: readonly object[], issuers?: readonly object[]): string {
     const admin = { name: 'admin', tokenHashes: [ADMIN.hash], operator: true };
-    const text = JSON.stringify({ principals: [admin, ...principals] });
+    const text = JSON.stringify({ principals: [admin, ...principals], issuers });
     writeFileSync(this.config.accessFile, text);
     return createHash('sha256').update(text).digest('hex');
   }
 
   /** Writes the node's access file, and waits until the node uses it. */
-  async load(principals: readonly object[]): Promise<void> {
-    const digest = this.write(principals);
+  async load(principals: readonly object[], issuers?: readonly object[]): Promise<void> {
+    const digest = this.write(principals, issuers);
     await until('the reload', () => this.lines.findLast((line) => 'sha256' in line)?.['sha256'] === digest);
   }
 }
@@ -89,6 +89,7 @@ export async function startCluster(
   principals: readonly object[],
   otherPrincipals: readonly object[] | undefined,
   tls = false,
+  settings: Partial<NodeConfig> = {},
 ): Promise<AccessCluster> {
   const folder = mkdtempSync(join(tmpdir(), 'fencepost-access-'));
   const filesOf = async (name: string, spec: CertificateSpec): Promise<Files> => {
@@ -117,6 +118,7 @@ export async function startCluster(
         // A stall of the test's process must not change the leader.
         electionMinMs: 1_300,
         electionMaxMs: 2_000,
+        ...settings,
       });
       if (listed !== undefined) node.write(listed);
       return node;

@@ -22,6 +22,7 @@ export function configOf(nodeId: NodeId, dataDir: string, peerAddress: string, c
     clientCertFile: '',
     clientKeyFile: '',
     clientCaFile: '',
+    spiffeIds: false,
     peerCertFile: '',
     peerKeyFile: '',
     peerCaFile: '',

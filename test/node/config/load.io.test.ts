@@ -56,6 +56,7 @@ describe('a valid configuration', () => {
       clientCertFile: '',
       clientKeyFile: '',
       clientCaFile: '',
+      spiffeIds: false,
       accessFile: '',
       peerCertFile: '',
       peerKeyFile: '',

@@ -1,4 +1,6 @@
 /** Drives an adapter program. `docs/testing/client-conformance.md` specifies the protocol. */
+import { expect } from 'vitest';
+import { until } from '../../support/until.js';
 import { Child } from '../harness/child.js';
 
 /** A line from an adapter. */
@@ -88,6 +90,21 @@ export class Adapter extends Child {
 
   release({ id }: Pick<HeldLease, 'id'>): Promise<Message> {
     return this.send('release', { target: id }).result();
+  }
+
+  /**
+   * Waits until the safe deadline is more than a TTL from now, which takes a renewal that is sent from now on. Fails if
+   * the lease is lost first. `checked` sees each remaining time.
+   */
+  async untilRenewed(lease: HeldLease, ttlMs: number, checked?: (remainingMs: number) => void): Promise<void> {
+    const beyond = performance.now() + ttlMs;
+    await until('a renewal', async () => {
+      const askedAt = performance.now();
+      const { remainingMs = 0 } = await this.check(lease);
+      expect(remainingMs, 'the client must keep its lease').toBeGreaterThan(0);
+      checked?.(remainingMs);
+      return askedAt + remainingMs > beyond;
+    });
   }
 
   reportedLoss({ id }: HeldLease): boolean {

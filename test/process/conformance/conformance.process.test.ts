@@ -3,6 +3,7 @@ import { createHash, randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { NO_KUBERNETES } from '../../servers/control-plane.js';
 import { filesIn, issuedIn, SERVER, writeCertificateFiles } from '../../support/certificates.js';
 import { FULL_TAG } from '../../support/gate.js';
 import { until } from '../../support/until.js';
@@ -14,6 +15,7 @@ import { installedWheel, pythonMissing } from '../python/environment.js';
 import * as features from './features.js';
 import { GROUP_RULES } from './groups.js';
 import * as scenarios from './scenarios.js';
+import { serviceAccounts } from './service-accounts.js';
 import { Stage, type Subject } from './stage.js';
 import { STOPPING } from './stopping.js';
 import * as transport from './transport.js';
@@ -204,6 +206,12 @@ describe.concurrent('the suite catches a client', () => {
     await using stage = await Stage.start(cluster, typescript(broken.path));
     await expect(scenario(stage)).rejects.toThrow(message);
   });
+});
+
+it('every client keeps its lease and its watch through new service-account tokens and a restart of their issuer', async (context) => {
+  context.skip(OTHERS.length > 0, 'the scenario needs watches, elections and credential files');
+  context.skip(NO_KUBERNETES !== undefined, NO_KUBERNETES);
+  await serviceAccounts([...subjects.values()]);
 });
 
 it('every client keeps its lease and its wait through a leader kill', async () => {

@@ -74,19 +74,9 @@ export class Stage implements AsyncDisposable {
     await until('the client to queue', async () => (await this.observer.get(domain)).queueLength === 1);
   }
 
-  /**
-   * Waits until the safe deadline is more than a TTL from now, which takes a renewal that is sent from now on. Fails if
-   * the lease is lost first. `checked` sees each remaining time.
-   */
+  /** See {@link Adapter.untilRenewed}. The cluster must agree. */
   async untilRenewed(lease: HeldLease, ttlMs: number, checked?: (remainingMs: number) => void): Promise<void> {
-    const beyond = performance.now() + ttlMs;
-    await until('a renewal', async () => {
-      const askedAt = performance.now();
-      const { remainingMs = 0 } = await this.adapter.check(lease);
-      expect(remainingMs, 'the client must keep its lease').toBeGreaterThan(0);
-      checked?.(remainingMs);
-      return askedAt + remainingMs > beyond;
-    });
+    await this.adapter.untilRenewed(lease, ttlMs, checked);
     expect([this.adapter.reportedLoss(lease), await this.token()]).toEqual([false, lease.token]);
   }
 

@@ -1,5 +1,5 @@
 /** The scenarios of the way to the cluster: its addresses, proxies and credentials. */
-import { createHash, randomBytes, randomUUID } from 'node:crypto';
+import { createHash, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, renameSync, writeFileSync } from 'node:fs';
 import { createServer as createHttp1 } from 'node:http';
@@ -7,7 +7,7 @@ import { createServer as createHttp2 } from 'node:http2';
 import type { AddressInfo, Server } from 'node:net';
 import { dirname, join } from 'node:path';
 import { expect } from 'vitest';
-import { type Client, connect } from '../../../src/client/index.js';
+import { connect } from '../../../src/client/index.js';
 import {
   asClient,
   asMember,
@@ -24,32 +24,12 @@ import { until } from '../../support/until.js';
 import { ProcessCluster } from '../harness/cluster.js';
 import { fencepost } from '../harness/package.js';
 import { Adapter, granted } from './adapter.js';
+import { HOUR, longCalls } from './long-calls.js';
 import { Stage, type Subject } from './stage.js';
 
-const HOUR = { ttlMs: 3_600_000, waitMs: 3_600_000 };
 /** Returns a new folder that is removed with the cluster. */
 const folderIn = (cluster: ProcessCluster): string => mkdtempSync(join(dirname(cluster.node().dataDir), 'files-'));
 const portOf = (address: string): number => Number(address.split(':')[1]);
-
-/** Starts a wait, an election and a watch. `finish` releases their rivals, and requires all three to proceed. */
-async function longCalls(adapter: Adapter, observer: Client) {
-  const prefix = `conformance/${randomUUID()}/`;
-  const rivals = await observer.acquireAll([`${prefix}wait`, `${prefix}elect`], HOUR);
-  const wait = adapter.send('acquire', { domain: `${prefix}wait`, ...HOUR });
-  const election = adapter.send('elect', { domain: `${prefix}elect`, ttlMs: HOUR.ttlMs });
-  for (const { domain } of rivals) await until('a waiter', async () => (await observer.get(domain)).queueLength === 1);
-  const watch = adapter.send('watch', { prefix });
-  await watch.result();
-  const hasFailed = (): boolean => [wait, election, watch].some((call) => call.response()?.error !== undefined);
-  const finish = async (): Promise<void> => {
-    for (const rival of rivals) await rival.release();
-    await granted(wait);
-    const proceeds = (): boolean => adapter.events(election).length > 0 && adapter.events(watch).length >= 4;
-    await adapter.until('the election and the changes', () => hasFailed() || proceeds());
-    expect([election.response(), watch.response()]).toEqual([undefined, { id: watch.id }]);
-  };
-  return { hasFailed, finish };
-}
 
 /** A proxy without routes responds by itself. That is an error at first contact, and an outage later. */
 export async function proxyRestart(cluster: ProcessCluster, { command, port }: Subject): Promise<void> {

@@ -35,12 +35,18 @@ function policyOf(holder: readonly string[], name = 'token:app'): Policy {
   return {
     roles: new Map([[name, { operator: false, backup: false, holder, reader: [] }]]),
     tokens: new Map([[hash, { principal: name, expiresAt: Infinity }]]),
+    issuers: [],
   };
 }
 
 async function serveWithGate(script: Script | undefined, holder: readonly string[]) {
   const denials: unknown[] = [];
-  const access = new Gate({ policy: policyOf(holder), encrypted: false, denied: (denial) => denials.push(denial) });
+  const access = new Gate({
+    policy: policyOf(holder),
+    jwts: { verify: () => expect.unreachable() },
+    encrypted: false,
+    denied: (denial) => denials.push(denial),
+  });
   return { access, denials, ...(await serve(script, undefined, undefined, undefined, { access })) };
 }
 

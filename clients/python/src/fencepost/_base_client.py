@@ -33,7 +33,7 @@ class BaseClient:
                 client reads the `FENCEPOST_` variables, and falls back to the cluster of `fencepost dev`.
             holder: The name that operators see on the leases, 1 to 255 bytes. Default: `<host name>/pid-<pid>`.
             tls: Enables TLS. An `https` or `grpcs` endpoint implies `Tls()`.
-            bearer_token: A token from `fencepost token create`. It needs TLS or loopback endpoints.
+            bearer_token: A token from `fencepost token create`, or a JSON Web Token. It needs TLS or loopback.
             bearer_token_file: A file with such a token. The client notices a new token within a second.
             call_timeout: The time limit of one call including its retries, 0.1 to 3 600 seconds.
         """

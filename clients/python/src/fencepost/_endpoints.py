@@ -31,7 +31,15 @@ _UNTRUSTED = re.compile(r"certificate.verify.failed|handshake failed$", re.IGNOR
 _CLOSED_BY_PEER = re.compile(r"socket closed|connection reset|broken pipe|end of tcp stream", re.IGNORECASE)
 _SET_CA = "pass tls=Tls(ca_file=...), or set FENCEPOST_CA_FILE and pass no endpoints."
 _MOVED = Failure("UNAVAILABLE", "the node is silent or has no leader, and another node has one")
-_CANNOT_SERVE = {"NO_LEADER", "LEADER_CHANGED", "SHUTTING_DOWN", "TOO_MANY_HELD_CALLS", "NOT_FORMED", "NODE_BEHIND"}
+_CANNOT_SERVE = {
+    "NO_LEADER",
+    "LEADER_CHANGED",
+    "SHUTTING_DOWN",
+    "TOO_MANY_HELD_CALLS",
+    "NOT_FORMED",
+    "NODE_BEHIND",
+    "KEYS_UNAVAILABLE",
+}
 
 
 class Endpoint:

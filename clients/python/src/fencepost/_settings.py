@@ -18,8 +18,8 @@ FilePath = str | os.PathLike[str]
 
 _DEFAULT_ENDPOINTS = "127.0.0.1:7101,127.0.0.1:7102,127.0.0.1:7103"
 _ENDPOINT = re.compile(r"(?:(https?|grpcs?)://)?(\[[0-9a-f:.%]+\]|[^\s:/@?#\[\]]*)(?::([0-9]{1,5}))?/?", re.IGNORECASE)
-_TOKEN = re.compile(r"fpbt_[A-Za-z0-9_-]{43}")
-_A_TOKEN = "a token from `fencepost token create`, which starts with fpbt_"
+_TOKEN = re.compile(r"fpbt_[\w-]{43}|\be[wy][\w-]{16,}\.e[wy][\w-]{16,}\.[\w-]*", re.ASCII)
+_A_TOKEN = "a token from `fencepost token create`, which starts with fpbt_, or a JSON Web Token"
 _REREAD_SECONDS = 1.0
 
 

@@ -13,7 +13,8 @@ final class Endpoint {
   private static final long HANDSHAKE_MS = 1_000;
   private static final long MAX_HANDSHAKE_MS = 8_000;
   private static final Set<String> CANNOT_SERVE = Set.of(
-      "NO_LEADER", "LEADER_CHANGED", "SHUTTING_DOWN", "TOO_MANY_HELD_CALLS", "NOT_FORMED", "NODE_BEHIND", "TIMED_OUT");
+      "NO_LEADER", "LEADER_CHANGED", "SHUTTING_DOWN", "TOO_MANY_HELD_CALLS", "NOT_FORMED", "NODE_BEHIND", "TIMED_OUT",
+      "KEYS_UNAVAILABLE");
 
   final String address;
   /** The header of the last response. Its fields are empty before the first. */

@@ -28,7 +28,8 @@ final class Settings {
       Pattern.compile("(?:(?:https?|grpcs?)://)?(?!\\d+$)(\\[[0-9a-f:.]+]|[\\w.-]+|(?=:))(?::(\\d{1,5}))?/?");
   private static final Pattern SECURE = Pattern.compile("(https|grpcs)://");
   private static final Pattern LOOPBACK = Pattern.compile("127(\\.(25[0-5]|2[0-4]\\d|1?\\d?\\d)){3}|\\[::1]");
-  private static final Pattern TOKEN = Pattern.compile("fpbt_[\\w-]{43}");
+  private static final Pattern TOKEN =
+      Pattern.compile("fpbt_[\\w-]{43}|\\be[wy][\\w-]{16,}\\.e[wy][\\w-]{16,}\\.[\\w-]*");
   private static final long REREAD_MS = 1_000;
 
   final List<String> addresses;
@@ -137,7 +138,8 @@ final class Settings {
   }
 
   private static String validToken(String name, String text) {
-    Checks.require(TOKEN.matcher(text.strip()).matches(), "%s must be a token from `fencepost token create`.", name);
+    Checks.require(TOKEN.matcher(text.strip()).matches(),
+        "%s must be a token from `fencepost token create`, or a JSON Web Token.", name);
     return text.strip();
   }
 
