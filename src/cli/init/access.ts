@@ -1,8 +1,7 @@
 /** Adds clients to the nodes' access files, and keeps the operator's entries and comments. */
 import { isDeepStrictEqual } from 'node:util';
 import { isSeq, parseDocument } from 'yaml';
-import { parsePolicy } from '../../node/access/parse.js';
-import { type Policy, tokenPrincipal } from '../../server/access/policy.js';
+import { listsTokenName, parsePolicy } from '../../node/access/parse.js';
 import type { Changes } from '../cert/changes.js';
 import type { Plan } from './plan.js';
 
@@ -18,7 +17,7 @@ export interface Principal {
 /** Returns the problems. A new node gets the file of the first node. */
 export function writeAccess(changes: Changes, { before, after }: Plan, added: readonly Principal[]): string[] {
   const problems: string[] = [];
-  let first: { readonly path: string; readonly text: string; readonly policy: Policy } | undefined;
+  let first: { readonly path: string; readonly text: string; readonly policy: object } | undefined;
   for (const { name } of after.nodes) {
     const file = `${name}/access.yaml`;
     const path = changes.path(file);
@@ -30,7 +29,7 @@ export function writeAccess(changes: Changes, { before, after }: Plan, added: re
     const current = parsePolicy(path, Buffer.from(stored));
     const text = 'policy' in current && added.length > 0 ? withPrincipals(stored, added) : stored;
     const parsed = parsePolicy(path, Buffer.from(text));
-    const listed = added.find((each) => 'policy' in current && current.policy.roles.has(tokenPrincipal(each.name)));
+    const listed = added.find((each) => listsTokenName(current, each.name));
     if (listed !== undefined)
       problems.push(`${path} already lists ${listed.name}: remove that entry, or choose another name`);
     else if ('problems' in parsed) problems.push(...parsed.problems);

@@ -150,6 +150,11 @@ export function parsePolicy(name: string, bytes: Buffer): ParsedPolicy {
   return problems.length > 0 ? { problems: shown(problems) } : { policy, warnings: shown(warnings) };
 }
 
+/** Whether a valid file has an entry with `name`. */
+export function listsTokenName(parsed: ParsedPolicy, name: string): boolean {
+  return 'policy' in parsed && parsed.policy.roles.has(tokenPrincipal(name));
+}
+
 function shown(findings: readonly string[]): string[] {
   const more = findings.length - MAX_PROBLEMS;
   const first = findings.slice(0, MAX_PROBLEMS).map(withoutBearerTokens);
