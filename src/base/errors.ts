@@ -173,7 +173,7 @@ export const ERRORS = {
     retryable: true,
     outcome: 'not-done',
     retryDelayMs: 100,
-    remedy: "This node cannot read the keys of the bearer token's issuer, and its log says why. Retry on another node.",
+    remedy: "This node lacks the keys of the bearer token's issuer, or is busy verifying. Retry on another node.",
   },
   UNAUTHENTICATED: {
     code: UNAUTHENTICATED,

@@ -81,8 +81,7 @@ export class AccessFile implements PolledFiles {
   get alarm(): string | undefined {
     if (this.#reloadFailing)
       return 'the access file is invalid and was not loaded, so the older roles remain in use and a restart would fail; fix the problems that the log lists';
-    const name = this.issuers.failing.find(({ keys }) => keys.length === 0)?.issuer.name;
-    return name && `this node has no keys of the issuer ${name}, and cannot serve its tokens; the log says why`;
+    return this.issuers.alarm;
   }
 
   /** Identifies the rules in use. The file's format, order and comments do not change it. */

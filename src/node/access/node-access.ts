@@ -80,7 +80,7 @@ function addMetrics(registry: Registry, file: AccessFile | undefined): void {
   gauge(
     'fencepost_issuers_failing',
     'Issuers in the access file whose keys cannot be read. Their last good keys remain in use.',
-    () => file?.issuers.failing.length ?? 0,
+    () => file?.issuers.failing ?? 0,
   );
   gauge(
     'fencepost_access_reload_failing',

@@ -40,8 +40,8 @@ export type Proof = Required<Pick<Identity, 'principal' | 'lapse'>>;
 
 /** Verifies JSON Web Tokens. */
 export interface JwtVerifier {
-  /** Responds at once for a token that it remembers by `hash`. */
-  verify(token: string, hash: string): Proof | Failure | Promise<Proof | Failure>;
+  /** Responds at once for a token that it remembers by `hash`. `from` is the sender's address. */
+  verify(token: string, hash: string, from: string): Proof | Failure | Promise<Proof | Failure>;
 }
 
 /** What a node needs to identify the owner of a bearer token. */
@@ -71,7 +71,7 @@ export function identify(caller: Caller, rules: TokenRules, spiffeIds: boolean):
   const name = rules.policy.tokens.get(tokenHash)?.principal;
   if (name !== undefined) return { principal: { name, authenticated: true }, from, tokenHash };
   if (!isJwt(token)) return unproven('the bearer token is not in the access file');
-  const verdict = rules.jwts.verify(token, tokenHash);
+  const verdict = rules.jwts.verify(token, tokenHash, from);
   return verdict instanceof Promise ? verdict.then(identityOf) : identityOf(verdict);
 }
 

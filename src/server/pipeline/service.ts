@@ -36,7 +36,12 @@ export class Pipelines {
 
   constructor(admission: Admission) {
     this.#admission = admission;
-    const serve = admission.streamHandler('Pipeline', this.#serve.bind(this));
+    const identifyAndServe = admission.streamHandler('Pipeline', this.#serve.bind(this));
+    const serve = (call: StreamingCall, messages: Messages): void => {
+      // Messages can arrive while the caller's token is being verified.
+      call.account?.bidirectional();
+      identifyAndServe(call, messages);
+    };
     this.method = { kind: 'bidi', codec: PIPELINE_METHOD, serve };
   }
 
@@ -52,7 +57,7 @@ export class Pipelines {
       call.fail(denial);
       return;
     }
-    const account = call.account?.bidirectional();
+    const { account } = call;
     const reading: Reading = { windowFull: false, deferred: false, ended: false };
     const connection = call.caller.peer;
     // A client replaces a stream whose token has expired, but it takes the denial of one operation as final.
@@ -64,7 +69,11 @@ export class Pipelines {
       reject({ ...error, outcome: 'unknown' });
     };
     const unsubscribe = session.whenDenied(call, { type: 'pipeline' }, denied, () => {
-      stream.failDenied((operation) => session.check(operation));
+      stream.failDenied((operation) => {
+        const error = session.check(operation);
+        // The token has expired since the stream's check, and the next check ends the stream.
+        return error?.reason === 'UNAUTHENTICATED' ? undefined : error;
+      });
     });
     const drop = (): void => {
       unsubscribe();

@@ -52,15 +52,19 @@ function open(issuers: object[], files: Record<string, string> = {}, folder = te
     write('access.json', JSON.stringify({ issuers: listed, principals: [{ subject: 'jwt:id:app', reader: [''] }] }));
   };
   trust(issuers);
-  const all = { 'keys.json': setOf(FIRST, RSA, EDWARDS), 'ca.pem': TEST_CA.cert, ...files };
+  const all = {
+    'keys.json': setOf(FIRST, { jwk: { ...RSA.jwk, alg: undefined } }, EDWARDS),
+    'ca.pem': TEST_CA.cert,
+    ...files,
+  };
   for (const [name, text] of Object.entries(all)) write(name, text);
   const lines: string[] = [];
   const note = (...line: unknown[]) => void lines.push(JSON.stringify(line));
   const config = { ...configOf('n1' as NodeId, '', '', ''), accessFile: join(folder, 'access.json') };
   const file = new AccessFile(config, { ...createLog('error', {}), warn: note, error: note, audit: note });
   file.issuers.start(folder);
-  const identify = (token: string) =>
-    file.gate.identify({ peer: '127.0.0.1:5', authorization: `Bearer ${token}`, certificate: undefined });
+  const identify = (token: string, peer = '127.0.0.1:5') =>
+    file.gate.identify({ peer, authorization: `Bearer ${token}`, certificate: undefined });
   const verdictOf = (identity: Identity): string => {
     const error = file.gate.check(identity, { type: 'getStatus' });
     return error === undefined ? 'allowed' : `${error.reason}: ${error.message}`;
@@ -136,6 +140,26 @@ it('one issuer cannot speak for another', async () => {
   expect(await ask(await sign({}, {}, SECOND))).toContain('not signed');
 });
 
+it('one sender cannot keep others from being verified', async () => {
+  const { identify, ask } = open([FROM_FILE]);
+  const [bad, good] = [await sign({ aud: 'other' }), await sign()];
+  await ask(TOKEN);
+  const flood = Array.from({ length: 1_000 }, () => ask(bad));
+  expect(await identify(good, '127.0.0.2:5')).toMatchObject({ principal: { name: 'jwt:id:app' } });
+  expect((await Promise.all(flood)).at(-1)).toMatch(/^KEYS_UNAVAILABLE: too many/);
+});
+
+it('an edit keeps the proofs of an unchanged issuer, and a mistake in its source raises an alarm', async () => {
+  const { ask, identify, trust, file } = open([FROM_FILE]);
+  const identity = await identify(TOKEN);
+  trust([FROM_FILE, { ...FROM_FILE, name: 'other', issuer: 'other' }]);
+  await file.poll(true);
+  expect(file.gate.check(identity, { type: 'getStatus' })).toBeUndefined();
+  trust([{ ...FROM_FILE, jwksFile: 'typo' }]);
+  await file.poll(true);
+  expect([await ask(TOKEN), file.alarm]).toEqual(['allowed', expect.stringContaining('former keys remain in use')]);
+});
+
 describe('a stream ends, and a remembered token is denied', () => {
   it('at its expiry', async () => {
     const { stream, ask } = open([FROM_FILE]);
@@ -186,9 +210,7 @@ describe('keys from an address', () => {
     const source = await serve();
     const { ask } = open([source.entry]);
     const jku = `${source.entry.jwksUrl}/other`;
-    const tokens = await Promise.all(
-      Array.from({ length: 200 }, (_, at) => sign({}, { kid: `k${at}`, jku, x5u: jku })),
-    );
+    const tokens = await Promise.all(Array.from({ length: 50 }, (_, at) => sign({}, { kid: `k${at}`, jku, x5u: jku })));
     await ask(TOKEN);
     source.paths.length = 0;
     source.respond = (response) => response.end(setOf(FIRST, SECOND));
@@ -201,7 +223,6 @@ describe('keys from an address', () => {
     ['a denial', (response) => response.writeHead(403).end(), 'set tokenFile'],
     ['a redirect', (response) => response.writeHead(302, { location: '/other' }).end(), 'status 302'],
     ['a page', (response) => response.end('<html>'), 'not a key set'],
-    ['an empty set', (response) => response.end(setOf()), 'no public key'],
     ['a huge body', (response) => response.end(' '.repeat(2 ** 21)), 'more than 1048576 bytes'],
     ['an endless body', (response) => response.write('{'), 'no response within'],
   ])('outlast %s, also through a restart', async (_, respond, problem) => {
@@ -214,8 +235,30 @@ describe('keys from an address', () => {
     first.file.issuers.tick();
     for (const { ask, lines, file } of [first, second]) {
       await until('the failure', () => lines.join().includes(problem));
-      expect([await ask(await sign()), file.alarm, file.issuers.failing.length]).toEqual(['allowed', undefined, 1]);
+      expect([await ask(await sign()), file.alarm, file.issuers.failing]).toEqual(['allowed', undefined, 1]);
     }
+  });
+
+  it('are not fetched for each unknown id during an outage, and clients may retry', async () => {
+    const source = await serve();
+    const { ask } = open([source.entry]);
+    await ask(TOKEN);
+    source.paths.length = 0;
+    source.respond = (response) => response.writeHead(503).end();
+    vi.spyOn(performance, 'now').mockReturnValue(performance.now() + 3_000);
+    for (const kid of 'abcde') expect(await ask(await sign({}, { kid }))).toMatch(/^KEYS_UNAVAILABLE/);
+    expect(source.paths).toHaveLength(1);
+  });
+
+  it('stay withdrawn through a restart during an outage, even the last one', async () => {
+    const source = await serve();
+    const first = open([source.entry]);
+    const ended = await first.stream(TOKEN);
+    source.respond = (response) => response.end(setOf());
+    await first.ask(await sign({}, {}, SECOND));
+    expect(await ended()).toContain('not signed');
+    source.respond = (response) => response.writeHead(503).end();
+    expect(await open([source.entry], {}, first.folder).ask(TOKEN)).toMatch(/^KEYS_UNAVAILABLE/);
   });
 
   it('need a trusted certificate. Without keys, a node raises an alarm and has clients retry', async () => {

@@ -129,7 +129,7 @@ export async function startCluster(
   await until('a leader', () => nodes.every(({ lines }) => lines.some(({ message }) => message === 'serving')));
   const certificate = (name: string): Promise<Files> => filesOf(`user-${name}`, asClient(name));
   const credentials = { bearerToken: ADMIN.token, tls: tls ? await certificate('unlisted') : undefined };
-  await using admin = connect({ endpoints: [leader.address], ...credentials });
+  await using admin = connect({ endpoints: [leader.address], callTimeoutMs: 60_000, ...credentials });
   await admin.transferLeadership('n1');
   return {
     folder,

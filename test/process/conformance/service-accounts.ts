@@ -20,7 +20,7 @@ const PRINCIPAL = 'jwt:k8s:system:serviceaccount:default:default';
 /** Each worker keeps a lease, a wait, an election and a watch while three of its tokens expire. */
 export async function serviceAccounts(subjects: readonly Subject[]): Promise<void> {
   await using plane = await ControlPlane.start();
-  const cluster = await startTrusting(plane);
+  const { cluster, editIssuer } = await startTrusting(plane);
   const nodes = [cluster.follower, cluster.other, cluster.leader];
   const tokenOf = (turn: number) =>
     plane.token('default', { audiences: ['fencepost'], expirationSeconds: turn * 2 * LIFETIME_SECONDS });
@@ -51,7 +51,12 @@ export async function serviceAccounts(subjects: readonly Subject[]): Promise<voi
     aheadMs += 2 * LIFETIME_SECONDS * 1_000;
     await Promise.all(workers.map(({ adapter, lease }) => adapter.untilRenewed(lease, TTL_MS)));
   };
-  await rotate(tokens[1]);
+  // The nodes end every stream with KEYS_UNAVAILABLE.
+  await editIssuer({ jwksUrl: `https://127.0.0.1:${plane.port}/openid/v1/jwks?edited` });
+  await using unrotated = connect({ endpoints: [cluster.leader.address], bearerToken: tokens[0] });
+  const quiet = unrotated.observe('conformance/quiet/');
+  await quiet.next();
+  await Promise.all([expect(quiet.next()).rejects.toThrow('expired at'), rotate(tokens[1])]);
   await plane.stopApiServer();
   await rotate(tokens[2]);
   await plane.startApiServer();
@@ -71,15 +76,19 @@ export async function serviceAccounts(subjects: readonly Subject[]): Promise<voi
   for (const part of [...tokens, current].flatMap((token) => token.split('.'))) expect(logs).not.toContain(part);
 }
 
-async function startTrusting(plane: ControlPlane): Promise<AccessCluster> {
+async function startTrusting(plane: ControlPlane) {
   const cluster = await startCluster([], []);
   onTestFinished(() => cluster.stop());
   const [mounted, issuer] = [await plane.mount('default'), `https://127.0.0.1:${plane.port}`];
   const keys = { jwksUrl: `${issuer}/openid/v1/jwks`, caFile: `${mounted}/ca.crt`, tokenFile: `${mounted}/token` };
-  const issuers = [{ name: 'k8s', issuer, audience: 'fencepost', ...keys }];
+  const entry = { name: 'k8s', issuer, audience: 'fencepost', ...keys };
   const principals = [{ subject: PRINCIPAL, holder: ['conformance/'] }];
-  await Promise.all([cluster.leader, cluster.follower, cluster.other].map((node) => node.load(principals, issuers)));
-  return cluster;
+  const editIssuer = (edit: object) =>
+    Promise.all(
+      [cluster.leader, cluster.follower, cluster.other].map((node) => node.load(principals, [{ ...entry, ...edit }])),
+    );
+  await editIssuer({});
+  return { cluster, editIssuer };
 }
 
 async function expectDenials(plane: ControlPlane, { leader }: AccessCluster, valid: string, expired: string) {

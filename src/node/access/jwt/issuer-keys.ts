@@ -33,18 +33,34 @@ export class IssuerKeys {
   readonly #intervals: typeof OF_FILE;
   /** The file in the data directory with which a node can restart during an outage. Its name binds it to the source. */
   readonly #copy: string | undefined;
+  /** The keys of the replaced entry, until this one's source has been read. */
+  #former: readonly PublicKey[] | undefined;
   #copied: string | undefined;
   #reading: Promise<void> | undefined;
   #demanded: Promise<void> | undefined;
   #readAt = -Infinity;
   #demandedAt = -Infinity;
 
-  constructor(issuer: Issuer, ports: KeyPorts) {
+  /** `replaced` is the entry before an edit. Its keys bridge a mistake in that edit. */
+  constructor(issuer: Issuer, ports: KeyPorts, replaced?: IssuerKeys) {
+    this.#former = replaced && (replaced.#former ?? replaced.keys);
     this.issuer = issuer;
     this.#ports = ports;
     this.#intervals = issuer.jwksUrl === undefined ? OF_FILE : OF_ADDRESS;
     const source = createHash('sha256').update(JSON.stringify([issuer.issuer, issuer.jwksUrl]));
     this.#copy = issuer.jwksUrl && `KEYS-${source.digest('hex').slice(0, 32)}`;
+  }
+
+  /** Defined while the operator must act. An outage of the source is no alarm. */
+  get alarm(): string | undefined {
+    const { name } = this.issuer;
+    if (this.#readAt === -Infinity) return undefined;
+    if (this.keys.length === 0)
+      return `this node has no keys of the issuer ${name}, and cannot serve its tokens; the log says why`;
+    return (
+      this.#former &&
+      `the edited entry of the issuer ${name} leads to no keys, so its former keys remain in use; the log says why`
+    );
   }
 
   /** Starts a read if one is due. */
@@ -84,10 +100,11 @@ export class IssuerKeys {
       keys = parseKeySet(await readKeySet(this.issuer));
     } catch (error) {
       // The copy may have a withdrawn key, so the source comes first.
-      if (this.keys.length === 0) this.#use(await this.#readCopy(dataDir));
+      if (this.#readAt === -Infinity) this.#use(this.#former ?? (await this.#readCopy(dataDir)));
       this.#report(withoutBearerTokens(errorMessage(error)));
       return;
     }
+    this.#former = undefined;
     this.#report(undefined);
     this.#use(keys);
     await this.#writeCopy(dataDir);

@@ -11,9 +11,12 @@ import { type Claims, expired, inspect, type Invalid, verify } from './verify.js
 const MAX_TOKEN_BYTES = 12_288;
 /** A token that has been forgotten is verified again. */
 const MAX_REMEMBERED = 50_000;
-/** The limit on the calls that wait for a verification, and on those that wait for keys. */
-const MAX_WAITING = 1_000;
-const BUSY = failure('OVERLOADED', `${MAX_WAITING} calls already wait for the verification of their bearer tokens`);
+/** A waiting call holds a request of up to 1 MiB from an unknown sender, so few may wait. The others retry. */
+const MAX_IN_LINE = 192;
+/** One sender cannot fill the line. */
+const MAX_IN_LINE_BY_ADDRESS = 64;
+const MAX_AWAITING_KEYS = 64;
+const BUSY = failure('KEYS_UNAVAILABLE', 'too many calls wait for this node to verify their bearer tokens');
 
 type Verdict = Proof | Failure;
 
@@ -27,7 +30,8 @@ export class Issuers implements JwtVerifier {
   /** The Unix times in milliseconds at which a stream may have to end. */
   readonly #expiries = new Set<number>();
   #lastInLine: Promise<unknown> = Promise.resolve();
-  #inLine = 0;
+  /** The address of each call that waits for a signature check. */
+  readonly #inLine: string[] = [];
   #awaitingKeys = 0;
   #dataDir: string | undefined;
 
@@ -36,16 +40,20 @@ export class Issuers implements JwtVerifier {
     this.#ports = { log, changed, dataDir: () => this.#dataDir };
   }
 
-  /** The issuers whose keys could not be read the last time. */
-  get failing(): IssuerKeys[] {
-    return [...this.#trusted.values()].filter(({ problem }) => problem !== undefined);
+  /** The number of issuers whose keys could not be read the last time. */
+  get failing(): number {
+    return [...this.#trusted.values()].filter(({ problem }) => problem !== undefined).length;
+  }
+
+  get alarm(): string | undefined {
+    return [...this.#trusted.values()].flatMap(({ alarm }) => alarm ?? [])[0];
   }
 
   /** Replaces the issuers. An unchanged entry keeps its keys. */
   trust(issuers: readonly Issuer[]): void {
     const keysOf = (issuer: Issuer): IssuerKeys => {
       const known = this.#trusted.get(issuer.issuer);
-      return known && isDeepStrictEqual(known.issuer, issuer) ? known : new IssuerKeys(issuer, this.#ports);
+      return known && isDeepStrictEqual(known.issuer, issuer) ? known : new IssuerKeys(issuer, this.#ports, known);
     };
     this.#trusted = new Map(issuers.map((issuer) => [issuer.issuer, keysOf(issuer)]));
   }
@@ -64,10 +72,10 @@ export class Issuers implements JwtVerifier {
     if (this.#expiries.size < before) this.#ports.changed();
   }
 
-  verify(token: string, hash: string): Verdict | Promise<Verdict> {
+  verify(token: string, hash: string, from: string): Verdict | Promise<Verdict> {
     if (this.#trusted.size === 0) return denial({ problem: 'is a JSON Web Token, and the access file has no issuers' });
     if (token.length > MAX_TOKEN_BYTES) return denial({ problem: `has more than ${MAX_TOKEN_BYTES} bytes` });
-    return this.#remembered(hash) ?? this.#verifyWithCurrentKeys(token, hash);
+    return this.#remembered(hash) ?? this.#verifyWithCurrentKeys(token, hash, from);
   }
 
   #remembered(hash: string): Proof | undefined {
@@ -75,25 +83,27 @@ export class Issuers implements JwtVerifier {
     return proof?.lapse() === undefined ? proof : undefined;
   }
 
-  async #verifyWithCurrentKeys(token: string, hash: string): Promise<Verdict> {
-    const first = await this.#inTurn(token, hash);
+  async #verifyWithCurrentKeys(token: string, hash: string, from: string): Promise<Verdict> {
+    const first = await this.#inTurn(token, hash, from);
     if (!(first instanceof IssuerKeys)) return first;
-    if (this.#awaitingKeys >= MAX_WAITING) return BUSY;
+    if (this.#awaitingKeys >= MAX_AWAITING_KEYS) return BUSY;
     this.#awaitingKeys++;
     await first.demand();
     this.#awaitingKeys--;
-    const second = await this.#inTurn(token, hash);
+    const second = await this.#inTurn(token, hash, from);
     if (!(second instanceof IssuerKeys)) return second;
     const isCurrent = second === first && second.problem === undefined && second.keys.length > 0;
     return isCurrent ? unsigned(second.issuer) : withoutKeys(second.issuer);
   }
 
   /** Signatures are checked one at a time, because they share a few threads with the writes to the disk. */
-  async #inTurn(token: string, hash: string): Promise<Verdict | IssuerKeys> {
-    if (this.#inLine >= MAX_WAITING) return BUSY;
-    this.#inLine++;
+  async #inTurn(token: string, hash: string, from: string): Promise<Verdict | IssuerKeys> {
+    const line = this.#inLine;
+    if (line.length >= MAX_IN_LINE || line.filter((each) => each === from).length >= MAX_IN_LINE_BY_ADDRESS)
+      return BUSY;
+    line.push(from);
     const turn = this.#lastInLine.then(async () => this.#remembered(hash) ?? this.#attempt(token, hash));
-    this.#lastInLine = Promise.allSettled([turn]).then(() => this.#inLine--);
+    this.#lastInLine = Promise.allSettled([turn]).then(() => line.shift());
     return turn;
   }
 

@@ -21,13 +21,14 @@ export interface PublicKey {
   readonly material: string;
 }
 
-/** Returns the keys in `text`. Throws if it has none. No error quotes `text`, which may be a secret by mistake. */
+/** Returns the keys in `text`. Throws if it lists only unusable ones. No error quotes `text`, which may be a secret. */
 export function parseKeySet(text: string): PublicKey[] {
   const listed = listedIn(text);
   if (listed.some((jwk) => 'd' in jwk))
     throw new Error('it contains a private key; replace that key, and list only public ones');
   const keys = listed.flatMap(usable);
-  if (keys.length === 0) throw new Error(`it has no public key: EC, Ed25519, or RSA with ${MIN_RSA_BITS} bits or more`);
+  if (keys.length === 0 && listed.length > 0)
+    throw new Error(`it has no public key: EC, Ed25519, or RSA with ${MIN_RSA_BITS} bits or more`);
   return keys;
 }
 
@@ -45,7 +46,9 @@ function usable(jwk: JsonWebKey): PublicKey[] {
   try {
     const key = createPublicKey({ key: jwk, format: 'jwk' });
     if ((key.asymmetricKeyDetails?.modulusLength ?? Infinity) < MIN_RSA_BITS) return [];
-    return [{ jwk, material: key.export({ type: 'spki', format: 'der' }).toString('base64') }];
+    // A key has one algorithm (RFC 8725, section 3.1). A curve implies it, and RS256 is the default of OpenID Connect.
+    const bound = jwk.kty === 'RSA' ? { alg: 'RS256', ...jwk } : jwk;
+    return [{ jwk: bound, material: key.export({ type: 'spki', format: 'der' }).toString('base64') }];
   } catch {
     return [];
   }
