@@ -1,11 +1,13 @@
 #!/bin/sh
 # Installs the node of this folder, which `fencepost init` wrote, as a systemd service. Run it as root:
 #
-#     sh install.sh [fencepost-VERSION-linux-ARCH.tar.gz]
+#     sh install.sh [--no-start] [fencepost-VERSION-linux-ARCH.tar.gz]
 #
 # It unpacks the archive into /opt, and copies the folder to /etc/fencepost. A later run updates both. It restarts no
-# running node, because only one member may be down at a time.
+# running node, because only one member may be down at a time. --no-start leaves a stopped node stopped, for a restore.
 set -eu
+# Some distributions leave these out of sudo's path.
+PATH=$PATH:/usr/local/bin:/usr/sbin
 umask 022
 here=$(dirname "$0")
 config=/etc/fencepost
@@ -21,10 +23,20 @@ target() {
 # The first line of a certificate contains its random serial number.
 roots() { sed -n '/BEGIN CERTIFICATE/{n;p;}' "$1"; }
 
+start=yes
+[ "${1:-}" != --no-start ] || { start=no && shift; }
 [ "$(id -u)" = 0 ] || fail 'Run this script as root.'
 [ $# -le 1 ] || fail 'Give at most one archive.'
 command -v systemctl >/dev/null || fail "This host has no systemd. Run: fencepost start --config $here/node.yaml."
 [ ! -e "$here/data" ] || fail "The node has run from $here. Stop it, and rename $here/data to /var/lib/fencepost."
+# The settings and the access file may name further files, such as an issuer's keys.
+for path in "$here"/*; do
+  file=${path##*/}
+  case " $files install.sh " in *" $file "*) continue ;; esac
+  case $file in *[!A-Za-z0-9._~-]*) fail "Rename $path: a name has only letters, digits and ._-." ;; esac
+  [ -f "$path" ] || fail "$path is not a file. Put the files that the node needs directly into its folder."
+  files="$files $file"
+done
 for file in $files; do
   [ -f "$here/$file" ] || fail "$here/$file is missing. Copy the node's whole folder."
   old=$(target "$file")
@@ -60,8 +72,9 @@ install -d $config
 for file in $files; do
   new=$(target "$file") mode=644
   case $file in
-    *-key.pem) mode=640 ;;
     node.yaml | fencepost.service) cmp -s "$here/$file" "$new" || needs_restart=yes ;;
+    access.yaml | ca.pem | peer-ca.pem | server.pem | peer.pem) ;;
+    *) mode=640 ;;
   esac
   # A running node must not read half of a file.
   install -g fencepost -m $mode "$here/$file" "$new.new"
@@ -75,6 +88,9 @@ if systemctl is-active --quiet fencepost; then
   systemctl reload fencepost
   echo 'The node reloads its certificates and its access file.'
   [ -z "$needs_restart" ] || echo 'Its program or settings changed. On one host at a time, run: systemctl restart fencepost'
+elif [ $start = no ]; then
+  install -d -o fencepost -g fencepost -m 700 /var/lib/fencepost
+  echo 'The node is installed. To start it, run: systemctl enable --now fencepost'
 else
   systemctl enable --now fencepost
   echo 'The node is running. For its log, run: journalctl -u fencepost'

@@ -104,7 +104,13 @@ test('the deployment page leads from three empty hosts to a fenced write and a b
   expect(await sh('. shop/orders/env; fencepost get orders/eu')).toContain('survivor');
 
   const steps = await sh(`fencepost init --dir shop --node n${leader}=${NETWORK}4`);
-  await sh(`scp -r shop/n${leader} *.tar.gz root@${NETWORK}4:; ssh root@${NETWORK}4 sh n${leader}/install.sh *.tar.gz`);
+  writeFileSync(join(cwd, `shop/n${leader}/keys.json`), '');
+  await sh(
+    `scp -r shop/n${leader} *.tar.gz root@${NETWORK}4:; ssh root@${NETWORK}4 sh n${leader}/install.sh --no-start *.tar.gz`,
+  );
+  expect(existsSync(join(cwd, `${NETWORK}4/pid`))).toBe(false);
+  expect(await sh(`stat -c %a ${NETWORK}4/etc/fencepost/keys.json ${NETWORK}4/var/lib/fencepost`)).toBe('640\n700\n');
+  await sh(`ssh root@${NETWORK}4 systemctl enable --now fencepost`);
   await sh(`. shop/admin/env\n${/fencepost member replace.*/.exec(steps)?.[0] ?? 'false'}`);
   expect(await sh('. shop/admin/env; fencepost member list')).toContain(`${NETWORK}4:7201`);
 }, 300_000);
