@@ -70,6 +70,16 @@ describe.skipIf(javaMissing)("the Java client's jar (needs a JDK and Maven)", ()
     expect(stderr.replace(/^Picked up .*\n/gm, '')).toBe('');
   });
 
+  it('keeps the bearer token out of the debug log', async () => {
+    const token = `fpbt_${'x'.repeat(43)}`;
+    const body = `var root = java.util.logging.Logger.getLogger("");
+      root.setLevel(java.util.logging.Level.ALL);
+      root.getHandlers()[0].setLevel(java.util.logging.Level.ALL);
+      dev.fencepost.FencepostClient.builder().bearerToken("${token}").connect().get("a");`;
+    const { stderr } = await runMain(body, '-cp', jar);
+    expect([stderr.includes('FINE'), stderr.includes(token)]).toEqual([true, false]);
+  });
+
   it('warns once about a host name that does not resolve', async () => {
     // The JVM reads this file instead of asking a name server.
     await writeFile(join(cwd, 'hosts'), '127.0.0.1 localhost\n');

@@ -29,7 +29,7 @@ final class Link {
   private volatile boolean unaryOnly;
 
   static {
-    ResolverWarnings.install();
+    GrpcLogs.install();
   }
 
   Link(String address, Settings settings, boolean allAddresses) {
