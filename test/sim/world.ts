@@ -178,6 +178,7 @@ export class World {
   /** Tells the bootstrap checker that all disks are empty again, so a new incarnation may begin. */
   allowNewIncarnation(restore: Restore | undefined): void {
     this.restore = restore;
+    this.clients.minHolds.restoring(restore?.leases ?? []);
     this.#eventsBeforeLoss = this.scheduler.count;
     this.#bootstrapChecker.reset(restore?.revision ?? 0);
   }

@@ -37,7 +37,7 @@ export interface RestoreOptions {
 
 /**
  * Reads the whole backup at `path`, and checks that a cluster could start from it. The memory that it needs does not
- * grow with the number of leases. Throws {@link BackupRefused}.
+ * grow with the number of leases, except for those with a minimum hold. Throws {@link BackupRefused}.
  */
 export async function inspectBackup(path: string): Promise<InspectedBackup> {
   let carry: CarryOver | undefined;

@@ -1,8 +1,9 @@
 /**
  * Decides what a new incarnation keeps of a backup. Leases and waiters are dropped: the backup does not know which of
  * them ended later, or who was granted their domains afterwards. Their request ids finish as `earlier_history`, so that
- * a retry is not granted. Everything else is kept.
+ * a retry is not granted. The rest of a lease's minimum hold becomes a cool-down. Everything else is kept.
  */
+import { COOL_DOWN_CONTROL_VERSION, FIRST_CLUSTER_VERSION } from '../../base/cluster-version.js';
 import { nameOf } from '../../base/domain.js';
 import type { Domain } from '../../base/ids.js';
 import { DEFAULT_TTL_MS } from '../../base/limits.js';
@@ -80,6 +81,7 @@ export class CarryOver {
       case 'domain':
         this.#counts.leases++;
         this.#drop(record.lease, record.lease.token, record.lease.grantedAtUnixMs);
+        this.#keepHold(record.lease);
         return;
       case 'waiter':
         this.#counts.waiters++;
@@ -148,6 +150,14 @@ export class CarryOver {
       owner,
       asked,
     });
+  }
+
+  /** Only the checkpointed time counts as elapsed. Wall clocks could shorten the hold, and differ between the members. */
+  #keepHold({ domain, token: since, principal, minHoldMs = 0, heldMs = 0 }: Lease): void {
+    const ms = minHoldMs - heldMs;
+    if (ms <= 0) return;
+    const hasPrincipal = (this.#summary.clusterVersion ?? FIRST_CLUSTER_VERSION) >= COOL_DOWN_CONTROL_VERSION;
+    this.#kept.push({ type: 'coolDown', domain, coolDown: { domain, since, ms, ...(hasPrincipal && { principal }) } });
   }
 
   #noteTerms({ ttlMs, coolDownMs }: { readonly ttlMs: number; readonly coolDownMs: number }): void {

@@ -50,7 +50,7 @@ interface LedLease {
  *
  * - a domain or slot is granted within the minimum hold of its previous grant, in true time and allowing for 1% of
  *   clock drift. Only a release or an expiry keeps the hold; every other end of the lease waives it, and so
- *   does an operator who has seen it and ends its cool-down.
+ *   does an operator who has seen it and ends its cool-down. A restore keeps the holds of the backup's leases.
  * - the end of a lease closes its domain for longer than the rest of the hold. COOL checks that the domain then opens.
  *
  * The checker takes the length of a hold from the client's call, and never reads the time that the leader measured.
@@ -63,10 +63,20 @@ export class MinHoldChecker implements Observer, AttemptObserver {
   readonly #readers = new Map<RequestId, Domain>();
   readonly #incarnations = new Map<string, IncarnationState>();
   readonly #led = new WeakMap<Leadership, Map<Domain, LedLease>>();
+  readonly #allHolds: Hold[] = [];
+  /** The holds with which the next incarnation begins. */
+  #restored: readonly Hold[] = [];
 
   constructor(report: Report, coverage: Coverage) {
     this.#report = report;
     this.#coverage = coverage;
+  }
+
+  /** Announces a new incarnation, which is restored from a backup with these live leases. */
+  restoring(leases: readonly Lease[]): void {
+    this.#restored = this.#allHolds.filter((hold) =>
+      leases.some(({ requestId, token }) => requestId === hold.requestId && token === hold.token),
+    );
   }
 
   sent({ call }: Attempt): void {
@@ -94,7 +104,8 @@ export class MinHoldChecker implements Observer, AttemptObserver {
     const { lease: state } = step.context;
     let known = this.#incarnations.get(genesis.incarnation);
     if (known === undefined) {
-      known = { revision: genesis.history.base, holds: new Map() };
+      const holds = new Map(this.#restored.map((hold) => [hold.domain, { ...hold, live: false }]));
+      known = { revision: genesis.history.base, holds };
       this.#incarnations.set(genesis.incarnation, known);
     }
     const before = known.revision;
@@ -124,6 +135,7 @@ export class MinHoldChecker implements Observer, AttemptObserver {
     if (ms === undefined) return;
     const hold = { requestId, domain, token, ms, at, term: context.raft.hard.term, live: true };
     known.holds.set(domain, hold);
+    this.#allHolds.push(hold);
     this.#checkEnd(known, hold, step);
   }
 

@@ -2,7 +2,7 @@
 import { SNAPSHOT_CHUNK_BYTES } from '../../../src/base/limits.js';
 import { type Revision, ZERO_REVISION } from '../../../src/base/revision.js';
 import { allRecords } from '../../../src/lease/records.js';
-import type { StateRecord } from '../../../src/lease/types.js';
+import type { Lease, StateRecord } from '../../../src/lease/types.js';
 import { revisionOfSnapshot } from '../../../src/node/backup/revisions.js';
 import { survivorState } from '../../../src/node/backup/survivor.js';
 import { CarryOver } from '../../../src/storage/backup/carry-over.js';
@@ -81,6 +81,8 @@ export class Restore {
   readonly revision: Revision;
   /** The grant freeze that outlasts every lease in the backup. It does not depend on the product's choice. */
   readonly neededHoldMs: number;
+  /** The live leases in the backup. */
+  readonly leases: readonly Lease[];
   readonly #world: OperatedWorld;
   readonly #state: RestoredState;
   readonly #wrongState: RestoredState | undefined;
@@ -89,8 +91,8 @@ export class Restore {
   constructor(world: OperatedWorld, backup: Backup, wrong: Backup | undefined) {
     this.#world = world;
     this.revision = backup.header.revision;
-    const ttls = backup.records.map((record) => (record.type === 'domain' ? record.lease.ttlMs : 0));
-    this.neededHoldMs = FREEZE_TTLS * Math.max(0, ...ttls);
+    this.leases = backup.records.flatMap((record) => (record.type === 'domain' ? [record.lease] : []));
+    this.neededHoldMs = FREEZE_TTLS * Math.max(0, ...this.leases.map(({ ttlMs }) => ttlMs));
     this.#state = restoredStateOf(backup);
     if (wrong !== undefined && world.parameters.nodes > 1 && wrong.header.revision !== this.revision)
       this.#wrongState = restoredStateOf(wrong);

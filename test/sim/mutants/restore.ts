@@ -82,4 +82,14 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
     rule: 'A restored state counts as a compacted entry, so a member that is added later gets it as a snapshot.',
     source: 'docs/internals/storage.md',
   },
+  {
+    name: 'restore-drops-minimum-holds',
+    area: 'forming',
+    file: 'src/storage/backup/carry-over.ts',
+    text: 'if (ms <= 0) return;',
+    replacement: 'if (ms <= minHoldMs) return;',
+    rule: "A restore closes a domain for the rest of its lease's minimum hold.",
+    source: SOURCE,
+    code: 'MINHOLD',
+  },
 ];

@@ -52,6 +52,22 @@ function finishedOf(state: State): unknown[] {
 }
 
 describe('a restored state', () => {
+  it.each([
+    [3, {}, 9_000],
+    [6, { heldMs: 2_000 }, 7_000],
+    [6, { heldMs: 9_000 }, undefined],
+  ])('keeps the rest of a minimum hold at cluster version %i with %o', async (clusterVersion, held, ms) => {
+    const records = RECORDS.map((record) =>
+      record.type === 'domain' ? { ...record, lease: { ...record.lease, minHoldMs: 9_000, ...held } } : record,
+    );
+    const summary = encodeSummary({ ...SUMMARY, clusterVersion, skipped: 0 });
+    const { coolDowns } = replay(await bootstrap(await restored(await backupOf(records, { summary }))));
+    for (const domain of ['orders', 'pool#1'] as Domain[]) {
+      expect(coolDowns.get(domain)?.ms).toBe(ms);
+      if (ms !== undefined) expect(coolDowns.get(domain)?.principal !== undefined).toBe(clusterVersion > 3);
+    }
+  });
+
   it('has no leases or waiters, knows their request ids as ended, and keeps everything else', async () => {
     const saved = { ...SUMMARY, forgotten: 10 as Revision, limits: { ...SUMMARY.limits, queue: 3 } };
     const path = await restored(await backupOf(RECORDS, { summary: encodeSummary(saved) }));

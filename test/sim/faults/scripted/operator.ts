@@ -128,6 +128,17 @@ export const OPERATOR_SCENARIOS: readonly Scenario[] = [
       for (const { disk } of world.members) disk.delaySyncs(0);
     },
   },
+  {
+    name: 'restored within a minimum hold',
+    overrides,
+    async run(stage, leader) {
+      await stage.acquire(leader, stage.request({ minHoldMs: 3 * TTL_MS }));
+      await stage.wait(between(stage.random, 500, 2_000));
+      const backup = await stage.orWaitForever(saveBackup(leader));
+      stage.lostDisks.loseAll(stage.random, new Restore(stage.world, backup, undefined));
+      await stage.acquire(await stage.leader(), stage.request({ waitMs: 4 * TTL_MS }));
+    },
+  },
 ];
 
 function setClocks({ world }: Stage, aheadMs: number): void {
