@@ -33,7 +33,17 @@ export interface SharedLimits {
 }
 
 /** New values for some limits. An omitted limit is unchanged. A list of prefix quotas replaces the whole list. */
-export type LimitsChange = Partial<SharedLimits>;
+export interface LimitsChange extends Partial<SharedLimits> {
+  /** Adds or replaces the quota of one prefix. No other field may be set. */
+  readonly setQuota?: PrefixQuota;
+  /** Removes the quota of this prefix. No other field may be set. */
+  readonly removeQuota?: string;
+}
+
+/** Returns the prefix whose quota `change` sets or removes alone, if there is one. */
+export function editedPrefix({ setQuota, removeQuota }: LimitsChange): string | undefined {
+  return setQuota?.prefix ?? removeQuota;
+}
 
 /** The range of each numeric limit of {@link SharedLimits}, in the order of the documentation. */
 export const LIMIT_RANGES = {
@@ -61,14 +71,21 @@ export function repeatedPrefixes(quotas: readonly PrefixQuota[]): readonly strin
 /** Validates a list of quotas. Each returned problem starts with `field` and, where it applies, the list index. */
 export function quotaProblems(field: string, quotas: readonly PrefixQuota[]): string[] {
   if (quotas.length > MAX_PREFIX_QUOTAS) return [`${field} ${PREFIX_COUNT_RULE}, not ${quotas.length}`];
-  const problems: string[] = [];
-  for (const [at, { prefix, leases, waiters }] of quotas.entries()) {
-    if (prefixProblem(prefix) !== undefined) {
-      problems.push(`${field}[${at}].prefix ${PREFIX_RULE}, not ${JSON.stringify(prefix).slice(0, 80)}`);
-    }
-    for (const [name, value] of Object.entries({ leases, waiters })) {
-      if (value > MAX_QUOTA) problems.push(`${field}[${at}].${name} is ${value}; it must be from 0 to ${MAX_QUOTA}`);
-    }
-  }
+  const problems = quotas.flatMap((quota, at) => oneQuotaProblems(`${field}[${at}]`, quota));
   return [...problems, ...repeatedPrefixes(quotas).map((prefix) => `${field} names ${prefix} twice`)];
+}
+
+/** Validates one quota. Each returned problem starts with `field`. */
+export function oneQuotaProblems(field: string, { prefix, leases, waiters }: PrefixQuota): string[] {
+  const problems = quotaPrefixProblems(`${field}.prefix`, prefix);
+  for (const [name, value] of Object.entries({ leases, waiters })) {
+    if (value > MAX_QUOTA) problems.push(`${field}.${name} is ${value}; it must be from 0 to ${MAX_QUOTA}`);
+  }
+  return problems;
+}
+
+/** Validates the prefix of a quota. A returned problem starts with `field`. */
+export function quotaPrefixProblems(field: string, prefix: string): string[] {
+  if (prefixProblem(prefix) === undefined) return [];
+  return [`${field} ${PREFIX_RULE}, not ${JSON.stringify(prefix).slice(0, 80)}`];
 }

@@ -355,6 +355,7 @@ export class Node {
       boot: this.#boot,
       format: this.#config.maxClusterVersion,
       memoryQuotaBytes: replica.context.options.memoryQuotaBytes,
+      editsQuotas: true,
     };
     this.#transport.activate(hello);
     this.#calls.attach(this.#monitor.withPeerStatus(dispatch, this.#calls));

@@ -2,7 +2,7 @@
  * Converts and compares the replicated limits. The configured limits are used only at bootstrap. After that the limits
  * are part of the state, and only the `limits` command changes them.
  */
-import { LIMIT_NAMES, type LimitsChange, type PrefixQuota, type SharedLimits } from '../base/shared-limits.js';
+import { LIMIT_NAMES, type PrefixQuota, type SharedLimits } from '../base/shared-limits.js';
 import type { ChangeableLimits } from '../lease/types.js';
 import { type Context, log } from './state.js';
 
@@ -17,7 +17,7 @@ export function sharedLimits({
 }
 
 /** Converts a change from the configuration's field names to the state's. */
-export function stateChange({ queueLimit, prefixQuotas, ...same }: LimitsChange): Partial<ChangeableLimits> {
+export function stateChange({ queueLimit, prefixQuotas, ...same }: Partial<SharedLimits>): Partial<ChangeableLimits> {
   return {
     ...(queueLimit === undefined ? {} : { queue: queueLimit }),
     ...same,

@@ -225,8 +225,8 @@ class GrpcTransport implements Transport {
   }
 
   #admitted(incoming: Incoming, hello: Hello): StreamHandler {
-    const { node, directory, boot, format, memoryQuotaBytes } = hello;
-    this.#emit({ type: 'hello', node, directory, boot, format, memoryQuotaBytes });
+    const { node, directory, boot, format, memoryQuotaBytes, editsQuotas } = hello;
+    this.#emit({ type: 'hello', node, directory, boot, format, memoryQuotaBytes, editsQuotas });
     this.#peers.get(hello.node)?.wake();
     switch (incoming.kind) {
       case 'control':

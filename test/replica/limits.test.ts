@@ -1,6 +1,7 @@
 /** A limit change is accepted by any node and applies to all. It is audited, and nodes with other settings warn. */
 import { describe, expect, it } from 'vitest';
-import { STATE_LIMITS } from '../../src/base/limits.js';
+import type { BootId } from '../../src/base/ids.js';
+import { MAX_PREFIX_QUOTAS, STATE_LIMITS } from '../../src/base/limits.js';
 import type { LimitsChange } from '../../src/base/shared-limits.js';
 import { limitsAlarm, sharedLimits, stateChange } from '../../src/replica/limits.js';
 import { MemoryCluster } from '../support/memory-cluster.js';
@@ -81,4 +82,41 @@ it("the operator's names for the limits map to the state's names and back", () =
   expect(limitsAlarm(state, { ...state, prefixes: [...prefixQuotas] })).toBeUndefined();
   const other = [{ prefix: 'b', leases: 0, waiters: 0 }, ...prefixQuotas];
   expect(limitsAlarm({ ...state, prefixes: other }, { ...state, prefixes: other.toReversed() })).toBeUndefined();
+});
+
+describe('a change of one prefix quota', () => {
+  const quota = (prefix: string, leases = 0) => ({ prefix, leases, waiters: 0 });
+  const adding = { type: 'changeLimits', change: { setQuota: quota('new') } } as const;
+
+  it('keeps the changes that are still in flight', async () => {
+    const { cluster, leader, follower } = await started();
+    const changes = [
+      { prefixQuotas: [quota(''), quota('a'), quota('b')] },
+      { setQuota: quota('c') },
+      { queueLimit: 3 },
+      { removeQuota: '' },
+      { setQuota: quota('a', 5) },
+      { removeQuota: 'unknown' },
+    ];
+    for (const each of changes) cluster.call(leader, { type: 'changeLimits', change: each });
+    await cluster.run(1_000);
+    expect(cluster.replica(follower).context.lease.limits.prefixes).toEqual([quota('a', 5), quota('b'), quota('c')]);
+  });
+
+  it('can replace a quota of a full list, but not add one', async () => {
+    const { cluster, leader, follower } = await started();
+    const prefixQuotas = Array.from({ length: MAX_PREFIX_QUOTAS }, (_, at) => quota(`p${at}`));
+    await change(cluster, leader, { prefixQuotas });
+    expect(failureOf(await cluster.answered(cluster.call(leader, adding))).message).toContain('at most 100 prefixes');
+    expect(await change(cluster, follower, { setQuota: quota('p0', 1) })).toMatchObject({
+      after: { prefixQuotas: prefixQuotas.with(0, quota('p0', 1)) },
+    });
+  });
+
+  it('is not forwarded to a leader of an older release, which would drop the stream', async () => {
+    const { cluster, leader, follower } = await started();
+    const boot = 'f'.repeat(32) as BootId;
+    cluster.dispatchTo(cluster.node(follower), { type: 'hello', ...cluster.node(leader).member, boot, format: 6 });
+    expect(failureOf(await cluster.answered(cluster.call(follower, adding))).message).toContain('is too old');
+  });
 });

@@ -85,6 +85,8 @@ export interface Hello {
   readonly format: number;
   /** The bytes of leases and waiters that the sender's heap can hold, or 0 if not reported. */
   readonly memoryQuotaBytes?: number | undefined;
+  /** Whether the sender understands a forwarded change of one prefix quota. */
+  readonly editsQuotas?: boolean | undefined;
 }
 
 /**

@@ -2,7 +2,9 @@ import {
   LIMIT_NAMES,
   LIMIT_RANGES,
   type LimitsChange,
+  oneQuotaProblems,
   type PrefixQuota,
+  quotaPrefixProblems,
   quotaProblems,
   type SharedLimits,
 } from '../../base/shared-limits.js';
@@ -19,7 +21,8 @@ import type { Cell } from '../output/table.js';
 import { queryEndpoints } from './survey.js';
 
 const NAMES = [...LIMIT_NAMES, 'prefixQuotas'] as const;
-const FLAGS = NAMES.map((name) => flagName(name).slice(2));
+const ONE_QUOTA_FLAGS = ['set-quota', 'remove-quota'];
+const FLAGS = [...NAMES.map((name) => flagName(name).slice(2)), ...ONE_QUOTA_FLAGS];
 
 /** `fencepost limits` and `fencepost limits set …`. */
 export const spec: CommandSpec = {
@@ -31,10 +34,12 @@ export const spec: CommandSpec = {
       value: name === 'prefixQuotas' ? 'PREFIX=LEASES/WAITERS,…|none' : 'NUMBER',
       about: `with set: ${FIELDS[name].about.replace('at bootstrap: ', '')}`,
     })),
+    { flag: 'set-quota', value: 'PREFIX=LEASES/WAITERS', about: 'with set: add or replace the quota of one prefix' },
+    { flag: 'remove-quota', value: 'PREFIX', about: 'with set: remove the quota of one prefix' },
     ...CLUSTER_OPTIONS,
   ],
   notes:
-    'Shows the cluster-wide limits, as reported by the most up-to-date node.\n\n--prefix-quotas replaces the whole list.\nLowering a limit does not affect existing leases or waiters; only new requests are rejected. Also update the\nconfiguration of each node, or the node will report a mismatch.',
+    'Shows the cluster-wide limits, as reported by the most up-to-date node.\n\n--prefix-quotas replaces the whole list. --set-quota and --remove-quota keep the other quotas.\nLowering a limit does not affect existing leases or waiters; only new requests are rejected. Also update the\nconfiguration of each node, or the node will report a mismatch.',
   exitCodes: 'Exit codes: 0 success; 2 usage error; 3 the cluster was unreachable or returned an error.',
   async run(input, io) {
     const operand = input.optionalOperand();
@@ -45,6 +50,8 @@ export const spec: CommandSpec = {
     if (operand === 'set' && given.length === 0) input.addProblem(`set needs at least one of --${FLAGS.join(', --')}`);
     if (operand === undefined && given.length > 0)
       input.addProblem(`--${given[0] ?? ''} needs set: fencepost limits set …`);
+    if (given.length > 1 && given.some((flag) => ONE_QUOTA_FLAGS.includes(flag)))
+      input.addProblem(`--${given.join(' and --')} cannot be combined: change one quota in a command of its own`);
     const json = input.has('json');
     return await runOnCluster(input, io, (cluster) =>
       operand === 'set' ? set(cluster, change, io, json) : show(cluster, io, json),
@@ -55,6 +62,9 @@ export const spec: CommandSpec = {
 async function set(cluster: Cluster, change: LimitsChange, io: Io, json: boolean): Promise<number> {
   const { answer } = await cluster.call({ type: 'changeLimits', change });
   const { before, after } = answer;
+  const { removeQuota } = change;
+  if (removeQuota !== undefined && !before.prefixQuotas.some(({ prefix }) => prefix === removeQuota))
+    io.err(`nothing was removed: the prefix ${JSON.stringify(removeQuota)} has no quota`);
   const was = formatLimits(before);
   const rows = Object.entries(formatLimits(after)).map(([name, now]): readonly [string, Cell] => {
     const old = was[name] ?? '';
@@ -100,7 +110,26 @@ function readChange(input: Input): LimitsChange {
   }
   const quotas = readQuotas(input);
   if (quotas !== undefined) change.prefixQuotas = quotas;
-  return change;
+  return { ...change, ...readSetQuota(input), ...readRemoveQuota(input) };
+}
+
+function readSetQuota(input: Input): LimitsChange {
+  const text = input.text('set-quota');
+  if (text === undefined) return {};
+  const [setQuota, ...more] = parseSetting('quotas', text) as readonly (PrefixQuota | string)[];
+  if (typeof setQuota !== 'object' || more.length > 0) {
+    input.addProblem(`--set-quota must be one PREFIX=LEASES/WAITERS, not ${JSON.stringify(text)}`);
+    return {};
+  }
+  for (const problem of oneQuotaProblems('--set-quota', setQuota)) input.addProblem(problem);
+  return { setQuota };
+}
+
+function readRemoveQuota(input: Input): LimitsChange {
+  const removeQuota = input.text('remove-quota');
+  if (removeQuota === undefined) return {};
+  for (const problem of quotaPrefixProblems('--remove-quota', removeQuota)) input.addProblem(problem);
+  return { removeQuota };
 }
 
 function readQuotas(input: Input): readonly PrefixQuota[] | undefined {

@@ -116,6 +116,8 @@ export interface ChangeLimitsRequest {
   readonly leasesPerPrincipal?: number;
   readonly waitersPerPrincipal?: number;
   readonly prefixQuotas?: PrefixQuotas;
+  readonly setQuota?: PrefixQuota;
+  readonly removeQuota?: string;
 }
 
 export interface PrefixQuotas {

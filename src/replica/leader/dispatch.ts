@@ -6,6 +6,8 @@
 import { assert, violation } from '../../base/assert.js';
 import { nameOf } from '../../base/domain.js';
 import type { Domain } from '../../base/ids.js';
+import { MAX_PREFIX_QUOTAS } from '../../base/limits.js';
+import { type LimitsChange, PREFIX_COUNT_RULE } from '../../base/shared-limits.js';
 import { differenceOf } from '../../lease/acquire.js';
 import type { Command, SkipList, Timestamped } from '../../lease/commands.js';
 import { findRequest, liveLease } from '../../lease/lookup.js';
@@ -29,6 +31,7 @@ import type { Context, Leadership } from '../state.js';
 import { startLongPoll } from '../waiters/queue.js';
 import { freedByChange, waitersToSkip } from '../waiters/skip.js';
 import { endWaitOf } from '../waiters/tracker.js';
+import { resolveChange } from './edit-quota.js';
 import { tooNewToServe } from './needed-version.js';
 import { acquireBytes, acquireCommand, afterRound, ownerOf, tryPropose } from './propose.js';
 import { reject, rejectReuse, respond, respondGranted, respondToAcquire, respondWithResult } from './respond.js';
@@ -135,11 +138,9 @@ function startNow(context: Context, leadership: Leadership, request: LeaderReque
       propose(context, leadership, command, request);
       return;
     }
-    case 'changeLimits': {
-      const command = { type: 'limits', change: stateChange(call.change), by: request.principal.name } as const;
-      propose(context, leadership, command, request);
+    case 'changeLimits':
+      startLimitsChange(context, leadership, request, call.change);
       return;
-    }
     case 'changeSemaphore': {
       const detached = waitersToSkip(context, leadership, call.name, freedByChange(call));
       const command = { ...call, by: request.principal.name, detached, atUnixMs: context.time.unixMs };
@@ -170,6 +171,20 @@ function startNow(context: Context, leadership: Leadership, request: LeaderReque
       transferTo(context, leadership, request, call.to);
       return;
   }
+}
+
+function startLimitsChange(
+  context: Context,
+  leadership: Leadership,
+  request: LeaderRequest,
+  asked: LimitsChange,
+): void {
+  const limits = resolveChange(context, leadership, asked);
+  if ((limits.prefixQuotas?.length ?? 0) > MAX_PREFIX_QUOTAS) {
+    reject(context, request, 'INVALID_REQUEST', `the prefix quotas ${PREFIX_COUNT_RULE}: remove one first`);
+    return;
+  }
+  propose(context, leadership, { type: 'limits', change: stateChange(limits), by: request.principal.name }, request);
 }
 
 /** Starts an acquire, or restarts it after the Expire or EndWait that it waited for is applied. */

@@ -3,6 +3,7 @@ import type { ForwardableCall } from '../../base/api.js';
 import { COOL_DOWN_CONTROL_VERSION, SEMAPHORE_CHANGE_VERSION, SHARED_VERSION } from '../../base/cluster-version.js';
 import type { NodeId } from '../../base/ids.js';
 import { LEASE_OPTIONS } from '../../base/lease-options.js';
+import { editedPrefix } from '../../base/shared-limits.js';
 import { peerView } from '../peers/state.js';
 import { nextEntryVersion } from '../revisions/cluster-version.js';
 import type { Context } from '../state.js';
@@ -21,6 +22,9 @@ export function tooNewToServe(context: Context, call: ForwardableCall): string |
  * whole stream at a method that it does not know, which would interrupt other clients' calls. It ignores an unknown field.
  */
 export function tooNewToForward({ lease, peers }: Context, call: ForwardableCall, leader: NodeId): string | undefined {
+  const editsQuota = call.type === 'changeLimits' && editedPrefix(call.change) !== undefined;
+  if (editsQuota && peerView(peers, leader)?.editsQuotas !== true)
+    return `the leader ${leader} is too old to change one prefix quota: upgrade it, or transfer leadership`;
   const isShared = call.type === 'acquire' && call.shared === true;
   const need: Need | undefined = isShared ? ['shared', SHARED_VERSION] : operatorNeed(call);
   if (need === undefined) return undefined;

@@ -50,6 +50,7 @@ export function handleHello(context: Context, hello: Extract<Event, { type: 'hel
   peer.boot = boot;
   peer.memoryQuotaBytes = hello.memoryQuotaBytes;
   peer.maxClusterVersion = hello.format;
+  peer.editsQuotas = hello.editsQuotas;
   if (peer.directory !== directory) {
     peer.directory = directory;
     const alarm = directoryAlarm(context, node, directory);
@@ -103,6 +104,7 @@ function viewOf(context: Context, node: NodeId): PeerView {
       directory: undefined,
       memoryQuotaBytes: undefined,
       maxClusterVersion: undefined,
+      editsQuotas: undefined,
       silentSince: undefined,
       probesLeft: 0,
       nextProbeAt: 0,

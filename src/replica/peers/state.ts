@@ -7,6 +7,7 @@ export interface PeerView {
   directory: DirectoryId | undefined;
   memoryQuotaBytes: number | undefined;
   maxClusterVersion: number | undefined;
+  editsQuotas: boolean | undefined;
   /** Set when its incoming stream ends, and cleared by its next message. */
   silentSince: number | undefined;
   probesLeft: number;

@@ -228,6 +228,7 @@ function readHello(from: FieldReader, outer: number): types.Hello {
   let $boot = '';
   let $format = 0;
   let $memoryQuotaBytes = 0;
+  let $editsQuotas: boolean | undefined;
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
@@ -259,6 +260,10 @@ function readHello(from: FieldReader, outer: number): types.Hello {
         rules.wireType(tag, 0, 'memoryQuotaBytes');
         $memoryQuotaBytes = from.safeInteger('memoryQuotaBytes');
         break;
+      case 8:
+        rules.wireType(tag, 0, 'editsQuotas');
+        $editsQuotas = from.bool();
+        break;
       case 0:
         throw new RangeError('a field has the number 0');
       default:
@@ -275,6 +280,7 @@ function readHello(from: FieldReader, outer: number): types.Hello {
     format: rules.positive($format, 'format'),
   };
   if ($memoryQuotaBytes !== 0) message.memoryQuotaBytes = $memoryQuotaBytes;
+  if ($editsQuotas !== undefined) message.editsQuotas = $editsQuotas;
   return message;
 }
 
@@ -286,6 +292,7 @@ function writeHello(to: FieldWriter, message: types.Hello): void {
   to.cleanString(5, message.boot, 'boot');
   to.uint32(6, message.format, 'format');
   to.uint64(7, message.memoryQuotaBytes ?? 0, 'memoryQuotaBytes');
+  if (message.editsQuotas !== undefined) to.bool(8, message.editsQuotas);
 }
 
 export const Frame: runtime.Codec<types.Frame> = { read: readFrame, write: writeFrame };

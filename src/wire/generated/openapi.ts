@@ -540,6 +540,15 @@ export const OPENAPI: object = {
             description: 'Replaces all prefix quotas. An empty list removes them.',
             allOf: [{ $ref: '#/components/schemas/PrefixQuotas' }],
           },
+          setQuota: {
+            description: 'Adds or replaces the quota of one prefix, and keeps the others. No other field may be set.',
+            allOf: [{ $ref: '#/components/schemas/PrefixQuota' }],
+          },
+          removeQuota: {
+            description:
+              'Removes the quota of this prefix, if it has one, and keeps the others. No other field may be set.',
+            type: 'string',
+          },
         },
         additionalProperties: false,
       },
@@ -1104,6 +1113,28 @@ export const OPENAPI: object = {
           },
         },
       },
+      PrefixQuota: {
+        description:
+          'A limit on all principals together under a prefix. A domain counts against every prefix that it starts with.',
+        type: 'object',
+        properties: {
+          prefix: { description: 'The prefix, compared as bytes. Empty matches all domains.', type: 'string' },
+          leases: {
+            description: 'The maximum number of leases, from 0 to 1 000 000 000.',
+            type: 'integer',
+            format: 'int64',
+            minimum: 0,
+            maximum: 4294967295,
+          },
+          waiters: {
+            description: 'The maximum number of waiters, from 0 to 1 000 000 000.',
+            type: 'integer',
+            format: 'int64',
+            minimum: 0,
+            maximum: 4294967295,
+          },
+        },
+      },
       SemaphoreAction: {
         description: 'The kind of change to a semaphore.',
         type: 'string',
@@ -1464,28 +1495,6 @@ export const OPENAPI: object = {
             description: 'The oldest revision from which a watch can start.',
             type: 'string',
             pattern: '^-?[0-9]+$',
-          },
-        },
-      },
-      PrefixQuota: {
-        description:
-          'A limit on all principals together under a prefix. A domain counts against every prefix that it starts with.',
-        type: 'object',
-        properties: {
-          prefix: { description: 'The prefix, compared as bytes. Empty matches all domains.', type: 'string' },
-          leases: {
-            description: 'The maximum number of leases, from 0 to 1 000 000 000.',
-            type: 'integer',
-            format: 'int64',
-            minimum: 0,
-            maximum: 4294967295,
-          },
-          waiters: {
-            description: 'The maximum number of waiters, from 0 to 1 000 000 000.',
-            type: 'integer',
-            format: 'int64',
-            minimum: 0,
-            maximum: 4294967295,
           },
         },
       },

@@ -741,6 +741,8 @@ export interface ChangeLimitsRequest {
   readonly leasesPerPrincipal: number | undefined;
   readonly waitersPerPrincipal: number | undefined;
   readonly prefixQuotas: PrefixQuotas | undefined;
+  readonly setQuota: PrefixQuota | undefined;
+  readonly removeQuota: string | undefined;
 }
 
 export const ChangeLimitsRequest: runtime.MessageType<ChangeLimitsRequest> = {
@@ -750,6 +752,8 @@ export const ChangeLimitsRequest: runtime.MessageType<ChangeLimitsRequest> = {
     { id: 2, name: 'leasesPerPrincipal', protoName: 'leases_per_principal', kind: 'uint32' },
     { id: 3, name: 'waitersPerPrincipal', protoName: 'waiters_per_principal', kind: 'uint32' },
     { id: 4, name: 'prefixQuotas', protoName: 'prefix_quotas', kind: 'message', type: () => PrefixQuotas },
+    { id: 5, name: 'setQuota', protoName: 'set_quota', kind: 'message', type: () => PrefixQuota, omitDefault: true },
+    { id: 6, name: 'removeQuota', protoName: 'remove_quota', kind: 'string', omitDefault: true },
   ],
   read: readChangeLimitsRequest,
   write: writeChangeLimitsRequest,
@@ -760,6 +764,8 @@ function readChangeLimitsRequest(from: FieldReader, outer: number): ChangeLimits
   let $leasesPerPrincipal: number | undefined;
   let $waitersPerPrincipal: number | undefined;
   let $prefixQuotas: PrefixQuotas | undefined;
+  let $setQuota: PrefixQuota | undefined;
+  let $removeQuota: string | undefined;
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
@@ -775,6 +781,12 @@ function readChangeLimitsRequest(from: FieldReader, outer: number): ChangeLimits
       case 4:
         $prefixQuotas = readPrefixQuotas(from, from.enter());
         break;
+      case 5:
+        $setQuota = readPrefixQuota(from, from.enter());
+        break;
+      case 6:
+        $removeQuota = from.string();
+        break;
       default:
         from.skipType(tag & 7);
     }
@@ -785,6 +797,8 @@ function readChangeLimitsRequest(from: FieldReader, outer: number): ChangeLimits
     leasesPerPrincipal: $leasesPerPrincipal,
     waitersPerPrincipal: $waitersPerPrincipal,
     prefixQuotas: $prefixQuotas,
+    setQuota: $setQuota,
+    removeQuota: $removeQuota,
   };
 }
 
@@ -797,6 +811,12 @@ function writeChangeLimitsRequest(to: FieldWriter, message: runtime.Init<ChangeL
     writePrefixQuotas(to, message.prefixQuotas);
     to.end(begun);
   }
+  if (message.setQuota !== undefined) {
+    const begun = to.begin(5);
+    writePrefixQuota(to, message.setQuota);
+    to.end(begun);
+  }
+  if (message.removeQuota !== undefined) to.string(6, message.removeQuota);
 }
 
 export interface PrefixQuotas {

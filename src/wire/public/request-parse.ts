@@ -22,7 +22,15 @@ import {
 import { sharingProblems, withOptions } from '../../base/lease-options.js';
 import { type Revision, ZERO_REVISION } from '../../base/revision.js';
 import { MIN_SLOTS } from '../../base/semaphores.js';
-import { LIMIT_NAMES, LIMIT_RANGES, type LimitsChange, quotaProblems } from '../../base/shared-limits.js';
+import {
+  editedPrefix,
+  LIMIT_NAMES,
+  LIMIT_RANGES,
+  type LimitsChange,
+  oneQuotaProblems,
+  quotaPrefixProblems,
+  quotaProblems,
+} from '../../base/shared-limits.js';
 import { isCleanString, utf8Length } from '../../base/utf8.js';
 import type { Int64 } from '../codec/message.js';
 import * as v1 from '../generated/v1.js';
@@ -221,6 +229,17 @@ function limitsChange(message: v1.ChangeLimitsRequest, problems: string[]): Limi
     change.prefixQuotas = message.prefixQuotas.quotas;
     pushCapped('prefix_quotas.quotas', quotaProblems('prefix_quotas.quotas', change.prefixQuotas), problems);
   }
+  if (message.setQuota !== undefined) {
+    change.setQuota = message.setQuota;
+    problems.push(...oneQuotaProblems('set_quota', message.setQuota));
+  }
+  if (message.removeQuota !== undefined) {
+    change.removeQuota = message.removeQuota;
+    problems.push(...quotaPrefixProblems('remove_quota', message.removeQuota));
+  }
+  // An older node rejects a request in which it knows no field. It would apply half of a combined one, and succeed.
+  if (editedPrefix(change) !== undefined && Object.keys(change).length > 1)
+    problems.push('set_quota or remove_quota must be the only field: send the other changes in another call');
   if (Object.keys(change).length === 0) {
     problems.push(
       `no limit is given: set at least one of ${[...LIMIT_NAMES, 'prefixQuotas'].map(wireName).join(', ')}`,

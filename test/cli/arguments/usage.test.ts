@@ -42,6 +42,10 @@ describe('usage', () => {
     ['force-release a 5 --note', ['--note needs a value']],
     [`force-release a 5 --note ${'x'.repeat(501)}`, ['--note must give a reason in 1 to 500 bytes; this one has 501']],
     ['limits set', ['set needs at least one of --queue-limit, --leases-per-principal, --waiters-per-principal']],
+    [
+      'limits set --set-quota a=1/1,b=1/1 --remove-quota /c',
+      ['--set-quota must be one PREFIX=', '--remove-quota must be the beginning of a domain', 'cannot be combined'],
+    ],
     ['limits --queue-limit 5', ['--queue-limit needs set']],
     [
       'limits change --queue-limit x --leases-per-principal 0 --prefix-quotas a=1/1,a=2/2,b,/c=1/1000000001',

@@ -94,6 +94,16 @@ prefixQuotas         none (was orders/=3/0,=9/9)`,
     expect(result.calls).toEqual([{ type: 'changeLimits', change }]);
   });
 
+  it.each([
+    ['--set-quota a=b=0/1', { setQuota: { prefix: 'a=b', leases: 0, waiters: 1 } }, ''],
+    ['--remove-quota orders/', { removeQuota: 'orders/' }, ''],
+    ['--remove-quota=', { removeQuota: '' }, ''],
+    ['--remove-quota orders', { removeQuota: 'orders' }, 'nothing was removed: the prefix "orders" has no quota'],
+  ])('changes one quota with %s', async (flags, change, err) => {
+    const result = await run(`limits set ${flags}`, () => ({ type: 'changeLimits', before, after }));
+    expect(result).toMatchObject({ code: 0, err, calls: [{ type: 'changeLimits', change }] });
+  });
+
   it('exits with 3 when the leader changes', async () => {
     const result = await run('limits set --queue-limit 5', () => errorWith('LEADER_CHANGED', 'see what became of it'));
     expect(result.code).toBe(3);

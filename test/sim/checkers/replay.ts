@@ -1,5 +1,6 @@
 /** Checks every client response against a replay of the committed log. */
 import { isDeepStrictEqual } from 'node:util';
+import type { LimitsChange, PrefixQuota } from '../../../src/base/shared-limits.js';
 import type { Command } from '../../../src/lease/commands.js';
 import type { Result } from '../../../src/lease/types.js';
 import type { Entry } from '../../../src/raft/types.js';
@@ -39,12 +40,7 @@ export class ReplayChecker {
   /** Checks all responses. Call it once, at the end of the run. */
   check(attempts: readonly Attempt[], report: Report): void {
     const table = this.#table;
-    // The log must contain the changes that clients requested. Otherwise the replay would prove nothing about them.
-    const requested = attempts.flatMap(({ call }) => (call.type === 'changeLimits' ? [stateChange(call.change)] : []));
-    for (const [index, { command }] of this.#log) {
-      if (command?.type !== 'limits' || requested.some((change) => isDeepStrictEqual(change, command.change))) continue;
-      report({ code: 'REPLAY', text: `entry ${index} makes a change of limits that no client requested` });
-    }
+    this.#checkLimits(attempts, report);
     const responses = attempts.flatMap(({ client, call, reply, respondedWith: answeredBy }) =>
       reply?.type === 'answer' && answeredBy?.incarnation === this.#incarnation
         ? [{ client, call, answer: reply.answer, revision: answeredBy.revision }]
@@ -69,4 +65,25 @@ export class ReplayChecker {
         fail(`is ${JSON.stringify(answer)}, but its entry gave ${JSON.stringify(result)}`);
     }
   }
+
+  /** The log must contain the changes that clients requested. Otherwise the replay would prove nothing about them. */
+  #checkLimits(attempts: readonly Attempt[], report: Report): void {
+    const requested = attempts.flatMap(({ call }) => (call.type === 'changeLimits' ? [call.change] : []));
+    let quotas = this.#table.limits.prefixes;
+    for (const [index, { command }] of this.#log) {
+      if (command?.type !== 'limits') continue;
+      if (!requested.some((change) => isDeepStrictEqual(expectedChange(quotas, change), command.change)))
+        report({ code: 'REPLAY', text: `entry ${index} makes a change of limits that no client requested` });
+      quotas = command.change.prefixes ?? quotas;
+    }
+  }
+}
+
+/** The change of one quota must keep all others that the previous entry left. */
+function expectedChange(before: readonly PrefixQuota[], change: LimitsChange): ReturnType<typeof stateChange> {
+  const quotas = new Map(before.map((quota) => [quota.prefix, quota]));
+  if (change.setQuota !== undefined) quotas.set(change.setQuota.prefix, change.setQuota);
+  else if (change.removeQuota !== undefined) quotas.delete(change.removeQuota);
+  else return stateChange(change);
+  return { prefixes: [...quotas.values()] };
 }

@@ -198,6 +198,13 @@ describe('requests', () => {
     expect(problems({ type: 'changeLimits', message: none })).toEqual([
       'no limit is given: set at least one of queue_limit, leases_per_principal, waiters_per_principal, prefix_quotas',
     ]);
+    expect(problems({ type: 'changeLimits', message: { removeQuota: '' } })).toEqual([]);
+    const setQuota = { prefix: 'a', leases: 1_000_000_001, waiters: 0 };
+    expect(problems({ type: 'changeLimits', message: { setQuota, removeQuota: '/a' } })).toEqual([
+      expect.stringContaining('set_quota.leases is 1000000001'),
+      expect.stringContaining('remove_quota must be the beginning of a domain'),
+      expect.stringContaining('must be the only field'),
+    ]);
     const quotas = [
       { prefix: '/a', leases: 1_000_000_001, waiters: 4_294_967_295 },
       { prefix: 'b', leases: 0, waiters: 1_000_000_000 },

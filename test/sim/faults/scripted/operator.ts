@@ -1,3 +1,4 @@
+import type { Call } from '../../../../src/base/api.js';
 import type { Revision } from '../../../../src/base/revision.js';
 import { between, chance, pick } from '../../random.js';
 import { fenceFloor, recoverBackup, Restore, saveBackup } from '../restore.js';
@@ -137,6 +138,22 @@ export const OPERATOR_SCENARIOS: readonly Scenario[] = [
       const backup = await stage.orWaitForever(saveBackup(leader));
       stage.lostDisks.loseAll(stage.random, new Restore(stage.world, backup, undefined));
       await stage.acquire(await stage.leader(), stage.request({ waitMs: 4 * TTL_MS }));
+    },
+  },
+  {
+    name: 'single quotas changed at once',
+    async run(stage, first) {
+      const { world, random } = stage;
+      const draw = (): Call => {
+        const prefix = pick(random, ['x/', 'y/', 'z/']);
+        const setQuota = { prefix, leases: pick(random, [0, 1, 2]), waiters: 0 };
+        return { type: 'changeLimits', change: chance(random, 300) ? { removeQuota: prefix } : { setQuota } };
+      };
+      const resume = stage.stall(world.members);
+      await stage.send(first, ...Array.from({ length: 5 }, draw));
+      if (chance(random, 500)) first.kill(POWER_LOSS);
+      resume();
+      await stage.send(await stage.leader(), draw(), draw());
     },
   },
 ];
