@@ -201,6 +201,7 @@ function embeddedPorts(createStore: (genesis: Genesis) => Store): NodePorts {
       ask: () => Promise.reject(new Error('there is no other member')),
       monitor: {
         status: () => Promise.reject(new Error('there is no other member')),
+        reportDivergence: () => Promise.reject(new Error('there is no other member')),
         hash: () => Promise.reject(new Error('there is no other member')),
       },
       activate: () => undefined,

@@ -304,7 +304,7 @@ export class Node {
       this.#monitor.meter,
     );
     store.releaseLoaded();
-    this.#monitor.attach(replica.context, this.#transport.monitor);
+    this.#monitor.attach(replica.context, this.#transport.monitor, this.#retire.bind(this));
     const dispatch = (event: Event): void => {
       this.#dispatch(event);
     };
@@ -367,6 +367,8 @@ export class Node {
   }
 
   #retire(message: string): void {
+    this.#executor?.halt();
+    this.#failed = true;
     this.#stopping = true;
     this.#server.setServing(false);
     const end = (): void => {

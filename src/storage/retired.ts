@@ -1,6 +1,7 @@
 /**
- * A member that has proof of a rollback retires its directory. A supervisor would otherwise restart it, and under the
- * next leader nothing would show the loss: a copy would vote again, and an intact log would be overwritten.
+ * A member that has proof of a rollback or of a diverged state retires its directory. A supervisor would otherwise
+ * restart it, and nothing would show the damage: a copy would vote again, an intact log would be overwritten, and a
+ * diverged member could grant a held domain.
  */
 import { join } from 'node:path';
 import { encodeUtf8 } from '../base/utf8.js';

@@ -25,6 +25,7 @@ export const PATHS = {
   form: '/fencepost.internal.v1.PeerService/Form',
   memberStatus: '/fencepost.internal.v1.MonitorService/GetMemberStatus',
   hashState: '/fencepost.internal.v1.MonitorService/HashState',
+  reportDivergence: '/fencepost.internal.v1.MonitorService/ReportDivergence',
 } as const;
 
 /** A server's view of a stream over raw bytes. */

@@ -5,7 +5,7 @@
 import * as grpc from '@grpc/grpc-js';
 import type { GetStatusAnswer } from '../base/api.js';
 import { assert } from '../base/assert.js';
-import type { HashStateRequest, HashStateResponse } from '../base/generated/internal.js';
+import type { HashStateRequest, HashStateResponse, ReportDivergenceRequest } from '../base/generated/internal.js';
 import { handshakeProblemIn } from '../base/handshake.js';
 import type { MemberAddress } from '../raft/types.js';
 import type { Hello } from '../replica/types.js';
@@ -39,6 +39,9 @@ type HashRequest = Omit<HashStateRequest, 'hello'>;
 /** The hash of a member's state. */
 export type StateHash = Omit<HashStateResponse, 'hello'>;
 
+/** The members' hashes at one index. */
+export type ComparedHashes = Omit<ReportDivergenceRequest, 'hello'>;
+
 /** A message with its sender's identity. */
 export type Identified<T> = T & { readonly hello: Hello };
 
@@ -47,12 +50,15 @@ export interface MemberReporter {
   status(): MemberReport;
   /** Rejects with the reason if this node cannot hash the requested state. */
   hash(request: HashRequest): Promise<StateHash>;
+  /** Retires this member. Throws the reason if the hashes do not prove that it has diverged. */
+  diverged(compared: ComparedHashes): void;
 }
 
 /** Asks other members. Each method rejects with the reason for the operator, or with {@link UnsupportedByPeer}. */
 export interface PeerMonitor {
   status(peer: MemberAddress): Promise<Identified<MemberReport>>;
   hash(peer: MemberAddress, request: HashRequest): Promise<Identified<StateHash>>;
+  reportDivergence(peer: MemberAddress, compared: ComparedHashes): Promise<void>;
 }
 
 /** The peer is running, but in a version without `MonitorService`. */
@@ -80,6 +86,14 @@ export async function respondWithHash(
   const { hello, ...wanted } = decodeInternal(proto.HashStateRequest, request, 'state hash request');
   const self = greet(hello);
   return encode(proto.HashStateResponse, { hello: self, ...(await reporter.hash(wanted)) });
+}
+
+/** Returns the response to a ReportDivergence request. Throws if the request is malformed or rejected. */
+export function respondToDivergence(reporter: MemberReporter, request: Uint8Array, greet: Greet): Uint8Array {
+  const { hello, ...compared } = decodeInternal(proto.ReportDivergenceRequest, request, 'divergence report');
+  const self = greet(hello);
+  reporter.diverged(compared);
+  return encode(proto.ReportDivergenceResponse, { hello: self });
 }
 
 /** The {@link PeerMonitor} of the gRPC transport. */
@@ -114,6 +128,16 @@ export class MonitorClient implements PeerMonitor {
       HASH_MS,
       (self) => encode(proto.HashStateRequest, { hello: self, ...request }),
       (bytes) => decodeInternal(proto.HashStateResponse, bytes, 'state hash response'),
+    );
+  }
+
+  async reportDivergence(peer: MemberAddress, compared: ComparedHashes): Promise<void> {
+    await this.#ask(
+      peer,
+      PATHS.reportDivergence,
+      MEMBER_STATUS_MS,
+      (self) => encode(proto.ReportDivergenceRequest, { hello: self, ...compared }),
+      (bytes) => decodeInternal(proto.ReportDivergenceResponse, bytes, 'divergence response'),
     );
   }
 

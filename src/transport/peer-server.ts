@@ -20,7 +20,7 @@ import {
 } from './channel.js';
 import { helloProblem, secondBootProblem } from './handshake.js';
 import { Incoming, type IncomingKind, type IncomingOwner, type StreamHandler } from './incoming.js';
-import { type MemberReporter, respondWithHash, respondWithStatus } from './monitor.js';
+import { type MemberReporter, respondToDivergence, respondWithHash, respondWithStatus } from './monitor.js';
 import { nameProblem, type PeerTls } from './peer-tls.js';
 
 /** The interval and the number of checks for an older process's reply to a liveness challenge. */
@@ -93,6 +93,7 @@ export class PeerServer implements IncomingOwner {
         Form: method(PATHS.form, false),
         GetMemberStatus: method(PATHS.memberStatus, false),
         HashState: method(PATHS.hashState, false),
+        ReportDivergence: method(PATHS.reportDivergence, false),
       },
       {
         Control: take('control'),
@@ -102,6 +103,9 @@ export class PeerServer implements IncomingOwner {
         Form: unary((bytes, certificate) => this.#form(bytes, certificate)),
         GetMemberStatus: unary((bytes, certificate) =>
           respondWithStatus(options.reporter, bytes, (hello) => this.#greet(certificate, hello)),
+        ),
+        ReportDivergence: unary((bytes, certificate) =>
+          respondToDivergence(options.reporter, bytes, (hello) => this.#greet(certificate, hello)),
         ),
         HashState: unary((bytes, certificate) =>
           respondWithHash(options.reporter, bytes, (hello) => this.#greet(certificate, hello)),

@@ -52,6 +52,9 @@ export const NO_REPORTS: MemberReporter = {
     throw new Error('has no status');
   },
   hash: () => Promise.reject(new Error('has no state')),
+  diverged: () => {
+    throw new Error('has no state');
+  },
 };
 
 let boots = 100;

@@ -16,6 +16,7 @@ const REQUEST = { index: 2 ** 40, hashScheme: REPORT.hashScheme };
 const HASH = { revision: TOKEN, hash: '0123456789abcdef' };
 const REPORTER: MemberReporter = {
   status: () => REPORT,
+  diverged: () => undefined,
   hash: ({ index }) => (index === REQUEST.index ? Promise.resolve(HASH) : Promise.reject(new Error('it is past that'))),
 };
 
@@ -36,11 +37,12 @@ it("a member gets another's status and hash, or the reason why there is none", a
   await expect(monitor.status(peer)).rejects.toThrow('ECONNREFUSED');
 });
 
-it('a node of another incarnation gets neither', async () => {
+it('a node of another incarnation gets neither, and cannot report a divergence', async () => {
   const { monitor, peer } = await pair({ incarnation: 'b'.repeat(32) as Incarnation });
   const rejection = `incarnation: node n1 has ${'b'.repeat(32)}`;
   await expect(monitor.status(peer)).rejects.toThrow(rejection);
   await expect(monitor.hash(peer, REQUEST)).rejects.toThrow(rejection);
+  await expect(monitor.reportDivergence(peer, { index: 1, hashes: [] })).rejects.toThrow(rejection);
 });
 
 it("with TLS, the caller's certificate must name the node in its hello", async () => {

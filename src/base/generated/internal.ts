@@ -66,6 +66,32 @@ export interface HashStateResponse {
   readonly hash: string;
 }
 
+/** The hash of one member's state. */
+export interface MemberHash {
+  /** The member's node id. */
+  readonly node: ids.NodeId;
+  /** The id of the member's data directory. */
+  readonly directory: ids.DirectoryId;
+  /** The hash, as 16 hex digits. */
+  readonly hash: string;
+}
+
+/** The request of ReportDivergence. */
+export interface ReportDivergenceRequest {
+  /** The caller's identity. */
+  readonly hello: Hello;
+  /** The Raft index at which all hashes were taken. */
+  readonly index: number;
+  /** The hashes of all compared members, including the caller and the responder. */
+  readonly hashes: readonly MemberHash[];
+}
+
+/** The response of ReportDivergence. */
+export interface ReportDivergenceResponse {
+  /** The responder's identity. */
+  readonly hello: Hello;
+}
+
 /**
  * The handshake that identifies a node. A mismatch closes the connection with FAILED_PRECONDITION and names the field.
  * Outside bootstrap, an empty incarnation gets advice for the operator instead of a mismatch error.

@@ -47,7 +47,7 @@ const OK: Page = { status: 200, body: 'ok\n' };
 
 /**
  * Serves the probes and metrics on the HTTP port, and exchanges status and state hashes with the other members. The
- * monitor may raise an alarm, but never influences what the replica decides.
+ * monitor may raise an alarm or retire the member, but never influences what the replica decides.
  */
 export class Monitor {
   /** The metrics of `/metrics`. Each node has its own registry, because a process may run several nodes. */
@@ -94,6 +94,9 @@ export class Monitor {
         request.hashScheme === hashScheme
           ? this.#parts.hasher.hashAt(request.index)
           : Promise.reject(new Error(`it hashes as ${hashScheme}, not ${request.hashScheme}`)),
+      diverged: (compared) => {
+        this.#parts.comparison.diverged(compared);
+      },
     };
     addProcessMetrics(this.registry, version);
     if (address === NO_HTTP) return;
@@ -121,10 +124,17 @@ export class Monitor {
     await this.#server?.close();
   }
 
-  /** Attaches the replica's state. Called once, when the state has been loaded. */
-  attach(context: Readonly<Context>, peers: PeerMonitor): void {
+  /** Attaches the replica's state. Called once, when the state has been loaded. `retire` stops a diverged member. */
+  attach(context: Readonly<Context>, peers: PeerMonitor, retire: (reason: string) => void): void {
     const hasher = new StateHasher(context);
-    const comparison = new StateComparison({ context, hasher, hashScheme: this.#hashScheme, peers, log: this.#log });
+    const comparison = new StateComparison({
+      context,
+      hasher,
+      hashScheme: this.#hashScheme,
+      peers,
+      log: this.#log,
+      retire,
+    });
     this.#attached = { context, hasher, comparison, statuses: new PeerStatuses(context, peers) };
     addGauges(
       this.registry,
@@ -136,10 +146,11 @@ export class Monitor {
     comparison.start();
   }
 
-  /** Adds the state of the node's files to the replica's status. */
+  /** Adds the state of the node's files and of the comparison to the replica's status. */
   completeStatus(status: GetStatusAnswer): GetStatusAnswer {
     const { alarms = [], accessDigest = 'none' } = this.#view();
-    return { ...status, alarms: [...status.alarms, ...alarms], accessDigest };
+    const unchecked = this.#attached?.comparison.unchecked.alarms ?? [];
+    return { ...status, alarms: [...status.alarms, ...alarms, ...unchecked], accessDigest };
   }
 
   /** Returns a `dispatch` for client calls that serves GetStatus for all members itself, and passes on all else. */
@@ -192,5 +203,10 @@ function addComparisonMetrics(registry: Registry, comparison: StateComparison): 
   );
   gauge('fencepost_state_mismatch', '1 while this node knows a member whose state differs from its own.', () =>
     Number(comparison.mismatch),
+  );
+  gauge(
+    'fencepost_state_unchecked_members',
+    'Members that the last five state comparisons of this node skipped.',
+    () => comparison.unchecked.count,
   );
 }

@@ -11,7 +11,7 @@ import type { StateHash } from '../../transport/monitor.js';
 
 /**
  * The version of the hash function. Raise it with every change of `lease/hash.ts` that changes a hash. Two builds can
- * have the same package version, and their members would otherwise raise a false alarm.
+ * have the same package version, and a healthy member would otherwise be retired.
  */
 export const HASH_FORMAT = 1;
 
@@ -29,6 +29,15 @@ const MAX_SLICE_MS = 10;
 /** The number of records between two readings of the clock. */
 const RECORDS_PER_READING = 16;
 
+/** A finished hash. */
+interface LastHash extends StateHash {
+  readonly index: number;
+  /** The `performance.now()` at which it ended. */
+  readonly endedAt: number;
+  /** Its duration with the pauses. */
+  readonly tookMs: number;
+}
+
 /** Computes one state hash at a time. */
 export class StateHasher {
   readonly #context: Readonly<Context>;
@@ -36,14 +45,14 @@ export class StateHasher {
   #waiting: { readonly index: number; readonly start: () => void } | undefined;
   #busy = false;
   #stopped = false;
-  #last: { readonly endedAt: number; readonly tookMs: number } | undefined;
+  #last: LastHash | undefined;
 
   constructor(context: Readonly<Context>) {
     this.#context = context;
   }
 
-  /** The `performance.now()` at which the last hash ended, and its duration with the pauses. */
-  get last(): { readonly endedAt: number; readonly tookMs: number } | undefined {
+  /** The hash that finished last. */
+  get last(): LastHash | undefined {
     return this.#last;
   }
 
@@ -86,7 +95,7 @@ export class StateHasher {
   /** The first step runs synchronously, which fixes the state that is hashed. */
   async #hashNow(): Promise<StateHash> {
     const startedAt = performance.now();
-    const { lease } = this.#context;
+    const { lease, applied: index } = this.#context;
     const { revision } = lease;
     const steps = hashInSteps(lease);
     let step = steps.next();
@@ -99,7 +108,7 @@ export class StateHasher {
       step = slice(steps, RECORDS_PER_ENTRY * (this.#context.applied - before));
     }
     const endedAt = performance.now();
-    this.#last = { endedAt, tookMs: endedAt - startedAt };
+    this.#last = { index, revision, hash: step.value, endedAt, tookMs: endedAt - startedAt };
     return { revision, hash: step.value };
   }
 }

@@ -218,6 +218,134 @@ function writeHashStateResponse(to: FieldWriter, message: types.HashStateRespons
   to.cleanString(3, message.hash, 'hash');
 }
 
+export const MemberHash: runtime.Codec<types.MemberHash> = { read: readMemberHash, write: writeMemberHash };
+
+function readMemberHash(from: FieldReader, outer: number): types.MemberHash {
+  let $node = '';
+  let $directory = '';
+  let $hash = '';
+  while (from.pos < from.len) {
+    const tag = from.uint32();
+    switch (tag >>> 3) {
+      case 1:
+        rules.wireType(tag, 2, 'node');
+        $node = from.string();
+        break;
+      case 2:
+        rules.wireType(tag, 2, 'directory');
+        $directory = from.string();
+        break;
+      case 3:
+        rules.wireType(tag, 2, 'hash');
+        $hash = from.string();
+        break;
+      case 0:
+        throw new RangeError('a field has the number 0');
+      default:
+        from.skipType(tag & 7);
+    }
+  }
+  from.leave(outer);
+  const message: runtime.Mutable<types.MemberHash> = {
+    node: rules.nodeId($node, 'node'),
+    directory: rules.directoryId($directory, 'directory'),
+    hash: rules.name($hash, 'hash'),
+  };
+  return message;
+}
+
+function writeMemberHash(to: FieldWriter, message: types.MemberHash): void {
+  to.cleanString(1, message.node, 'node');
+  to.cleanString(2, message.directory, 'directory');
+  to.cleanString(3, message.hash, 'hash');
+}
+
+export const ReportDivergenceRequest: runtime.Codec<types.ReportDivergenceRequest> = {
+  read: readReportDivergenceRequest,
+  write: writeReportDivergenceRequest,
+};
+
+function readReportDivergenceRequest(from: FieldReader, outer: number): types.ReportDivergenceRequest {
+  let $hello: types.ReportDivergenceRequest['hello'] | undefined;
+  let $index = 0;
+  let $hashes: types.ReportDivergenceRequest['hashes'][number][] | undefined;
+  while (from.pos < from.len) {
+    const tag = from.uint32();
+    switch (tag >>> 3) {
+      case 1:
+        rules.wireType(tag, 2, 'hello');
+        $hello = readHello(from, from.enter());
+        break;
+      case 2:
+        rules.wireType(tag, 0, 'index');
+        $index = from.safeInteger('index');
+        break;
+      case 3:
+        rules.wireType(tag, 2, 'hashes');
+        ($hashes ??= []).push(readMemberHash(from, from.enter()));
+        break;
+      case 0:
+        throw new RangeError('a field has the number 0');
+      default:
+        from.skipType(tag & 7);
+    }
+  }
+  from.leave(outer);
+  const message: runtime.Mutable<types.ReportDivergenceRequest> = {
+    hello: $hello ?? rules.missing('hello'),
+    index: $index,
+    hashes: $hashes ?? runtime.EMPTY,
+  };
+  return message;
+}
+
+function writeReportDivergenceRequest(to: FieldWriter, message: types.ReportDivergenceRequest): void {
+  {
+    const begun = to.begin(1);
+    writeHello(to, message.hello);
+    to.end(begun);
+  }
+  to.uint64(2, message.index, 'index');
+  for (const value of message.hashes) {
+    const begun = to.begin(3);
+    writeMemberHash(to, value);
+    to.end(begun);
+  }
+}
+
+export const ReportDivergenceResponse: runtime.Codec<types.ReportDivergenceResponse> = {
+  read: readReportDivergenceResponse,
+  write: writeReportDivergenceResponse,
+};
+
+function readReportDivergenceResponse(from: FieldReader, outer: number): types.ReportDivergenceResponse {
+  let $hello: types.ReportDivergenceResponse['hello'] | undefined;
+  while (from.pos < from.len) {
+    const tag = from.uint32();
+    switch (tag >>> 3) {
+      case 1:
+        rules.wireType(tag, 2, 'hello');
+        $hello = readHello(from, from.enter());
+        break;
+      case 0:
+        throw new RangeError('a field has the number 0');
+      default:
+        from.skipType(tag & 7);
+    }
+  }
+  from.leave(outer);
+  const message: runtime.Mutable<types.ReportDivergenceResponse> = { hello: $hello ?? rules.missing('hello') };
+  return message;
+}
+
+function writeReportDivergenceResponse(to: FieldWriter, message: types.ReportDivergenceResponse): void {
+  {
+    const begun = to.begin(1);
+    writeHello(to, message.hello);
+    to.end(begun);
+  }
+}
+
 export const Hello: runtime.Codec<types.Hello> = { read: readHello, write: writeHello };
 
 function readHello(from: FieldReader, outer: number): types.Hello {

@@ -23,7 +23,8 @@ async function monitored(cluster: MemoryCluster, name: string) {
     stopping: false,
   }));
   const unreachable = () => Promise.reject(new Error('unreachable'));
-  monitor.attach(cluster.replica(name).context, { status: unreachable, hash: unreachable });
+  const peers = { status: unreachable, hash: unreachable, reportDivergence: unreachable };
+  monitor.attach(cluster.replica(name).context, peers, (reason) => expect.fail(reason));
   const dispatchTo = cluster.dispatchTo.bind(cluster);
   cluster.dispatchTo = (node, event) => {
     if (node.member.node === name) monitor.observe(event);

@@ -4,7 +4,6 @@ import { setImmediate as nextTurn, setTimeout as delay } from 'node:timers/promi
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
 import type { Domain, NodeId } from '../../../src/base/ids.js';
 import { createLog } from '../../../src/node/log/log.js';
-import { statusResponse } from '../../../src/replica/reads/responses.js';
 import { StateHasher } from '../../../src/node/monitor/state-hasher.js';
 import { Monitor } from '../../../src/node/monitor/monitor.js';
 import type { Hello } from '../../../src/replica/types.js';
@@ -52,8 +51,13 @@ async function monitored(versions: Readonly<Record<string, string>> = {}) {
     status: ({ node }) => reach(node).then(({ reporter, hello }) => ({ ...reporter.status(), hello })),
     hash: ({ node }, request) =>
       reach(node).then(async ({ reporter, hello }) => ({ ...(await reporter.hash(request)), hello })),
+    reportDivergence: async ({ node }, compared) => {
+      (await reach(node)).reporter.diverged(compared);
+    },
   };
-  for (const [name, monitor] of monitors) monitor.attach(cluster.replica(name).context, peers);
+  /** The nodes that retired. They keep running here. */
+  const retired = new Set<string>();
+  for (const [name, monitor] of monitors) monitor.attach(cluster.replica(name).context, peers, () => retired.add(name));
   await granted(cluster, made.leader, acquireOf('d', LONG));
   await cluster.run(500);
 
@@ -83,7 +87,11 @@ async function monitored(versions: Readonly<Record<string, string>> = {}) {
     results,
     skip,
     round,
-    alarms: (name: string) => statusResponse(cluster.replica(name).context).alarms,
+    peers,
+    retired,
+    unchecked: async (name: string) =>
+      samplesOf((await monitors.get(name)?.registry.metrics()) ?? '')['state_unchecked_members'],
+    alarms: (name: string) => monitors.get(name)?.reporter.status().status.alarms,
   };
 }
 
@@ -124,11 +132,12 @@ it('members that are never at the same index under load are compared without an 
 });
 
 it('the alarm names the minority even if that is the leader, outlasts its leadership, and ends with the difference', async () => {
-  const { cluster, leader, followers, round, alarms } = await monitored();
+  const { cluster, leader, followers, round, alarms, retired } = await monitored();
   setHolder(cluster, leader, 'damaged');
   expect(await round(leader)).toMatchObject({ different: 2, mismatch: 1, alarms: 1 });
   const { revision } = cluster.replica(leader).context.lease;
   expect(alarms(leader)).toEqual([expect.stringMatching(`differ at revision ${revision} .*: stop ${leader}, keep`)]);
+  expect([...retired]).toEqual([leader]);
   await cluster.answered(cluster.call(leader, { type: 'transferLeadership', to: followers[0] as NodeId }));
   await cluster.run(500);
   expect(await round(leader, 150_000)).toMatchObject({ different: 4, mismatch: 1 });
@@ -137,11 +146,13 @@ it('the alarm names the minority even if that is the leader, outlasts its leader
 });
 
 it('the alarm lasts while the differing member is down, and ends when it is removed', async () => {
-  const { cluster, leader, followers, round, results, skip, alarms } = await monitored();
+  const { cluster, leader, followers, round, results, skip, alarms, retired } = await monitored();
   const node = followers[0] as NodeId;
   setHolder(cluster, node, 'damaged');
   expect(await round(leader)).toMatchObject({ equal: 1, different: 1, mismatch: 1 });
   expect(alarms(leader)).toEqual([expect.stringContaining(`stop ${node}, keep`)]);
+  await until('the report', () => retired.size > 0);
+  expect([...retired]).toEqual([node]);
   cluster.kill(node);
   expect(await round(leader)).toMatchObject({ equal: 2, skipped: 1, mismatch: 1 });
   await cluster.answered(
@@ -152,17 +163,55 @@ it('the alarm lasts while the differing member is down, and ends when it is remo
 });
 
 it('the alarm blames no member if no hash has a majority', async () => {
-  const { cluster, leader, followers, round, alarms } = await monitored();
+  const { cluster, leader, followers, round, alarms, retired } = await monitored();
   setHolder(cluster, followers[0], 'damaged');
   cluster.kill(followers[1]);
   await round(leader);
   expect(alarms(leader)).toEqual([expect.stringContaining('no hash has a majority')]);
+  expect([...retired]).toEqual([]);
 });
 
 it('members of other versions are skipped, whatever their hashes', async () => {
-  const { cluster, leader, followers, round } = await monitored({ n1: '1.0.1', n2: '1.0.2', n3: '1.0.3' });
+  const { cluster, leader, followers, round, retired, unchecked, alarms } = await monitored({
+    n1: '1.0.1',
+    n2: '1.0.2',
+    n3: '1.0.3',
+  });
   setHolder(cluster, followers[0], 'hashed differently');
   expect(await round(leader)).toEqual({ equal: 0, different: 0, skipped: 2, mismatch: 0, alarms: 0 });
+  for (let more = 0; more < 4; more++) await round(leader);
+  expect([await unchecked(leader), alarms(leader), [...retired]]).toEqual([2, [], []]);
+});
+
+it('a running member that is skipped five times in a row raises an alarm until it is compared', async () => {
+  const { leader, followers, round, peers, alarms, retired } = await monitored();
+  const hash = peers.hash.bind(peers);
+  peers.hash = (peer, request) => hash(peer, peer.node === followers[0] ? { ...request, index: 0 } : request);
+  for (let skips = 1; skips < 5; skips++) expect(await round(leader)).toMatchObject({ skipped: skips, alarms: 0 });
+  await round(leader);
+  expect(alarms(leader)).toEqual([expect.stringContaining(`skipped ${followers[0]} (it has applied index`)]);
+  peers.hash = hash;
+  await round(leader);
+  expect([alarms(leader), [...retired]]).toEqual([[], []]);
+});
+
+it('a member retires only for its own last hash, and only if a quorum of its voters has another', async () => {
+  const { cluster, leader, followers, round, peers, retired } = await monitored();
+  await round(leader);
+  const { applied: index, lease } = cluster.replica(leader).context;
+  const own = { ...cluster.node(leader).member, hash: hashState(lease) };
+  const others = followers.map((name) => ({ ...cluster.node(name).member, hash: 'other' }));
+  const peer = { node: own.node, peerAddress: '' };
+  for (const compared of [
+    { index: index - 1, hashes: [own, ...others] },
+    { index, hashes: [{ ...own, hash: 'not its own' }, ...others] },
+    { index, hashes: [own, ...others.slice(1), ...others.slice(1)] },
+    { index, hashes: [own, ...others.map((each) => ({ ...each, directory: own.directory }))] },
+  ])
+    await expect(peers.reportDivergence(peer, compared)).rejects.toThrow('cannot confirm');
+  expect([...retired]).toEqual([]);
+  await peers.reportDivergence(peer, { index, hashes: [own, ...others] });
+  expect([...retired]).toEqual([leader]);
 });
 
 it('a hasher hashes the state of the requested index, one at a time, and rejects an index that it has passed', async () => {

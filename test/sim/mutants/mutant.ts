@@ -32,6 +32,7 @@ export interface Mutant extends Patch {
     | 'REPLAY'
     | 'ORPHAN'
     | 'MEMBER'
+    | 'DIVERGED'
     | 'FORM'
     | 'IDLE'
     | 'DEFER'

@@ -1,6 +1,7 @@
 import type { Random } from '../../../../src/base/random.js';
 import type { World } from '../../world.js';
 import { BOOTSTRAP_SCENARIOS } from './bootstrap.js';
+import { DIVERGENCE_SCENARIO } from './divergence.js';
 import { EXPIRY_SCENARIOS } from './expiry.js';
 import { HOLDER_SCENARIOS } from './holders.js';
 import { LEADER_SCENARIOS } from './leaders.js';
@@ -16,6 +17,7 @@ export const SCENARIOS: readonly Scenario[] = [
   ...BOOTSTRAP_SCENARIOS,
   ...MEMBER_SCENARIOS,
   ...OPERATOR_SCENARIOS,
+  DIVERGENCE_SCENARIO,
 ];
 
 /** Starts the scenario that the parameters name. Throws if there is none. */
