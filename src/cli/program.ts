@@ -76,6 +76,7 @@ export const COMMANDS: readonly Entry[] = [
     about: 'rebuild a cluster from one surviving member',
     load: () => import('./backup/recover.js'),
   },
+  { name: 'move', about: 'give a stopped cluster new peer addresses', load: () => import('./backup/move.js') },
   {
     name: 'fence',
     about: 'manage the fences of a resource: migrate, show, reset, doctor',

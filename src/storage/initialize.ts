@@ -5,15 +5,17 @@
  */
 import { join } from 'node:path';
 import type { Member } from '../raft/types.js';
-import type { Genesis } from '../replica/types.js';
+import type { EncodedRecord, Genesis, Loaded } from '../replica/types.js';
 import type { Databases, Operation } from './database.js';
 import { DATABASE, IDENTITY_FILE, inspectDirectory, MARK_FILE } from './directory.js';
 import { chainStart } from './disk-state.js';
 import { replaceFile, type Files } from './files.js';
 import { emptyState, restoredState, type FirstState } from './first-state.js';
 import { encodeIdentity } from './format/identity.js';
-import { GENESIS_KEY, HARD_KEY, metaKey, POINTER_KEY, tableKeys } from './format/keys.js';
-import { encodeTableMeta, encodeHardState, encodePointer, sealGenesis } from './format/records.js';
+import { blockKey, GENESIS_KEY, HARD_KEY, metaKey, POINTER_KEY, tableKeys } from './format/keys.js';
+import { encodeBlock } from './format/log-block.js';
+import type { Mark } from './format/mark.js';
+import { type ChainPosition, encodeTableMeta, encodeHardState, encodePointer, sealGenesis } from './format/records.js';
 import { stateDigest } from './format/restore.js';
 import { createMark } from './mark.js';
 import { nodeStorage, type StoragePorts } from './ports.js';
@@ -23,6 +25,9 @@ import { TableSum } from './table-sum.js';
 
 const FIRST_WRITE = 1;
 const FIRST_PREFIX = 1;
+
+/** Everything that a member's database holds. */
+export type Contents = Omit<Loaded, 'records'> & { readonly records: readonly EncodedRecord[] };
 
 /**
  * Stores `genesis` in the prepared directory of `self`. When the promise resolves, the directory is durable and can be
@@ -40,22 +45,19 @@ export async function storeGenesis(
   const { node, directory } = self;
   const isRestored = await checkNew(path, cluster, self, files);
   const first = await firstState(path, genesis, self, isRestored, files);
-  const database = join(path, DATABASE);
-  await files.remove(database);
-  await files.remove(join(path, MARK_FILE));
-  await files.syncDirectory(path);
-  await writeFirstState(databases, database, genesis, first);
-  await files.syncDirectory(database);
-  await files.syncDirectory(path);
-  const compactionPoint = initialCompactionPoint(genesis, first);
-  await createMark(files, path, {
-    write: FIRST_WRITE,
-    term: first.position.term,
-    vote: undefined,
-    index: compactionPoint.index,
-    indexTerm: compactionPoint.term,
-    chain: compactionPoint.chain,
-  });
+  const { position, summary, records } = first;
+  const configuration = { voters: genesis.members, outgoing: [], learners: [], addresses: [] };
+  const contents = {
+    genesis,
+    hard: { term: position.term, vote: undefined },
+    compactionPoint: position,
+    entries: [],
+    snapshot: { ...position, configuration, configurationIndex: genesis.history.start },
+    summary,
+    records,
+  };
+  const mark = await writeContents(path, contents, { files, databases });
+  await createMark(files, path, mark);
   await replaceFile(
     files,
     path,
@@ -92,44 +94,47 @@ async function firstState(
   return restored === undefined ? emptyState(genesis) : restoredState(genesis, restored);
 }
 
-async function writeFirstState(
-  databases: Databases,
-  location: string,
-  genesis: Genesis,
-  first: FirstState,
-): Promise<void> {
+/** Durably replaces the database of a directory that holds no member yet. Returns the mark that must be written next. */
+export async function writeContents(
+  path: string,
+  contents: Contents,
+  { files, databases }: Pick<StoragePorts, 'files' | 'databases'>,
+): Promise<Mark> {
+  const database = join(path, DATABASE);
+  await files.remove(database);
+  await files.remove(join(path, MARK_FILE));
+  await files.syncDirectory(path);
+  const { index, term: indexTerm, chain } = await writeDatabase(databases, database, contents);
+  await files.syncDirectory(database);
+  await files.syncDirectory(path);
+  return { write: FIRST_WRITE, ...contents.hard, index, indexTerm, chain };
+}
+
+/** Returns the end of the log. */
+async function writeDatabase(databases: Databases, location: string, contents: Contents): Promise<ChainPosition> {
+  const { genesis, hard, entries, snapshot, summary, records } = contents;
   const { incarnation, history } = genesis;
-  const { position, summary, records } = first;
   const table = new TableSum();
   for (const { key, value } of records) table.put(key, value);
-  const configuration = { voters: genesis.members, outgoing: [], learners: [], addresses: [] };
-  const meta = {
-    prefix: FIRST_PREFIX,
-    snapshot: { ...position, configuration, configurationIndex: history.start },
-    incarnation,
-    history,
-    compactionPoint: initialCompactionPoint(genesis, first),
-    count: table.count,
-    sum: table.sum,
-    summary,
-  };
-  const hard = { write: FIRST_WRITE, term: position.term, vote: undefined };
+  const compactionPoint = chainStart(genesis, contents.compactionPoint.index, contents.compactionPoint.term);
+  const { count, sum } = table;
+  const meta = { prefix: FIRST_PREFIX, snapshot, incarnation, history, compactionPoint, count, sum, summary };
   const keyOf = tableKeys(FIRST_PREFIX);
   const operations: Operation[] = [
     { type: 'put', key: GENESIS_KEY, value: sealGenesis(genesis) },
-    { type: 'put', key: HARD_KEY, value: encodeHardState(hard) },
+    { type: 'put', key: HARD_KEY, value: encodeHardState({ write: FIRST_WRITE, ...hard }) },
     { type: 'put', key: POINTER_KEY, value: encodePointer(FIRST_PREFIX) },
     { type: 'put', key: metaKey(FIRST_PREFIX), value: encodeTableMeta(meta) },
     ...records.map(({ key, value }): Operation => ({ type: 'put', key: keyOf(key), value })),
   ];
+  const { value, chains } = encodeBlock(compactionPoint.index + 1, compactionPoint.chain, entries);
+  if (entries.length > 0) operations.push({ type: 'put', key: blockKey(compactionPoint.index + 1), value });
   const database = await databases.create(location);
   try {
     await database.batch(operations, { sync: true });
   } finally {
     await database.close();
   }
-}
-
-function initialCompactionPoint(genesis: Genesis, { position }: FirstState): ReturnType<typeof chainStart> {
-  return chainStart(genesis, position.index, position.term);
+  const { index, term } = entries.at(-1) ?? compactionPoint;
+  return { index, term, chain: chains.at(-1) ?? compactionPoint.chain };
 }

@@ -92,6 +92,11 @@ export async function readMember(
   }
 }
 
+/** Returns the configuration with which a member would start. */
+export function latestConfiguration({ snapshot, entries }: Loaded): Loaded['snapshot']['configuration'] {
+  return entries.findLast(({ kind }) => kind === 'configuration')?.configuration ?? snapshot.configuration;
+}
+
 async function requiredMark(path: string, files: Files): Promise<NumberedMark> {
   const mark = await withDirectoryErrors(join(path, MARK_FILE), () => readMark(files, path));
   if (mark === undefined) throw new DirectoryRefused(join(path, MARK_FILE), 'is missing', REPLACE_MEMBER);

@@ -21,8 +21,8 @@ export function retirementOf({ message, loser }: RolledBack): string {
 }
 
 /** Durably records why no node may start on this directory again. `fencepost recover` can still read it. */
-export function retireDirectory(path: string, reason: string): Promise<void> {
-  return replaceFile(nodeFiles, path, RETIRED_FILE, encodeUtf8(`${reason}\n`));
+export function retireDirectory(path: string, reason: string, files = nodeFiles): Promise<void> {
+  return replaceFile(files, path, RETIRED_FILE, encodeUtf8(`${reason}\n`));
 }
 
 /** Returns the error with which a start on a retired directory fails. */

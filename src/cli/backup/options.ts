@@ -1,6 +1,7 @@
-/** The arguments that `snapshot` and `recover` share. */
-import { resolve, sep } from 'node:path';
+/** The arguments that `snapshot`, `recover` and `move` share. */
+import { isAbsolute, relative, resolve, sep } from 'node:path';
 import { MAX_TTL_MS } from '../../base/limits.js';
+import { followLinks } from '../../node/backup/files.js';
 import type { RestoreOptions } from '../../node/backup/restore.js';
 import type { OptionSpec } from '../arguments/command.js';
 import type { Input } from '../arguments/input.js';
@@ -44,4 +45,18 @@ export function backupPath(name: string, input: Input, io: Io): string {
   // `resolve` drops the separator, so a missing directory would become the backup file.
   if (name.endsWith(sep)) input.addProblem(`${JSON.stringify(name)} names a directory: add the name of the file`);
   return resolve(io.folder, name);
+}
+
+/** Reads a flag that must have a value. */
+export function required(input: Input, flag: string, advice: string): string {
+  if (!input.has(flag) || input.value(flag) === '') input.addProblem(`--${flag} is missing: ${advice}`);
+  return input.text(flag) ?? '';
+}
+
+/** Whether `path` is `directory` or lies below it. */
+export async function isWithin(directory: string, path: string): Promise<boolean> {
+  // The command itself reports a path that cannot be followed.
+  const real = (each: string): Promise<string> => followLinks(each).catch(() => each);
+  const steps = relative(await real(directory), await real(path));
+  return steps.split(sep)[0] !== '..' && !isAbsolute(steps);
 }

@@ -1,10 +1,8 @@
-import { isAbsolute, relative, resolve, sep } from 'node:path';
-import { followLinks } from '../../node/backup/files.js';
+import { resolve } from 'node:path';
 import { recoverMember } from '../../node/backup/survivor.js';
 import type { CommandSpec } from '../arguments/command.js';
-import type { Input } from '../arguments/input.js';
 import { JSON_OPTION } from '../connection/options.js';
-import { backupPath, readRestoreOptions, RESTORE_OPTIONS } from './options.js';
+import { backupPath, isWithin, readRestoreOptions, required, RESTORE_OPTIONS } from './options.js';
 import { printOutcome, restoredView } from './views.js';
 
 /** `fencepost recover`. */
@@ -43,16 +41,3 @@ See docs/operations/backup.md.`,
     );
   },
 };
-
-function required(input: Input, flag: string, advice: string): string {
-  if (!input.has(flag) || input.value(flag) === '') input.addProblem(`--${flag} is missing: ${advice}`);
-  return input.text(flag) ?? '';
-}
-
-/** Whether `path` is `directory` or lies below it. */
-async function isWithin(directory: string, path: string): Promise<boolean> {
-  // The recovery itself reports a path that cannot be followed.
-  const real = (each: string): Promise<string> => followLinks(each).catch(() => each);
-  const steps = relative(await real(directory), await real(path));
-  return steps.split(sep)[0] !== '..' && !isAbsolute(steps);
-}

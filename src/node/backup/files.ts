@@ -1,8 +1,9 @@
-/** The parts of the storage module that the command line needs for backups. */
+/** The parts of the storage module that the command line needs for backups and moves. */
 import { BackupRefused } from '../../storage/backup/file.js';
 import { DirectoryRefused } from '../../storage/refused.js';
 
 export { followLinks, type VerifiedBackup, writeBackup } from '../../storage/backup/file.js';
+export { moveMember } from '../../storage/move.js';
 
 /** An expected failure of a command that works on files. */
 export interface FileFailure {

@@ -9,7 +9,7 @@ import { BackupRefused, type VerifiedBackup, writeBackup } from '../../storage/b
 import { ownerOf } from '../../storage/directory.js';
 import { nodeFiles, undefinedIfMissing } from '../../storage/files.js';
 import { BackupEncoder, type BackupHeader } from '../../storage/format/backup.js';
-import { readMember } from '../../storage/open.js';
+import { latestConfiguration, readMember } from '../../storage/open.js';
 import { adviceFor, CHECK_DISK, DirectoryRefused, REPLACE_MEMBER } from '../../storage/refused.js';
 import { checkRestoreTarget } from '../../storage/restore.js';
 import { CorruptBytes } from '../../wire/codec/corrupt.js';
@@ -71,13 +71,6 @@ export function survivorState(
     summary: encodeSummary(summaryOf(state)),
   };
   return { header, state };
-}
-
-function latestConfiguration({
-  snapshot,
-  entries,
-}: Pick<Loaded, 'snapshot' | 'entries'>): Loaded['snapshot']['configuration'] {
-  return entries.findLast(({ kind }) => kind === 'configuration')?.configuration ?? snapshot.configuration;
 }
 
 function* pieces(header: BackupHeader, state: State): Generator<Uint8Array> {

@@ -46,6 +46,10 @@ describe('usage', () => {
       'limits set --set-quota a=1/1,b=1/1 --remove-quota /c',
       ['--set-quota must be one PREFIX=', '--remove-quota must be the beginning of a domain', 'cannot be combined'],
     ],
+    [
+      'move --members n1=a:1,n2=a:1,n3,n4=b',
+      ['--from is missing', '--data-dir is missing', 'the address of "n2=a:1"', '"n3" is not one', '"n4=b" is not one'],
+    ],
     ['limits --queue-limit 5', ['--queue-limit needs set']],
     [
       'limits change --queue-limit x --leases-per-principal 0 --prefix-quotas a=1/1,a=2/2,b,/c=1/1000000001',

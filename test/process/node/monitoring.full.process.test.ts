@@ -1,5 +1,6 @@
 /** Three real nodes at log level `debug`. The tests share them and depend on their order. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import type { NodeId } from '../../../src/base/ids.js';
 import { connect as connectCli } from '../../../src/cli/connection/connect.js';
 import { connect } from '../../../src/client/index.js';
 import type { ProcessNode } from '../../../src/testing/processes/nodes.js';
@@ -23,11 +24,11 @@ beforeAll(async () => {
     { file: COMPARISON, text: 'CHECK_MS = 5_000', replacement: 'CHECK_MS = 100' },
     { file: COMPARISON, text: 'RETRY_MS = 30_000', replacement: 'RETRY_MS = 100' },
     { file: COMPARISON, text: 'INTERVAL_MS = 300_000', replacement: 'INTERVAL_MS = 100' },
-    // A bug on one member: n3 stores another holder for one domain.
+    // A bug on one member: n3 stores another holder for one domain. A replacement applies those entries correctly.
     {
       file: 'replica/apply.js',
       text: 'const applied = apply(',
-      replacement: `if (command?.domain === 'diverge' && context.options.self.node === 'n3') command.holder = 'wrong';
+      replacement: `if (command?.domain === 'diverge' && context.options.self.node === 'n3' && command.atUnixMs > performance.timeOrigin) command.holder = 'wrong';
         const applied = apply(`,
     },
   );
@@ -117,12 +118,20 @@ it('the states are equal under load, whose pipeline operations are counted', asy
   expect(await sumOf('rpc_calls_total{method="Acquire",kind="pipeline",result="OK"}')).toBeGreaterThanOrEqual(grants);
 });
 
-it('health fails for a member whose state differs, while that member is down, and no longer after its removal', async () => {
-  await cluster.callUntilSuccess(n1, acquireOf('diverge', { ttlMs: 600_000 }));
-  await untilHealth(1, 'stop n3, keep a copy');
-  expect(await sumOf('state_mismatch')).toBeGreaterThan(0);
-  await cluster.kill(n3);
+it.each(['n1', 'n3'])('a diverged n3 exits for good while %s leads, and can be replaced', async (leader) => {
+  await cluster.callUntilSuccess(n1, { type: 'transferLeadership', to: leader as NodeId });
+  const call = acquireOf('diverge', { ttlMs: 600_000 });
+  await cluster.callUntilSuccess(n1, call);
+  expect(await n3.exited).toBe(1);
+  await until('the advice', () => /differs from the majority's.*fencepost member replace/.test(n3.log));
+  cluster.start(n3);
+  expect(await n3.exited).toBe(1);
+  await until('the recorded reason', () => /RETIRED.*differs from the majority's/.test(n3.log));
   await untilHealth(1, 'n3 is down: it did not respond to n1: ECONNREFUSED');
-  expect((await cli('member remove n3')).code).toBe(0);
+
+  await cluster.callUntilSuccess(n1, { type: 'withdraw', domain: call.domain, requestId: call.requestId });
+  await cluster.wipe(n3);
+  cluster.start(n3);
+  expect((await cli('member replace n3')).code).toBe(0);
   await untilHealth(0, 'healthy');
 });

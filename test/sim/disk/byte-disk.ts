@@ -1,10 +1,12 @@
 import type { DirectoryId } from '../../../src/base/ids.js';
+import type { MemberAddress } from '../../../src/raft/types.js';
 import type { Store } from '../../../src/replica/ports.js';
-import type { Genesis } from '../../../src/replica/types.js';
+import type { Genesis, Loaded } from '../../../src/replica/types.js';
 import { DATABASE, inspectDirectory, prepareDirectory, type ExpectedOwner } from '../../../src/storage/directory.js';
 import type { RestoredState } from '../../../src/storage/format/restore.js';
 import { storeGenesis } from '../../../src/storage/initialize.js';
-import { openStore } from '../../../src/storage/open.js';
+import { moveMember } from '../../../src/storage/move.js';
+import { openStore, readMember } from '../../../src/storage/open.js';
 import type { StoragePorts } from '../../../src/storage/ports.js';
 import { writeRestore } from '../../../src/storage/restore.js';
 import type { CrashOptions, Disk, DirectoryState, SimRuntime } from '../ports.js';
@@ -89,6 +91,18 @@ export class ByteDisk implements Disk {
         this.#device.closed(process);
       },
     });
+  }
+
+  /** Returns what a node would load. No process may be running. */
+  read(): Promise<Loaded> {
+    return readMember(PATH, this.#expected, this.#ports());
+  }
+
+  /** Renames the directory, and does what `fencepost move` does. No process may be running. */
+  async move(addresses: readonly MemberAddress[]): Promise<void> {
+    const ports = this.#ports();
+    await ports.files.rename(PATH, `${PATH}.old`);
+    await moveMember(`${PATH}.old`, PATH, addresses, ports);
   }
 
   crash(how: CrashOptions): void {

@@ -82,16 +82,9 @@ export const BOOTSTRAP_MUTANTS: readonly Mutant[] = [
     name: 'identity-before-the-mark',
     area: 'forming',
     file: 'src/storage/initialize.ts',
-    text: `  const compactionPoint = initialCompactionPoint(genesis, first);
-  await createMark(`,
-    replacement: `  await replaceFile(
-    files,
-    path,
-    IDENTITY_FILE,
-    encodeIdentity({ type: 'member', cluster, node, directory, incarnation }),
-  );
-  const compactionPoint = initialCompactionPoint(genesis, first);
-  await createMark(`,
+    text: '  await createMark(files, path, mark);',
+    replacement: `  await replaceFile(files, path, IDENTITY_FILE, encodeIdentity({ type: 'member', cluster, node, directory, incarnation }));
+  await createMark(files, path, mark);`,
     rule: 'The IDENTITY file is updated last, so a partly initialised directory still counts as new.',
     source: 'docs/internals/storage.md',
   },

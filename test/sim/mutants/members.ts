@@ -177,4 +177,23 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
     source: 'docs/operations/monitoring.md',
     code: 'DIVERGED',
   },
+  {
+    name: 'move-keeps-the-incarnation',
+    area: 'storage',
+    file: 'src/storage/move.ts',
+    text: '{ ...old, incarnation: movedIncarnation(old.incarnation, sorted) }',
+    replacement: '{ ...{ incarnation: movedIncarnation(old.incarnation, sorted) }, ...old }',
+    rule: 'A moved member has a new incarnation, so it cannot join the cluster from which it was copied.',
+    source: 'docs/internals/storage.md',
+    code: 'FORM',
+  },
+  {
+    name: 'move-forgets-the-vote',
+    area: 'storage',
+    file: 'src/storage/move.ts',
+    text: '    ...loaded,\n',
+    replacement: '    ...loaded,\n    hard: { term: loaded.hard.term, vote: undefined },\n',
+    rule: 'A moved member keeps its vote.',
+    source: 'docs/internals/storage.md',
+  },
 ];

@@ -6,6 +6,7 @@ import { EXPIRY_SCENARIOS } from './expiry.js';
 import { HOLDER_SCENARIOS } from './holders.js';
 import { LEADER_SCENARIOS } from './leaders.js';
 import { MEMBER_SCENARIOS } from './members.js';
+import { MOVE_SCENARIO } from './move.js';
 import { OPERATOR_SCENARIOS } from './operator.js';
 import { type Scenario, Stage, type StageFaults } from './stage.js';
 
@@ -18,6 +19,7 @@ export const SCENARIOS: readonly Scenario[] = [
   ...MEMBER_SCENARIOS,
   ...OPERATOR_SCENARIOS,
   DIVERGENCE_SCENARIO,
+  MOVE_SCENARIO,
 ];
 
 /** Starts the scenario that the parameters name. Throws if there is none. */

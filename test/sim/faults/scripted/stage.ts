@@ -14,8 +14,8 @@ import type { FaultKind } from '../kinds.js';
 import type { LostDisks } from '../lost-disks.js';
 
 /**
- * A known dangerous sequence of faults and client calls that is too long to arise at random. A scenario asserts
- * nothing; the usual checkers detect violations.
+ * A known dangerous sequence of faults and client calls that is too long to arise at random. The usual checkers
+ * detect violations. A scenario checks only what they cannot see.
  */
 export interface Scenario {
   /** Also names the coverage counter for runs that complete the scenario. */
