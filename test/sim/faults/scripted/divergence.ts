@@ -14,7 +14,7 @@ const MEMBERS = 5;
  * checks that the cluster serves without the stopped members.
  */
 export const DIVERGENCE_SCENARIO: Scenario = {
-  name: 'states compared after damage',
+  name: 'two members diverged',
   overrides: () => ({ ...sameMachines(MEMBERS), faultWeights: [], deaf: 'nobody' }),
   async run(stage) {
     const { world, random } = stage;

@@ -130,7 +130,7 @@ export const OPERATOR_SCENARIOS: readonly Scenario[] = [
     },
   },
   {
-    name: 'restored within a minimum hold',
+    name: 'restored with a minimum hold',
     overrides,
     async run(stage, leader) {
       await stage.acquire(leader, stage.request({ minHoldMs: 3 * TTL_MS }));
@@ -141,7 +141,7 @@ export const OPERATOR_SCENARIOS: readonly Scenario[] = [
     },
   },
   {
-    name: 'single quotas changed at once',
+    name: 'concurrent quota changes',
     async run(stage, first) {
       const { world, random } = stage;
       const draw = (): Call => {
