@@ -103,6 +103,12 @@ export const call: fc.Arbitrary<Call> = fc.oneof(
     )
     .filter((change) => Object.keys(change).length > 0)
     .map((change) => ({ type: 'changeLimits' as const, change })),
+  fc
+    .oneof(
+      fc.record({ setQuota: fc.record({ prefix: any.domain, leases: quota, waiters: quota }) }),
+      fc.record({ removeQuota: fc.oneof(fc.constant(''), any.domain) }),
+    )
+    .map((change) => ({ type: 'changeLimits' as const, change })),
   any.semaphoreChange.map((change) => ({ type: 'changeSemaphore' as const, ...change })),
   fc.record({ type: fc.constant('listSemaphores' as const), prefix: any.domain, after: any.domain }),
   fc.record({ type: fc.constant('changeMembers' as const), change: memberChange, force: fc.boolean() }),
