@@ -15,7 +15,14 @@ import { sameMember } from '../raft/member.js';
 import type { Member, MemberAddress } from '../raft/types.js';
 import type { FormRequest, FormResponse, Genesis, ListedMember, Time } from '../replica/types.js';
 import { decideGenesis, disagreement, termsOf } from './agreement.js';
-import { notAddedYet, notAdmitted, oldClusterAlive, restoredWithoutForm, waitingForPeers } from './messages.js';
+import {
+  holdRequired,
+  notAddedYet,
+  notAdmitted,
+  oldClusterAlive,
+  restoredWithoutForm,
+  waitingForPeers,
+} from './messages.js';
 import type { BootstrapOptions } from './options.js';
 
 export type { BootstrapOptions };
@@ -95,7 +102,7 @@ interface Machine {
 export function createBootstrap(options: BootstrapOptions): Bootstrap {
   const { genesis } = options;
   const machine: Machine = {
-    options,
+    options: { ...options, form: options.form && !lacksHold(options) },
     peers: peersAt(options, options.members),
     former: formerPeers(options),
     listed: genesis?.members ?? [],
@@ -251,6 +258,11 @@ function ownRequest(machine: Machine, node: NodeId, directory: DirectoryId | und
   };
 }
 
+/** Whether a bootstrap would grant beside the holders of a lost cluster. A restore chooses its own grant freeze. */
+function lacksHold({ requireHold = false, holdMs, restored }: BootstrapOptions): boolean {
+  return requireHold && holdMs === 0 && restored === undefined;
+}
+
 function ownDigest({ options }: Machine): string {
   return options.restored?.digest ?? '';
 }
@@ -354,6 +366,7 @@ function waitReason(machine: Machine): string {
     const isOld = options.restored !== undefined && holder.genesis?.stateDigest !== options.restored.digest;
     return isOld ? oldClusterAlive(holder) : notAdmitted(options, holder, responsesOf(machine));
   }
+  if (lacksHold(options)) return holdRequired();
   if (!options.form) return options.restored === undefined ? notAddedYet(options) : restoredWithoutForm();
   return waitingForPeers(
     peers.filter(({ response }) => response === undefined).map(({ address }) => address.node),

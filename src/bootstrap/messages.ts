@@ -43,6 +43,11 @@ export function restoredWithoutForm(): string {
   return 'the data directory holds a restored backup, but this node was started without --form: start all members with --form';
 }
 
+/** Explains why an empty directory does not bootstrap a cluster that has existed before. */
+export function holdRequired(): string {
+  return 'the data directory is empty and no member with data responds, but requireHold says that the cluster has existed, so its holders may still run. If all disks are lost, restore a backup, or start all members with --form and with --hold-ms (FENCEPOST_HOLD_MS) set to the longest TTL in use';
+}
+
 /**
  * Explains why an empty directory cannot join the existing cluster of which `holder` is a member. `responses` has the
  * latest response of each peer.

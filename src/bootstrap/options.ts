@@ -18,6 +18,8 @@ export interface BootstrapOptions {
   /** An operator's lower bound for tokens: the first revision must exceed it. */
   readonly floor: Revision | undefined;
   readonly holdMs: number;
+  /** Whether the cluster has existed before, so that holders of its leases may still run. */
+  readonly requireHold?: boolean;
   readonly limits: StateLimits;
   /** A random id, used only if this member creates the Genesis record. */
   readonly incarnation: Incarnation;

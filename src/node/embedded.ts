@@ -154,6 +154,7 @@ function configOf(cluster: string): NodeConfig {
     form: true,
     floor: ZERO_REVISION,
     holdMs: 0,
+    requireHold: false,
     maxClusterVersion: LATEST_CLUSTER_VERSION,
     clientCertFile: '',
     clientKeyFile: '',

@@ -249,7 +249,7 @@ export class Node {
   }
 
   #createBootstrapDriver(directory: DirectoryId, restored: BootstrapOptions['restored']): BootstrapDriver {
-    const { cluster, nodeId: node, dataDir, form, floor, holdMs } = this.#config;
+    const { cluster, nodeId: node, dataDir, form, floor, holdMs, requireHold } = this.#config;
     const machine = createBootstrap({
       self: { node, directory },
       boot: this.#boot,
@@ -258,6 +258,7 @@ export class Node {
       form,
       floor: floor === 0 ? undefined : floor,
       holdMs,
+      requireHold,
       limits: limitsOf(this.#config),
       incarnation: hexId() as Incarnation,
       genesis: this.#store?.loaded.genesis,

@@ -176,6 +176,13 @@ export const FIELDS: { readonly [K in keyof NodeConfig]: Field<NodeConfig[K]> } 
     about: 'at bootstrap: grant nothing for this long, because holders from an earlier cluster may still run',
     protective: true,
   },
+  requireHold: {
+    kind: 'boolean',
+    schema: boolean,
+    fallback: false,
+    about: 'bootstrap only with holdMs or from a restored backup; set it once the cluster exists',
+    protective: true,
+  },
   maxClusterVersion: {
     kind: 'integer',
     schema: integer(FIRST_CLUSTER_VERSION, LATEST_CLUSTER_VERSION),

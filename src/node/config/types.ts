@@ -45,6 +45,8 @@ export interface NodeConfig {
   readonly floor: Revision;
   /** At bootstrap: the length of the grant freeze in milliseconds, 0–86 400 000. Default 0. */
   readonly holdMs: number;
+  /** Whether a bootstrap needs `holdMs` or a restored backup, because the cluster has existed before. Default false. */
+  readonly requireHold: boolean;
   /** The cluster version does not rise above this while this node is a member. Default: the latest version. */
   readonly maxClusterVersion: number;
   /** PEM file with the server certificate. Enables TLS on the client port. Default '', none. */

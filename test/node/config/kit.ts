@@ -18,6 +18,7 @@ export function configOf(nodeId: NodeId, dataDir: string, peerAddress: string, c
     form: true,
     floor: ZERO_REVISION,
     holdMs: 0,
+    requireHold: false,
     maxClusterVersion: 6,
     clientCertFile: '',
     clientKeyFile: '',

@@ -52,6 +52,7 @@ describe('a valid configuration', () => {
       form: false,
       floor: 0,
       holdMs: 0,
+      requireHold: false,
       maxClusterVersion: 6,
       clientCertFile: '',
       clientKeyFile: '',
