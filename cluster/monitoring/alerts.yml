@@ -202,3 +202,19 @@ groups:
         annotations:
           summary: 'The states of the members of {{ $labels.job }} have not been compared for hours.'
           description: "Finish the upgrade, or read the reason in the leader's debug log."
+      # This rule needs kube-state-metrics. It finds the chart's CronJob by the names of the members' pods.
+      - alert: FencepostBackupFailing
+        expr: |
+          (
+            max by (namespace, cronjob) (kube_cronjob_status_last_schedule_time)
+            > max by (namespace, cronjob) (kube_cronjob_status_last_successful_time or kube_cronjob_created)
+            or max by (namespace, cronjob) (kube_cronjob_spec_suspend) == 1
+          )
+          and on (namespace, cronjob) label_replace(fencepost_term, "cronjob", "$1-backup", "pod", "(.+)-[0-9]+")
+          unless on (namespace, cronjob) changes(kube_cronjob_status_last_successful_time[5m]) > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The CronJob {{ $labels.cronjob }} is suspended, or its backup is an hour overdue.'
+          description: 'Read the events of its last job, and the log of the container save.'

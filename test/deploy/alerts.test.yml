@@ -461,3 +461,58 @@ tests:
             exp_annotations:
               summary: 'The states of the members of fencepost have not been compared for hours.'
               description: "Finish the upgrade, or read the reason in the leader's debug log."
+  - name: FencepostBackupFailing
+    interval: 1m
+    input_series:
+      - series: 'fencepost_term{namespace="shop", pod="failed-0"}'
+        values: 1x90
+      - series: 'fencepost_term{namespace="shop", pod="never-0"}'
+        values: 1x90
+      - series: 'fencepost_term{namespace="shop", pod="paused-0"}'
+        values: 1x90
+      - series: 'fencepost_term{namespace="shop", pod="daily-0"}'
+        values: 1x90
+      - series: 'fencepost_term{namespace="shop", pod="busy-0"}'
+        values: 1x90
+      - series: 'kube_cronjob_status_last_schedule_time{namespace="shop", cronjob="failed-backup"}'
+        values: 20x90
+      - series: 'kube_cronjob_status_last_successful_time{namespace="shop", cronjob="failed-backup"}'
+        values: 10x90
+      - series: 'kube_cronjob_status_last_schedule_time{namespace="shop", cronjob="never-backup"}'
+        values: 20x90
+      - series: 'kube_cronjob_created{namespace="shop", cronjob="never-backup"}'
+        values: 1x90
+      - series: 'kube_cronjob_spec_suspend{namespace="shop", cronjob="paused-backup"}'
+        values: 1x90
+      - series: 'kube_cronjob_status_last_schedule_time{namespace="shop", cronjob="daily-backup"}'
+        values: 20x90
+      - series: 'kube_cronjob_status_last_successful_time{namespace="shop", cronjob="daily-backup"}'
+        values: 30x90
+      - series: 'kube_cronjob_created{namespace="shop", cronjob="daily-backup"}'
+        values: 1x90
+      - series: 'kube_cronjob_status_last_schedule_time{namespace="shop", cronjob="busy-backup"}'
+        values: 60+60x90
+      - series: 'kube_cronjob_status_last_successful_time{namespace="shop", cronjob="busy-backup"}'
+        values: 50+60x90
+      - series: 'kube_cronjob_spec_suspend{namespace="shop", cronjob="foreign-backup"}'
+        values: 1x90
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertname="FencepostBackupFailing", alertstate="firing"}[55m])
+        eval_time: 55m
+        exp_samples: []
+    alert_rule_test:
+      - alertname: FencepostBackupFailing
+        eval_time: 80m
+        exp_alerts:
+          - exp_labels: { severity: warning, namespace: shop, cronjob: failed-backup }
+            exp_annotations:
+              summary: 'The CronJob failed-backup is suspended, or its backup is an hour overdue.'
+              description: 'Read the events of its last job, and the log of the container save.'
+          - exp_labels: { severity: warning, namespace: shop, cronjob: never-backup }
+            exp_annotations:
+              summary: 'The CronJob never-backup is suspended, or its backup is an hour overdue.'
+              description: 'Read the events of its last job, and the log of the container save.'
+          - exp_labels: { severity: warning, namespace: shop, cronjob: paused-backup }
+            exp_annotations:
+              summary: 'The CronJob paused-backup is suspended, or its backup is an hour overdue.'
+              description: 'Read the events of its last job, and the log of the container save.'
