@@ -8,10 +8,11 @@ import { join } from 'node:path';
 
 const FILES = ['disruption-budget.yaml', 'service.yaml', 'stateful-set.yaml', 'updater.yaml'];
 const HEADER = '# Generated from cluster/chart by `npm run fix:manifests`.\n';
+const HELM_LINES = /^ *(# Source|helm\.sh\/chart|app\.kubernetes\.io\/managed-by): .*\n/gm;
 
 const helm = join(process.env['FENCEPOST_KUBERNETES_BIN'] ?? '', 'helm');
 for (const file of FILES) {
   const args = ['template', 'fencepost', 'cluster/chart', '--show-only', `templates/${file}`];
-  const text = execFileSync(helm, args, { encoding: 'utf8' }).replace(/^# Source: .*\n/gm, '');
+  const text = execFileSync(helm, args, { encoding: 'utf8' }).replace(HELM_LINES, '');
   writeFileSync(join(process.argv[2] ?? 'cluster/kubernetes', file), `${HEADER}${text.replace(/^---\n/, '').trim()}\n`);
 }

@@ -1,14 +1,22 @@
 # The release name becomes the name of the StatefulSet, its service and its members: NAME-0, NAME-1 and so on.
+# nameOverride is appended to that name, and fullnameOverride replaces it. The name must never change.
+nameOverride: ''
+fullnameOverride: ''
+# For the `condition` of a parent chart. This chart does not read it.
+enabled: true
+# Labels for every object and pod.
+commonLabels: {}
 
 # Replace this with your pushed image. The placeholder is invalid, so that no stranger's image can be pulled.
 image: YOUR-REGISTRY/YOUR-PROJECT/fencepost:0.4.0
+imagePullPolicy: ''
 imagePullSecrets: []
 
 # The cluster's name. Guards store it with their fences, so it must never change.
 cluster: production
 # The number of pods. Changing it does not change the membership; see docs/operations/membership.md.
 replicas: 3
-# Lets empty members bootstrap a cluster. It does nothing once the cluster exists, unless all volumes are lost.
+# Lets empty members bootstrap a cluster. Once it has existed, they also need a restored backup or a grant freeze.
 form: true
 # Listens on IPv6 as well as IPv4.
 ipv6: false
@@ -22,11 +30,39 @@ env: {}
 memoryMiB: 2048
 # There is no CPU limit, because a throttled leader steps down.
 cpu: '1'
+# Takes precedence over memoryMiB and cpu. Give memory in Mi or Gi. Here and below, a limit alone is also the request,
+# and a memory request alone is also the limit.
+resources: {}
 storage:
+  # To change it, see docs/operations/kubernetes.md#grow-the-volumes.
   size: 10Gi
   className: ''
+
+# These values apply to all pods.
+podLabels: {}
 nodeSelector: {}
 tolerations: []
+priorityClassName: ''
+# Replaces the default: user and group 65532, and the runtime's seccomp profile.
+podSecurityContext: {}
+# Replaces the default: a read-only root, no capabilities and no privilege escalation.
+securityContext: {}
+
+# These values apply to the members.
+podAnnotations: {}
+# Each member needs its own machine, unless you give a podAntiAffinity. An empty one lets them share a machine.
+affinity: {}
+# Replaces the default, which prefers different zones.
+topologySpreadConstraints: []
+extraVolumes: []
+extraVolumeMounts: []
+serviceAccount:
+  create: false
+  # Defaults to the StatefulSet's name with `create`, and otherwise to the namespace's default account.
+  name: ''
+  annotations: {}
+  # Mounts the account's token at /var/run/secrets/kubernetes.io/serviceaccount, to fetch the API server's keys.
+  automount: false
 
 tls:
   # With false, clients need no certificate and can authenticate with bearer tokens.
@@ -34,7 +70,9 @@ tls:
   # A cert-manager issuer that provides its CA, such as { name: fencepost-ca, kind: Issuer }. Without one, each member
   # needs a secret of its own name with the files that `fencepost cert` creates.
   issuerRef: {}
-  # The DNS domain of the Kubernetes cluster, for the full names in that issuer's certificates.
+  # A second issuer, for the client port and its clients. Its certificates cannot act as members.
+  clientIssuerRef: {}
+  # The DNS domain of the Kubernetes cluster, for the full names in the issuers' certificates.
   clusterDomain: cluster.local
 
 # The name of a secret whose key access.json is the access file. Without it, every client may call everything.
@@ -57,3 +95,17 @@ backup:
   claim: ''
   # The number of backups to keep.
   keep: 48
+  # By default, the job requests 100m and 128Mi, and has a member's memory limit.
+  resources: {}
+  podAnnotations: {}
+
+updater:
+  # By default, the pod requests 10m and 96Mi, and is limited to 192Mi.
+  resources: {}
+  podAnnotations: {}
+
+# The pod of `helm test`.
+test:
+  # By default, the pod requests 100m and 128Mi, and is limited to 384Mi.
+  resources: {}
+  podAnnotations: {}

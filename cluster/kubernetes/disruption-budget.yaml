@@ -4,6 +4,9 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: fencepost
+  labels:
+    app.kubernetes.io/instance: fencepost
+    app.kubernetes.io/name: fencepost
 spec:
   maxUnavailable: 1
   selector:

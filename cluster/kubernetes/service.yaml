@@ -4,6 +4,9 @@ apiVersion: v1
 kind: Service
 metadata:
   name: fencepost
+  labels:
+    app.kubernetes.io/instance: fencepost
+    app.kubernetes.io/name: fencepost
 spec:
   clusterIP: None
   # A member becomes ready only after it has found the others, so the names must resolve before that.

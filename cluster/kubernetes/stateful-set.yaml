@@ -4,6 +4,11 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: fencepost
+  labels:
+    app.kubernetes.io/instance: fencepost
+    app.kubernetes.io/name: fencepost
+  annotations:
+    checksum/members: 61f0ea29414e2e2bc2766fc236d9f632976cd13c559cf3b68e4525ec3b95f821
 spec:
   serviceName: fencepost
   # Changing this number does not change the membership. See docs/operations/membership.md.
@@ -68,6 +73,10 @@ spec:
                 fencepost-2=fencepost-2.fencepost:7201
             # Does nothing once the cluster exists.
             - { name: FENCEPOST_FORM, value: "true" }
+            # Keeps members that have all lost their volumes from granting beside old holders. The updater sets the key.
+            - name: FENCEPOST_REQUIRE_HOLD
+              valueFrom:
+                configMapKeyRef: { name: fencepost-bootstrap, key: bootstrapped, optional: true }
             - { name: FENCEPOST_DATA_DIR, value: /var/lib/fencepost/data }
             - { name: FENCEPOST_CLIENT_ADDRESS, value: '0.0.0.0:7101' }
             - { name: FENCEPOST_PEER_ADDRESS, value: '0.0.0.0:7201' }
@@ -103,8 +112,8 @@ spec:
             timeoutSeconds: 2
           # There is no CPU limit, because a throttled leader steps down.
           resources:
-            requests: { cpu: "1", memory: 2048Mi }
-            limits: { memory: 2048Mi }
+            requests: {"cpu":"1","memory":"2048Mi"}
+            limits: {"memory":"2048Mi"}
           volumeMounts:
             - { name: data, mountPath: /var/lib/fencepost }
             # Each pod mounts all of them: a template cannot select a secret by pod, and a subPath mount is never updated.

@@ -1,6 +1,6 @@
 /** Renders the Helm chart with different values, and checks the result as Kubernetes and a node would read it. */
 import { execFileSync } from 'node:child_process';
-import { readdirSync, readFileSync, utimesSync, writeFileSync } from 'node:fs';
+import { cpSync, readdirSync, readFileSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, expect, it } from 'vitest';
 import { loadConfig } from '../../src/node/config/load.js';
@@ -30,7 +30,10 @@ function render(values: object, ...flags: string[]) {
 }
 
 function environmentOf({ spec }: Rendered): Record<string, string> {
-  return Object.fromEntries(spec.template.spec.containers[0].env.map(({ name, value = 'locks-4' }) => [name, value]));
+  const referenced: Record<string, string> = { FENCEPOST_NODE_ID: 'locks-4', FENCEPOST_REQUIRE_HOLD: 'true' };
+  return Object.fromEntries(
+    spec.template.spec.containers[0].env.map(({ name, value }) => [name, value ?? referenced[name] ?? '']),
+  );
 }
 
 beforeEach((context) => {
@@ -70,6 +73,7 @@ it('gives a node settings that it accepts, and a heap within the memory limit', 
     accessFile: '/etc/fencepost/access/access.json',
     diskFloorBytes: 2_000_000_000,
     auditGrants: true,
+    requireHold: true,
     logLevel: 'warn',
   });
   expect(config.members.at(-1)).toEqual({ nodeId: 'locks-4', peerAddress: 'locks-4.locks:7201' });
@@ -100,7 +104,7 @@ it('asks cert-manager for a certificate for each secret that a pod mounts', () =
   const { all, one } = render({ tls: { issuerRef: { name: 'ca', kind: 'Issuer' } }, backup: BACKUP });
   const certificates = all.filter(({ kind }) => kind === 'Certificate');
   const secrets = (of: unknown) => [...new Set(JSON.stringify(of).match(/"secretName":"[^"]+"/g))].sort();
-  expect(secrets(certificates)).toEqual(secrets([one('StatefulSet'), one('CronJob')]));
+  expect(secrets(certificates)).toEqual(secrets([one('StatefulSet'), one('CronJob'), one('Pod')]));
   expect(certificates.find(({ metadata }) => metadata.name === 'locks-1')?.spec).toMatchObject({
     dnsNames: ['locks-1.locks', 'locks'].flatMap((host) =>
       ['', '.shop', '.shop.svc', '.shop.svc.cluster.local'].map((suffix) => host + suffix),
@@ -113,9 +117,12 @@ it('asks cert-manager for a certificate for each secret that a pod mounts', () =
 it('passes the alert rules and the dashboard on unchanged', () => {
   const [rules, dashboard] = ['cluster/monitoring/alerts.yml', 'cluster/monitoring/dashboard.json'];
   const files = `--set-file=monitoring.rules=${rules},monitoring.dashboard=${dashboard}`;
-  const { one } = render({ monitoring: { podMonitor: true, labels: { release: 'metrics' } } }, files);
+  const { all, one } = render({ monitoring: { podMonitor: true, labels: { release: 'metrics' } } }, files);
   expect([one('PrometheusRule').spec]).toEqual(parseManifests(readFileSync(rules, 'utf8')));
-  expect(one('ConfigMap')).toHaveProperty(['data', 'fencepost.json'], readFileSync(dashboard, 'utf8'));
+  expect(all.find(({ metadata }) => metadata.name === 'locks-dashboard')).toHaveProperty(
+    ['data', 'fencepost.json'],
+    readFileSync(dashboard, 'utf8'),
+  );
   expect(one('PodMonitor')).toMatchObject({
     metadata: { labels: { release: 'metrics' } },
     spec: { selector: { matchLabels: { 'app.kubernetes.io/name': 'locks' } } },
@@ -148,7 +155,125 @@ it('gives the backup a bearer token only if the nodes cannot identify it by its 
   expect(job({ accessSecret: 'roles' }) + job({ tls })).not.toContain('token');
 });
 
+it('keeps the issuer of clients away from the peer port', () => {
+  const { all, one } = render({
+    tls: { issuerRef: { name: 'peers' }, clientIssuerRef: { name: 'clients' } },
+    backup: BACKUP,
+  });
+  const certificate = (name: string) =>
+    all.find(({ kind, metadata }) => kind === 'Certificate' && metadata.name === name);
+  expect(certificate('locks-0')).toHaveProperty('spec.issuerRef.name', 'peers');
+  for (const name of ['locks-0-server', 'locks-backup', 'locks-test'])
+    expect(certificate(name)?.spec).toMatchObject({ secretName: name, issuerRef: { name: 'clients' } });
+  const source = (name: string, ...paths: string[]) => ({
+    secret: { name, items: ['ca.crt', 'tls.crt', 'tls.key'].map((key, at) => ({ key, path: paths[at] })) },
+  });
+  expect(one('StatefulSet')).toHaveProperty('spec.template.spec.volumes.0.projected.sources', [
+    source('locks-0-server', 'ca.pem', 'server.pem', 'server-key.pem'),
+    source('locks-0', 'peer-ca.pem', 'peer.pem', 'peer-key.pem'),
+  ]);
+});
+
 it.each([
+  ['fullnameOverride=locks', 'locks'],
+  ['nameOverride=locks', 'shop-locks'],
+])('as a dependency with %s, names nothing after the bare release', (override, name) => {
+  const parent = temporaryFolder();
+  cpSync('cluster/chart', join(parent, 'charts/fencepost'), { recursive: true });
+  const dependencies = [{ name: 'fencepost', version: '*', condition: 'fencepost.enabled' }];
+  writeFileSync(
+    join(parent, 'Chart.yaml'),
+    JSON.stringify({ apiVersion: 'v2', name: 'app', version: '1.0.0', dependencies }),
+  );
+  const values = [
+    override,
+    'enabled=true',
+    'backup.schedule=@daily',
+    'backup.claim=b',
+    'tls.issuerRef.name=ca',
+    'monitoring.podMonitor=true',
+  ];
+  const text = helm('template', 'shop', parent, ...values.map((value) => `--set=fencepost.${value}`));
+  expect(text).toContain(`${name}-0=${name}-0.${name}:7201`);
+  expect(text.replaceAll(name, '').replaceAll('instance: shop', '')).not.toContain('shop');
+});
+
+it("applies Helm's conventional values", () => {
+  const podSecurityContext = { runAsNonRoot: true };
+  const securityContext = { allowPrivilegeEscalation: false };
+  const spread = [{ topologyKey: 'rack', maxSkew: 1, whenUnsatisfiable: 'DoNotSchedule' }];
+  const { all, one } = render({
+    backup: BACKUP,
+    commonLabels: { team: 'a' },
+    podLabels: { tier: 'b', 'app.kubernetes.io/name': 'ignored' },
+    podAnnotations: { note: 'c' },
+    priorityClassName: 'high',
+    imagePullPolicy: 'Always',
+    podSecurityContext,
+    securityContext,
+    topologySpreadConstraints: spread,
+    extraVolumes: [{ name: 'extra', emptyDir: {} }],
+    extraVolumeMounts: [{ name: 'extra', mountPath: '/extra' }],
+    serviceAccount: { create: true, automount: true },
+    resources: { limits: { memory: '1.5Gi' } },
+  });
+  for (const manifest of all) {
+    checkSchema(manifest);
+    expect(manifest).toHaveProperty('metadata.labels.team', 'a');
+  }
+  const member = one('StatefulSet').spec.template;
+  for (const pod of [
+    member,
+    one('Deployment').spec.template,
+    one('CronJob').spec.jobTemplate.spec.template,
+    one('Pod'),
+  ]) {
+    expect(pod).toMatchObject({
+      metadata: { labels: { team: 'a', tier: 'b' } },
+      spec: { priorityClassName: 'high', containers: [{ imagePullPolicy: 'Always' }] },
+    });
+    expect(pod).toHaveProperty('spec.securityContext', podSecurityContext);
+    expect(pod).toHaveProperty('spec.containers.0.securityContext', securityContext);
+  }
+  expect(member).toMatchObject({
+    metadata: { labels: { 'app.kubernetes.io/name': 'locks' }, annotations: { note: 'c' } },
+    spec: {
+      serviceAccountName: 'locks',
+      automountServiceAccountToken: true,
+      topologySpreadConstraints: spread,
+      containers: [{ resources: { requests: { cpu: '1', memory: '1.5Gi' } } }],
+    },
+  });
+  expect(member).toHaveProperty('spec.volumes.3.name', 'extra');
+  expect(member).toHaveProperty('spec.containers.0.volumeMounts.4.mountPath', '/extra');
+  expect(environmentOf(one('StatefulSet'))['NODE_OPTIONS']).toBe('--max-old-space-size=1075');
+});
+
+it('keeps the members on different machines unless podAntiAffinity is given', () => {
+  const pod = (affinity: object) => render({ affinity }).one('StatefulSet').spec.template.spec;
+  expect(pod({ nodeAffinity: {} })).toHaveProperty(
+    'affinity.podAntiAffinity.requiredDuringSchedulingIgnoredDuringExecution',
+  );
+  expect(pod({ podAntiAffinity: {} })).toHaveProperty('affinity', { podAntiAffinity: {} });
+});
+
+it('gives both containers of a backup the resources that a quota demands', () => {
+  const resources = { requests: { cpu: '100m', memory: '128Mi' }, limits: { memory: '2048Mi' } };
+  const { spec } = render({ backup: BACKUP }).one('CronJob').spec.jobTemplate.spec.template;
+  expect(spec).toMatchObject({ initContainers: [{ resources }], containers: [{ resources }] });
+});
+
+it('replaces the updater, for which Helm waits, whenever the members change', () => {
+  const updater = (values: object) => render(values).one('Deployment').spec.template;
+  expect(updater({ accessSecret: 'roles' })).not.toEqual(updater({}));
+  expect(updater({ backup: BACKUP })).toEqual(updater({}));
+});
+
+it.each([
+  [{ fullnameOverride: 'Locks' }, /fullnameOverride/],
+  [{ nameOverride: 'a'.repeat(40) }, /more than 45 characters/],
+  [{ resources: { limits: { memory: '256Mi' } } }, /at least 512Mi/],
+  [{ tls: { clientIssuerRef: { name: 'ca' } } }, /needs tls.issuerRef/],
   [{ replica: 5 }, /replica/],
   [{ replicas: 2 }, /replicas/],
   [{ memoryMiB: '2Gi' }, /memoryMiB/],

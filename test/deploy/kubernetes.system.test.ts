@@ -24,7 +24,7 @@ interface StatefulSet extends Manifest {
 }
 
 interface Container {
-  env: { name: string; value?: string; valueFrom?: { fieldRef?: { fieldPath: string } } }[];
+  env: { name: string; value?: string; valueFrom?: { fieldRef?: { fieldPath: string }; configMapKeyRef?: object } }[];
   ports: { name: string; containerPort: number }[];
   volumeMounts: { name: string; mountPath: string }[];
 }
@@ -39,6 +39,8 @@ function statefulSet() {
 function environmentOf(pod: string, secrets = '/etc/fencepost'): Record<string, string> {
   const environment: Record<string, string> = {};
   for (const { name, value = '', valueFrom } of statefulSet().container.env) {
+    // The updater sets this optional key only after the bootstrap.
+    if (valueFrom?.configMapKeyRef !== undefined) continue;
     const expanded = value.replace(/\$\((\w+)\)/g, (whole, other: string) => environment[other] ?? whole);
     const isName = valueFrom?.fieldRef?.fieldPath === 'metadata.name';
     environment[name] = isName ? pod : expanded.replace('/etc/fencepost', secrets);

@@ -1,8 +1,9 @@
 /** Installs the chart on a real control plane, and runs its updater and its runbook. The test plays the kubelet. */
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { RELEASES } from '../compat/releases.js';
 import { commandOf, fencepost } from '../process/harness/package.js';
 import { ControlPlane, helm, NO_KUBERNETES } from '../servers/control-plane.js';
 import { parseManifests } from '../servers/kubernetes.js';
@@ -19,7 +20,14 @@ interface Pod {
 }
 
 interface Deployment {
-  spec: { template: { spec: { serviceAccountName: string; containers: [{ args: string[] }] } } };
+  spec: {
+    template: {
+      spec: {
+        serviceAccountName: string;
+        containers: [{ args: string[]; readinessProbe: { exec: { command: string[] } } }];
+      };
+    };
+  };
 }
 
 test('an update never takes a second member down', { timeout: 600_000 }, async (context) => {
@@ -42,15 +50,29 @@ test('an update never takes a second member down', { timeout: 600_000 }, async (
 
   install('one');
   await untilImages('one', 'one', 'one');
-  for (const at of [0, 1, 2]) await setReady(at, true);
 
   const path = '/apis/apps/v1/namespaces/default/deployments/locks-updater';
   const { serviceAccountName, containers } = (await plane.call<Deployment>('GET', path)).spec.template.spec;
-  const args = [...containers[0].args, '--service-account', await plane.mount(serviceAccountName)];
+  const account = await plane.mount(serviceAccountName);
+  const args = [...containers[0].args, '--service-account', account];
   const env = { KUBERNETES_SERVICE_HOST: '127.0.0.1', KUBERNETES_SERVICE_PORT: String(plane.port) };
   const updater = endWithTest(fencepost(args, { env }));
   const untilSaid = (line: string) => updater.until(`"${line}"`, () => updater.stdout.endsWith(`${line}\n`), PATIENT);
+  const probeOf = async () => {
+    const [{ readinessProbe }] = (await plane.call<Deployment>('GET', path)).spec.template.spec.containers;
+    const probe = readinessProbe.exec.command
+      .slice(1)
+      .map((arg) => arg.replace(/\/var\/run\/.*serviceaccount/, account));
+    return () => spawnSync(process.execPath, probe, { env }).status === 0;
+  };
+  const record = () => plane.call('GET', '/api/v1/namespaces/default/configmaps/locks-bootstrap');
+  await untilSaid('waiting until all pods are available');
+  expect(await record()).not.toHaveProperty('data');
+  for (const at of [0, 1, 2]) await setReady(at, true);
   await untilSaid('all pods are up to date');
+  expect(await record()).toHaveProperty('data.bootstrapped', 'true');
+  const firstProbe = await probeOf();
+  expect(firstProbe()).toBe(true);
 
   // The StatefulSet controller's own rolling update would stop locks-2 here. The outdated pod is replaced first instead.
   await setReady(0, false);
@@ -84,6 +106,7 @@ test('an update never takes a second member down', { timeout: 600_000 }, async (
     return status['currentRevision'] === status['updateRevision'] && status['currentReplicas'] === 3;
   };
   install('three');
+  const lastProbe = await probeOf();
   for (const at of [2, 1, 0]) {
     await until(
       `the new locks-${at}`,
@@ -91,12 +114,52 @@ test('an update never takes a second member down', { timeout: 600_000 }, async (
       PATIENT,
     );
     expect(await isRolledOut()).toBe(false);
+    expect(lastProbe()).toBe(false);
     await setReady(at, true);
   }
   await until('the end of the rollout', isRolledOut, PATIENT);
+  expect([firstProbe(), lastProbe()]).toEqual([false, true]);
 
   updater.signal('SIGTERM');
   expect(await updater.exited).toBe(0);
+  install('four');
+  expect(await record()).toHaveProperty('data.bootstrapped', 'true');
+});
+
+test('releases of earlier charts upgrade with their names and volumes', { timeout: 600_000 }, async (context) => {
+  context.skip(NO_KUBERNETES !== undefined, NO_KUBERNETES);
+  await using plane = await ControlPlane.start();
+  const values = '--set=image=one,accessSecret=access,backup.schedule=@hourly,backup.claim=backups';
+  // The first release had no chart.
+  for (const { commit } of RELEASES.slice(1)) {
+    const old = temporaryFolder();
+    execFileSync('tar', ['-xC', old], { input: execFileSync('git', ['archive', `${commit}:cluster/chart`]) });
+    for (const [at, flag] of [values, '--reuse-values'].entries()) {
+      const name = `locks-${commit.slice(0, 7)}-${at}`;
+      const upgrade = (chart: string, ...flags: string[]) =>
+        helm('upgrade', '--install', name, chart, '--kubeconfig', plane.kubeconfig, ...flags);
+      const read = () =>
+        plane.call<{ metadata: { uid: string }; spec: { volumeClaimTemplates: unknown } }>(
+          'GET',
+          SET.replace('locks', name),
+        );
+      upgrade(old, values);
+      const { metadata, spec } = await read();
+      expect(() => upgrade('cluster/chart', flag, '--set=fullnameOverride=other')).toThrow(
+        `set fullnameOverride=${name}`,
+      );
+      expect(() => upgrade('cluster/chart', flag, '--set=storage.size=20Gi')).toThrow('--cascade=orphan');
+      upgrade('cluster/chart', flag);
+      const upgraded = await read();
+      expect(upgraded).toMatchObject({
+        metadata: { uid: metadata.uid },
+        spec: { volumeClaimTemplates: spec.volumeClaimTemplates },
+      });
+      expect(upgraded).toHaveProperty('spec.template.spec.securityContext.fsGroup', 65532);
+      expect(JSON.stringify(upgraded)).toContain('FENCEPOST_REQUIRE_HOLD');
+      expect(() => upgrade('cluster/chart', flag, '--set=nameOverride=other')).toThrow('would start an empty cluster');
+    }
+  }
 });
 
 /** Stands in for kubectl and the kubelet. It saves each pod, and runs its commands in the folder of its only claim. */

@@ -1,12 +1,73 @@
+{{/*
+An upgrade with --reuse-values gets the defaults of the old chart. So a value that release 0.2.0 lacked may be absent,
+and its default is in the templates.
+*/}}
+
+{{/* Volume claims and node ids contain this name, so its default must stay the bare release name. */}}
+{{- define "fencepost.name" -}}
+{{- $name := .Release.Name }}
+{{- with .Values.nameOverride }}
+{{- if not (contains . $name) }}{{ $name = printf "%s-%s" $name . }}{{ end }}
+{{- end }}
+{{- default $name .Values.fullnameOverride }}
+{{- end }}
+
+{{/* The labels of an object. Takes a list of the root and any further labels. */}}
+{{- define "fencepost.labels" -}}
+{{- $root := first . }}
+{{- $labels := dict "app.kubernetes.io/name" (include "fencepost.name" $root) "app.kubernetes.io/instance" $root.Release.Name }}
+{{- $_ := set $labels "app.kubernetes.io/managed-by" $root.Release.Service }}
+{{- $_ := set $labels "helm.sh/chart" (printf "%s-%s" $root.Chart.Name $root.Chart.Version | replace "+" "_") }}
+{{- range prepend (rest .) $root.Values.commonLabels }}{{ $labels = mergeOverwrite $labels (default dict .) }}{{ end -}}
+labels:
+  {{- toYaml $labels | nindent 2 }}
+{{- end }}
+
+{{/* The labels and annotations of a pod. Selectors cannot change, so they use only the name. */}}
+{{- define "fencepost.podMetadata" -}}
+{{- $own := dict "app.kubernetes.io/name" .name -}}
+labels:
+  {{- merge $own (default dict .root.Values.podLabels) (default dict .root.Values.commonLabels) | toYaml | nindent 2 }}
+{{- with .annotations }}
+annotations:
+  {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- end }}
+
+{{/* Merges the `given` resources over the defaults `cpu`, `memory` and `limit`. A request must not exceed its limit. */}}
+{{- define "fencepost.resources" -}}
+{{- $requests := default dict (.given).requests }}
+{{- $limits := default dict (.given).limits -}}
+resources:
+  requests: {{ merge dict $requests (pick $limits "cpu" "memory") (dict "cpu" (toString .cpu) "memory" .memory) | toJson }}
+  limits: {{ merge dict $limits (pick $requests "memory") (dict "memory" .limit) | toJson }}
+{{- end }}
+
+{{/* The memory limit of a member, in MiB. */}}
+{{- define "fencepost.memoryMiB" -}}
+{{- with default ((.Values.resources).requests).memory ((.Values.resources).limits).memory }}
+{{- mulf (regexFind "[0-9.]+" .) (ternary 1024 1 (hasSuffix "Gi" .)) | int }}
+{{- else }}
+{{- int .Values.memoryMiB }}
+{{- end }}
+{{- end }}
+
 {{- define "fencepost.podDefaults" -}}
 enableServiceLinks: false
 securityContext:
+  {{- with .Values.podSecurityContext }}
+  {{- toYaml . | nindent 2 }}
+  {{- else }}
   runAsNonRoot: true
   runAsUser: 65532
   runAsGroup: 65532
   fsGroup: 65532
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile: { type: RuntimeDefault }
+  {{- end }}
+{{- with .Values.priorityClassName }}
+priorityClassName: {{ quote . }}
+{{- end }}
 {{- with .Values.imagePullSecrets }}
 imagePullSecrets: {{ toJson . }}
 {{- end }}
@@ -20,41 +81,15 @@ tolerations: {{ toJson . }}
 
 {{- define "fencepost.containerDefaults" -}}
 image: {{ .Values.image | quote }}
+{{- with .Values.imagePullPolicy }}
+imagePullPolicy: {{ . }}
+{{- end }}
 securityContext:
+  {{- with .Values.securityContext }}
+  {{- toYaml . | nindent 2 }}
+  {{- else }}
   allowPrivilegeEscalation: false
   readOnlyRootFilesystem: true
   capabilities: { drop: [ALL] }
-{{- end }}
-
-{{- define "fencepost.settings" -}}
-{{- $name := .Release.Name -}}
-{{- $ordinals := until (int .Values.replicas) -}}
-{{- $host := ternary "[::]" "0.0.0.0" .Values.ipv6 -}}
-- name: FENCEPOST_NODE_ID
-  valueFrom:
-    fieldRef: { fieldPath: metadata.name }
-- { name: FENCEPOST_CLUSTER, value: {{ .Values.cluster | quote }} }
-- name: FENCEPOST_MEMBERS
-  value: >-
-    {{- range $ordinals }}
-    {{ $name }}-{{ . }}={{ $name }}-{{ . }}.{{ $name }}:7201{{ if ne . (last $ordinals) }},{{ end }}
-    {{- end }}
-# Does nothing once the cluster exists.
-- { name: FENCEPOST_FORM, value: {{ .Values.form | quote }} }
-- { name: FENCEPOST_DATA_DIR, value: /var/lib/fencepost/data }
-- { name: FENCEPOST_CLIENT_ADDRESS, value: '{{ $host }}:7101' }
-- { name: FENCEPOST_PEER_ADDRESS, value: '{{ $host }}:7201' }
-- { name: FENCEPOST_HTTP_ADDRESS, value: '{{ $host }}:7301' }
-- { name: FENCEPOST_API_ADDRESS, value: {{ ternary "none" (printf "'%s:7401'" $host) (not .Values.api) }} }
-{{- if .Values.tls.requireClientCertificates }}
-- { name: FENCEPOST_CLIENT_CA_FILE, value: /etc/fencepost/$(FENCEPOST_NODE_ID)/ca.pem }
-{{- end }}
-- { name: FENCEPOST_CLIENT_CERT_FILE, value: /etc/fencepost/$(FENCEPOST_NODE_ID)/server.pem }
-- { name: FENCEPOST_CLIENT_KEY_FILE, value: /etc/fencepost/$(FENCEPOST_NODE_ID)/server-key.pem }
-- { name: FENCEPOST_PEER_CA_FILE, value: /etc/fencepost/$(FENCEPOST_NODE_ID)/peer-ca.pem }
-- { name: FENCEPOST_PEER_CERT_FILE, value: /etc/fencepost/$(FENCEPOST_NODE_ID)/peer.pem }
-- { name: FENCEPOST_PEER_KEY_FILE, value: /etc/fencepost/$(FENCEPOST_NODE_ID)/peer-key.pem }
-{{- if .Values.accessSecret }}
-- { name: FENCEPOST_ACCESS_FILE, value: /etc/fencepost/access/access.json }
-{{- end }}
+  {{- end }}
 {{- end }}

@@ -1,11 +1,13 @@
-{{- $name := .Release.Name -}}
+{{- $name := include "fencepost.name" . -}}
 {{- with .Values.backup.schedule }}
-{{- /* A node that asks for no certificates knows its clients only by their bearer tokens. */}}
-{{- $needsToken := and $.Values.accessSecret (not $.Values.tls.requireClientCertificates) }}
+{{- $client := dict "root" $ "name" (print $name "-backup") "annotations" $.Values.backup.podAnnotations }}
+{{- /* A backup grows with the state, so its limit is that of a member. */}}
+{{- $resources := dict "given" $.Values.backup.resources "cpu" "100m" "memory" "128Mi" "limit" (print (include "fencepost.memoryMiB" $) "Mi") }}
 apiVersion: batch/v1
 kind: CronJob
 metadata:
   name: {{ $name }}-backup
+  {{- include "fencepost.labels" (list $) | nindent 2 }}
 spec:
   schedule: {{ . | quote }}
   concurrencyPolicy: Forbid
@@ -15,8 +17,7 @@ spec:
       activeDeadlineSeconds: 1800
       template:
         metadata:
-          labels:
-            app.kubernetes.io/name: {{ $name }}-backup
+          {{- include "fencepost.podMetadata" $client | nindent 10 }}
         spec:
           restartPolicy: Never
           automountServiceAccountToken: false
@@ -25,27 +26,20 @@ spec:
           initContainers:
             - name: save
               {{- include "fencepost.containerDefaults" $ | nindent 14 }}
+              {{- include "fencepost.resources" $resources | nindent 14 }}
               args: [snapshot, save, /backups/$(POD).backup]
               env:
                 - name: POD
                   valueFrom:
                     fieldRef: { fieldPath: metadata.name }
-                - name: FENCEPOST_ENDPOINTS
-                  value: {{ range $at := until (int $.Values.replicas) }}{{ if $at }},{{ end }}{{ $name }}-{{ $at }}.{{ $name }}:7101{{ end }}
-                - { name: FENCEPOST_CA_FILE, value: /etc/fencepost/ca.pem }
-                - { name: FENCEPOST_CERT_FILE, value: /etc/fencepost/client.pem }
-                - { name: FENCEPOST_KEY_FILE, value: /etc/fencepost/client-key.pem }
-                {{- if $needsToken }}
-                - name: FENCEPOST_BEARER_TOKEN
-                  valueFrom:
-                    secretKeyRef: { name: {{ $name }}-backup-token, key: token }
-                {{- end }}
+                {{- include "fencepost.clientEnv" $client | nindent 16 }}
               volumeMounts:
                 - { name: backups, mountPath: /backups }
                 - { name: tls, mountPath: /etc/fencepost, readOnly: true }
           containers:
             - name: prune
               {{- include "fencepost.containerDefaults" $ | nindent 14 }}
+              {{- include "fencepost.resources" $resources | nindent 14 }}
               workingDir: /backups
               # The image need not have a shell.
               command:
@@ -61,13 +55,5 @@ spec:
             - name: backups
               persistentVolumeClaim:
                 claimName: {{ required "backup.schedule needs backup.claim, an existing volume claim for the backups" $.Values.backup.claim | quote }}
-            - name: tls
-              secret:
-                secretName: {{ $name }}-backup
-                {{- if $.Values.tls.issuerRef }}
-                items:
-                  - { key: ca.crt, path: ca.pem }
-                  - { key: tls.crt, path: client.pem }
-                  - { key: tls.key, path: client-key.pem }
-                {{- end }}
+            {{- include "fencepost.clientVolume" $client | nindent 12 }}
 {{- end }}

@@ -1,40 +1,50 @@
-{{- $name := .Release.Name -}}
+{{- $name := include "fencepost.name" . -}}
 {{- with .Values.tls.issuerRef }}
 {{- range $at := until (int $.Values.replicas) }}
 {{- $pod := printf "%s-%d" $name $at }}
+{{- /* Without an issuer for clients, one certificate serves both ports. */}}
+{{- $issuers := dict $pod $.Values.tls.issuerRef }}
+{{- with $.Values.tls.clientIssuerRef }}{{ $_ := set $issuers (print $pod "-server") . }}{{ end }}
+{{- range $secret, $issuer := $issuers }}
 ---
-# One certificate serves both ports. The URI names the member to its peers.
 apiVersion: cert-manager.io/v1
 kind: Certificate
 metadata:
-  name: {{ $pod }}
+  name: {{ $secret }}
+  {{- include "fencepost.labels" (list $) | nindent 2 }}
 spec:
-  secretName: {{ $pod }}
-  issuerRef: {{ toJson $.Values.tls.issuerRef }}
+  secretName: {{ $secret }}
+  issuerRef: {{ toJson $issuer }}
   commonName: {{ $pod }}
   dnsNames:
     {{- range list (printf "%s.%s" $pod $name) $name }}
     - {{ . | quote }}
     - {{ . }}.{{ $.Release.Namespace }}
     - {{ . }}.{{ $.Release.Namespace }}.svc
-    {{- /* An upgrade with --reuse-values lacks the values that its chart has added. */}}
     - {{ . }}.{{ $.Release.Namespace }}.svc.{{ default "cluster.local" $.Values.tls.clusterDomain }}
     {{- end }}
   ipAddresses: [127.0.0.1]
+  {{- if eq $secret $pod }}
+  # The URI names the member to its peers.
   uris: ['fencepost://node/{{ $pod }}']
   usages: [digital signature, server auth, client auth]
+  {{- else }}
+  usages: [digital signature, server auth]
+  {{- end }}
   privateKey: { algorithm: ECDSA, rotationPolicy: Always }
 {{- end }}
-{{- if $.Values.backup.schedule }}
+{{- end }}
+{{- range compact (list (and $.Values.backup.schedule "backup") "test") }}
 ---
 apiVersion: cert-manager.io/v1
 kind: Certificate
 metadata:
-  name: {{ $name }}-backup
+  name: {{ $name }}-{{ . }}
+  {{- include "fencepost.labels" (list $) | nindent 2 }}
 spec:
-  secretName: {{ $name }}-backup
-  issuerRef: {{ toJson . }}
-  commonName: {{ $name }}-backup
+  secretName: {{ $name }}-{{ . }}
+  issuerRef: {{ default $.Values.tls.issuerRef $.Values.tls.clientIssuerRef | toJson }}
+  commonName: {{ $name }}-{{ . }}
   usages: [digital signature, client auth]
   privateKey: { algorithm: ECDSA, rotationPolicy: Always }
 {{- end }}

@@ -1,11 +1,11 @@
-{{- $name := .Release.Name -}}
+{{- $name := include "fencepost.name" . -}}
 {{- if .Values.monitoring.podMonitor }}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
   name: {{ $name }}
-  labels: {{ toJson .Values.monitoring.labels }}
+  {{- include "fencepost.labels" (list $ $.Values.monitoring.labels) | nindent 2 }}
 spec:
   selector:
     matchLabels:
@@ -22,7 +22,7 @@ apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
   name: {{ $name }}
-  labels: {{ toJson $.Values.monitoring.labels }}
+  {{- include "fencepost.labels" (list $ $.Values.monitoring.labels) | nindent 2 }}
 spec:
   {{- . | nindent 2 }}
 {{- end }}
@@ -32,7 +32,7 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ $name }}-dashboard
-  labels: { grafana_dashboard: '1' }
+  {{- include "fencepost.labels" (list $ (dict "grafana_dashboard" "1")) | nindent 2 }}
 data:
   fencepost.json: {{ toJson . }}
 {{- end }}

@@ -1,8 +1,10 @@
-# Gives each member a stable DNS name, such as {{ .Release.Name }}-0.{{ .Release.Name }}. Members and clients dial these names.
+{{- $name := include "fencepost.name" . -}}
+# Gives each member a stable DNS name, such as {{ $name }}-0.{{ $name }}. Members and clients dial these names.
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ $name }}
+  {{- include "fencepost.labels" (list $) | nindent 2 }}
 spec:
   clusterIP: None
   {{- if .Values.ipv6 }}
@@ -11,7 +13,7 @@ spec:
   # A member becomes ready only after it has found the others, so the names must resolve before that.
   publishNotReadyAddresses: true
   selector:
-    app.kubernetes.io/name: {{ .Release.Name }}
+    app.kubernetes.io/name: {{ $name }}
   ports:
     - { name: client, port: 7101, targetPort: client }
     - { name: peer, port: 7201, targetPort: peer }

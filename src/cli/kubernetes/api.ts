@@ -27,6 +27,7 @@ const POD = z.object({
   }),
   status: z.object({ conditions: z.array(z.object({ type: z.string(), status: z.string() })).default([]) }),
 });
+const CONFIG_MAP = z.object({ data: z.record(z.string(), z.string()).default({}) });
 
 /** The fields of a StatefulSet that an update depends on. */
 export type StatefulSet = z.infer<typeof STATEFUL_SET>;
@@ -76,6 +77,14 @@ export async function completeUpdate(access: ApiAccess, name: string, { status }
   const body = { status: { currentRevision: status.updateRevision } };
   // The role of release 0.2.0 forbids this call. The update has succeeded regardless.
   await call(access, '/apis/apps/v1', `statefulsets/${name}/status`, [403], { method: 'PATCH', body });
+}
+
+/** Records outside the members' volumes that the cluster exists. A member reads this as `requireHold` at each start. */
+export async function recordBootstrap(access: ApiAccess, name: string): Promise<void> {
+  const path = `configmaps/${name}-bootstrap`;
+  const { body } = await call(access, '/api/v1', path, []);
+  if (CONFIG_MAP.parse(JSON.parse(body)).data['bootstrapped'] === 'true') return;
+  await call(access, '/api/v1', path, [], { method: 'PATCH', body: { data: { bootstrapped: 'true' } } });
 }
 
 async function call(

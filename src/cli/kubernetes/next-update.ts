@@ -23,6 +23,7 @@ export function nextUpdate({ metadata, spec, status }: StatefulSet, pods: readon
   return last === undefined ? { wait: UP_TO_DATE } : { evict: last };
 }
 
-function isReady({ status }: Pod): boolean {
+/** Whether the pod passes its readiness probe, which only a voting member of a cluster does. */
+export function isReady({ status }: Pod): boolean {
   return status.conditions.some((condition) => condition.type === 'Ready' && condition.status === 'True');
 }

@@ -3,8 +3,8 @@ import { errorMessage } from '../../base/error-message.js';
 import type { CommandSpec } from '../arguments/command.js';
 import { EXIT } from '../io.js';
 import { printable } from '../output/printable.js';
-import { type ApiAccess, completeUpdate, evict, getPod, getStatefulSet } from './api.js';
-import { nextUpdate, UP_TO_DATE } from './next-update.js';
+import { type ApiAccess, completeUpdate, evict, getPod, getStatefulSet, recordBootstrap } from './api.js';
+import { isReady, nextUpdate, UP_TO_DATE } from './next-update.js';
 
 const SERVICE_ACCOUNT = '/var/run/secrets/kubernetes.io/serviceaccount';
 const POLL_MS = 2_000;
@@ -20,7 +20,8 @@ export const spec: CommandSpec = {
     },
   ],
   notes: `Runs in a Kubernetes pod until it is stopped; the Helm chart starts it. It evicts the outdated pods of a StatefulSet
-whose update strategy is OnDelete, one at a time and only while the others are available.`,
+whose update strategy is OnDelete, one at a time and only while the others are available. Once a pod is ready, it
+records in the ConfigMap <stateful-set>-bootstrap that the cluster exists.`,
   exitCodes: 'Exit codes: 0 stopped by SIGTERM or SIGINT; 2 usage error, or not in a pod.',
   async run(input, io) {
     const name = input.operand('stateful-set');
@@ -37,8 +38,15 @@ whose update strategy is OnDelete, one at a time and only while the others are a
         stop.abort();
       });
     }
+    let lastWarning = '';
+    const warn = (warning: string): void => {
+      if (warning !== lastWarning) io.err(printable(warning));
+      lastWarning = warning;
+    };
     for (let last = ''; !stop.signal.aborted;) {
-      const line = await updateOnce(access, name).catch((error: unknown) => `trying again: ${errorMessage(error)}`);
+      const line = await updateOnce(access, name, warn).catch(
+        (error: unknown) => `trying again: ${errorMessage(error)}`,
+      );
       if (line !== last) io.out(printable(line));
       last = line;
       await sleep(POLL_MS, undefined, stop).catch(() => undefined);
@@ -48,9 +56,17 @@ whose update strategy is OnDelete, one at a time and only while the others are a
 };
 
 /** Evicts at most one pod, and returns a line for the log. */
-async function updateOnce(access: ApiAccess, name: string): Promise<string> {
+async function updateOnce(access: ApiAccess, name: string, warn: (warning: string) => void): Promise<string> {
   const set = await getStatefulSet(access, name);
   const pods = await Promise.all(Array.from({ length: set.spec.replicas }, (_, at) => getPod(access, `${name}-${at}`)));
+  if (pods.some((pod) => pod !== undefined && isReady(pod))) {
+    // Older manifests lack the ConfigMap and the permission. Their updates must still go on.
+    await recordBootstrap(access, name).catch((error: unknown) => {
+      warn(
+        `cannot record that the cluster exists; check that this release's chart or manifests are applied: ${errorMessage(error)}`,
+      );
+    });
+  }
   const next = nextUpdate(set, pods);
   if ('wait' in next) {
     if (next.wait === UP_TO_DATE) await completeUpdate(access, name, set);

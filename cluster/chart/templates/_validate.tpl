@@ -1,0 +1,32 @@
+{{/* Rejects the mistakes that the schema cannot see. `lookup` finds nothing under `helm template`. */}}
+{{- define "fencepost.validate" -}}
+{{- $name := include "fencepost.name" . }}
+{{- if and (ne $name .Release.Name) (gt (len $name) 45) }}
+{{- fail (printf "the name %s has more than 45 characters: set a shorter fullnameOverride" $name) }}
+{{- end }}
+{{- if and .Values.tls.clientIssuerRef (not .Values.tls.issuerRef) }}
+{{- fail "tls.clientIssuerRef needs tls.issuerRef, the issuer for the peer port" }}
+{{- end }}
+{{- if lt (int (include "fencepost.memoryMiB" .)) 512 }}
+{{- fail "a member needs at least 512Mi of memory: raise resources.limits.memory" }}
+{{- end }}
+{{- if .Release.IsUpgrade }}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+{{- $old := (first .spec.volumeClaimTemplates).spec.resources.requests.storage }}
+{{- $new := $.Values.storage.size }}
+{{- /* Sizes in different units may be equal, so the API server compares those. */}}
+{{- if and (ne $old $new) (eq (trimAll "0123456789" $old) (trimAll "0123456789" $new)) }}
+{{- fail (printf "storage.size cannot change from %s to %s in place: grow the claims, run `kubectl delete statefulset %s --cascade=orphan`, and upgrade again (docs/operations/kubernetes.md#grow-the-volumes)" $old $new $name) }}
+{{- end }}
+{{- else }}
+{{- range (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items }}
+{{- /* A parent chart may have other StatefulSets, and several aliases of this chart. Older charts set no label. */}}
+{{- $chart := dig "labels" "helm.sh/chart" "fencepost-0." .metadata }}
+{{- $release := dig "annotations" "meta.helm.sh/release-name" "" .metadata }}
+{{- if and (eq $release $.Release.Name) (regexMatch (printf "^%s-[0-9]+[.]" $.Chart.Name) $chart) (eq (first .spec.template.spec.containers).name "fencepost") }}
+{{- fail (printf "renaming %s to %s would start an empty cluster on new volumes: set fullnameOverride=%s" .metadata.name $name .metadata.name) }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
