@@ -134,6 +134,7 @@ module.exports = {
       'The in-memory store depends only on the core and the record codecs.',
     ),
     only('watchdog', '^src/watchdog/', '^src/watchdog/', 'The watchdog process must start fast.'),
+    only('opentelemetry', '^src/opentelemetry/', '^src/client/(lease/types|views)', 'The adapter is only a listener.'),
     only('testcontainers', '^src/testcontainers/', '^src/(testcontainers|base)/', 'The nodes run in the image.'),
     only(
       'cli',
@@ -172,6 +173,13 @@ module.exports = {
       severity: 'error',
       from: { path: '^src/' },
       to: { dependencyTypes: ['npm-dev', 'npm-no-pkg', 'npm-unknown'], dependencyTypesNot: ['type-only', 'npm-peer'] },
+    },
+    {
+      name: 'opentelemetry-is-optional',
+      comment: 'Every other export must work without this peer dependency.',
+      severity: 'error',
+      from: { path: '^src/(?!opentelemetry/)' },
+      to: { path: '(^src/|node_modules/@)opentelemetry/' },
     },
     {
       name: 'testcontainers-is-optional',

@@ -13,6 +13,7 @@ const MAVEN = /<artifactId>fencepost[a-z-]*<\/artifactId>\s*<version>/;
 /** The files that hold a copy, each with a pattern for the text before it. */
 const COPIES = {
   'clients/go/README.md': /fencepost@v(?!0\.0\.0)/,
+  'clients/go/otelfencepost/go.mod': /fencepost v/,
   'clients/go/version.go': /Version = "/,
   'clients/java/pom.xml': MAVEN,
   'clients/java/client/pom.xml': MAVEN,
@@ -31,6 +32,7 @@ const COPIES = {
   'docs/client.md': /fencepost-/,
   'docs/operations/deploy.md': /fencepost-/,
   'docs/operations/kubernetes.md': /fencepost:/,
+  'test/process/conformance/telemetry/go.mod': /\/fencepost v/,
 };
 
 /** @param {string} problem */

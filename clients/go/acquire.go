@@ -38,7 +38,12 @@ func (c *Client) Acquire(ctx context.Context, domain string, options Options) (*
 	}
 	defer finish()
 	options.Metadata = maps.Clone(options.Metadata)
-	return (&acquisition{Client: c, domain: domain, options: options, started: time.Now()}).run(ctx)
+	a := &acquisition{Client: c, domain: domain, options: options, started: time.Now()}
+	lease, err := a.run(ctx)
+	if c.transport.listener != nil {
+		a.report(ctx, lease, err)
+	}
+	return lease, err
 }
 
 // acquisition is one call of [Client.Acquire].

@@ -49,6 +49,9 @@ type Config struct {
 	BearerToken string
 	// BearerTokenFile is the path of a file with such a token. The client notices a new token within a second.
 	BearerTokenFile string
+
+	// Listener gets the waits, grants, losses and releases of this client, and the rejections of its leases at a fence.
+	Listener Listener
 }
 
 const (
@@ -65,6 +68,7 @@ type settings struct {
 	holder       string
 	callTimeout  time.Duration
 	maxLongPolls int
+	listener     Listener
 	// usesDefaults is true if neither the configuration nor the environment names the endpoints.
 	usesDefaults bool
 	// inBubble is true for a client that was created under testing/synctest.
@@ -91,6 +95,7 @@ func (c Config) resolve(lookup func(string) (string, bool)) (settings, error) {
 		callTimeout:  cmp.Or(c.CallTimeout, 30*time.Second),
 		maxLongPolls: cmp.Or(c.MaxLongPolls, maxUnary[polls]),
 		usesDefaults: usesDefaults,
+		listener:     c.Listener,
 	}
 	if len(resolved.holder) > maxHolderBytes || !utf8.ValidString(resolved.holder) {
 		problems = append(problems, fmt.Sprintf("Holder must be at most %d bytes of UTF-8", maxHolderBytes))

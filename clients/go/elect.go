@@ -27,7 +27,7 @@ func (c *Client) Elect(
 	}
 	return c.elect(ctx, domain, options, func(ctx context.Context, lease *Lease) error {
 		defer watchLeader(lease)()
-		return lead(ctx, lease)
+		return lead(lease.workContext(ctx), lease)
 	})
 }
 

@@ -173,7 +173,7 @@ func (s *shards) hold(ctx context.Context, c *claim, shard int, lease *Lease) {
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		s.runUntilSuccess(working, shard, lease)
+		s.runUntilSuccess(lease.workContext(working), shard, lease)
 	}()
 	<-working.Done()
 	// Work that releases its own lease would otherwise run in a tight loop.

@@ -75,6 +75,7 @@ func (c *Client) WithLease(
 	if err != nil {
 		return err
 	}
+	ctx = lease.workContext(ctx)
 	interruption, err := runAndRelease(ctx, []*Lease{lease}, func(ctx context.Context) error { return work(ctx, lease) })
 	return interrupted(interruption, err)
 }
@@ -87,6 +88,9 @@ func (c *Client) WithLeases(
 	leases, err := c.AcquireAll(ctx, domains, options)
 	if err != nil {
 		return err
+	}
+	if len(leases) > 0 {
+		ctx = leases[0].workContext(ctx)
 	}
 	return interrupted(runAndRelease(ctx, leases, func(ctx context.Context) error { return work(ctx, slices.Clone(leases)) }))
 }

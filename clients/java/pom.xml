@@ -28,6 +28,7 @@
     <jedis.version>6.0.0</jedis.version>
     <junit.version>5.13.4</junit.version>
     <lettuce.version>6.6.0.RELEASE</lettuce.version>
+    <opentelemetry.version>1.49.0</opentelemetry.version>
     <spring.version>6.2.11</spring.version>
     <spring-boot.version>3.5.6</spring-boot.version>
   </properties>

@@ -11,10 +11,18 @@ import { zip } from './zip.js';
  * @param {string} to the release's folder
  */
 export function buildGoProxy(from, to) {
-  const client = join(from, 'clients/go');
+  for (const client of ['clients/go', 'clients/go/otelfencepost']) addModule(from, join(from, client), to);
+}
+
+/**
+ * @param {string} from a copy of the sources
+ * @param {string} client the module's folder
+ * @param {string} to the release's folder
+ */
+function addModule(from, client, to) {
   const manifest = readFileSync(join(client, 'go.mod'), 'utf8');
   const name = /^module (\S+)/m.exec(manifest)?.[1];
-  if (name === undefined) throw new Error('clients/go/go.mod names no module.');
+  if (name === undefined) throw new Error(`${client}/go.mod names no module.`);
 
   // These are the files that the go tool takes from a repository: no nested module, but the root's licence.
   const all = filesIn(client);

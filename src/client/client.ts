@@ -4,6 +4,7 @@ import { MAX_PAGE_SIZE } from '../base/limits.js';
 import { ClosedError, type FencepostError, UnexpectedAnswerError } from './errors.js';
 import { group } from './group/group.js';
 import { type GroupOptions, groupSettings, type ShardWork } from './group/options.js';
+import { inCallerContext } from './group/worker.js';
 import { elect, type ElectOptions } from './lease/elect.js';
 import { Holdings } from './lease/holdings.js';
 import type { Lease } from './lease/lease.js';
@@ -196,8 +197,9 @@ export class Client implements AsyncDisposable {
    * closed, and on any other {@link FencepostError} that is not retryable. No lease is held once the promise settles.
    */
   async group(name: string, options: GroupOptions, work: ShardWork): Promise<void> {
-    const { callTimeoutMs, logger } = this.#settings;
-    const ports = { client: this, runtime: this.#runtime, transport: this.#transport, closed: this.#closed.signal };
+    const { callTimeoutMs, logger, listener } = this.#settings;
+    const client = listener === undefined ? this : inCallerContext(this);
+    const ports = { client, runtime: this.#runtime, transport: this.#transport, closed: this.#closed.signal };
     await group({ ...ports, callTimeoutMs, logger }, groupSettings(name, options, work));
   }
 

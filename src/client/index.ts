@@ -64,7 +64,7 @@ export {
   UnreachableError,
 } from './errors.js';
 export type { ErrorDetails } from './errors.js';
-export type { Lease } from './lease/lease.js';
+export type { Lease, LeaseListener, ListenerEvent } from './lease/types.js';
 export type { MembersChange, MembersProgress } from './members.js';
 export type { MemberInfo, NodeInfo, NodeStatus } from './node-status.js';
 export type { Observation } from './watch/observe.js';

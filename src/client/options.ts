@@ -28,6 +28,7 @@ import { type Revision, ZERO_REVISION } from '../base/revision.js';
 import { utf8Length } from '../base/utf8.js';
 import { InvalidOptionsError } from './errors.js';
 import type { Logger } from './lease/events.js';
+import type { LeaseListener } from './lease/types.js';
 import { type BearerOptions, bearerProblems } from './rpc/bearer-source.js';
 import { tlsFileProblems, type TlsOptions } from './rpc/tls-files.js';
 
@@ -43,6 +44,8 @@ export interface ConnectOptions extends BearerOptions {
   readonly endpoints?: readonly string[] | string | undefined;
   /** Gets a line when a lease is acquired, in jeopardy, lost or released. Default: a loss is a process warning. */
   readonly logger?: Logger | undefined;
+  /** Gets the waits, grants, losses and releases, and the rejections of this client's leases at a fence. Default: none. */
+  readonly listener?: LeaseListener | undefined;
   /** The holder name that operators see on this client's leases, 1 to 255 bytes. Default: `<host name>/pid-<pid>`. */
   readonly holder?: string;
   /**
@@ -126,6 +129,7 @@ export interface ClientSettings {
   readonly holder: string;
   readonly callTimeoutMs: number;
   readonly logger?: Logger | undefined;
+  readonly listener?: LeaseListener | undefined;
 }
 
 /** Validated {@link AcquireOptions} with defaults applied. */
@@ -166,6 +170,7 @@ export function clientSettings(options: ConnectOptions): ClientSettings {
     bearerToken,
     bearerTokenFile,
     logger,
+    listener,
     ...others
   } = options;
   const problems = unknownOptionProblems(others);
@@ -192,10 +197,12 @@ export function clientSettings(options: ConnectOptions): ClientSettings {
     problems.push(`transport must be ${TRANSPORTS.join(' or ')}, not ${show(transport)}`);
   if (tls !== undefined) problems.push(...tlsOptionProblems(tls));
   if (logger !== undefined && !isLogger(logger)) problems.push('logger must have the methods debug and warn');
+  if (listener !== undefined && !isListener(listener))
+    problems.push('listener must be an object with the method onEvent');
   const plaintext = tls === undefined && Array.isArray(endpoints) ? endpoints : [];
   problems.push(...bearerProblems({ bearerToken, bearerTokenFile }, plaintext));
   throwIfInvalid('connect', problems);
-  return { endpoints: [...(endpoints as readonly string[])], holder, callTimeoutMs, logger };
+  return { endpoints: [...(endpoints as readonly string[])], holder, callTimeoutMs, logger, listener };
 }
 
 const ACQUIRE_OPTIONS: Readonly<Record<keyof AcquireOptions, true>> = {
@@ -376,6 +383,11 @@ export function isSignal(value: unknown): boolean {
   if (value === undefined) return true;
   const { aborted, addEventListener } = (value ?? {}) as Partial<AbortSignal>;
   return typeof aborted === 'boolean' && typeof addEventListener === 'function';
+}
+
+function isListener(value: unknown): boolean {
+  const { onEvent } = (value ?? {}) as Readonly<Record<string, unknown>>;
+  return typeof onEvent === 'function';
 }
 
 function isLogger(value: unknown): boolean {

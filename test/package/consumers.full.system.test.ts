@@ -15,7 +15,7 @@ const NODES = NAMED.length === 0 ? [process.execPath] : NAMED.map(([, folder = '
 
 /** The modules that need no optional peer dependency. */
 const MODULES = Object.entries((JSON.parse(readFileSync('package.json', 'utf8')) as { exports: object }).exports)
-  .filter(([path, target]) => typeof target === 'object' && path !== './testcontainers')
+  .filter(([path, target]) => typeof target === 'object' && !['./opentelemetry', './testcontainers'].includes(path))
   .map(([path]) => join('fencepost', path));
 const IMPORTS = `${MODULES.map((name, at) => `import * as m${at} from '${name}';`).join('\n')}
   const imported = { ${MODULES.map((name, at) => `'${name}': m${at}`).join()} };`;

@@ -148,6 +148,13 @@ describe('npm run release', () => {
     expect(await failedRelease('other', variables)).toMatch(/`mvn .* failed/);
   });
 
+  it("serves Go's OpenTelemetry adapter as a module of its own", async () => {
+    const files = (path: string) =>
+      output('python3', '-m', 'zipfile', '--list', `release/go/fencepost.invalid/${path}/@v/v${VERSION}.zip`);
+    expect(await files('fencepost/otelfencepost')).toContain(`otelfencepost@v${VERSION}/listener.go`);
+    expect(await files('fencepost')).not.toContain('otelfencepost');
+  });
+
   it('includes the internal packages that the Go client imports', async () => {
     expect(await output('ls', 'node_modules/fencepost/clients/go/internal')).toMatch(
       /^fences\ngenerated\nprotobuf\nwebsocket\n?$/,

@@ -51,14 +51,13 @@ func (g *Guard) Fenced(ctx context.Context, lease Lease, commands ...Command) ([
 	if err != nil {
 		return nil, err
 	}
-	info := lease.Info()
-	value, err := g.fenced(ctx, info, work{source: commandScript, arguments: arguments, isEmpty: len(commands) == 0})
+	value, err := g.fenced(ctx, lease, work{source: commandScript, arguments: arguments, isEmpty: len(commands) == 0})
 	if err != nil {
 		return nil, err
 	}
 	replies, _ := item(value, 0).([]any)
 	if failure := item(value, 1); failure != nil {
-		return nil, explained(info, &CommandError{Replies: replies, Message: text(failure)})
+		return nil, explained(lease.Info(), &CommandError{Replies: replies, Message: text(failure)})
 	}
 	return replies, nil
 }
@@ -70,10 +69,18 @@ func (g *Guard) FencedScript(ctx context.Context, lease Lease, lua string, keys 
 	if err != nil {
 		return nil, err
 	}
-	return g.fenced(ctx, lease.Info(), work{source: guarded(lua), keys: keys, arguments: encoded})
+	return g.fenced(ctx, lease, work{source: guarded(lua), keys: keys, arguments: encoded})
 }
 
-func (g *Guard) fenced(ctx context.Context, lease fencepost.LeaseInfo, w work) (any, error) {
+func (g *Guard) fenced(ctx context.Context, lease Lease, w work) (any, error) {
+	value, err := g.apply(ctx, lease.Info(), w)
+	if rejected, ok := err.(*RejectedError); ok {
+		fences.ReportRejection(ctx, lease, rejected.Reason)
+	}
+	return value, err
+}
+
+func (g *Guard) apply(ctx context.Context, lease fencepost.LeaseInfo, w work) (any, error) {
 	if lease.Domain == "" || lease.Token < 1 || !strings.Contains(lease.Issuer, ":") {
 		return nil, errors.New("redisfence: the lease needs a Domain, a positive Token and an Issuer such as fencepost:prod")
 	}

@@ -46,6 +46,10 @@ func (g *GuardOf[Tx]) call(ctx context.Context, kind callKind, lease Lease, work
 	c := call[Tx]{request, g.dialect, work}
 	for attempt := 1; ; attempt++ {
 		worked, err := c.attempt(ctx)
+		// A rejection that the work returns belongs to another call, which has reported it.
+		if rejected, ok := err.(*RejectedError); ok && worked == nil {
+			fences.ReportRejection(ctx, lease, rejected.Reason)
+		}
 		if err == nil || !c.mayRepeat(ctx, err, worked) {
 			return withCause(ctx, err)
 		}

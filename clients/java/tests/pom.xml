@@ -129,6 +129,11 @@
       <artifactId>jackson-annotations</artifactId>
       <version>2.19.2</version>
     </dependency>
+    <dependency>
+      <groupId>io.opentelemetry</groupId>
+      <artifactId>opentelemetry-sdk-testing</artifactId>
+      <version>${opentelemetry.version}</version>
+    </dependency>
   </dependencies>
 
   <build>

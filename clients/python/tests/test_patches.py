@@ -33,7 +33,11 @@ def test_calls_and_renewals_use_real_time(node, fake, year):
 GEVENT = """
 import asyncio, logging, os, sys, threading, gevent.event
 endpoints, domain = sys.argv[1:]
-client, other = fencepost.Client(endpoints), fencepost.Client(endpoints)
+heard = []
+class Listener(fencepost.LeaseListener):
+    def on_event(self, event):
+        heard.append(threading.get_native_id())
+client, other = fencepost.Client(endpoints, listener=Listener()), fencepost.Client(endpoints)
 lease = client.acquire(domain, ttl=6)
 waiter = gevent.spawn(other.acquire, domain, wait=600, ttl=600)
 while client.get(domain).queue_length == 0:
@@ -72,6 +76,7 @@ now = fencepost._clock.now
 fencepost._clock.now = lambda: now() + 600
 assert lost.get(timeout=60) == logged.get(timeout=60) == threading.get_native_id()
 client.close()
+assert set(heard) == {threading.get_native_id()}
 """
 
 

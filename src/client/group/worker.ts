@@ -1,4 +1,5 @@
 /** What the parts of one call of `Client.group` share. */
+import { AsyncResource } from 'node:async_hooks';
 import type { ElectOptions } from '../lease/elect.js';
 import type { Logger } from '../lease/events.js';
 import type { Lease } from '../lease/lease.js';
@@ -26,6 +27,17 @@ export interface GroupPorts {
       lead: (lease: Lease, stop: AbortSignal) => Promise<T>,
     ): Promise<T | undefined>;
     observe(prefix: string, options: { from?: bigint; signal: AbortSignal }): AsyncIterable<Observation>;
+  };
+}
+
+/** Makes each acquire a child of the group's caller in a trace. Otherwise one shard would nest under another. */
+export function inCallerContext(client: GroupPorts['client']): GroupPorts['client'] {
+  const caller = new AsyncResource('FencepostGroup');
+  return {
+    acquire: (domain, options) => caller.runInAsyncScope(() => client.acquire(domain, options)),
+    elect: (name, options, lead) => caller.runInAsyncScope(() => client.elect(name, options, lead)),
+    get: (domain) => client.get(domain),
+    observe: (prefix, options) => client.observe(prefix, options),
   };
 }
 

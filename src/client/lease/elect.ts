@@ -5,7 +5,7 @@ import { FencepostError } from '../errors.js';
 import { type AcquireOptions, warnOfGenerator } from '../options.js';
 import { pause } from '../pause.js';
 import type { Runtime } from '../runtime.js';
-import { beginWork, isSelfReporting, type Lease } from './lease.js';
+import { beginWork, isSelfReporting, type Lease, runUnder } from './lease.js';
 
 /** The options of {@link Client.elect}. There is no `waitMs`, because a candidate waits without a time limit. */
 export interface ElectOptions extends Omit<AcquireOptions, 'waitMs' | 'signal' | 'shared'> {
@@ -108,7 +108,7 @@ async function leadOnce<T>(
   );
   beginWork(lease, 'own');
   try {
-    const value = await lead(lease, stop.signal);
+    const value = await runUnder(lease, () => lead(lease, stop.signal));
     warnOfGenerator('elect', value);
     return lease.state === 'lost' && !quit.aborted ? undefined : { value };
   } catch (error) {

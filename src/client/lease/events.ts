@@ -1,4 +1,4 @@
-/** Reports the events of a client's leases to its logger and on `diagnostics_channel`. */
+/** Reports the events of a client's leases to its listener, to its logger and on `diagnostics_channel`. */
 import { channel } from 'node:diagnostics_channel';
 import type { EndReason } from '../../base/api.js';
 import type { Runtime } from '../runtime.js';
@@ -37,12 +37,13 @@ const EVENTS = {
 export function reportEvent(
   { holder, logger }: { readonly holder: string; readonly logger?: Logger | undefined },
   type: LeaseEvent['type'],
-  { presented: ref, state }: Pick<TrackedLease, 'presented' | 'state'>,
+  tracked: TrackedLease,
 ): void {
+  if (type === 'released' || type === 'lost') reportEnd(tracked);
   const { channel: events, level, text } = EVENTS[type];
   if (logger === undefined && !events.hasSubscribers) return;
-  const cause = state.type === 'lost' ? state.cause : undefined;
-  const reason = cause?.type === 'ended' ? cause.ended.reason : cause?.type;
+  const ref = tracked.presented;
+  const reason = lossReason(tracked.state);
   events.publish({ type, domain: ref.domain, token: BigInt(ref.token), holder, reason } satisfies LeaseEvent);
   try {
     logger?.[level](
@@ -51,6 +52,16 @@ export function reportEvent(
   } catch {
     // A broken logger must not stop the renewal of the other leases.
   }
+}
+
+/** Tells the listener if the lease has ended. */
+export function reportEnd({ reporter, state }: TrackedLease): void {
+  if (state.type === 'released' || state.type === 'lost') reporter?.report(state.type, lossReason(state));
+}
+
+function lossReason(state: TrackedLease['state']): LeaseEvent['reason'] {
+  const cause = state.type === 'lost' ? state.cause : undefined;
+  return cause?.type === 'ended' ? cause.ended.reason : cause?.type;
 }
 
 /** The logger of a command that reports the fate of its leases in its own words. */

@@ -14,6 +14,7 @@ import { reportEvent, warn } from './events.js';
 import { FirstHeader } from './first-header.js';
 import { holdLease, type Lease, type LeasePorts, noteEndBeforeRelease } from './lease.js';
 import { type TrackedLease, Renewer, type RenewReply } from './renewer.js';
+import { Reporter } from './reporter.js';
 
 type Retrying = (error: FencepostError) => void;
 
@@ -127,12 +128,19 @@ export class Holdings {
     if (this.#closing) throw new ClosedError('The client was closed.', { outcome: 'not-done' });
     const abort = new LazyAbort();
     const unfollow = follow(settings.signal, abort);
+    const { listener } = this.#settings;
+    const reporter = listener && new Reporter({ listener, clocks: this.#runtime.clocks, warn: this.warn }, domain);
     const work = acquire(this.#acquirePorts, { settings, abort, retrying });
     const entry = this.#acquiring.add({ abort, work });
+    let outcome: Awaited<typeof work> | undefined;
     try {
-      const outcome = await work;
-      if (outcome.type === 'notGranted') return rejected(outcome);
+      outcome = await work;
+      if (outcome.type === 'notGranted') {
+        reporter?.report('not_acquired', outcome.reason);
+        return rejected(outcome);
+      }
       const lease = holdLease(this.#leasePorts, outcome, settings.coolDownMs);
+      reporter?.acquired(lease);
       if (!abort.aborted) return lease;
       // The signal aborted just as the grant arrived.
       this.#acquirePorts.background(lease.release());
@@ -140,6 +148,7 @@ export class Holdings {
     } finally {
       entry.remove();
       unfollow();
+      if (outcome === undefined) reporter?.report('not_acquired', abort.aborted ? 'cancelled' : 'error');
     }
   }
 
@@ -180,6 +189,7 @@ export class Holdings {
     noteEndBeforeRelease(tracked, ended);
     // An expiry is no loss here, because the work ended before the safe deadline.
     if (tracked.state.type !== 'released' || ended.reason !== 'force_released') return;
+    tracked.reporter?.report('lost_before_release', ended.reason);
     const { domain, token } = tracked.presented;
     this.warn(new LeaseLostError(domain, BigInt(token), endInfo(ended)).message);
   }

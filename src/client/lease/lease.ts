@@ -4,57 +4,14 @@ import { clusterIssuer } from '../../base/issuer.js';
 import { serializable } from '../../base/json.js';
 import { ClosedError, type FencepostError, LeaseLostError } from '../errors.js';
 import { LazyAbort } from '../lazy-abort.js';
-import { endInfo, type LeaseInfo } from '../views.js';
+import { endInfo } from '../views.js';
 import type { Granted } from './acquire.js';
+import { reportEnd } from './events.js';
 import type { TrackedLease, Renewer } from './renewer.js';
 import type { LossCause } from './state.js';
+import type { Lease } from './types.js';
 
-/**
- * A lease that this client acquired. The client renews it in the background until it is released or lost. A lost lease
- * stays lost: to continue, acquire a new lease, which has a new token.
- *
- * Send `token` with every protected operation, and let a guard at the resource check it. `state`, `isHeld` and `signal`
- * only avoid wasted work, because the process may be paused right after it checks them.
- */
-export interface Lease extends LeaseInfo, AsyncDisposable {
-  /** The name of the cluster that granted the lease. */
-  readonly cluster: string;
-  /** The source of the token as guards store it: `fencepost:` followed by {@link cluster}. Pass it to SQL functions. */
-  readonly issuer: string;
-  /** The incarnation of that cluster: 32 hex digits, new at each bootstrap. */
-  readonly incarnation: string;
-  /**
-   * Aborts with a {@link LeaseLostError} when the lease is lost, or when the client is closed during the work of
-   * `withLease` or `withLeases`. It does not abort on `release`. After a process pause the signal may fire late, so
-   * call {@link isHeld} before each action that no guard checks.
-   */
-  readonly signal: AbortSignal;
-  /**
-   * The current state. Each access reads the clocks.
-   *
-   * - `held`: the safe deadline has not passed.
-   * - `jeopardy`: the clocks disagree, or the process was paused, by more than a third of the TTL. Suspend the work
-   *   until the next renewal or the safe deadline decides.
-   * - `lost`: the safe deadline passed, or the cluster reported that the lease ended. This state is final.
-   * - `released`: the holder released the lease. This state is final.
-   */
-  readonly state: 'held' | 'jeopardy' | 'lost' | 'released';
-  /** Reads the clocks and returns true if the state is `held`. */
-  isHeld(): boolean;
-  /**
-   * Reads the clocks and returns the milliseconds until the safe deadline, assuming no further renewal. Returns 0 if
-   * the lease is lost or released. The value is not reliable in `jeopardy`.
-   */
-  leftMs(): number;
-  /**
-   * Ends the lease, so that the next waiter gets the domain at once. Call it only after the work has finished. It has
-   * no effect on a lease that is already released or lost.
-   *
-   * Never rejects, and takes at most `callTimeoutMs`. If no node is reachable in that time, the client keeps trying in
-   * the background for up to one TTL, after which the lease has expired anyway.
-   */
-  release(): Promise<void>;
-}
+export type { Lease };
 
 /** The dependencies of a lease handle. */
 export interface LeasePorts {
@@ -168,6 +125,20 @@ export function beginWork(lease: Lease, stopSignal: 'lease' | 'own'): void {
   tracked.work = { stop };
   // The close may have come between the grant and this call.
   if (tracked.state.type === 'released') stop();
+}
+
+/** Sends the later events of `lease` to `reporter`. */
+export function attachReporter(lease: Lease, reporter: NonNullable<TrackedLease['reporter']>): void {
+  const { tracked } = sourcesOf(lease);
+  tracked.reporter = reporter;
+  // The code that heard of the grant may already have ended the lease.
+  reportEnd(tracked);
+}
+
+/** Calls `work` in the context that the client's listener chooses for `lease`. */
+export function runUnder<T>(lease: Lease | undefined, work: () => Promise<T> | T): Promise<T> | T {
+  const reporter = lease !== undefined && SOURCES in lease ? sourcesOf(lease).tracked.reporter : undefined;
+  return reporter === undefined ? work() : reporter.aroundWork(work);
 }
 
 /** Throws the reason of the lease's signal if it has aborted, without creating that signal. */

@@ -44,6 +44,11 @@ export interface TrackedLease {
   work?: { readonly stop: () => void; end?: () => Promise<void> };
   /** Whether the holder reports a loss itself, so that the default warnings would be duplicates. */
   selfReporting?: boolean;
+  /** Set if the client has a listener. */
+  reporter?: {
+    report(type: 'released' | 'lost' | 'lost_before_release', reason?: string): void;
+    aroundWork<T>(work: () => Promise<T> | T): Promise<T>;
+  };
   state: HandleState;
   /** When to renew next, on the monotonic clock. */
   dueAtMs: number;

@@ -1,7 +1,7 @@
 /** Acquires several domains, all or none, and runs work under the leases. */
 import { follow } from '../abort.js';
 import { type AcquireOptions, acquireSettings, warnOfGenerator, requireObject, throwIfInvalid } from '../options.js';
-import { beginWork, type Lease, lossBeforeRelease, throwIfStopped } from './lease.js';
+import { beginWork, type Lease, lossBeforeRelease, runUnder, throwIfStopped } from './lease.js';
 
 /** The options of {@link Client.withLease}. */
 export interface WithLeaseOptions extends AcquireOptions {
@@ -83,7 +83,7 @@ export async function runAndRelease<T>(
   let wereHeld: readonly boolean[];
   for (const lease of leases) beginWork(lease, 'lease');
   try {
-    result = await work();
+    result = await runUnder(leases[0], work);
     warnOfGenerator(method, result);
     wereHeld = throwIfLost ? leases.map((lease) => lease.isHeld()) : [];
   } finally {

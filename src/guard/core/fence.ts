@@ -1,6 +1,7 @@
 /** Lease validation and the token comparison for guards that compare in this process. All functions are pure. */
 import { leasedDomainProblem } from '../../base/domain.js';
 import { clusterIssuer, fullIssuer, isClusterIssuer } from '../../base/issuer.js';
+import { rejectionHookOf, withRejectionHook } from '../../base/rejection-hook.js';
 import { serializable } from '../../base/json.js';
 import { checkReached, type Reached, UNKNOWN } from './moved-back.js';
 import type { FencedLease, LeaseInput, Rejected, Stale } from './types.js';
@@ -220,5 +221,5 @@ export function copyLease(lease: LeaseInput): FencedLease {
   // The issuer of a Fencepost lease follows from its cluster, so the copy omits it.
   const implied = issuer === undefined || (typeof issuer === 'string' && isClusterIssuer(issuer));
   const copy = implied ? { domain, token, cluster, incarnation } : { domain, token, cluster, incarnation, issuer };
-  return lease.shared === true ? { ...copy, shared: true } : copy;
+  return withRejectionHook(lease.shared === true ? { ...copy, shared: true } : copy, rejectionHookOf(lease));
 }

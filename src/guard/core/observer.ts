@@ -1,7 +1,8 @@
 /** Reports the outcomes of guarded operations to the application. */
 import { errorMessage } from '../../base/error-message.js';
 import { serializable } from '../../base/json.js';
-import type { FencedLease, Outcome } from './types.js';
+import { rejectionHookOf } from '../../base/rejection-hook.js';
+import type { FencedLease, LeaseInput, Outcome } from './types.js';
 
 /** A guarded operation that has ended with an outcome. */
 export interface GuardEvent {
@@ -29,7 +30,7 @@ export type Observe = <O extends Outcome<unknown>>(leases: readonly FencedLease[
 
 /** Returns the function through which a guard returns its outcomes. Throws a TypeError for an invalid `observer`. */
 export function observerOf({ observer }: ObserverOptions): Observe {
-  if (observer === undefined) return (_leases, outcome) => outcome;
+  if (observer === undefined) return reportIfRejected;
   if (typeof observer !== 'function') throw new TypeError(`observer must be a function, not ${typeof observer}`);
   const notify = async (event: GuardEvent): Promise<void> => {
     await observer(event);
@@ -39,8 +40,18 @@ export function observerOf({ observer }: ObserverOptions): Observe {
     notify(eventOf(leases, outcome)).catch((error: unknown) => {
       process.emitWarning(`the observer of a Fencepost guard failed: ${errorMessage(error)}`);
     });
-    return outcome;
+    return reportIfRejected(leases, outcome);
   };
+}
+
+/** Reports a stale or rejected operation once, through the first lease that has a listener. Returns `outcome`. */
+export function reportIfRejected<O extends Outcome<unknown>>(
+  leases: LeaseInput | readonly LeaseInput[],
+  outcome: O,
+): O {
+  if (outcome.status === 'stale' || outcome.status === 'rejected')
+    [leases].flat().map(rejectionHookOf).find(Boolean)?.(outcome.status === 'stale' ? 'stale' : outcome.reason);
+  return outcome;
 }
 
 /** Builds the event from copies, so that the observer cannot change the caller's outcome. */

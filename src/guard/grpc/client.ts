@@ -1,5 +1,6 @@
 /** The client side: sends leases with calls and converts call statuses to outcomes. */
 import { InterceptingCall, type Interceptor, type Metadata, type ServiceError, type StatusObject } from '@grpc/grpc-js';
+import { reportIfRejected } from '../core/observer.js';
 import type { LeaseInput, Outcome } from '../core/types.js';
 import { EARLIER_KEY, fencingMetadata, OUTCOME_KEY, setFencing } from './metadata.js';
 import { outcomeFrom } from './status.js';
@@ -50,7 +51,7 @@ export function fencedCall<T>(
       if (ended?.error != null) {
         const rejection = outcomeFrom(ended.error);
         if (rejection === undefined) reject(ended.error);
-        else resolve(rejection);
+        else resolve(reportIfRejected(leases, rejection));
         return;
       }
       if (trailers.get(OUTCOME_KEY)[0] !== 'applied') {

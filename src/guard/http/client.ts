@@ -1,5 +1,6 @@
 /** The client side: sends leases with requests and converts responses to outcomes. */
 import { brandError } from '../../base/error-brand.js';
+import { reportIfRejected } from '../core/observer.js';
 import type { LeaseInput, Outcome } from '../core/types.js';
 import { fencingHeaders, parseStringList } from './headers.js';
 import { isProblem, type ReceivedRejection, parseRejection } from './problem.js';
@@ -56,7 +57,7 @@ export function fencedFetch(
     // Headers that are copied from another request may hold the issuer of another lease.
     headers.delete('Fencing-Issuer');
     for (const [name, value] of fields) headers.set(name, value);
-    return outcomeOf(await fetch(input, { redirect: 'manual', ...init, headers }));
+    return reportIfRejected(leases, await outcomeOf(await fetch(input, { redirect: 'manual', ...init, headers })));
   };
 }
 

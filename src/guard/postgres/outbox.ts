@@ -196,7 +196,8 @@ export function outboxDispatcher(pool: PostgresPool, options: DispatcherOptions)
   const deliverDue = async (given: LeaseInput, stop = new AbortController().signal): Promise<Outcome<number>> => {
     const lease = copyLease(given);
     if (lease.domain !== domain) throw new TypeError(`the lease must be on ${domain}, not on ${lease.domain}`);
-    return observe([lease], await deliverBatch(lease, stop));
+    // The copy has no listener, so a batch counts as one rejection.
+    return observe([lease], await deliverBatch({ ...lease }, stop));
   };
 
   return {

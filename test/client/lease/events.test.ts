@@ -1,6 +1,6 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
-import { expect, it, onTestFinished } from 'vitest';
-import type { LeaseEvent } from '../../../src/client/index.js';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import type { LeaseEvent, ListenerEvent } from '../../../src/client/index.js';
 import { clientWorld } from '../world.js';
 
 it('publishes and logs each event of a lease once', async () => {
@@ -43,4 +43,48 @@ it('a logger that throws does not affect the lease', async () => {
 
 it('rejects a logger without its methods', () => {
   expect(() => clientWorld({ logger: console.log as never })).toThrow('logger must have the methods debug and warn');
+});
+
+describe('a listener', () => {
+  function listening(react: (event: ListenerEvent) => unknown = () => undefined) {
+    const heard: string[] = [];
+    const onEvent = (event: ListenerEvent) => {
+      heard.push(`${event.type} ${event.reason ?? '-'} ${event.durationMs}`);
+      return react(event);
+    };
+    return { heard, ...clientWorld({ listener: { onEvent } }) };
+  }
+
+  it('gets one end with the length of the hold', async () => {
+    const { client, time, heard } = listening();
+    const lease = await client.acquire('a');
+    time.stall(16_000);
+    expect(lease.state).toBe('lost');
+    await lease.release();
+    expect(heard).toEqual(['acquired - 0', 'lost deadline 16000']);
+  });
+
+  it('gets the end of a lease that it releases at the grant', async () => {
+    const { client, heard } = listening(({ lease }) => lease?.release());
+    await client.acquire('a');
+    expect(heard).toEqual(['acquired - 0', 'released - 0']);
+  });
+
+  it('can neither repeat the work nor hide its error', async () => {
+    const aroundWork = (_: unknown, start: () => void) => {
+      start();
+      start();
+    };
+    const { client } = clientWorld({ listener: { onEvent: () => undefined, aroundWork } });
+    let runs = 0;
+    const work = () => {
+      throw new Error(`run ${++runs}`);
+    };
+    await expect(client.withLease('a', {}, work)).rejects.toThrow('run 1');
+    expect(runs).toBe(1);
+  });
+
+  it('must have onEvent', () => {
+    expect(() => clientWorld({ listener: console.log as never })).toThrow('an object with the method onEvent');
+  });
 });

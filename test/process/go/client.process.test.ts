@@ -10,7 +10,7 @@ import { MARIADB, type MariadbKind, MYSQL } from '../../servers/mariadb.js';
 import { POSTGRES, type PostgresKind } from '../../servers/postgres.js';
 import { executableIn } from '../harness/package.js';
 import { GoServers } from './servers.js';
-import { DRIVER_TESTS, goMissing, goTest, MODULE, run } from './toolchain.js';
+import { DRIVER_TESTS, goMissing, goTest, MODULE, run, TELEMETRY } from './toolchain.js';
 
 const MANY_WAITERS = 'TestClusterQueuesManyWaitersThroughAProxy';
 const EVERY_FAULT = 'TestEveryFault';
@@ -77,11 +77,20 @@ describe('the Go client', () => {
 
   it('passes gofmt and go vet, and requires no other module', async () => {
     expect(
-      await run(['gofmt', '-l', '.', '../../scripts/bench', '../../test/process/drill', import.meta.dirname]),
+      await run([
+        'gofmt',
+        '-l',
+        '.',
+        '../../scripts/bench',
+        '../../test/process/drill',
+        TELEMETRY,
+        import.meta.dirname,
+      ]),
     ).toBe('');
     // Otherwise `go vet` would report its downloads.
     await run(['go', 'list', '-test', '-deps', './...'], DRIVER_TESTS);
     for (const folder of [MODULE, DRIVER_TESTS]) expect(await run(['go', 'vet', '-race', './...'], folder)).toBe('');
+    await run(['go', 'vet', '-race', '.', 'fencepost.invalid/fencepost/otelfencepost'], TELEMETRY);
     expect(await run(['go', 'list', '-m', 'all'])).toBe('fencepost.invalid/fencepost\n');
   });
 

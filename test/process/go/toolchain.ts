@@ -11,6 +11,8 @@ import { ENVIRONMENT } from '../harness/package.js';
 export const MODULE = resolve(import.meta.dirname, '../../../clients/go');
 /** The folder of the module that tests the client with database drivers. It pins their versions. */
 export const DRIVER_TESTS = join(MODULE, 'sqlfence/drivertest');
+/** The folder of the module that tests the OpenTelemetry adapter with the SDK. */
+export const TELEMETRY = resolve(import.meta.dirname, '../conformance/telemetry');
 
 type Variables = Readonly<Record<string, string>>;
 type Temporary = { readonly path: string } & AsyncDisposable;
@@ -89,6 +91,11 @@ export async function buildAdapter(): Promise<Temporary> {
 /** Builds the adapter of docs/testing/guard-conformance.md. `path` is the executable. */
 export async function buildGuardAdapter(): Promise<Temporary> {
   return built((folder) => run([...BUILD, join(folder, 'program'), './adapter'], DRIVER_TESTS));
+}
+
+/** Builds the program of the telemetry scenario. `path` is the executable. */
+export async function buildTelemetryProgram(): Promise<Temporary> {
+  return built((folder) => run([...BUILD, join(folder, 'program'), '.'], TELEMETRY));
 }
 
 /** Builds one `main.go`, which may import the client and `github.com/lib/pq`. `path` is the executable. */

@@ -32,6 +32,7 @@ from ._guard.grant import Grant, from_headers, to_headers
 from ._guard.migrate import migrate, migrate_async
 from ._guard.redis import AsyncRedisFence, RedisFence
 from ._lease import AsyncLease, Lease
+from ._listener import LeaseEvent, LeaseListener
 from ._names import encode_domain, shard_of
 from ._options import AcquireAllOptions, AcquireOptions, GroupOptions, LeaseOptions
 from ._settings import Tls
@@ -66,7 +67,9 @@ __all__ = [
     "GroupOptions",
     "InvalidOptionsError",
     "Lease",
+    "LeaseEvent",
     "LeaseInfo",
+    "LeaseListener",
     "LeaseLostError",
     "LeaseOptions",
     "LeftTransactionError",

@@ -38,7 +38,7 @@ class AsyncClient(BaseClient):
         With `cancel_on_loss`, a loss or a close cancels the block, which ends with `LeaseLostError` or `ClosedError`.
         """
         async with await self.acquire(domain, **options) as lease:
-            with cancelled_on_loss([lease] if cancel_on_loss else []):
+            with self._around_work([lease]), cancelled_on_loss([lease] if cancel_on_loss else []):
                 yield lease
 
     async def acquire(self, domain: str, **options: Unpack[AcquireOptions]) -> AsyncLease:
@@ -65,7 +65,7 @@ class AsyncClient(BaseClient):
         try:
             for lease in leases:
                 lease._begin_work(asyncio.current_task())
-            with cancelled_on_loss(leases if cancel_on_loss else []):
+            with self._around_work(leases), cancelled_on_loss(leases if cancel_on_loss else []):
                 yield leases
         finally:
             await release_all_async(leases)
@@ -91,7 +91,8 @@ class AsyncClient(BaseClient):
             lease = AsyncLease(engine, await engine.run_async(campaign_job(engine, wanted)))
             try:
                 async with lease:
-                    return await self._lead_while_held(lease, lead)
+                    with self._around_work([lease]):
+                        return await self._lead_while_held(lease, lead)
             except (LeaseLostError, StaleTokenError, WorkTimeoutError):
                 lease._raise_if_closed()
                 if not lease._was_deposed():

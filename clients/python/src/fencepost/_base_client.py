@@ -3,11 +3,15 @@
 import atexit
 import weakref
 from collections.abc import Sequence
+from contextlib import AbstractContextManager
 from datetime import timedelta
 
 from ._engine import Engine
 from ._errors import ClosedError
 from ._fork import Process, this_process
+from ._holding import NO_SCOPE
+from ._lease import BaseLease
+from ._listener import LeaseListener, valid_listener
 from ._settings import FilePath, Tls, resolve_settings
 from ._threads import check_server
 
@@ -16,6 +20,9 @@ _open_engines: set[Engine] = set()
 
 
 class BaseClient:
+    # A client that an earlier release has pickled lacks this attribute.
+    _listener: LeaseListener | None = None
+
     def __init__(
         self,
         endpoints: str | Sequence[str] | None = None,
@@ -25,6 +32,7 @@ class BaseClient:
         bearer_token: str | None = None,
         bearer_token_file: FilePath | None = None,
         call_timeout: float | timedelta = 30,
+        listener: LeaseListener | None = None,
     ) -> None:
         """Validates the arguments, or raises `InvalidOptionsError`. The client connects at its first call.
 
@@ -36,8 +44,10 @@ class BaseClient:
             bearer_token: A token from `fencepost token create`, or a JSON Web Token. It needs TLS or loopback.
             bearer_token_file: A file with such a token. The client notices a new token within a second.
             call_timeout: The time limit of one call including its retries, 0.1 to 3 600 seconds.
+            listener: Gets the waits, grants, losses and releases, and the rejections of the leases at a fence.
         """
         self._settings = resolve_settings(endpoints, holder, tls, bearer_token, bearer_token_file, call_timeout)
+        self._listener = valid_listener(listener)
         self._closed = False
         self._engines: dict[Process, Engine] = {}
 
@@ -48,7 +58,7 @@ class BaseClient:
         with process.lock:
             self._raise_if_closed()
             if process not in self._engines:
-                self._engines[process] = engine = Engine(self._settings)
+                self._engines[process] = engine = Engine(self._settings, self._listener)
                 _open_engines.add(engine)
                 engine.closed.listen(lambda: _open_engines.discard(engine))
                 # The program's own exit handlers may still use the client.
@@ -58,6 +68,9 @@ class BaseClient:
     def __getstate__(self) -> dict[str, object]:
         """A copy, such as one for a process pool, starts its own engine."""
         return {**self.__dict__, "_engines": {}}
+
+    def _around_work(self, leases: Sequence[BaseLease]) -> AbstractContextManager[None]:
+        return leases[0]._holding.around_work() if self._listener is not None and leases else NO_SCOPE
 
     def _raise_if_closed(self) -> None:
         if self._closed:

@@ -43,7 +43,7 @@ class Client(BaseClient):
 
         As a decorator, it holds a lease during each call. It rejects async functions and generator functions.
         """
-        with self.acquire(domain, abort=abort, **options) as lease:
+        with self.acquire(domain, abort=abort, **options) as lease, self._around_work([lease]):
             yield lease
 
     def acquire(self, domain: str, *, abort: threading.Event | None = None, **options: Unpack[AcquireOptions]) -> Lease:
@@ -76,7 +76,8 @@ class Client(BaseClient):
         try:
             for lease in leases:
                 lease._begin_work(threading.get_ident())
-            yield leases
+            with self._around_work(leases):
+                yield leases
         finally:
             release_all(leases)
         for lease in leases:
@@ -113,7 +114,7 @@ class Client(BaseClient):
             engine = self._engine()
             lease = Lease(engine, engine.run(campaign_job(engine, wanted), abort))
             try:
-                with lease:
+                with lease, self._around_work([lease]):
                     return run_work(lead, lease)
             except (LeaseLostError, StaleTokenError, WorkTimeoutError):
                 lease._raise_if_closed()

@@ -16,6 +16,7 @@ from . import _clock
 from ._acquire import Acquisition
 from ._errors import AbortedError, ClosedError, FencepostError, InvalidOptionsError, LeaseLostError, UnreachableError
 from ._holding import Holding
+from ._listener import Dispatcher, LeaseListener
 from ._options import LeaseRequest, valid_domain
 from ._renewer import Renewer
 from ._retry import Transport
@@ -60,7 +61,7 @@ class Engine:
     the code under a signal handler holds, or which a fork has copied in its locked state.
     """
 
-    def __init__(self, settings: Settings) -> None:
+    def __init__(self, settings: Settings, listener: LeaseListener | None) -> None:
         self.closed = Latch()
         self.call_timeout = settings.call_timeout
         self._holder = settings.holder or f"{socket.gethostname()[:200]}/pid-{os.getpid()}"
@@ -78,6 +79,7 @@ class Engine:
         self._closing = False
         self._closer: object = None
         self._dropped = False
+        self._dispatcher = None if listener is None else Dispatcher(listener)
         start_thread("fencepost", self._serve)
 
     def run(self, job: Job[T], abort: threading.Event | None = None) -> T:
@@ -209,8 +211,17 @@ class Engine:
     async def hold(self, wanted: LeaseRequest, warn: Warn | None = None) -> Holding:
         """Acquires a lease and starts its renewals. `warn` gets the errors after which the wait continues."""
         skew = _clock.skew()
-        grant = await Acquisition(self.transport, wanted, self._holder, self.call_timeout, self._withdraw, warn).run()
-        holding = Holding(grant.response, grant.sent_at, skew)
+        reporter = self._dispatcher.begin(wanted.domain) if self._dispatcher else None
+        acquisition = Acquisition(self.transport, wanted, self._holder, self.call_timeout, self._withdraw, warn)
+        try:
+            grant = await acquisition.run()
+        except (Exception, asyncio.CancelledError) as error:
+            if reporter:
+                reporter.failed(error)
+            raise
+        holding = Holding(grant.response, grant.sent_at, skew, reporter)
+        if reporter:
+            reporter.acquired(holding.info)
 
         def on_end() -> None:
             if holding.state() == "lost":
@@ -256,6 +267,8 @@ class Engine:
                 if reply.response.ended.reason == pb.END_REASON_FORCE_RELEASED:
                     loss = LeaseLostError(info.domain, info.token, "force_released", reply.response.ended.note)
                     if holding.state() == "released":
+                        if holding.reporter:
+                            holding.reporter.post("lost_before_release", loss.reason)
                         log(logging.WARNING, "%s", loss)
                     return loss
             return None
@@ -346,6 +359,10 @@ class Engine:
         for _ in self._while_cleaning(_CLEANUP_WAIT):
             await self.await_cleanups()
         await _cancel_all(asyncio.all_tasks() - {asyncio.current_task()})
+        if self._dispatcher:
+            # The program may shut its exporters down next.
+            self._dispatcher.stop()
+            await self._dispatcher.stopped.wait_async(_CLEANUP_WAIT)
 
     async def _release_after_work(self, holding: Holding) -> None:
         work = holding.work if holding.closed else None

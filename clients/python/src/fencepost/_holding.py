@@ -1,5 +1,6 @@
 """The state of one granted lease: held, then lost or released. Both APIs share it, and any thread may use it."""
 
+import contextlib
 import logging
 import os
 from collections.abc import Callable
@@ -7,6 +8,7 @@ from typing import Literal
 
 from . import _clock
 from ._errors import FencepostError, LeaseLostError
+from ._listener import Reporter
 from ._threads import Latch, log
 from ._views import lease_info, reason_of, ref_of
 from .v1 import lease_pb2 as pb
@@ -20,6 +22,8 @@ CHECK_INTERVAL = 1.0
 _RELEASED = ("released", "")
 _CLOSED = ("released", "The client was closed.")
 _FORKED = ("forked", "It belongs to the parent process. Acquire a new lease in this one.")
+
+NO_SCOPE = contextlib.nullcontext()
 
 
 class Work:
@@ -40,7 +44,8 @@ class Holding:
     wait for that lock. Each change that threads race for is a single, atomic dict operation instead.
     """
 
-    def __init__(self, grant: pb.AcquireResponse, sent_at: float, skew: float) -> None:
+    def __init__(self, grant: pb.AcquireResponse, sent_at: float, skew: float, reporter: Reporter | None) -> None:
+        self.reporter = reporter
         self.info = lease_info(grant.granted)
         self.ref = ref_of(grant.granted)
         self.cluster: str = grant.header.cluster
@@ -150,6 +155,10 @@ class Holding:
         else:
             self.ended.listen(listener)
 
+    def around_work(self) -> contextlib.AbstractContextManager[None]:
+        """Returns the listener's context for the program's work under this lease."""
+        return self.reporter.around_work() if self.reporter else NO_SCOPE
+
     def _clocks_jumped(self, now: float, skew: float) -> bool:
         paused = now - self._checked_at - CHECK_INTERVAL
         return max(paused, abs(skew - self._skew)) > self.info.ttl / 3
@@ -160,5 +169,9 @@ class Holding:
         if self._outcome.setdefault("end", claim) is not claim:
             return False
         self.ended.set()
+        if self.reporter and (end is _RELEASED or end is _CLOSED):
+            self.reporter.post("released")
+        elif self.reporter:
+            self.reporter.post("lost", end[0])
         log(logging.DEBUG if self.state() == "released" else logging.WARNING, "%s", self.error())
         return True

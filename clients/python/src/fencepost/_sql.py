@@ -10,7 +10,7 @@ from weakref import WeakSet
 from ._errors import FenceRejectedError, InvalidOptionsError, NoTransactionError
 from ._guard.django import from_test_case, is_django
 from ._guard.driver import is_mysql
-from ._guard.grant import Grant, check_lease
+from ._guard.grant import Grant, check_lease, reporting
 from ._guard.joined_session import refresh_entities, warn_of_other_binds
 from ._guard.sql_errors import typed_errors
 from ._guard.sqlalchemy import unscoped
@@ -67,7 +67,7 @@ def fence(connection: Any, lease: BaseLease | Successor | Grant, *, limit: float
     # The transaction of Django's TestCase lasts until the end of the test, which a limit must not cut short.
     if any(map(from_test_case, getattr(connection, "atomic_blocks", ()))):
         values["limit"] = milliseconds(DAY)
-    with typed_errors():
+    with reporting(lease), typed_errors():
         if is_a(connection, "sqlalchemy.orm", "Session"):
             _fence_session(connection, values, nested)
         elif is_a(connection, "sqlalchemy.engine", "Connection"):
@@ -86,7 +86,7 @@ async def fence_async(
     values, nested = _values(lease, limit), _is_nested(connection)
     if limit is not None:
         _warn_if_unlimited(connection)
-    with typed_errors():
+    with reporting(lease), typed_errors():
         if is_a(connection, "sqlalchemy.ext.asyncio", "AsyncSession"):
             await connection.run_sync(_fence_session, values, nested)
         elif is_a(connection, "sqlalchemy.ext.asyncio", "AsyncConnection"):

@@ -93,9 +93,13 @@ class ThreadRunner(_Runner[threading.Event]):
         # A signal handler that closes the client blocks this thread. Only a greenlet may set an event of gevent.
         holding.work = work = Work(stop=None if under_gevent() else stop.set)
 
+        def run_in_scope() -> None:
+            with holding.around_work():
+                run_for_effect(self._work, shard, Lease(self.engine, holding), stop)
+
         def run() -> None:
             try:
-                context.run(run_for_effect, self._work, shard, Lease(self.engine, holding), stop)
+                context.run(run_in_scope)
             except BaseException as error:
                 done(error)
             else:
@@ -133,9 +137,11 @@ class TaskRunner(_Runner[asyncio.Task[object]]):
             self._start_leave()
 
     def start_work(self, shard: int, holding: Holding, done: Done) -> None:
-        self._running[holding] = task = start_task(
-            run_for_effect_async(self._work, shard, AsyncLease(self.engine, holding))
-        )
+        async def run_in_scope() -> None:
+            with holding.around_work():
+                await run_for_effect_async(self._work, shard, AsyncLease(self.engine, holding))
+
+        self._running[holding] = task = start_task(run_in_scope())
         holding.work = work = Work(task)
         task.add_done_callback(lambda _: work.ended.set())
         task.add_done_callback(lambda _: done(asyncio.CancelledError() if task.cancelled() else task.exception()))

@@ -22,7 +22,7 @@ from .._options import DAY, DEFAULT_TTL, milliseconds, seconds
 from .committed import CommittedTokens
 from .django import Django
 from .driver import Driver
-from .grant import Grant, Leases, grants_of, listed
+from .grant import Leases, grants_of, listed, reporting
 from .libraries import driver_of
 from .sql_errors import CONTENTION, READ_ONLY, diagnosis, left_transaction, rejection, typed_errors
 from .support import T, run_now
@@ -69,7 +69,7 @@ def fenced(
         raise InvalidOptionsError(f"isolation must be one of {get_args(Isolation)}, not {isolation!r}.")
     ttl = min((each.ttl for each in listed(lease) if isinstance(each, BaseLease)), default=DEFAULT_TTL)
     duration = ttl if limit is None else seconds("limit", limit, 0.1, DAY)
-    return Fenced(db, lambda driver: _Call(driver, grants_of(lease), duration, isolation))
+    return Fenced(db, lambda driver: _Call(driver, lease, duration, isolation))
 
 
 class Fenced(Generic[T]):
@@ -110,9 +110,10 @@ class Fenced(Generic[T]):
 
 
 class _Call:
-    def __init__(self, driver: Driver, grants: list[Grant], limit: float, isolation: Isolation | None) -> None:
+    def __init__(self, driver: Driver, leases: Leases, limit: float, isolation: Isolation | None) -> None:
         self.driver = driver
-        self._grants = grants
+        self._leases = leases
+        self._grants = grants_of(leases)
         self._limit = limit
         self._isolation = isolation
         self._report: dict[str, Any] = {}
@@ -122,7 +123,7 @@ class _Call:
 
     async def enter(self) -> None:
         driver = self.driver
-        with contextlib.ExitStack() as claim:
+        with reporting(self._leases), contextlib.ExitStack() as claim:
             # A Django connection belongs to one thread, and its `on_commit` hooks may start the next call.
             if not isinstance(driver, Django):
                 if _running.setdefault(id(driver.db), self) is not self:

@@ -1,12 +1,15 @@
 """The part of a lease that a guard checks, and its form in HTTP headers."""
 
+import contextlib
 import re
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import KW_ONLY, dataclass
 from typing import Any, Protocol
 
-from .._errors import InvalidOptionsError
+from .._errors import FenceRejectedError, InvalidOptionsError
+from .._holding import NO_SCOPE
 from .._lease import BaseLease
+from .._listener import Reporter
 from .._options import integer, valid_domain
 from .._views import Successor
 
@@ -66,6 +69,23 @@ def check_lease(lease: AnyLease) -> None:
 
 def listed(leases: Leases) -> Sequence[AnyLease]:
     return leases if isinstance(leases, Sequence) else [leases]
+
+
+def reporting(leases: Leases) -> contextlib.AbstractContextManager[None]:
+    """Reports a rejection in the block once, through the first lease that has a listener."""
+    for lease in listed(leases):
+        if isinstance(lease, BaseLease) and (reporter := lease._holding.reporter):
+            return _reporting_to(reporter)
+    return NO_SCOPE
+
+
+@contextlib.contextmanager
+def _reporting_to(reporter: Reporter) -> Iterator[None]:
+    try:
+        yield
+    except FenceRejectedError as error:
+        reporter.rejected(error.reason)
+        raise
 
 
 def grants_of(leases: Leases) -> list[Grant]:

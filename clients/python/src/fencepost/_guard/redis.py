@@ -10,7 +10,7 @@ from typing import Any
 from .._errors import FenceMovedBackError, FenceSetupError, InvalidOptionsError, RedisCommandError, SharedLeaseError
 from .._threads import log
 from .committed import CommittedTokens
-from .grant import Grant, Leases, grants_of
+from .grant import Grant, Leases, grants_of, reporting
 from .sql_errors import rejection
 from .support import is_a, run_now, settled, shipped
 
@@ -98,7 +98,8 @@ class _Guard:
             if (name := _text(command[0]).upper()) in ("FLUSHALL", "FLUSHDB", "SWAPDB"):
                 raise InvalidOptionsError(f"Command {number}, {name}, would delete or move the fences. Leave it out.")
             args += [len(command), *command]
-        replies, *failure = await self._run(grants_of(leases), shipped("redis.lua"), [] if args else None, args)
+        with reporting(leases):
+            replies, *failure = await self._run(grants_of(leases), shipped("redis.lua"), [] if args else None, args)
         if failure:
             reply = _text(failure[0])
             raise SharedLeaseError if _FORBIDDEN_WRITE in reply else RedisCommandError(reply, replies)
@@ -111,7 +112,8 @@ class _Guard:
         _check_values("args", args)
         before, _, after = shipped("redis.lua").split("--[[work]]")
         try:
-            return await self._run(grants_of(leases), f"{before}{lua}\n{after}", keys, args)
+            with reporting(leases):
+                return await self._run(grants_of(leases), f"{before}{lua}\n{after}", keys, args)
         except self._errors.ResponseError as error:
             if _FORBIDDEN_WRITE in str(error):
                 raise SharedLeaseError from error

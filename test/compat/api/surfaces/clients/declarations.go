@@ -16,7 +16,7 @@ import (
 func main() {
 	module := must(os.ReadFile(filepath.Join(os.Args[1], "go.mod")))
 	fmt.Printf("%s\n", regexp.MustCompile(`(?m)^module \S+`).Find(module))
-	for _, folder := range []string{".", "sqlfence", "redisfence", "fenceposttest"} {
+	for _, folder := range []string{".", "sqlfence", "redisfence", "fenceposttest", "otelfencepost"} {
 		for _, path := range must(filepath.Glob(filepath.Join(os.Args[1], folder, "*.go"))) {
 			if !strings.HasSuffix(path, "_test.go") {
 				printFile(must(parser.ParseFile(token.NewFileSet(), path, nil, 0)))

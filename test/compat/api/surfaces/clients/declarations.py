@@ -71,11 +71,11 @@ def package_facts(folder: Path) -> Iterator[str]:
                 definitions[node.name] = node
             elif isinstance(node, ast.Assign):
                 definitions[ast.unparse(node.targets[0])] = node
-    # This module is imported by its own name, so `__all__` does not list it.
-    testing = [node for file in folder.glob("testing.py") for node in ast.parse(file.read_bytes()).body]
-    for node in testing:
-        if isinstance(node, ast.ClassDef) and is_public(node.name):
-            yield from class_facts(f"testing.{node.name}", node, definitions, set())
+    # These modules are imported by their own names, so `__all__` does not list them.
+    for file in [*folder.glob("testing.py"), *folder.glob("opentelemetry.py")]:
+        for node in ast.parse(file.read_bytes()).body:
+            if isinstance(node, ast.ClassDef) and is_public(node.name):
+                yield from class_facts(f"{file.stem}.{node.name}", node, definitions, set())
     for name in exported(definitions):
         yield f"{name} is exported"
         node = definitions[name]

@@ -49,7 +49,7 @@ final class Acquire {
     endsAt = waitEndsAt + Math.min(settings.callTimeoutMs, options.callTimeoutMs);
   }
 
-  Lease run(Renewer renewer) throws InterruptedException {
+  Lease run(Renewer renewer, Reporter reporter) throws InterruptedException {
     requireOneCluster();
     while (true) {
       var request = newRequest();
@@ -57,7 +57,7 @@ final class Acquire {
         var grant = poll(request);
         var confirmedAt = grant == null ? null : confirm(grant);
         if (confirmedAt != null) {
-          var lease = new Lease(grant, confirmedAt, retry.clock, cleanup, settings.callTimeoutMs);
+          var lease = new Lease(grant, confirmedAt, retry.clock, cleanup, settings.callTimeoutMs, reporter);
           renewer.add(lease);
           recorded = false;
           return lease;

@@ -25,6 +25,7 @@ public final class ClientBuilder {
   String bearerToken;
   Path bearerTokenFile;
   long callTimeoutMs = 30_000;
+  LeaseListener listener;
 
   ClientBuilder() {}
 
@@ -103,6 +104,12 @@ public final class ClientBuilder {
   /** Sets the time limit of one call including its retries, from 100 ms to an hour. Default: 30 s. */
   public ClientBuilder callTimeout(Duration timeout) {
     this.callTimeoutMs = Checks.millis("callTimeout", timeout, 100, Checks.HOUR_MS);
+    return this;
+  }
+
+  /** Sets the listener for waits, grants, losses and releases, and for the rejections of the leases at a fence. */
+  public ClientBuilder listener(LeaseListener listener) {
+    this.listener = Objects.requireNonNull(listener);
     return this;
   }
 

@@ -16,7 +16,7 @@ final class Elect {
         "elect allows no wait and no shared lease: a candidate waits without a limit, and leads alone.");
     while (true) {
       try (var lease = campaign(client, domain, options, new Acquire.Listener() {})) {
-        var term = new Task<>(() -> leader.lead(lease));
+        var term = new Task<>(lease.aroundWork(() -> leader.lead(lease)));
         lease.onLost(loss -> depose(term, lease, loss));
         try {
           T value = term.result.get();

@@ -81,11 +81,22 @@ public final class FencepostClient implements AutoCloseable {
     options.validate(domain);
     retry.scope.requireOpen();
     var done = cleanup.begin();
+    var reporter = settings.listener == null ? null : new Reporter(settings.listener, cleanup, domain);
     try {
-      return new Acquire(retry, cleanup, settings, domain, options, listener).run(renewer);
+      var lease = new Acquire(retry, cleanup, settings, domain, options, listener).run(renewer, reporter);
+      if (reporter != null) reporter.acquired(lease);
+      return lease;
+    } catch (InterruptedException | RuntimeException error) {
+      if (reporter != null) reporter.failed(error);
+      throw error;
     } finally {
       done.complete(null);
     }
+  }
+
+  /** Returns the listener's context of the current thread, or null. */
+  Supplier<LeaseListener.Scope> captureContext() {
+    return settings.listener == null ? null : Reporter.orNull(settings.listener::captureContext);
   }
 
   /** Works like {@code acquire}, but returns nothing if the domain is not available. A wrong slot count throws. */

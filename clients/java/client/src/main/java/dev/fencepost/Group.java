@@ -15,6 +15,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /** One worker of a group: its membership and its view of the other members. See docs/group-protocol.md. */
@@ -33,6 +34,8 @@ final class Group implements Acquire.Listener {
   final long periodMs;
   private final String membersPrefix;
   private final String shardsName;
+  /** It is null without a listener. */
+  private final Supplier<LeaseListener.Scope> callerContext;
   private final AtomicReference<String> lastWarning = new AtomicReference<>();
   private final CompletableFuture<Throwable> failure = new CompletableFuture<>();
 
@@ -42,6 +45,7 @@ final class Group implements Acquire.Listener {
     this.name = name;
     this.options = options;
     this.work = Objects.requireNonNull(work);
+    callerContext = client.captureContext();
     membersPrefix = name + "/members/";
     shardsName = name + "/shards";
     leaseOptions = options.lease.withMetadata(Map.of("member", id, "shards", Integer.toString(options.shards)));
@@ -63,9 +67,13 @@ final class Group implements Acquire.Listener {
     }
   }
 
+  private <T> Task<T> inCallerContext(Callable<T> job) {
+    return new Task<>(callerContext == null ? job : Reporter.within(callerContext, job));
+  }
+
   /** Starts a task whose error, unless it is an interrupt, ends the worker. */
   <T> Task<T> spawn(Callable<T> job) {
-    var task = new Task<>(job);
+    var task = inCallerContext(job);
     task.result.whenComplete((value, error) -> {
       if (error != null && !(error instanceof InterruptedException)) failure.complete(error);
     });
@@ -117,7 +125,7 @@ final class Group implements Acquire.Listener {
     var rollCall = new RollCall(this);
     rollCall.call(members.size());
     // The group also works without this task, whose lease an old cluster or a quota may deny.
-    var attending = new Task<>(rollCall::attend);
+    var attending = inCallerContext(rollCall::attend);
     CompletableFuture.delayedExecutor(periodMs, MILLISECONDS, Task.POOL).execute(attending::interrupt);
     var health = new Health(this);
     try {

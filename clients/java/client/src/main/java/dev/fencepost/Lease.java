@@ -8,6 +8,7 @@ import dev.fencepost.v1.LeaseRef;
 import dev.fencepost.v1.ReleaseRequest;
 import java.time.Duration;
 import java.util.Locale;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
@@ -41,6 +42,8 @@ public final class Lease implements AutoCloseable, FencedLease {
   private final Supplier<Clock.Moment> clock;
   private final Cleanup cleanup;
   private final long callTimeoutMs;
+  /** It is null without a listener. */
+  private final Reporter reporter;
   private final CompletableFuture<LeaseLostException> loss = new CompletableFuture<>();
   /** The lock is private, so a user who synchronizes on the lease cannot block the renewer. */
   private final Object lock = new Object();
@@ -55,7 +58,8 @@ public final class Lease implements AutoCloseable, FencedLease {
 
   Lease(
       Retry.Reply<AcquireResponse> reply, Clock.Moment confirmedAt, Supplier<Clock.Moment> clock, Cleanup cleanup,
-      long callTimeoutMs) {
+      long callTimeoutMs, Reporter reporter) {
+    this.reporter = reporter;
     this.confirmedAt = confirmedAt;
     this.clock = clock;
     this.cleanup = cleanup;
@@ -167,12 +171,18 @@ public final class Lease implements AutoCloseable, FencedLease {
     }
   }
 
+  /** Returns work that runs in the listener's context for this lease. */
+  <T> Callable<T> aroundWork(Callable<T> job) {
+    return reporter == null ? job : reporter.aroundWork(job);
+  }
+
   /** Works like {@link #close}, without the wait. */
   CompletableFuture<Void> release() {
     synchronized (lock) {
       update(clock.get());
       if (isAlive()) {
         state = State.RELEASED;
+        report(LeaseEvent.Type.RELEASED, "");
         release = sendRelease();
       }
       if (work != null) work.complete(true);
@@ -218,9 +228,16 @@ public final class Lease implements AutoCloseable, FencedLease {
     synchronized (lock) {
       if (!isAlive()) return;
       state = State.LOST;
+      // A shutdown is no loss for the metrics, although the holder must stop.
+      if (reason.equals("closed")) report(LeaseEvent.Type.RELEASED, "");
+      else report(LeaseEvent.Type.LOST, reason);
       loss.complete(new LeaseLostException(this, reason, detail));
       if (!reason.equals("closed")) Task.warn(loss.join().getMessage(), null);
     }
+  }
+
+  private void report(LeaseEvent.Type type, String reason) {
+    if (reporter != null) reporter.post(type, reason);
   }
 
   private State update(Clock.Moment now) {
@@ -263,6 +280,9 @@ public final class Lease implements AutoCloseable, FencedLease {
     return sent.thenAccept(response -> {
       // An expiry is no loss here, because the work ended before the safe deadline.
       if (response != null && response.getEnded().getReason() == EndReason.END_REASON_FORCE_RELEASED) {
+        if (!loss.isDone() || loss.join().reason().equals("closed")) {
+          report(LeaseEvent.Type.LOST_BEFORE_RELEASE, "force_released");
+        }
         Task.warnNow(new LeaseLostException(this, "force_released", response.getEnded().getNote()).getMessage());
       }
     }).completeOnTimeout(null, Math.min(ttlMs, callTimeoutMs), MILLISECONDS);

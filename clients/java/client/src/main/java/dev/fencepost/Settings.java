@@ -35,6 +35,8 @@ final class Settings {
   final List<String> addresses;
   final String holder;
   final long callTimeoutMs;
+  /** It is null without a listener. */
+  final LeaseListener listener;
   private final boolean tls;
   private final Supplier<TrustManager[]> trust;
   private final Supplier<KeyManager[]> keys;
@@ -46,6 +48,7 @@ final class Settings {
     var variables = given.endpoints == null ? environment : Map.<String, String>of();
     holder = Objects.requireNonNullElseGet(given.holder, () -> defaultHolder(environment));
     callTimeoutMs = given.callTimeoutMs;
+    listener = given.listener;
 
     trust = given.trust != null ? given.trust : trustFrom(variables);
     keys = given.keys != null ? given.keys : keysFrom(variables);

@@ -86,13 +86,13 @@ final class Shards {
     held.stream().filter(each -> each.number() == number).findAny().ifPresent(this::stop);
     var earlier = stopped.get(number);
     var stopping = new AtomicBoolean();
-    var task = new Task<>(() -> {
+    var task = new Task<>(lease.aroundWork(() -> {
       if (earlier != null) earlier.get();
       work(number, lease, stopping);
       // Work may close its lease, as try-with-resources does. The shard must then be acquired again.
       if (isReleased(lease) && !stopping.get()) Elect.pause();
       return null;
-    });
+    }));
     var shard = new Shard(number, lease, task, stopping);
     held.add(shard);
     lease.onLost(loss -> onEnded(shard));

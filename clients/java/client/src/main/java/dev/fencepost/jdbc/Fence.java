@@ -4,6 +4,7 @@ import dev.fencepost.FenceMovedBackException;
 import dev.fencepost.FencedLease;
 import dev.fencepost.Grant;
 import dev.fencepost.Lease;
+import dev.fencepost.internal.Rejections;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.time.Duration;
@@ -170,7 +171,10 @@ public final class Fence {
     } catch (SQLException error) {
       forbidWrites(connection, postgres, error);
       String state = String.valueOf(error.getSQLState());
-      if (REJECTIONS.containsKey(state)) throw new FenceRejectedException(REJECTIONS.get(state), error);
+      if (REJECTIONS.containsKey(state)) {
+        Rejections.report(List.of(grant), REJECTIONS.get(state));
+        throw new FenceRejectedException(REJECTIONS.get(state), error);
+      }
       Sql.requireSetUp(error);
       throw error;
     }

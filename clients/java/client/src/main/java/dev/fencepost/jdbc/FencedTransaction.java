@@ -5,6 +5,7 @@ import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import dev.fencepost.FenceMovedBackException;
 import dev.fencepost.internal.CommittedTokens;
 import dev.fencepost.internal.Guards;
+import dev.fencepost.internal.Rejections;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.Map;
@@ -68,6 +69,7 @@ final class FencedTransaction {
     report = Json.fields(Sql.column(connection, sql, call.limitMs, call.json).get(0));
     String status = report.get("status");
     if (!status.equals("ready") && !status.equals("raised")) {
+      Rejections.report(call.grants, status);
       throw new FenceRejectedException(status, report.get("message"));
     }
     String[] fences = report.get("fences").replaceAll("[^\\d,]", "").split(",", -1);

@@ -7,6 +7,7 @@ import dev.fencepost.FencedLease;
 import dev.fencepost.Grant;
 import dev.fencepost.internal.CommittedTokens;
 import dev.fencepost.internal.Guards;
+import dev.fencepost.internal.Rejections;
 import dev.fencepost.jdbc.FenceRejectedException;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
@@ -137,6 +138,7 @@ public final class RedisFence {
 
   private static FenceRejectedException rejection(Grant grant, List<?> reply) {
     String reason = (String) reply.get(5);
+    Rejections.report(List.of(grant), reason);
     String detail = switch (reason) {
       case "stale" -> "is stale: token " + reply.get(2) + " has already been accepted. Stop the work of this lease.";
       case "issuer" -> "is from " + grant.issuer() + ", but its fence belongs to " + reply.get(3)

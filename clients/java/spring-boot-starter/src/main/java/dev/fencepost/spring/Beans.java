@@ -1,8 +1,11 @@
 package dev.fencepost.spring;
 
 import dev.fencepost.FencepostClient;
+import dev.fencepost.LeaseListener;
 import dev.fencepost.LeaseOptions;
+import dev.fencepost.opentelemetry.OpenTelemetryListener;
 import dev.fencepost.shedlock.FencepostLockProvider;
+import io.opentelemetry.api.OpenTelemetry;
 import net.javacrumbs.shedlock.core.LockProvider;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
@@ -32,9 +35,21 @@ final class Beans {
     @Lazy(false)
     @ConditionalOnMissingBean
     FencepostClient fencepostClient(
-        FencepostProperties properties, Environment environment, ObjectProvider<SslBundles> bundles, ShutdownOrder order) {
+        FencepostProperties properties, Environment environment, ObjectProvider<SslBundles> bundles, ShutdownOrder order,
+        ObjectProvider<LeaseListener> listener) {
       FencepostProperties.rejectUnknown(environment);
-      return order.closeLast(properties.connect(bundles));
+      return order.closeLast(properties.connect(bundles, listener.getIfAvailable()));
+    }
+  }
+
+  @Configuration(proxyBeanMethods = false)
+  @ConditionalOnClass(OpenTelemetry.class)
+  static class Telemetry {
+    @Bean
+    @ConditionalOnSingleCandidate(OpenTelemetry.class)
+    @ConditionalOnMissingBean(LeaseListener.class)
+    OpenTelemetryListener fencepostListener(OpenTelemetry openTelemetry) {
+      return new OpenTelemetryListener(openTelemetry);
     }
   }
 

@@ -10,7 +10,10 @@ import org.springframework.core.Ordered;
 @AutoConfiguration
 @AutoConfigureOrder(Ordered.LOWEST_PRECEDENCE)
 @EnableConfigurationProperties(FencepostProperties.class)
-@Import({Beans.Client.class, Beans.Guard.class, Beans.Locks.class, HealthIndicators.Boot3.class, HealthIndicators.Boot4.class})
+@Import({
+  Beans.Client.class, Beans.Telemetry.class, Beans.Guard.class, Beans.Locks.class,
+  HealthIndicators.Boot3.class, HealthIndicators.Boot4.class
+})
 public final class FencepostAutoConfiguration {
   FencepostAutoConfiguration() {}
 }

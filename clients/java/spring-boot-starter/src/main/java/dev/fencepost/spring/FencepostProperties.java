@@ -1,6 +1,7 @@
 package dev.fencepost.spring;
 
 import dev.fencepost.FencepostClient;
+import dev.fencepost.LeaseListener;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -71,12 +72,13 @@ record FencepostProperties(
         .toList();
   }
 
-  FencepostClient connect(ObjectProvider<SslBundles> bundles) {
+  FencepostClient connect(ObjectProvider<SslBundles> bundles, LeaseListener listener) {
     var builder = FencepostClient.builder().endpoints(String.join(",", endpoints));
     if (StringUtils.hasText(holder)) builder.holder(holder);
     if (StringUtils.hasText(bearerToken)) builder.bearerToken(bearerToken);
     if (StringUtils.hasText(bearerTokenFile)) builder.bearerTokenFile(Path.of(bearerTokenFile));
     if (callTimeout != null) builder.callTimeout(callTimeout);
+    if (listener != null) builder.listener(listener);
 
     Assert.isTrue((certFile == null) == (keyFile == null), "Set both fencepost.cert-file and fencepost.key-file.");
     if (caFile != null) builder.caFile(tlsFile("ca-file", caFile));

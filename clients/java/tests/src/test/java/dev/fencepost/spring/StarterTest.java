@@ -6,9 +6,15 @@ import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.fencepost.FencepostClient;
+import dev.fencepost.LeaseListener;
 import dev.fencepost.LeaseOptions;
 import dev.fencepost.junit.FencepostCluster;
 import dev.fencepost.shedlock.FencepostLockProvider;
+import io.opentelemetry.api.OpenTelemetry;
+import io.opentelemetry.sdk.OpenTelemetrySdk;
+import io.opentelemetry.sdk.testing.exporter.InMemorySpanExporter;
+import io.opentelemetry.sdk.trace.SdkTracerProvider;
+import io.opentelemetry.sdk.trace.export.SimpleSpanProcessor;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.Instant;
@@ -74,6 +80,23 @@ final class StarterTest {
         .withBean("ownLocks", LockProvider.class, () -> lock -> Optional.empty())
         .withPropertyValues("management.health.fencepost.enabled=false")
         .run(context -> assertEquals(List.of(), beans(context)));
+  }
+
+  @Test
+  void theClientUsesAListenerBeanOrElseOpenTelemetry() {
+    var spans = InMemorySpanExporter.create();
+    var traced = connected().withBean(OpenTelemetry.class, () -> OpenTelemetrySdk.builder()
+        .setTracerProvider(SdkTracerProvider.builder().addSpanProcessor(SimpleSpanProcessor.create(spans)).build()).build());
+    traced.run(context -> {
+      context.getBean(FencepostClient.class).acquire("traced").close();
+      assertEquals("fencepost.acquire", spans.getFinishedSpanItems().get(0).getName());
+    });
+    List<String> events = new CopyOnWriteArrayList<>();
+    traced.withBean(LeaseListener.class, () -> event -> events.add(event.type() + " " + event.reason()))
+        .run(context -> context.getBean(FencepostClient.class).acquire("heard").abandon("A test."));
+    assertEquals(List.of("ACQUIRED ", "LOST abandoned"), events);
+    app.withClassLoader(new FilteredClassLoader("io.opentelemetry"))
+        .run(context -> assertFalse(context.containsBean("fencepostListener")));
   }
 
   @ParameterizedTest
