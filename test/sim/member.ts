@@ -55,6 +55,8 @@ export class SimMember implements Server {
   corrupted = false;
   /** The process starts with `--form`. Without that flag, a node with an empty disk waits to be added. */
   mayBootstrap: boolean;
+  /** The `requireHold` setting of the next process. */
+  requireHold = false;
   /** The `members` setting of the next process. */
   addresses: readonly MemberAddress[];
   /** The `--floor` of the next process. */
@@ -235,6 +237,7 @@ export class SimMember implements Server {
       form: this.mayBootstrap,
       floor: this.floor,
       holdMs: parameters.holdMs,
+      requireHold: this.requireHold,
       limits: parameters.limits,
       incarnation: hexId(this.streams('incarnations')) as Incarnation,
       genesis: state.store?.loaded.genesis,

@@ -53,6 +53,16 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
     code: 'FORM',
   },
   {
+    name: 'required-hold-ignored',
+    area: 'forming',
+    file: 'src/bootstrap/machine.ts',
+    text: 'options.form && !lacksHold(options)',
+    replacement: 'options.form',
+    rule: 'With requireHold, empty members bootstrap only with a grant freeze.',
+    source: 'docs/operations/deploy.md',
+    code: 'FORM',
+  },
+  {
     name: 'copied-member-stays',
     area: 'raft',
     file: 'src/raft/follower.ts',

@@ -53,6 +53,13 @@ export const OPERATOR_SCENARIOS: readonly Scenario[] = [
       spare.mayBootstrap = true;
       spare.start();
       await stage.wait(TTL_MS);
+      // Without the backup, the node knows no old member. Only the setting tells it that holders may still run.
+      spare.kill(POWER_LOSS);
+      spare.disk.wipe();
+      spare.backup = undefined;
+      spare.requireHold = true;
+      spare.start();
+      await stage.wait(TTL_MS);
     },
   },
   {
