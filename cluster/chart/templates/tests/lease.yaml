@@ -16,7 +16,7 @@ spec:
     - name: lease
       {{- include "fencepost.containerDefaults" . | nindent 6 }}
       {{- include "fencepost.resources" (dict "given" (.Values.test).resources "cpu" "100m" "memory" "128Mi" "limit" "384Mi") | nindent 6 }}
-      args: [run, helm-test/lease, --ttl-ms, '60000', --wait-ms, '90000', '--', node, --print, '"held token " + process.env.FENCEPOST_TOKEN']
+      args: [run, helm-test/lease, --ttl-ms, '60000', --wait-ms, '90000', '--', node, --print, '"held token " + process.env.FENCING_TOKEN']
       env:
         {{- include "fencepost.clientEnv" $client | nindent 8 }}
       volumeMounts:
