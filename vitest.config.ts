@@ -53,6 +53,8 @@ export default defineConfig({
         sequence: { groupOrder: 2 },
         globalSetup: [BUILD, 'test/support/containers.setup.ts'],
       }),
+      // This tier needs a Kubernetes cluster, so it exists only for `npm run test:kubernetes`.
+      ...(process.argv.includes('--project=kubernetes') ? [tier('kubernetes', 1_800_000, { globalSetup: [] })] : []),
     ],
   },
 });

@@ -46,3 +46,27 @@ jobs:
             --volume "$(go env GOROOT):/usr/local/go:ro" \
             --volume "$RUNNER_TEMP/bin/micromamba:/usr/local/bin/micromamba:ro" \
             node:20-bookworm bash -c 'cp -r /checkout /fencepost && PATH=/usr/local/go/bin:$PATH /fencepost/.ci/run $ARGUMENTS'
+
+  kubernetes:
+    name: Real pods
+    if: github.event_name != 'pull_request'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    env:
+      KUBE_TEST_CONFIG: /tmp/kind.kubeconfig
+      KUBE_TEST_CONTEXT: kind-fencepost
+      KUBE_TEST_IMAGE: fencepost:test
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 24
+      - run: npm run image -- --base-image node:24-slim --tag "$KUBE_TEST_IMAGE"
+      # The runner's image has kind, kubectl and Helm.
+      - name: Start kind
+        run: |
+          kind create cluster --name fencepost --config test/deploy/pods/kind.yaml --kubeconfig "$KUBE_TEST_CONFIG" --wait 5m
+          kind load docker-image --name fencepost "$KUBE_TEST_IMAGE"
+      - run: npm run test:kubernetes

@@ -26,8 +26,10 @@ function testFilesIn(folder: string): string[] {
 }
 
 // The full run filters no tags and fails on a skipped test, so it runs every test of these files.
-it('the full run has every test file in exactly one tier', () => {
-  expect(listed.map(({ path }) => path).sort()).toEqual(testFilesIn('test').sort());
+it('the full run has every test file in exactly one tier, except the test of real pods', () => {
+  const pods = 'test/deploy/pods/chart.kubernetes.test.ts';
+  expect([...listed.map(({ path }) => path), pods].sort()).toEqual(testFilesIn('test').sort());
+  expect(readFileSync('.github/workflows/ci.yml', 'utf8')).toContain('npm run test:kubernetes');
 });
 
 it('.ci/run has a part for each slow tier, and the workflow has a job for each part', () => {
