@@ -66,7 +66,10 @@ export class IssuerKeys {
   /** Starts a read if one is due. */
   tick(): void {
     const { regularMs, leastMs } = this.#intervals;
-    if (performance.now() - this.#readAt >= (this.problem === undefined ? regularMs : leastMs)) void this.#read();
+    if (performance.now() - this.#readAt >= (this.problem === undefined ? regularMs : leastMs))
+      this.#read().catch((error: unknown) => {
+        this.#report(errorMessage(error));
+      });
   }
 
   /**
