@@ -250,6 +250,16 @@ describe('keys from an address', () => {
     expect(source.paths).toHaveLength(1);
   });
 
+  it('outlast an edit during the first read after a restart', async () => {
+    const source = await serve();
+    const first = open([source.entry]);
+    await first.ask(await sign({}, {}, STRANGER));
+    source.respond = (response) => response.writeHead(503).end();
+    const { file, ask } = open([source.entry], {}, first.folder);
+    file.issuers.trust([{ ...source.entry, caFile: join(first.folder, 'ca.pem'), audience: 'new' }]);
+    expect(await ask(await sign({ aud: 'new' }))).toBe('allowed');
+  });
+
   it('stay withdrawn through a restart during an outage, even the last one', async () => {
     const source = await serve();
     const first = open([source.entry]);

@@ -43,7 +43,8 @@ export class IssuerKeys {
 
   /** `replaced` is the entry before an edit. Its keys bridge a mistake in that edit. */
   constructor(issuer: Issuer, ports: KeyPorts, replaced?: IssuerKeys) {
-    this.#former = replaced && (replaced.#former ?? replaced.keys);
+    // An entry that has not finished a read has no keys to hand on, and must not hide the saved copy.
+    if (replaced) this.#former = replaced.#former ?? (replaced.#readAt === -Infinity ? undefined : replaced.keys);
     this.issuer = issuer;
     this.#ports = ports;
     this.#intervals = issuer.jwksUrl === undefined ? OF_FILE : OF_ADDRESS;
