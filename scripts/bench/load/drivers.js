@@ -28,6 +28,15 @@ export function nodeDriver(build) {
  * @returns {Driver}
  */
 export function goDriver(recipe, build = root) {
+  const { program, version } = buildGo('load', build);
+  return { command: [program], recipe, version };
+}
+
+/**
+ * Compiles a program of the folder `go`, or throws an error that says what is missing.
+ * @param {'load' | 'delay'} name
+ */
+export function buildGo(name, build = root) {
   const cwd = join(import.meta.dirname, 'go');
   const go = (/** @type {string[]} */ ...args) => {
     const env = { ...process.env, GOWORK: 'off' };
@@ -38,12 +47,12 @@ export function goDriver(recipe, build = root) {
   };
   const client = clientFolder(build, 'clients/go');
   const home = join(root, '.cache/bench', createHash('sha256').update(build).digest('hex').slice(0, 16));
-  const [program, modfile] = [join(home, 'load'), join(home, 'go.mod')];
+  const [program, modfile] = [join(home, name), join(home, 'go.mod')];
   mkdirSync(home, { recursive: true });
   for (const file of ['go.mod', 'go.sum']) copyFileSync(join(cwd, file), join(home, file));
   go('mod', 'edit', `-replace=fencepost.invalid/fencepost=${client}`, modfile);
-  go('build', '-buildvcs=false', '-modfile', modfile, '-o', program);
-  return { command: [program], recipe, version: go('env', 'GOVERSION') };
+  go('build', '-buildvcs=false', '-modfile', modfile, '-o', program, name === 'load' ? '.' : `./${name}`);
+  return { program, version: go('env', 'GOVERSION') };
 }
 
 /**

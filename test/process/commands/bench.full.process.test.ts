@@ -25,7 +25,7 @@ function countRows(output: string, system: string): number {
 // This check compiles the clients of all peers, so it is not in the gate.
 test('the Go driver passes go vet', async (context) => {
   if (goMissing !== undefined) context.skip(goMissing);
-  await expect(run(['go', 'vet', '.'], join(ROOT, 'scripts/bench/load/go'))).resolves.not.toContain('.go:');
+  await expect(run(['go', 'vet', './...'], join(ROOT, 'scripts/bench/load/go'))).resolves.not.toContain('.go:');
 });
 
 test('the benchmark measures each installed system, names the others, and leaves no files', async (context) => {
