@@ -80,6 +80,17 @@ console.log((await restarted.open({ ...lease, token: 1n })).status);`,
     needs: 'postgres',
   },
   {
+    block: 'update seats set buyer',
+    given: `import pg from 'pg';
+import { postgresFence } from 'fencepost/guard/postgres';
+const pool = new pg.Pool();
+const fence = postgresFence(pool);
+await pool.query('create table seats as select 7 as id, null as buyer; create table carts as select 7 as seat');\n`,
+    show: "console.log(sold?.rowCount, (await pool.query('select from carts')).rowCount);",
+    prints: /^1 0$/,
+    needs: 'postgres',
+  },
+  {
     block: 'postgresRows(pool',
     given: "import pg from 'pg';\nconst pool = new pg.Pool();\n",
     show: "console.log(paid.status, (await pool.query('select balance from account')).rows[0].balance);",

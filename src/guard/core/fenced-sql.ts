@@ -11,7 +11,7 @@ import { type Attempt, withRetries } from './retry.js';
 import { codesOf, FenceError } from './sql-errors.js';
 import { DEFAULT_LIMIT_MS, NoRowMatchedError } from './sql.js';
 import { WorkTimeoutError } from './timeout.js';
-import type { LeaseInput, Rejected, Stale } from './types.js';
+import type { FencedLease, LeaseInput, Rejected, Stale } from './types.js';
 
 /** The result of `fencing.start` and `fencing_start`. */
 export interface Report {
@@ -65,6 +65,24 @@ export function fencedSql<Tx>(
 export function checkAwaited(pending: number): void {
   if (pending > 0)
     throw new TypeError('the work ended while a statement was running, and was rolled back. Await every statement');
+}
+
+/** Returns the leases in the form that the server takes. */
+export function leasesJson(leases: readonly FencedLease[]): string {
+  const list = leases.map((lease) => {
+    const { domain, token, incarnation, shared = false } = lease;
+    return { domain, token: String(token), issuer: issuerOf(lease), incarnation, shared };
+  });
+  return JSON.stringify(list);
+}
+
+/** Returns the error for work that was rolled back at its limit. */
+export function limitError(limitMs: number, options?: ErrorOptions): WorkTimeoutError {
+  return new WorkTimeoutError(
+    `the fenced work did not finish within its limit of ${limitMs} ms, and was rolled back. Shorten the work, ` +
+      "or raise the guard's option limitMs, whose default is the lease's TTL",
+    options,
+  );
 }
 
 /** The SQLSTATE of a write in a read-only transaction. */
@@ -137,12 +155,8 @@ class Operation<Tx, T> {
 
   async #body(session: Session<Tx>, progress: Progress<T>): Promise<void> {
     const { leases, reached, remember } = this.#call;
-    const list = leases.map((lease) => {
-      const { domain, token, incarnation, shared = false } = lease;
-      return { domain, token: String(token), issuer: issuerOf(lease), incarnation, shared };
-    });
     const sent = performance.now();
-    const report = await session.start(this.#limitMs, JSON.stringify(list));
+    const report = await session.start(this.#limitMs, leasesJson(leases));
     const { status, fences, message } = report;
     if (status !== 'ready' && status !== 'raised') {
       progress.rejection =
@@ -170,7 +184,7 @@ class Operation<Tx, T> {
       const expire = (): void => {
         // A timer counts from the start of its turn of the event loop, and so can fire early.
         if (performance.now() < deadline) timer = setTimeout(expire, deadline - performance.now());
-        else if (session.cancel(report)) reject(this.#timeout());
+        else if (session.cancel(report)) reject(limitError(this.#limitMs));
       };
       timer = setTimeout(expire, Math.max(deadline - performance.now(), 0));
     });
@@ -178,7 +192,7 @@ class Operation<Tx, T> {
       const working = holding(this.#driver.source, () => this.#work(session.tx));
       const value = finished(this.#work, await Promise.race([working, abandoned]));
       checkExecuted(value);
-      if (performance.now() >= deadline) throw this.#timeout();
+      if (performance.now() >= deadline) throw limitError(this.#limitMs);
       return value;
     } finally {
       clearTimeout(timer);
@@ -189,15 +203,7 @@ class Operation<Tx, T> {
   #explained(cause: unknown): unknown {
     const { deadline } = this.#progress;
     if (deadline === undefined || cause instanceof WorkTimeoutError) return cause;
-    if (performance.now() >= deadline) return this.#timeout({ cause });
+    if (performance.now() >= deadline) return limitError(this.#limitMs, { cause });
     return this.#call.readOnly && codesOf(cause).has(READ_ONLY) ? sharedLeaseError({ cause }) : cause;
-  }
-
-  #timeout(options?: ErrorOptions): WorkTimeoutError {
-    return new WorkTimeoutError(
-      `the fenced work did not finish within its limit of ${this.#limitMs} ms, and was rolled back. Shorten the work, ` +
-        "or raise the guard's option limitMs, whose default is the lease's TTL",
-      options,
-    );
   }
 }

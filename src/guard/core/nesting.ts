@@ -28,7 +28,7 @@ export async function holding<T>(source: object, work: () => PromiseLike<T> | T)
 export function checkNotNested(source: object): void {
   if (runningWork().some((work) => work.source === source))
     throw new TypeError(
-      'fenced was called inside the work of another fenced on the same pool, and would commit separately. Pass tx ' +
+      'write or fenced was called inside the work of another fenced on the same pool, and would commit separately. Pass tx ' +
         'on instead. For several domains, give the outer call an array of leases',
     );
 }

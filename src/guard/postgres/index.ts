@@ -17,8 +17,9 @@
  * @packageDocumentation
  */
 import { checkLease, type Fence, issuerOf, leasesOf, namedIssuer } from '../core/fence.js';
-import { FencedCalls } from '../core/fenced.js';
+import { FencedCalls, valueOf } from '../core/fenced.js';
 import { fencedSql } from '../core/fenced-sql.js';
+import { checkNotNested } from '../core/nesting.js';
 import { observerOf, type ObserverOptions } from '../core/observer.js';
 import { withRetries } from '../core/retry.js';
 import { checkOptions, DEFAULT_LIMIT_MS, storedFence } from '../core/sql.js';
@@ -30,10 +31,13 @@ import { poolDriver } from './fenced.js';
 import {
   checkPool,
   type PostgresPool,
+  type PostgresResult,
+  type PostgresStatement,
   type PostgresWork,
   warnOfLostConnections,
   withSetupAdvice,
 } from './transaction.js';
+import { checkStatements, writeBatch } from './write.js';
 
 export type { TransactionAdapter, TransactionFence, TransactionTenure, TransactionWork } from '../core/adapter.js';
 export type { GuardEvent, ObserverOptions } from '../core/observer.js';
@@ -48,6 +52,7 @@ export type {
   PostgresConnection,
   PostgresPool,
   PostgresResult,
+  PostgresStatement,
   PostgresWork,
 } from './transaction.js';
 export { postgresRows } from './rows.js';
@@ -58,8 +63,8 @@ export type { Applied, FencedLease, LeaseInput, Missing, Outcome, Rejected, Retr
 export interface PostgresFenceOptions extends ObserverOptions {
   /**
    * How long a transaction may block the next holder once it has locked the fence, in milliseconds: an integer from
-   * 100 to 3 600 000. Default: the lease's TTL in `fenced`, and otherwise 3 000.
-   * The work of `fenced` gets all of it. The shares below apply to the other calls.
+   * 100 to 3 600 000. Default: the lease's TTL in `fenced` and `write`, and otherwise 3 000.
+   * The work of these two gets all of it. The shares below apply to the other calls.
    *
    * The server aborts a transaction that takes longer, even if this process is paused. PostgreSQL before 17 cannot
    * limit a whole transaction. There the work, each statement and each idle period are limited to a third of this
@@ -103,6 +108,14 @@ export interface PostgresFence {
    * It also throws if the work ends the transaction, or if the commit fails. Writes may then have been committed.
    */
   fenced<T>(lease: LeaseInput | readonly LeaseInput[], work: PostgresWork<T>): Promise<T>;
+  /**
+   * Commits the statements in one transaction, and returns their results. A row count of 0 does not roll back. With `pg`
+   * the call takes one round trip, once this guard has used the token.
+   *
+   * It has the guarantees and the errors of {@link PostgresFence.fenced}, and throws a TypeError for an invalid
+   * statement. A lost connection, or an error of the driver such as its `query_timeout`, leaves the result unknown.
+   */
+  write(lease: LeaseInput | readonly LeaseInput[], statements: readonly PostgresStatement[]): Promise<PostgresResult[]>;
   /**
    * Starts a tenure by raising the fence to the lease's token. Call it before reading any data. Otherwise the previous
    * holder can still write between your first read and your first write.
@@ -153,6 +166,7 @@ export function postgresFence(pool: PostgresPool, options: PostgresFenceOptions 
   const observe = observerOf(options);
   warnOfLostConnections(pool);
   const calls = new FencedCalls();
+  const fenced = fencedSql(poolDriver(pool, isolation), options, calls);
 
   const run = async <T>(
     given: LeaseInput | readonly LeaseInput[],
@@ -164,7 +178,21 @@ export function postgresFence(pool: PostgresPool, options: PostgresFenceOptions 
   };
 
   return {
-    fenced: fencedSql(poolDriver(pool, isolation), options, calls),
+    fenced,
+    async write(lease, given) {
+      const call = calls.begin(lease);
+      const statements = checkStatements(given);
+      checkNotNested(pool);
+      const settings = { limitMs: options.limitMs ?? call.ttlMs ?? DEFAULT_LIMIT_MS, isolation };
+      const value = await writeBatch(pool, call, settings, statements);
+      if (value !== undefined)
+        return valueOf(call, observe(call.leases, { status: 'applied', value, earlierIncarnation: undefined }));
+      return fenced(lease, async (tx) => {
+        const results: PostgresResult[] = [];
+        for (const { text, values } of statements) results.push(await tx.query(text, values));
+        return results;
+      });
+    },
     run: (lease, work) => run(lease, work),
     open: (lease) => openTenure<PostgresTenure['run']>(lease, (opened, rules) => (work) => run(opened, work, rules)),
     async fence(domain) {

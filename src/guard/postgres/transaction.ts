@@ -15,6 +15,14 @@ export interface PostgresResult {
   readonly command: string;
 }
 
+/** A statement for `write`. */
+export interface PostgresStatement {
+  /** One INSERT, UPDATE, DELETE, MERGE, SELECT or WITH. It may have a semicolon only at its end. */
+  readonly text: string;
+  /** The values of `$1`, `$2` and so on. */
+  readonly values?: readonly unknown[];
+}
+
 /** A connection taken from a pool. The `PoolClient` of `pg` fits. */
 export interface PostgresConnection {
   /** Runs a statement. Without `values`, `text` may hold several statements; the result is then an array. */

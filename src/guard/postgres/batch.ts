@@ -1,0 +1,58 @@
+/** Sends several statements with bound parameters in one round trip. `pg` has no call for that. */
+import { hasMethod } from '../core/has-method.js';
+import type { PostgresConnection, PostgresResult, PostgresStatement } from './transaction.js';
+
+/** The protocol layer of `pg`, which it gives to a custom query. */
+interface Wire {
+  readonly stream: { cork?(): void; uncork?(): void };
+  sync(): void;
+}
+
+interface Query {
+  readonly binary: boolean | undefined;
+  submit(wire: Wire): void;
+  /** Sends the statement in the extended protocol, and then a Sync message. */
+  prepare(wire: Wire): void;
+}
+
+type QueryClass = new (
+  config: PostgresStatement & { readonly binary?: boolean | undefined },
+  callback?: (error: Error | null, results: PostgresResult[]) => void,
+) => Query;
+
+/** Runs two or more statements until one fails. Returns undefined, and sends nothing, if the driver cannot batch. */
+export function sendBatch(
+  connection: PostgresConnection,
+  statements: readonly PostgresStatement[],
+): Promise<PostgresResult[]> | undefined {
+  const Query = queryClassOf(connection);
+  if (Query === undefined) return undefined;
+  return new Promise((resolve, reject) => {
+    const unencodable: (Error | null)[] = [];
+    // This query collects all results, as it would for a string of several statements. Only tracers read its text.
+    const batch = new Query({ text: statements.map(({ text }) => text).join(';\n') }, (error, results) => {
+      const failure = unencodable[0] ?? error;
+      if (failure === null) resolve(results);
+      else reject(failure);
+    });
+    batch.submit = (wire) => {
+      // After an error, the server skips everything up to the next Sync message. So the batch has only one.
+      const unsynced = Object.create(wire, { sync: { value: () => undefined } }) as Wire;
+      wire.stream.cork?.();
+      for (const statement of statements) {
+        new Query({ ...statement, binary: batch.binary }, (error) => unencodable.push(error)).prepare(unsynced);
+        if (unencodable.length > 0) break;
+      }
+      wire.sync();
+      wire.stream.uncork?.();
+    };
+    (connection as unknown as { query(custom: Query): void }).query(batch);
+  });
+}
+
+/** `pg-native` lacks `prepare`. `queryMode` rules out the old versions of `pg` that send a Sync after each result. */
+function queryClassOf(connection: PostgresConnection): QueryClass | undefined {
+  const { Query } = connection.constructor as { Query?: QueryClass };
+  const sample = Query && new Query({ text: '' });
+  return sample && hasMethod(sample, 'prepare') && 'queryMode' in sample ? Query : undefined;
+}

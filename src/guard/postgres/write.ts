@@ -1,0 +1,75 @@
+/** The batch of `write`, as `docs/internals/fenced.md` specifies it. */
+import type { FencedCall } from '../core/fenced.js';
+import { leasesJson, limitError } from '../core/fenced-sql.js';
+import { destroy } from './attempt.js';
+import { sendBatch } from './batch.js';
+import { LOCK_TIMEOUT } from './enter.js';
+import { codeOf, CONTENTION, type PostgresPool, type PostgresResult, type PostgresStatement } from './transaction.js';
+
+const START = "select set_config('fencing.report', fencing.start($1, $2), true)";
+const REQUIRE_READY = `do $$ begin if current_setting('fencing.report')::json->>'status' <> 'ready' then
+  raise sqlstate 'FT009' using message = 'the fence does not match the lease of this batch'; end if; end $$`;
+const REQUIRE_IN_TIME = `do $$ begin
+  if extract(epoch from clock_timestamp()) > nullif(current_setting('fencing.deadline', true), '')::numeric then
+  raise query_canceled using message = 'the fenced batch has passed its limit'; end if; end $$`;
+
+/** After these errors the batch has written nothing, and `fenced` can repeat it or name the reason. */
+const LEFT_TO_FENCED = ['FT009', ...CONTENTION, LOCK_TIMEOUT, '3F000', '42883', '42501'];
+/** The SQLSTATEs of the server's timeouts for a statement, an idle period and a transaction. */
+const TIMEOUTS = ['57014', '25P03', '25P04'];
+
+/** These commands cannot end a transaction block. A nested comment could hide another command, and does not match. */
+const COMMAND = /^(?:\s|--[^\n\r]*[\n\r]|\/\*[^*]*[^*/]\*\/)*(?:insert|update|delete|merge|select|with)\b/i;
+
+/** Returns a copy of the statements. Throws a TypeError for one that could end the transaction. */
+export function checkStatements(statements: unknown): PostgresStatement[] {
+  const shape = 'write takes an array of statements, such as [{ text: "delete from jobs where id = $1", values: [7] }]';
+  if (!Array.isArray(statements)) throw new TypeError(shape);
+  return Array.from(statements, (statement: { text?: unknown; values?: unknown } | undefined, at) => {
+    const { text, values = [] } = statement ?? {};
+    if (typeof text !== 'string' || !Array.isArray(values)) throw new TypeError(shape);
+    if (!COMMAND.test(text) || /;\s*\S/.test(text))
+      throw new TypeError(
+        `statement ${at + 1} must be one INSERT, UPDATE, DELETE, MERGE, SELECT or WITH, with no semicolon inside. ` +
+          'Pass strings as values, and use fenced for other commands',
+      );
+    return { text, values: Array.from<unknown>(values) };
+  });
+}
+
+/** Commits the statements in one round trip. Returns undefined if nothing was written and `fenced` must run them. */
+export async function writeBatch(
+  pool: PostgresPool,
+  { leases, reached, readOnly }: FencedCall,
+  { limitMs, isolation }: { readonly limitMs: number; readonly isolation: string },
+  statements: readonly PostgresStatement[],
+): Promise<PostgresResult[] | undefined> {
+  if (readOnly === true || leases.some((lease) => reached(lease) !== lease.token)) return undefined;
+  const before = [
+    { text: `begin isolation level ${isolation}` },
+    { text: START, values: [limitMs, leasesJson(leases)] },
+    { text: REQUIRE_READY },
+  ];
+  const after = [{ text: REQUIRE_IN_TIME }, { text: 'commit' }];
+  const connection = await pool.connect();
+  const state = { reusable: true };
+  const lost = (): void => {
+    state.reusable = false;
+  };
+  connection.on('error', lost);
+  const sent = performance.now();
+  try {
+    return (await sendBatch(connection, [...before, ...statements, ...after]))?.slice(before.length, -after.length);
+  } catch (cause) {
+    const late = performance.now() - sent >= limitMs;
+    await connection.query('rollback').catch(lost);
+    const code = codeOf(cause) ?? '';
+    if (LEFT_TO_FENCED.includes(code)) return undefined;
+    throw late && TIMEOUTS.includes(code) ? limitError(limitMs, { cause }) : cause;
+  } finally {
+    if (state.reusable) {
+      connection.removeListener('error', lost);
+      connection.release(false);
+    } else destroy(connection);
+  }
+}
