@@ -22,6 +22,9 @@ const (
 // The tokens of Fenced and of Open belong to the process, because many programs create a guard for each call.
 var committed, opened fences.Memory
 
+// committedAnywhere has the tokens of Fenced in all databases, because a batch learns its database only after its commit.
+var committedAnywhere fences.Memory
+
 var errRaisedAgain = errors.New("sqlfence: the fence changed again after its raise")
 
 // workOn is the key under which the context of a work holds the context of its transaction.
@@ -34,16 +37,23 @@ type call[Tx any] struct {
 	work    func(context.Context, Tx) error
 }
 
-func (g *GuardOf[Tx]) call(ctx context.Context, kind callKind, lease Lease, work func(context.Context, Tx) error) error {
+func (g *GuardOf[Tx]) newCall(ctx context.Context, kind callKind, lease Lease, work func(context.Context, Tx) error) (call[Tx], error) {
 	request, err := g.request(kind, lease.Info())
 	if err != nil {
-		return err
+		return call[Tx]{}, err
 	}
 	// The inner transaction could wait for the outer one, and would commit even if that one failed.
 	if outer, ok := ctx.Value(workOn{g.dialect.pool()}).(context.Context); ok && outer.Err() == nil && kind == fencedCall {
-		return errNested
+		return call[Tx]{}, errNested
 	}
-	c := call[Tx]{request, g.dialect, work}
+	return call[Tx]{request, g.dialect, work}, nil
+}
+
+func (g *GuardOf[Tx]) call(ctx context.Context, kind callKind, lease Lease, work func(context.Context, Tx) error) error {
+	c, err := g.newCall(ctx, kind, lease, work)
+	if err != nil {
+		return err
+	}
 	for attempt := 1; ; attempt++ {
 		worked, err := c.attempt(ctx)
 		// A rejection that the work returns belongs to another call, which has reported it.
@@ -125,6 +135,7 @@ func (c call[Tx]) remember(open *transaction) {
 	switch c.kind {
 	case fencedCall:
 		committed.Remember(c.store(open), c.lease)
+		committedAnywhere.Remember(nil, c.lease)
 	case openCall:
 		opened.Remember(c.dialect.pool(), c.lease)
 	}
@@ -155,17 +166,21 @@ func (c call[Tx]) runWork(ctx context.Context, cancel context.CancelCauseFunc, t
 	// The server has the same limit. Only the clock of Fenced is sure to start first.
 	late := elapsed >= open.workLimit || err != nil && c.kind != fencedCall && nearLimit(elapsed, open.workLimit)
 	if !timer.Stop() || late {
-		timedOut := fmt.Errorf("%w: it had %v of a Limit of %v; shorten the work, or raise the guard's Limit, whose "+
-			"default is the lease's TTL", ErrWorkTimeout, open.workLimit, c.limit)
-		if err != nil {
-			timedOut = fmt.Errorf("%w; the work returned: %w", timedOut, err)
-		}
-		return timedOut
+		return c.timedOut(open.workLimit, err)
 	}
 	if c.readOnly() && c.dialect.isForbiddenWrite(err) {
 		return fmt.Errorf("sqlfence: %s: %w", fences.SharedLease, err)
 	}
 	return err
+}
+
+func (c call[Tx]) timedOut(workLimit time.Duration, err error) error {
+	timedOut := fmt.Errorf("%w: it had %v of a Limit of %v; shorten the work, or raise the guard's Limit, whose "+
+		"default is the lease's TTL", ErrWorkTimeout, workLimit, c.limit)
+	if err != nil {
+		timedOut = fmt.Errorf("%w; the work returned: %w", timedOut, err)
+	}
+	return timedOut
 }
 
 // nearLimit reports whether the server's timer may have ended the work. The margin shrinks with a short limit, which it

@@ -15,6 +15,8 @@ type dialect[Tx any] interface {
 	// begin starts a transaction, checks and locks the fence, and sets the time limits. The transaction is rolled back
 	// when ctx ends.
 	begin(ctx context.Context, request request) (Tx, *transaction, error)
+	// exec runs a statement of Write, and returns its row count.
+	exec(ctx context.Context, tx Tx, statement Statement) (int64, error)
 	// isContention reports whether the server aborted a transaction that may succeed if it is repeated.
 	isContention(err error) bool
 	isLockTimeout(err error) bool

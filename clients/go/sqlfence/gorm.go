@@ -56,16 +56,21 @@ type gorm[DB gormDB[DB]] struct {
 func (g gorm[DB]) begin(ctx context.Context, r request) (DB, *transaction, error) {
 	// A session has its own copies of the Statement and the Config. GORM's Begin also replaces the field ConnPool.
 	session := g.db.WithContext(ctx)
-	connPool := func(owner string) reflect.Value {
-		return reflect.ValueOf(session).Elem().FieldByName(owner).Elem().FieldByName("ConnPool")
-	}
-	if _, ok := connPool("Statement").Interface().(driver.Tx); ok && r.kind == fencedCall {
+	if _, ok := connPool(session, "Statement").Interface().(driver.Tx); ok && r.kind == fencedCall {
 		return session, nil, errNested
 	}
 	tx, open, err := g.dialect.begin(ctx, r)
 	if err == nil {
-		connPool("Statement").Set(reflect.ValueOf(&gormTx{tx}))
-		connPool("Config").Set(reflect.ValueOf(&gormConfigTx{tx, g.source}))
+		connPool(session, "Statement").Set(reflect.ValueOf(&gormTx{tx}))
+		connPool(session, "Config").Set(reflect.ValueOf(&gormConfigTx{tx, g.source}))
 	}
 	return session, open, err
+}
+
+func (gorm[DB]) exec(ctx context.Context, session DB, statement Statement) (int64, error) {
+	return execSQL(ctx, connPool(session, "Statement").Interface().(*gormTx).Tx, statement)
+}
+
+func connPool(session any, owner string) reflect.Value {
+	return reflect.ValueOf(session).Elem().FieldByName(owner).Elem().FieldByName("ConnPool")
 }

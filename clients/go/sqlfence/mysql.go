@@ -160,3 +160,7 @@ func errorNumber(err error) uint64 {
 	}
 	return 0
 }
+
+func (mysql) exec(ctx context.Context, tx *sql.Tx, statement Statement) (int64, error) {
+	return execSQL(ctx, tx, statement)
+}

@@ -28,8 +28,12 @@ type (
 	}
 )
 
-// idle is PostgreSQL's status of a connection outside a transaction.
-const idle = 'I'
+// These are PostgreSQL's statuses of a connection outside a transaction, and in one that has not failed.
+const idle, inBlock = 'I', 'T'
+
+// PostgreSQL ignores a second BEGIN. The guard would end the outer transaction, whose later writes would then commit
+// without a fence.
+var errInTransaction = errors.New("sqlfence: the connection is already in a transaction: end that first, or give Pgx a pool")
 
 // Pgx returns a guard for a *pgxpool.Pool or a *pgx.Conn of pgx 5, whose work gets a pgx.Tx. The compiler infers the type
 // parameters: sqlfence.Pgx(pool) is a *GuardOf[pgx.Tx].
@@ -37,16 +41,30 @@ const idle = 'I'
 // If the context ends or the work exceeds its time, the guard closes the connection. A pool replaces it. A guard for a
 // *pgx.Conn then stays unusable, and is not safe for concurrent use. It fails while that connection is in a transaction.
 func Pgx[Tx pgxTx[Row, Conn], Options any, Row row, Conn pgxConn[Wire], Wire pgxWire](pool pgxPool[Tx, Options]) *GuardOf[Tx] {
-	begin := func(ctx context.Context, r request) (*postgresSession[Tx], error) {
-		// PostgreSQL ignores a second BEGIN. The guard would end the outer transaction, whose later writes would then
-		// commit without a fence.
+	borrow := borrower[Conn](pool)
+	begin := func(ctx context.Context, r request) (_ *postgresSession[Tx], err error) {
 		if inTransaction[Conn](pool) {
-			return nil, errors.New("sqlfence: the connection is already in a transaction: end that first, or give Pgx a pool")
+			return nil, errInTransaction
 		}
 		var options Options
-		reflect.ValueOf(&options).Elem().FieldByName("IsoLevel").SetString(isolationNames[r.isolation])
-		tx, err := connect(ctx, r, func(ctx context.Context) (Tx, error) { return pool.BeginTx(ctx, options) })
+		fields := reflect.ValueOf(&options).Elem()
+		fields.FieldByName("IsoLevel").SetString(isolationNames[r.isolation])
+		from := borrowedConn{pool, func() {}}
+		var commitChecks func() bool
+		// Older versions of pgx lack this option.
+		if query := fields.FieldByName("CommitQuery"); query.IsValid() && borrow != nil && r.kind == fencedCall {
+			// A pool's own transaction would give its connection away if the work committed.
+			if from, err = borrow(ctx, r); err != nil {
+				return nil, err
+			}
+			query.SetString("select fencing.finish(pg_catalog.pg_current_xact_id()::text); commit")
+			commitChecks = func() bool { return canCommit(from.conn.(Conn).PgConn()) }
+		}
+		tx, err := connect(ctx, r, func(ctx context.Context) (Tx, error) {
+			return from.conn.(pgxPool[Tx, Options]).BeginTx(ctx, options)
+		})
 		if err != nil {
+			from.release()
 			return nil, err
 		}
 		// pgx does not roll back when ctx ends, and no other goroutine may use tx. Work that ignores ctx could therefore
@@ -62,16 +80,17 @@ func Pgx[Tx pgxTx[Row, Conn], Options any, Row row, Conn pgxConn[Wire], Wire pgx
 			defer cancel()
 			// pgx closes the connection if the rollback fails.
 			_ = tx.Rollback(bounded)
+			from.release()
 		}
 		query := func(statement string, arguments ...any) row { return tx.QueryRow(ctx, statement, arguments...) }
 		exec := func(statement string, arguments ...any) error { return query(statement, arguments...).Scan(nil) }
-		return &postgresSession[Tx]{tx, query, exec, commit, release}, nil
+		return &postgresSession[Tx]{tx, query, exec, commit, release, commitChecks}, nil
 	}
 	var source any = new(unpooled)
 	if fmt.Sprintf("%T", pool) == "*pgxpool.Pool" {
 		source = pool
 	}
-	return &GuardOf[Tx]{dialect: postgres[Tx]{source, begin}}
+	return &GuardOf[Tx]{dialect: postgres[Tx]{source, begin, execPgx[Tx], borrow}}
 }
 
 // unpooled stands for a source of transactions that the process must not retain, such as a short-lived connection.
@@ -84,6 +103,11 @@ func inTransaction[Conn pgxConn[Wire], Wire pgxWire](source any) bool {
 	}
 	conn, ok := source.(pgxConn[Wire])
 	return ok && !conn.PgConn().IsClosed() && conn.PgConn().TxStatus() != idle
+}
+
+// canCommit reports whether the connection shows no mistake of the work. pgx would close it after a failed CommitQuery.
+func canCommit(wire pgxWire) bool {
+	return !wire.(interface{ IsBusy() bool }).IsBusy() && wire.TxStatus() == inBlock
 }
 
 // closeWith closes the socket when ctx ends. Once detach has returned, the socket is closed or is safe to reuse.

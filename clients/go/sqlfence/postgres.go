@@ -33,9 +33,9 @@ func Postgres(db *sql.DB) *Guard {
 			return err
 		}
 		// A rollback fails only if the transaction has ended or its connection is broken, which also ends it.
-		return &postgresSession[*sql.Tx]{tx, query, exec, tx.Commit, func() { _ = tx.Rollback() }}, nil
+		return &postgresSession[*sql.Tx]{tx, query, exec, tx.Commit, func() { _ = tx.Rollback() }, nil}, nil
 	}
-	return &Guard{dialect: postgres[*sql.Tx]{db, begin}}
+	return &Guard{dialect: postgres[*sql.Tx]{db, begin, execSQL, nil}}
 }
 
 // withLiterals replaces up to nine parameters by their integers or strings.
@@ -56,12 +56,17 @@ const (
 	divisionByZero         = "22012"
 	readOnlySQLTransaction = "25006"
 	inFailedTransaction    = "25P02"
+	idleTimeout            = "25P03"
+	transactionTimeout     = "25P04"
 	invalidSchema          = "3F000"
 	serializationFailure   = "40001"
 	deadlockDetected       = "40P01"
 	insufficientPrivilege  = "42501"
 	undefinedFunction      = "42883"
 	lockNotAvailable       = "55P03"
+	queryCanceled          = "57014"
+	leftTransaction        = "FT008"
+	fenceNotReady          = "FT009"
 )
 
 // postgresSession is a library's transaction.
@@ -71,11 +76,20 @@ type postgresSession[Tx any] struct {
 	exec    func(statement string, arguments ...any) error
 	commit  func() error
 	release func()
+	// commitChecks reports whether commit can be left to call fencing.finish. It may be nil.
+	commitChecks func() bool
 }
 
 type postgres[Tx any] struct {
 	source       any
 	beginSession func(ctx context.Context, r request) (*postgresSession[Tx], error)
+	execIn       func(context.Context, Tx, Statement) (int64, error)
+	// borrow is nil if the library cannot send a batch.
+	borrow func(context.Context, request) (borrowedConn, error)
+}
+
+func (p postgres[Tx]) exec(ctx context.Context, tx Tx, statement Statement) (int64, error) {
+	return p.execIn(ctx, tx, statement)
 }
 
 func (p postgres[Tx]) pool() any { return p.source }
@@ -145,7 +159,12 @@ func (s *postgresSession[Tx]) start(r request, open *transaction) (id string, er
 
 // finish commits the transaction of start, unless the work has left it.
 func (s *postgresSession[Tx]) finish(id string) error {
-	err := s.exec("select fencing.finish($1)", id)
+	var err error
+	if s.commitChecks == nil || !s.commitChecks() {
+		err = s.exec("select fencing.finish($1)", id)
+	} else if err = s.commit(); sqlState(err) != leftTransaction {
+		return err
+	}
 	if sqlState(err) == inFailedTransaction {
 		return fmt.Errorf("sqlfence: the work ignored an error that aborted its transaction: return every error: %w", err)
 	}

@@ -46,6 +46,9 @@ func TestManual(t *testing.T) {
 		t.Fatal(left, err)
 	}
 	must(sellWithGorm(ctx, db, lease))
+	if counts, err := resetSales(ctx, pool, lease); err != nil || counts[0] != 1 {
+		t.Fatal(counts, err)
+	}
 
 	plain, err := db.DB()
 	must(err)

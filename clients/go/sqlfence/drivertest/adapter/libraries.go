@@ -24,7 +24,9 @@ type operation func(context.Context, command, sqlfence.Lease) (any, error)
 func connect(address string) operation {
 	switch library {
 	case "pgx":
-		return withPgx(address)
+		return withPgx(address, "cache_statement")
+	case "pgx/simple":
+		return withPgx(address, "simple_protocol")
 	case "gorm":
 		return withGorm(address)
 	case "lib/pq", "pgx/stdlib":
@@ -66,8 +68,8 @@ func withSQL(db *sql.DB, newGuard func(*sql.DB) *sqlfence.Guard) operation {
 		})
 }
 
-func withPgx(address string) operation {
-	pool := must(pgxpool.New(context.Background(), address+"?sslmode=disable&pool_max_conns=32"))
+func withPgx(address, mode string) operation {
+	pool := must(pgxpool.New(context.Background(), address+"?sslmode=disable&pool_max_conns=32&default_query_exec_mode="+mode))
 	return runSteps(
 		func() *sqlfence.GuardOf[pgx.Tx] { return sqlfence.Pgx(pool) },
 		func(row *counter) error { return pool.QueryRow(context.Background(), row.query()).Scan(&row.N) },

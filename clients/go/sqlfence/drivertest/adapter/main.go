@@ -20,15 +20,19 @@ import (
 )
 
 type command struct {
-	ID, Target, LimitMs, Preload int64
-	Op, Isolation, URL, Script   string
-	Lease                        map[string]string
-	Acquire                      struct {
+	ID, Target, LimitMs, Preload, Repeat int64
+	Op, Isolation, URL, Script           string
+	Lease                                map[string]string
+	Acquire                              struct {
 		Domain string
 		TTLMs  int64
 		Shared bool
 	}
-	Steps    []step
+	Steps      []step
+	Statements []struct {
+		Text   string
+		Values []any
+	}
 	Commands []redisfence.Command
 	Keys     []string
 	Args     []any
@@ -86,8 +90,10 @@ func (c command) perform(ctx context.Context, response message) error {
 		return err
 	}
 	switch c.Op {
-	case "fenced", "redis":
-		response["value"], err = fenced(ctx, c, lease)
+	case "fenced", "write", "redis":
+		for left := max(c.Repeat, 1); left > 0 && err == nil; left-- {
+			response["value"], err = fenced(ctx, c, lease)
+		}
 	case "headers":
 		header, fields := http.Header{}, message{}
 		err = lease.Info().SetHeaders(header)

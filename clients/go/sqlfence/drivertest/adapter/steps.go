@@ -5,6 +5,9 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"os"
+	"regexp"
+	"strings"
 	"time"
 
 	"fencepost.invalid/fencepost/sqlfence"
@@ -48,10 +51,23 @@ func runSteps[Tx any](newGuard func() *sqlfence.GuardOf[Tx], preload func(*count
 		}
 		guard := newGuard()
 		guard.Limit, guard.Isolation = time.Duration(c.LimitMs)*time.Millisecond, levels[c.Isolation]
+		if c.Op == "write" {
+			return guard.Write(ctx, lease, c.statements()...)
+		}
 		return sqlfence.FencedValue(ctx, guard, lease, func(ctx context.Context, tx Tx) (any, error) {
 			return c.work(wrap(ctx, tx))
 		})
 	}
+}
+
+func (c command) statements() (statements []sqlfence.Statement) {
+	for _, each := range c.Statements {
+		if strings.HasPrefix(os.Getenv("GUARD_URL"), "mysql") {
+			each.Text = regexp.MustCompile(`\$\d`).ReplaceAllString(each.Text, "?")
+		}
+		statements = append(statements, sqlfence.Statement{SQL: each.Text, Args: each.Values})
+	}
+	return statements
 }
 
 func (c command) work(tx handle) (value any, err error) {

@@ -1,0 +1,108 @@
+package sqlfence
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"reflect"
+	"time"
+)
+
+// borrowedConn is a *pgx.Conn that no other goroutine gets before its release.
+type borrowedConn struct {
+	conn    any
+	release func()
+}
+
+// borrower returns nil unless source is one of pgx's own types. A wrapper may prepare each transaction in its BeginTx,
+// which the guard must then not bypass.
+func borrower[Conn pgxConn[Wire], Wire pgxWire](source any) func(context.Context, request) (borrowedConn, error) {
+	type pooled interface {
+		Conn() Conn
+		Release()
+	}
+	switch fmt.Sprintf("%T", source) {
+	case "*pgxpool.Pool":
+		return func(ctx context.Context, r request) (borrowedConn, error) {
+			taken, err := connect(ctx, r, func(ctx context.Context) (pooled, error) {
+				return resultOf[pooled](reflect.ValueOf(source).MethodByName("Acquire"), ctx)
+			})
+			if err != nil {
+				return borrowedConn{}, err
+			}
+			return borrowedConn{taken.Conn(), taken.Release}, nil
+		}
+	case "*pgxpool.Conn", "*pgx.Conn":
+		return func(context.Context, request) (borrowedConn, error) {
+			if inTransaction[Conn](source) {
+				return borrowedConn{}, errInTransaction
+			}
+			if taken, ok := source.(pooled); ok {
+				return borrowedConn{taken.Conn(), func() {}}, nil
+			}
+			return borrowedConn{source, func() {}}, nil
+		}
+	}
+	return nil
+}
+
+// sendBatch returns the row count of each statement. It scans the result of startBatch into database.
+func (b borrowedConn) sendBatch(ctx context.Context, statements []Statement, database *string) (counts []int64, err error) {
+	send := reflect.ValueOf(b.conn).MethodByName("SendBatch")
+	batch := reflect.New(send.Type().In(1).Elem())
+	queue := batch.MethodByName("Queue")
+	for _, statement := range statements {
+		invoke(queue, statement.SQL, statement.Args)
+	}
+	results := invoke(send, ctx, batch.Interface())[0]
+	next := results.MethodByName("Exec")
+	counts = make([]int64, len(statements))
+	for at := 0; at < len(statements) && err == nil; at++ {
+		if statements[at].SQL == startBatch {
+			err = invoke(results.MethodByName("QueryRow"))[0].Interface().(row).Scan(database)
+		} else {
+			counts[at], err = rowCount(next)
+		}
+	}
+	return counts, cmp.Or(err, results.Interface().(interface{ Close() error }).Close())
+}
+
+// rollBack ends the transaction of a failed batch, or else closes the connection.
+func (b borrowedConn) rollBack(ctx context.Context, limit time.Duration) {
+	wire := invoke(reflect.ValueOf(b.conn).MethodByName("PgConn"))[0].Interface().(pgxWire)
+	if wire.IsClosed() || wire.TxStatus() == idle {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	if _, err := execPgx(ctx, b.conn, Statement{SQL: "rollback"}); err != nil {
+		_ = b.conn.(interface{ Close(context.Context) error }).Close(ctx)
+	}
+}
+
+func execPgx[Target any](ctx context.Context, target Target, statement Statement) (int64, error) {
+	return rowCount(reflect.ValueOf(target).MethodByName("Exec"), ctx, statement.SQL, statement.Args)
+}
+
+func rowCount(exec reflect.Value, arguments ...any) (int64, error) {
+	tag, err := resultOf[interface{ RowsAffected() int64 }](exec, arguments...)
+	return tag.RowsAffected(), err
+}
+
+func resultOf[T any](method reflect.Value, arguments ...any) (T, error) {
+	results := invoke(method, arguments...)
+	err, _ := results[1].Interface().(error)
+	return results[0].Interface().(T), err
+}
+
+// invoke calls a method whose signature has types of pgx that the type parameters of Pgx do not name.
+func invoke(method reflect.Value, arguments ...any) []reflect.Value {
+	values := make([]reflect.Value, len(arguments))
+	for at, argument := range arguments {
+		values[at] = reflect.ValueOf(argument)
+	}
+	if method.Type().IsVariadic() {
+		return method.CallSlice(values)
+	}
+	return method.Call(values)
+}

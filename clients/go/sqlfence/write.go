@@ -1,0 +1,129 @@
+package sqlfence
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Statement is one INSERT, UPDATE, DELETE, MERGE, SELECT or WITH for [Guard.Write].
+type Statement struct {
+	// SQL has the driver's placeholders, also under GORM. It may have a semicolon only at its end.
+	SQL string
+	// Args are the values of the placeholders.
+	Args []any
+}
+
+// Write commits the statements in one transaction, and returns their row counts. A count of 0 does not roll back. Write
+// has the guarantees and the errors of [Guard.Fenced]. A lost connection, or the end of ctx, leaves the result unknown.
+//
+// A guard from [Pgx] takes one round trip, once this process has used the token and pgx has prepared the statements.
+// The other guards send the statements in turn.
+func (g *Guard) Write(ctx context.Context, lease Lease, statements ...Statement) ([]int64, error) {
+	return (*GuardOf[*sql.Tx])(g).Write(ctx, lease, statements...)
+}
+
+// Write works like [Guard.Write].
+func (g *GuardOf[Tx]) Write(ctx context.Context, lease Lease, statements ...Statement) ([]int64, error) {
+	statements, err := checkStatements(statements)
+	if err != nil {
+		return nil, err
+	}
+	c, err := g.newCall(ctx, fencedCall, lease, nil)
+	if err != nil {
+		return nil, err
+	}
+	if counts, err := c.writeBatch(ctx, statements); err != errLeftToFenced {
+		return counts, withCause(ctx, err)
+	}
+	return FencedValue(ctx, g, lease, func(ctx context.Context, tx Tx) (counts []int64, err error) {
+		counts = make([]int64, len(statements))
+		for at, statement := range statements {
+			if counts[at], err = g.dialect.exec(ctx, tx, statement); err != nil {
+				return nil, err
+			}
+		}
+		return counts, nil
+	})
+}
+
+// These commands cannot end a transaction block. A nested comment could hide another command, and does not match.
+var command = regexp.MustCompile(`(?i)^(?:\s|--[^\n\r]*[\n\r]|/\*[^*]*[^*/]\*/)*(?:insert|update|delete|merge|select|with)\b`)
+
+func checkStatements(given []Statement) ([]Statement, error) {
+	statements := slices.Clone(given)
+	for at, statement := range given {
+		text := strings.TrimSuffix(strings.TrimSpace(statement.SQL), ";")
+		if !command.MatchString(text) || strings.Contains(text, ";") {
+			return nil, fmt.Errorf("sqlfence: statement %d must be one INSERT, UPDATE, DELETE, MERGE, SELECT or WITH, with no "+
+				"semicolon inside: pass strings as Args, and use Fenced for other commands", at+1)
+		}
+		// pgx's simple protocol joins a batch into one string, in which a final comment would hide the next statement.
+		statements[at].SQL = text + "\n"
+	}
+	return statements, nil
+}
+
+// docs/internals/fenced.md specifies the batch.
+const (
+	startBatch   = "select set_config('fencing.report', fencing.start($1, $2), true)::json->>'database'"
+	requireReady = `do $$ begin if current_setting('fencing.report')::json->>'status' <> 'ready' then
+  raise sqlstate 'FT009' using message = 'the fence does not match the lease of this batch'; end if; end $$`
+	requireInTime = `do $$ begin
+  if extract(epoch from clock_timestamp()) > nullif(current_setting('fencing.deadline', true), '')::numeric then
+  raise query_canceled using message = 'the fenced batch has passed its limit'; end if; end $$`
+)
+
+var errLeftToFenced = errors.New("sqlfence: the batch has written nothing, and Fenced must run its statements")
+
+func (c call[Tx]) writeBatch(ctx context.Context, statements []Statement) ([]int64, error) {
+	p, _ := c.dialect.(postgres[Tx])
+	if p.borrow == nil || c.readOnly() || committedAnywhere.Reached(nil, c.lease) != c.lease.Token {
+		return nil, errLeftToFenced
+	}
+	conn, err := p.borrow(ctx, c.request)
+	if err != nil {
+		return nil, err
+	}
+	defer conn.release()
+	// Asking makes the context of a lease read the clock.
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	begin := "begin"
+	if level := isolationNames[c.isolation]; level != "" {
+		begin += " isolation level " + level
+	}
+	before := []Statement{{SQL: begin}, {startBatch, []any{c.limit.Milliseconds(), c.leases()}}, {SQL: requireReady}}
+	var done transaction
+	sent := time.Now()
+	counts, err := conn.sendBatch(ctx, slices.Concat(before, statements, []Statement{{SQL: requireInTime}, {SQL: "commit"}}), &done.database)
+	if err == nil {
+		c.remember(&done)
+		return counts[len(before):][:len(statements)], nil
+	}
+	late := time.Since(sent) >= c.limit.Truncate(time.Millisecond)
+	conn.rollBack(ctx, c.limit)
+	switch sqlState(err) {
+	case fenceNotReady, serializationFailure, deadlockDetected, lockNotAvailable, invalidSchema, undefinedFunction, insufficientPrivilege:
+		return nil, errLeftToFenced
+	case queryCanceled, idleTimeout, transactionTimeout:
+		if late {
+			return nil, c.timedOut(c.limit, err)
+		}
+	}
+	return nil, err
+}
+
+func execSQL(ctx context.Context, tx *sql.Tx, statement Statement) (int64, error) {
+	result, err := tx.ExecContext(ctx, statement.SQL, statement.Args...)
+	if err != nil {
+		return 0, err
+	}
+	return result.RowsAffected()
+}
