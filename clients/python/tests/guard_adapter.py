@@ -4,6 +4,7 @@ import asyncio
 import contextlib
 import json
 import os
+import re
 import sys
 import threading
 from concurrent.futures import Future
@@ -72,6 +73,20 @@ async def work(db, command):
     return value
 
 
+def statement(text, values=()):
+    uses_asyncpg = URL.startswith("postgres") and "async" in LIBRARY and "psycopg" not in LIBRARY
+    return text if uses_asyncpg else re.sub(r"\$\d", "%s", text), values
+
+
+async def call(db, command):
+    limit = command["limitMs"] / 1000 if "limitMs" in command else None
+    options = {"limit": limit, "isolation": command.get("isolation")}
+    if command["op"] == "write":
+        return await db.write(lease_of(command), [statement(**each) for each in command["statements"]], **options)
+    async with db.fenced(lease_of(command), **options):
+        return await work(db, command)
+
+
 async def on_database(command):
     db = await connect(LIBRARY, command.get("url", URL))
     try:
@@ -81,9 +96,7 @@ async def on_database(command):
         if "preload" in command:
             await db.read(command["preload"])
             await wait(command["id"])
-        limit = command["limitMs"] / 1000 if "limitMs" in command else None
-        async with db.fenced(lease_of(command), limit=limit, isolation=command.get("isolation")):
-            return await work(db, command)
+        return [await call(db, command) for _ in range(command.get("repeat", 1))][-1]
     finally:
         await db.close()
 

@@ -3,6 +3,7 @@
 import contextlib
 import functools
 import inspect
+import os
 from urllib.parse import urlsplit
 
 import fencepost
@@ -24,6 +25,10 @@ class Plain:
         else:
             with fencepost.fenced(self.db, lease, **options):
                 yield
+
+    async def write(self, lease, statements, **options):
+        write = fencepost.write_async if self.asynchronous else fencepost.write
+        return await settled(write(self.db, lease, statements, **options))
 
     async def migrate(self, **options):
         await settled((fencepost.migrate_async if self.asynchronous else fencepost.migrate)(self.db, **options))
@@ -132,8 +137,9 @@ def engine(url, asynchronous):
     scheme, rest = url.split(":", 1)
     if asynchronous:
         driver = "mysql+aiomysql" if scheme == "mysql" else "postgresql+asyncpg"
-        # A pooled connection would outlive its event loop.
-        return sqlalchemy.ext.asyncio.create_async_engine(f"{driver}:{rest}", poolclass=sqlalchemy.NullPool)
+        # A pooled connection would outlive the event loop of a test. The adapter has only one loop.
+        pool = {"pool_size": 32} if "GUARD_LIBRARY" in os.environ else {"poolclass": sqlalchemy.NullPool}
+        return sqlalchemy.ext.asyncio.create_async_engine(f"{driver}:{rest}", **pool)
     driver = "mysql+pymysql" if scheme == "mysql" else "postgresql+psycopg"
     return sqlalchemy.create_engine(f"{driver}:{rest}", pool_size=32)
 

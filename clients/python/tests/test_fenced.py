@@ -95,6 +95,46 @@ async def test_the_connection_is_left_as_it_was(library, url, lease):
             await db.sql(insert(-row, lease))
 
 
+@pytest.mark.parametrize("library", ["psycopg", "psycopg-async"])
+@in_loop
+async def test_a_batch_leaves_the_connection_as_it_was(library, lease, caplog):
+    async with opened(library, POSTGRES) as db:
+        await settled(db.db.set_isolation_level(psycopg.IsolationLevel.REPEATABLE_READ))
+        db.db.prepare_threshold = 0
+        before, row = await db.sql(SETTINGS[POSTGRES]), next(ROWS)
+        sql = "insert into notes select %(id)s where current_setting('transaction_isolation') = 'repeatable read'"
+        note = (sql, {"id": row})
+        await db.write(lease, [])
+        for wrong in ["select 1 / 0", note], [note, ("select %s", [object()])]:
+            with pytest.raises(psycopg.Error, match=r"division by zero|cannot adapt"):
+                await db.write(lease, wrong)
+        assert await db.sql(SETTINGS[POSTGRES]) == before
+        assert await db.write(lease, [note]) == [1]
+        await db.sql(f"insert into notes values ({row})")
+        with pytest.raises(fencepost.OpenTransactionError):
+            await db.write(lease, [note])
+        for wrong in sql, note, [(sql, "text")]:
+            with pytest.raises(fencepost.InvalidOptionsError, match="must be a list"):
+                await db.write(lease, wrong)
+        assert stored(POSTGRES, "notes", row) == 1
+        assert [record for record in caplog.records if record.name == "psycopg"] == []
+
+
+@in_loop
+async def test_a_cancelled_batch_leaves_no_transaction(lease):
+    async with opened("psycopg-async", POSTGRES) as db, opened("asyncpg", POSTGRES) as other:
+        row, sleep = next(ROWS), "select pg_sleep(601)"
+        await db.write(lease, [])
+        writing = asyncio.create_task(db.write(lease, [insert(row, lease), sleep], limit=600))
+        while not (writing.done() or await other.sql(f"select 1 from pg_stat_activity where query = '{sleep}'")):
+            await asyncio.wait([writing], timeout=0.01)
+        writing.cancel()
+        with pytest.raises(asyncio.CancelledError):
+            await writing
+        assert db.db.closed or (db.db.info.transaction_status.name, db.db.autocommit) == ("IDLE", False)
+        assert await other.write(replace(lease, token=6), [insert(row, lease)]) == [1]
+
+
 @pytest.mark.parametrize(("library", "url"), PAIRS)
 @in_loop
 async def test_pending_writes_are_neither_committed_nor_discarded(library, url, lease):

@@ -15,6 +15,7 @@ OUTPUTS = [
     r"",
     r"balance \d+0 under token \d{16}\n",
     r"balance \d+0\n",
+    r"(\[1\]\n){2}",
     r"\[\d+\]\n\d+\n",
     r"balance \d+0\n",
     r"",

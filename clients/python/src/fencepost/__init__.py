@@ -31,6 +31,7 @@ from ._guard.fenced import fenced
 from ._guard.grant import Grant, from_headers, to_headers
 from ._guard.migrate import migrate, migrate_async
 from ._guard.redis import AsyncRedisFence, RedisFence
+from ._guard.write import write, write_async
 from ._lease import AsyncLease, Lease
 from ._listener import LeaseEvent, LeaseListener
 from ._names import encode_domain, shard_of
@@ -97,4 +98,6 @@ __all__ = [
     "migrate_async",
     "shard_of",
     "to_headers",
+    "write",
+    "write_async",
 ]

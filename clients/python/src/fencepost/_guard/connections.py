@@ -3,11 +3,11 @@
 import contextlib
 import copy
 import sys
-from collections.abc import Callable
+from collections.abc import AsyncIterator, Callable, Mapping
 from typing import Any
 
-from .._errors import OpenTransactionError
-from .driver import MYSQL_ROLLBACK, Driver, first_column, killer, start_timer
+from .._errors import InvalidOptionsError, OpenTransactionError
+from .driver import MYSQL_ROLLBACK, Driver, Values, first_column, killer, start_timer, with_commit
 from .support import is_a, settled
 
 # libpq's PQTRANS_IDLE and PQTRANS_UNKNOWN. The second means a lost connection, which the driver reports better.
@@ -32,8 +32,10 @@ class Psycopg(Driver):
             await settled(self.db.commit())
 
     async def begin(self) -> None:
-        enter: Any = self._block.enter_async_context if self.asynchronous else self._block.enter_context
-        self._transaction = await settled(enter(self.db.transaction()))
+        self._transaction = await self._enter(self._block, self.db.transaction())
+
+    async def _enter(self, stack: contextlib.AsyncExitStack, block: Any) -> Any:
+        return await stack.enter_async_context(block) if self.asynchronous else stack.enter_context(block)
 
     async def query(self, sql: str, *values: object) -> list[Any]:
         psycopg = sys.modules["psycopg"]
@@ -42,7 +44,94 @@ class Psycopg(Driver):
         cursor = create(self.db, row_factory=psycopg.rows.tuple_row)
         await settled(cursor.execute(sql, values or None))
         # In pipeline mode, a cursor has no description before the fetch.
-        return [row[0] for row in await settled(cursor.fetchall())] if sql.startswith("select") else []
+        return await self.column(cursor) if sql.startswith("select") else []
+
+    async def column(self, cursor: Any) -> list[Any]:
+        return [row[0] for row in await settled(cursor.fetchall())]
+
+    async def first_query(self, sql: str, *values: object) -> list[Any]:
+        if not self.isolation or not self._can_pipeline():
+            return await super().first_query(sql, *values)
+        async with self._pipeline():
+            await self.queue(f"set transaction isolation level {self.isolation}")
+            cursor = await self.queue(sql, *values)
+        return await self.column(cursor)
+
+    async def execute(self, sql: str, values: Values) -> int:
+        cursor = await self.send(sql, values)
+        if self.db.pgconn.pipeline_status:
+            # In the caller's pipeline, the count arrives only with a later fetch.
+            await self.query("select 1")
+        return int(cursor.rowcount)
+
+    async def send(self, sql: str, values: Values) -> Any:
+        """Sends a statement of the caller, and returns its cursor."""
+        return await settled(self.db.execute(sql, values or None))
+
+    async def queue(self, sql: str, *values: object) -> Any:
+        """Adds a statement of the guard to a pipeline, and returns its cursor."""
+        psycopg = sys.modules["psycopg"]
+        create = psycopg.AsyncCursor if self.asynchronous else psycopg.Cursor
+        cursor = create(self.db, row_factory=psycopg.rows.tuple_row)
+        # A pooler may not support prepared statements.
+        return await settled(cursor.execute(sql, values or None, prepare=False))
+
+    def _can_pipeline(self) -> bool:
+        return (
+            sys.modules["psycopg"].Pipeline.is_supported() and not self.db.closed and not self.db.pgconn.pipeline_status
+        )
+
+    def can_batch(self) -> bool:
+        return self._can_pipeline() and self.db.read_only is None
+
+    @contextlib.asynccontextmanager
+    async def _pipeline(self) -> AsyncIterator[None]:
+        """Raises the first error. psycopg would log the later ones as warnings."""
+        errors: list[BaseException] = []
+        try:
+            async with contextlib.AsyncExitStack() as stack:
+                _record_errors(await self._enter(stack, self.db.pipeline()), errors)
+                try:
+                    yield
+                except Exception as error:
+                    errors.append(error)
+        except Exception as error:
+            errors.append(error)
+        if errors:
+            raise errors[0]
+
+    @contextlib.asynccontextmanager
+    async def batch(self) -> AsyncIterator[None]:
+        """Commits the statements of the block in one round trip, or rolls them back."""
+        autocommit, default = self.db.autocommit, self.db.isolation_level
+        level = self.isolation or (default and default.name.replace("_", " "))
+        # psycopg would wait for the response to its own BEGIN.
+        await self._set_autocommit(True)
+        try:
+            async with self._pipeline():
+                await self.queue(f"begin isolation level {level}" if level else "begin")
+                yield
+                await self.queue("commit")
+        except BaseException:
+            await self.abandon()
+            raise
+        finally:
+            if not self.db.closed:
+                await self._set_autocommit(autocommit)
+
+    async def _set_autocommit(self, value: bool) -> None:
+        if self.asynchronous:
+            await self.db.set_autocommit(value)
+        else:
+            self.db.autocommit = value
+
+    async def finish(self, sql: str, *values: object) -> None:
+        if not self._can_pipeline():
+            await super().finish(sql, *values)
+            return
+        async with self._pipeline():
+            await self.queue(sql, *values)
+            await self.commit()
 
     async def commit(self) -> None:
         await self._block.aclose()
@@ -56,6 +145,21 @@ class Psycopg(Driver):
 
     def disconnect(self) -> None:
         self.db.pgconn.finish()
+
+
+def _record_errors(pipeline: Any, errors: list[BaseException]) -> None:
+    """psycopg can replace the server's error with a later one: "pipeline aborted", or the loss of the connection."""
+    if (process := getattr(pipeline, "_process_results", None)) is None:
+        return
+
+    def recording(*arguments: object) -> None:
+        try:
+            process(*arguments)
+        except Exception as error:
+            errors.append(error)
+            raise
+
+    pipeline._process_results = recording
 
 
 class Psycopg2(Driver):
@@ -98,13 +202,26 @@ class Asyncpg(Driver):
             raise OpenTransactionError
 
     async def begin(self) -> None:
-        self._transaction = self.db.transaction()
+        self._transaction = self.db.transaction(isolation=self.isolation and self.isolation.replace(" ", "_"))
         await self._transaction.start()
 
     async def query(self, sql: str, *values: object) -> list[Any]:
         if values:
             sql %= tuple(f"${number + 1}" for number in range(len(values)))
         return [row[0] for row in await self.db.fetch(sql, *values)]
+
+    async def first_query(self, sql: str, *values: object) -> list[Any]:
+        return await self.query(sql, *values)
+
+    async def execute(self, sql: str, values: Values) -> int:
+        if isinstance(values, Mapping):
+            raise InvalidOptionsError("asyncpg has no named placeholders. Use $1 and a list of values.")
+        return int((await self.db.execute(sql, *values)).rpartition(" ")[2])
+
+    async def finish(self, sql: str, *values: object) -> None:
+        await self.db.execute(with_commit(sql, *values))
+        # asyncpg does not notice a COMMIT statement, and would take each later transaction for a nested one.
+        self._transaction._connection._top_xact = None
 
     async def commit(self) -> None:
         await self._transaction.commit()

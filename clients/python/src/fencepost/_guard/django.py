@@ -8,7 +8,7 @@ from contextvars import ContextVar
 from typing import Any
 
 from .._errors import LeftTransactionError, OpenTransactionError, StaleInstanceError
-from .driver import MYSQL_ROLLBACK, Driver, first_column, is_mysql, killer, start_timer
+from .driver import MYSQL_ROLLBACK, Driver, first_column, is_mysql, killer, notices_commit, start_timer, with_commit
 from .grant import Grant
 from .support import is_a
 
@@ -56,6 +56,11 @@ class Django(Driver):
     async def after_work(self) -> None:
         if self.db.needs_rollback:
             raise LeftTransactionError
+
+    async def finish(self, sql: str, *values: object) -> None:
+        if not self.in_test and notices_commit(self.db.connection):
+            sql, values = with_commit(sql, *values), ()
+        await super().finish(sql, *values)
 
     async def commit(self) -> None:
         self._begun = False

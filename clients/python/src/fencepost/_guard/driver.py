@@ -5,13 +5,15 @@ import logging
 import socket
 import threading
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Coroutine, Sequence
+from collections.abc import Callable, Coroutine, Mapping, Sequence
 from typing import Any
 
 from .._errors import InvalidOptionsError, OpenTransactionError
 from .._threads import log
 from .grant import Grant
-from .support import T
+from .support import T, is_a
+
+Values = Sequence[Any] | Mapping[str, Any]
 
 MYSQL_ROLLBACK = "call fencing_leave(false)"
 
@@ -23,6 +25,8 @@ class Driver(ABC):
     asynchronous = False
     in_test = False
     """Whether the transactions are savepoints in the transaction of a test, which is never committed."""
+    isolation: str | None = None
+    """The isolation level of the transactions, unless it is the connection's own."""
     must_leave = False
     """Whether `fencing_start` has changed the settings of a MySQL session."""
 
@@ -43,6 +47,18 @@ class Driver(ABC):
     @abstractmethod
     async def query(self, sql: str, *values: object) -> list[Any]:
         """Returns the first column. `%s` stands for a value, if there are any."""
+
+    async def first_query(self, sql: str, *values: object) -> list[Any]:
+        """Like `query`, but first gives a PostgreSQL transaction its isolation level."""
+        if self.isolation and not self.in_test:
+            await self.query(f"set transaction isolation level {self.isolation}")
+        return await self.query(sql, *values)
+
+    async def execute(self, sql: str, values: Values) -> int:
+        """Runs a statement of the caller, and returns its row count."""
+        with contextlib.closing(self.db.cursor()) as cursor:
+            cursor.execute(sql, values or None)
+            return int(cursor.rowcount)
 
     async def before_work(self, grants: Sequence[Grant]) -> None:
         """Keeps the work from using what an ORM has loaded before the fence."""
@@ -105,6 +121,18 @@ def first_column(cursor: Any, sql: str, values: Sequence[object] = ()) -> list[A
     with contextlib.closing(cursor):
         cursor.execute(sql, values or None)
         return [row[0] for row in cursor.fetchall()] if cursor.description else []
+
+
+def with_commit(sql: str, *values: object) -> str:
+    """Appends COMMIT to a statement. Such a string takes no parameters, so the values must be decimal integers."""
+    return sql % tuple(f"'{int(str(value))}'" for value in values) + "; commit"
+
+
+def notices_commit(raw: Any) -> bool:
+    """Whether the driver's own connection can run `with_commit`, and then skips the commit of a library above it."""
+    is_psycopg = is_a(raw, "psycopg", "Connection", "AsyncConnection")
+    # Neither a prepared statement nor a pipeline takes several statements in a string.
+    return is_psycopg and raw.prepare_threshold != 0 and not raw.pgconn.pipeline_status
 
 
 def killer(raw: Any, connect: Callable[[], Any], kill: str) -> Callable[[], None]:

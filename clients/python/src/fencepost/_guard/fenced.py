@@ -2,7 +2,7 @@
 
 import contextlib
 import json
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from datetime import timedelta
 from types import TracebackType
 from typing import Any, Generic, Literal, get_args
@@ -33,9 +33,9 @@ _ATTEMPTS = 5
 # In a test's transaction, these close the protected tables again, as a commit would.
 _DROP_CLAIMS = "set_config('fencing.claims', '', true)"
 _MYSQL_DROP_CLAIMS = "set @fencing_claims = '{}'"
-_committed = CommittedTokens()
+committed = CommittedTokens()
 # The running call of each connection, by its id. psycopg lets threads and tasks share a connection and its transaction.
-_running: dict[int, "_Call"] = {}
+_running: dict[int, "Call"] = {}
 
 
 def fenced(
@@ -65,22 +65,27 @@ def fenced(
         FenceSetupError: `migrate` has not been run for this database and role.
         LeaseLostError: The lease belongs to the parent of this process.
     """
+    duration = checked_limit(lease, limit, isolation)
+    return Fenced(db, lambda driver: Call(driver, lease, duration, isolation))
+
+
+def checked_limit(lease: Leases, limit: float | timedelta | None, isolation: Isolation | None) -> float:
+    """Validates the options, and returns the limit in seconds."""
     if isolation is not None and isolation not in get_args(Isolation):
         raise InvalidOptionsError(f"isolation must be one of {get_args(Isolation)}, not {isolation!r}.")
     ttl = min((each.ttl for each in listed(lease) if isinstance(each, BaseLease)), default=DEFAULT_TTL)
-    duration = ttl if limit is None else seconds("limit", limit, 0.1, DAY)
-    return Fenced(db, lambda driver: _Call(driver, lease, duration, isolation))
+    return ttl if limit is None else seconds("limit", limit, 0.1, DAY)
 
 
 class Fenced(Generic[T]):
     """The context manager of `fenced`. It gives `db` to the block."""
 
-    def __init__(self, db: T, create: Callable[[Driver], "_Call"]) -> None:
+    def __init__(self, db: T, create: Callable[[Driver], "Call"]) -> None:
         self._db = db
         self._create = create
         self._unused = [True]
 
-    def _new_call(self, driver: Driver) -> "_Call":
+    def _new_call(self, driver: Driver) -> "Call":
         # Behind a scoped session or Django's proxy, a second thread would replace the call of the first.
         try:
             self._unused.pop()
@@ -109,13 +114,13 @@ class Fenced(Generic[T]):
         await self._call.driver.run(self._call.exit(error))
 
 
-class _Call:
+class Call:
     def __init__(self, driver: Driver, leases: Leases, limit: float, isolation: Isolation | None) -> None:
         self.driver = driver
         self._leases = leases
         self._grants = grants_of(leases)
         self._limit = limit
-        self._isolation = isolation
+        driver.isolation = isolation
         self._report: dict[str, Any] = {}
         self._deadline = 0.0
         self._stop_timer: Callable[[], object] | None = None
@@ -126,9 +131,7 @@ class _Call:
         with reporting(self._leases), contextlib.ExitStack() as claim:
             # A Django connection belongs to one thread, and its `on_commit` hooks may start the next call.
             if not isinstance(driver, Django):
-                if _running.setdefault(id(driver.db), self) is not self:
-                    raise OpenTransactionError
-                claim.callback(_running.pop, id(driver.db))
+                claim.enter_context(self._claimed())
             await driver.take()
             await self._lock_fences()
             try:
@@ -160,6 +163,18 @@ class _Call:
                     raise LeftTransactionError from failure
                 raise
 
+    @contextlib.contextmanager
+    def _claimed(self) -> Iterator[None]:
+        if _running.setdefault(id(self.driver.db), self) is not self:
+            raise OpenTransactionError
+        try:
+            yield
+        finally:
+            del _running[id(self.driver.db)]
+
+    def _leases_json(self) -> str:
+        return json.dumps([{**vars(grant), "token": str(grant.token)} for grant in self._grants])
+
     async def _lock_fences(self) -> None:
         cause = None
         for _ in range(_ATTEMPTS):
@@ -179,7 +194,7 @@ class _Call:
 
     async def _begin(self) -> bool:
         """Returns whether the work may start. Otherwise it has committed a raise."""
-        reached = [_committed.reached(grant) for grant in self._grants]
+        reached = [committed.reached(grant) for grant in self._grants]
         await self.driver.begin()
         sent = _clock.now()
         with typed_errors():
@@ -193,18 +208,18 @@ class _Call:
         if raised := report["status"] == "raised":
             await self._finish()
         if not self.driver.in_test:
-            _committed.remember(self._grants, report["database"])
+            committed.remember(self._grants, report["database"])
         return not raised
 
     async def _start(self) -> dict[str, Any]:
         driver, ms = self.driver, milliseconds(self._limit)
-        leases = json.dumps([{**vars(grant), "token": str(grant.token)} for grant in self._grants])
+        leases = self._leases_json()
         if driver.mysql and driver.in_test:
             return await self._start_in_mysql_test()
         if driver.mysql:
             driver.must_leave = True
             try:
-                [report] = await driver.query("call fencing_start(%s, %s, %s, false)", ms, leases, self._isolation)
+                [report] = await driver.query("call fencing_start(%s, %s, %s, false)", ms, leases, driver.isolation)
             except Exception as error:
                 # The procedure restores the session after its own errors, and `fencing_leave` may be missing too.
                 driver.must_leave = not diagnosis(error)[0]
@@ -213,9 +228,7 @@ class _Call:
         if driver.in_test:
             # The server's limit would last until the end of the test.
             ms = milliseconds(DAY)
-        elif self._isolation:
-            await driver.query(f"set transaction isolation level {self._isolation}")
-        [report] = await driver.query("select fencing.start(cast(%s as integer), cast(%s as text))", ms, leases)
+        [report] = await driver.first_query("select fencing.start(cast(%s as integer), cast(%s as text))", ms, leases)
         return dict(json.loads(report))
 
     async def _start_in_mysql_test(self) -> dict[str, Any]:

@@ -10,7 +10,7 @@ CONTENTION = {"40001", "40P01", "55P03"}
 READ_ONLY = "25006"
 _REJECTIONS = {"FT001": "stale", "FT003": "issuer", "FT004": "incarnation", "FT005": "jump"}
 # An unknown schema, an unknown function, and a missing privilege.
-_SETUP_STATES = {"3F000", "42883", "42501"}
+SETUP_STATES = {"3F000", "42883", "42501"}
 # MySQL's drivers report an error number and a message, but no SQLSTATE.
 _MYSQL_SIGNAL = 1644
 _MYSQL_SIGNAL_STATES = {
@@ -45,7 +45,7 @@ def typed_errors() -> Iterator[None]:
             raise rejection(message, _REJECTIONS[state]) from error
         if state == "FT006":
             raise NoTransactionError from error
-        if state in _SETUP_STATES:
+        if state in SETUP_STATES:
             raise FenceSetupError(
                 f"{message}. Call fencepost.migrate, or run `fencepost fence migrate --grant ROLE --at URL`."
             ) from error

@@ -8,7 +8,17 @@ from typing import Any, cast
 
 from .._errors import InvalidOptionsError, LeftTransactionError, OpenTransactionError
 from .._work import start_task
-from .driver import MYSQL_ROLLBACK, Driver, first_column, is_mysql, killer, start_timer
+from .driver import (
+    MYSQL_ROLLBACK,
+    Driver,
+    Values,
+    first_column,
+    is_mysql,
+    killer,
+    notices_commit,
+    start_timer,
+    with_commit,
+)
 from .entities import loaded_entities, reload
 from .grant import Grant
 from .support import T, is_a, run_now
@@ -81,7 +91,11 @@ class SqlAlchemyConnection(Driver):
         try:
             if self._last is None or self._left:
                 raise LeftTransactionError
-            if self._last:
+            # Another listener may still write, or reject the commit.
+            alone = len(connection.dispatch.commit) == 1
+            if self._last and alone and notices_commit(connection.connection.driver_connection):
+                run_now(self.query(with_commit(*self._last)))
+            elif self._last:
                 run_now(self.query(*self._last))
             self.must_leave = False
         except BaseException:
@@ -111,6 +125,12 @@ class SqlAlchemyConnection(Driver):
         else:
             result = self._connection.exec_driver_sql(sql, execution_options={"no_parameters": True})
         return list(result.scalars()) if result.returns_rows else []
+
+    async def execute(self, sql: str, values: Values) -> int:
+        options = {"no_parameters": not values, "preserve_rowcount": True}
+        # In a list, a first value that is itself a list cannot be taken for one of many rows.
+        with self._connection.exec_driver_sql(sql, [values] if values else None, options) as result:
+            return int(result.rowcount)
 
     async def after_work(self) -> None:
         if self._left or not self._transaction.is_active:

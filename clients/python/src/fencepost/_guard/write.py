@@ -1,0 +1,136 @@
+"""`write` and its batch, as docs/internals/fenced.md specifies them."""
+
+import json
+import re
+from collections.abc import Iterable, Mapping, Sequence
+from datetime import timedelta
+from typing import Any
+
+from .. import _clock
+from .._errors import InvalidOptionsError, WorkTimeoutError
+from .._options import milliseconds
+from .connections import Psycopg
+from .driver import Values
+from .fenced import Call, Isolation, checked_limit, committed
+from .grant import Leases
+from .libraries import driver_of
+from .sql_errors import CONTENTION, SETUP_STATES, diagnosis
+from .support import run_now
+
+Statement = str | tuple[str, Values]
+
+_START = "select set_config('fencing.report', fencing.start(cast(%s as integer), cast(%s as text)), true)"
+_REQUIRE_READY = """do $$ begin if current_setting('fencing.report')::json->>'status' <> 'ready' then
+  raise sqlstate 'FT009' using message = 'the fence does not match the lease of this batch'; end if; end $$"""
+_REQUIRE_IN_TIME = """do $$ begin
+  if extract(epoch from clock_timestamp()) > nullif(current_setting('fencing.deadline', true), '')::numeric then
+  raise query_canceled using message = 'the fenced batch has passed its limit'; end if; end $$"""
+# After these errors the batch has written nothing, and the steps of `fenced` can repeat it or name the reason.
+_LEFT_TO_FENCED = {"FT009", *CONTENTION, *SETUP_STATES}
+# The server's timeouts for a statement, an idle period and a transaction.
+_TIMEOUTS = {"57014", "25P03", "25P04"}
+# These commands cannot end a transaction block. A nested comment could hide another command, and does not match.
+_COMMAND = re.compile(r"(?i)(?:\s|--[^\n\r]*[\n\r]|/\*[^*]*[^*/]\*/)*(?:insert|update|delete|merge|select|with)\b")
+
+
+def write(
+    db: Any,
+    lease: Leases,
+    statements: Iterable[Statement],
+    *,
+    limit: float | timedelta | None = None,
+    isolation: Isolation | None = None,
+) -> list[int]:
+    """Commits the statements in one transaction, and returns their row counts. A count of 0 does not roll back.
+
+    The call has the other arguments, the guarantees and the errors of `fenced`. A lost connection or a cancellation
+    leaves the result unknown. A connection of psycopg 3 takes one round trip, once this process has used the token.
+    Other libraries send the statements in turn.
+
+    Args:
+        statements: Each is SQL, or a pair of SQL and its values. The SQL is one INSERT, UPDATE, DELETE, MERGE, SELECT
+            or WITH, with no semicolon inside. It has the driver's placeholders, also under SQLAlchemy.
+    """
+    driver = driver_of(db, asynchronous=False, otherwise="write_async")
+    call = _Write(driver, lease, checked_limit(lease, limit, isolation), isolation)
+    return run_now(call.run(_checked(statements)))
+
+
+async def write_async(
+    db: Any,
+    lease: Leases,
+    statements: Iterable[Statement],
+    *,
+    limit: float | timedelta | None = None,
+    isolation: Isolation | None = None,
+) -> list[int]:
+    """Works like `write`, on an asynchronous connection or session."""
+    driver = driver_of(db, asynchronous=True, otherwise="write")
+    call = _Write(driver, lease, checked_limit(lease, limit, isolation), isolation)
+    return await driver.run(call.run(_checked(statements)))
+
+
+def _checked(statements: Iterable[Statement]) -> list[tuple[str, Values]]:
+    shape = 'statements must be a list such as [("delete from jobs where id = %s", [7])].'
+    if isinstance(statements, str) or not isinstance(statements, Iterable):
+        raise InvalidOptionsError(shape)
+    pairs: list[tuple[str, Values]] = []
+    for statement in statements:
+        pair: Any = (statement, ()) if isinstance(statement, str) else statement
+        match pair:
+            case (str(sql), Mapping() as named):
+                pairs.append((sql, dict(named)))
+            case (str(sql), [*values]):
+                pairs.append((sql, tuple(values)))
+            case _:
+                raise InvalidOptionsError(shape)
+        if not _COMMAND.match(sql) or re.search(r";\s*\S", sql):
+            raise InvalidOptionsError(
+                f"Statement {len(pairs)} must be one INSERT, UPDATE, DELETE, MERGE, SELECT or WITH, with no semicolon "
+                "inside. Pass strings as values, and use fenced for other commands."
+            )
+    return pairs
+
+
+class _Write(Call):
+    async def run(self, statements: Sequence[tuple[str, Values]]) -> list[int]:
+        driver = self.driver
+        if isinstance(driver, Psycopg) and driver.can_batch() and self._expects_ready():
+            with self._claimed():
+                await driver.take()
+                if (counts := await self._batch(driver, statements)) is not None:
+                    return counts
+        await self.enter()
+        try:
+            counts = [await driver.execute(sql, values) for sql, values in statements]
+        except BaseException as error:
+            await self.exit(error)
+            raise
+        await self.exit(None)
+        return counts
+
+    def _expects_ready(self) -> bool:
+        """Whether a lease may write, and each token is the highest that this process has committed in any database."""
+        return not all(grant.shared for grant in self._grants) and all(
+            set(committed.reached(grant).values()) == {grant.token} for grant in self._grants
+        )
+
+    async def _batch(self, driver: Psycopg, statements: Sequence[tuple[str, Values]]) -> list[int] | None:
+        """Returns None if nothing was written, and the steps of `fenced` must run the statements."""
+        ms, sent = milliseconds(self._limit), _clock.now()
+        try:
+            async with driver.batch():
+                start = await driver.queue(_START, ms, self._leases_json())
+                await driver.queue(_REQUIRE_READY)
+                cursors = [await driver.send(sql, values) for sql, values in statements]
+                await driver.queue(_REQUIRE_IN_TIME)
+        except Exception as error:
+            state = diagnosis(error)[0]
+            if state in _LEFT_TO_FENCED:
+                return None
+            if state in _TIMEOUTS and _clock.now() - sent >= ms / 1000:
+                raise WorkTimeoutError(self._limit) from error
+            raise
+        [report] = await driver.column(start)
+        committed.remember(self._grants, json.loads(report)["database"])
+        return [cursor.rowcount for cursor in cursors]
