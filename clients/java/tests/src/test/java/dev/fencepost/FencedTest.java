@@ -9,6 +9,7 @@ import dev.fencepost.jdbc.FenceLimitException;
 import dev.fencepost.jdbc.FenceOptions;
 import dev.fencepost.jdbc.FenceRejectedException;
 import dev.fencepost.jdbc.SpringFence;
+import dev.fencepost.jdbc.SqlStatement;
 import java.sql.Connection;
 import java.sql.DriverManager;
 import java.sql.SQLException;
@@ -102,6 +103,28 @@ final class FencedTest {
       status.setRollbackOnly();
     });
     assertEquals(0, writes());
+  }
+
+  @Test
+  void writeLeavesTheConnectionAsItWas() throws SQLException {
+    var options = LONG.withIsolation(Connection.TRANSACTION_SERIALIZABLE);
+    var leases = List.of(lease, lease(domain + "/second", 2));
+    var good = SqlStatement.of("insert into writes values (?)", domain);
+    var bad = SqlStatement.of("insert into writes (absent) values (1)");
+    var before = settings();
+    for (boolean autoCommit : List.of(true, false, true)) {
+      connection.setAutoCommit(autoCommit);
+      assertEquals(1, Fence.write(connection, leases, options, List.of(good))[0]);
+      assertThrows(SQLException.class, () -> Fence.write(connection, leases, options, List.of(good, bad)));
+      assertEquals(autoCommit, connection.getAutoCommit());
+    }
+    assertEquals(before, settings());
+    connection.setAutoCommit(false);
+    write(connection);
+    assertFails(IllegalStateException.class, "open transaction", () -> Fence.write(connection, lease, good));
+    assertEquals(4, writes());
+    connection.rollback();
+    assertEquals(3, writes());
   }
 
   @Test

@@ -24,6 +24,11 @@ public final class CommittedTokens {
     return store -> stores.getOrDefault(store, 0L) >= grant.token() ? stores.get(store) : 0;
   }
 
+  /** Returns whether a store has committed the grant's token, and none a higher one. */
+  public synchronized boolean isHighest(Grant grant) {
+    return tokens.getOrDefault(keyOf(grant), Map.of()).values().stream().reduce(0L, Math::max) == grant.token();
+  }
+
   public synchronized void remember(String store, Grant grant) {
     var stores = new HashMap<>(tokens.getOrDefault(keyOf(grant), Map.of()));
     stores.merge(store, grant.token(), Math::max);

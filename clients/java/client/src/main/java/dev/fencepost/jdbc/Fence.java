@@ -111,6 +111,52 @@ public final class Fence {
     }
   }
 
+  /** Works like {@link #write(DataSource, List, FenceOptions, List)}, for one lease and with the default options. */
+  public static long[] write(DataSource source, FencedLease lease, SqlStatement... statements) throws SQLException {
+    return write(source, List.of(lease), new FenceOptions(), List.of(statements));
+  }
+
+  /**
+   * Commits the statements in one transaction, and returns their row counts. A count of 0 does not roll back. The call
+   * has the guarantees and the exceptions of {@link #fenced(DataSource, List, FenceOptions, Work)}. A lost connection
+   * leaves the result unknown.
+   *
+   * <p>With pgjdbc it takes one round trip, once this process has used the token. The statements travel in turn with
+   * another driver, or if one has a question mark that is no placeholder.
+   */
+  public static long[] write(
+      DataSource source, List<? extends FencedLease> leases, FenceOptions options, List<SqlStatement> statements)
+      throws SQLException {
+    try (var call = new FencedCall(leases, options.limit); var connection = source.getConnection()) {
+      return runStatements(call, connection, options, List.copyOf(statements));
+    }
+  }
+
+  /** Works like {@link #write(Connection, List, FenceOptions, List)}, for one lease and with the default options. */
+  public static long[] write(Connection connection, FencedLease lease, SqlStatement... statements) throws SQLException {
+    return write(connection, List.of(lease), new FenceOptions(), List.of(statements));
+  }
+
+  /** Works like {@link #write(DataSource, List, FenceOptions, List)}, on a connection without an open transaction. */
+  public static long[] write(
+      Connection connection, List<? extends FencedLease> leases, FenceOptions options, List<SqlStatement> statements)
+      throws SQLException {
+    try (var call = new FencedCall(leases, options.limit)) {
+      return runStatements(call, connection, options, List.copyOf(statements));
+    }
+  }
+
+  private static long[] runStatements(
+      FencedCall call, Connection connection, FenceOptions options, List<SqlStatement> statements) throws SQLException {
+    var batched = new FencedBatch(call, connection, statements).commit(options);
+    if (batched.isPresent()) return batched.get();
+    return run(call, connection, options, db -> {
+      var counts = new long[statements.size()];
+      for (int at = 0; at < counts.length; at++) counts[at] = statements.get(at).execute(db);
+      return counts;
+    });
+  }
+
   /**
    * Installs or upgrades the guard's schema, grants access, and protects tables. It may run again. Connect as the owner
    * of the tables. On PostgreSQL it is one transaction. On MySQL and MariaDB, a failure keeps the earlier steps.

@@ -1,6 +1,6 @@
 package dev.fencepost.jdbc;
 
-/** The work of {@code fenced} outlasted its limit, and was rolled back. Its connection is closed. */
+/** The work of {@code fenced} outlasted its limit, and was rolled back. Its connection may be closed. */
 public final class FenceLimitException extends RuntimeException {
   private static final long serialVersionUID = 1;
 

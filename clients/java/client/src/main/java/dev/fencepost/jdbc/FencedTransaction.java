@@ -12,7 +12,7 @@ import java.util.Map;
 
 /** One transaction of {@code fenced}, with the steps of docs/internals/fenced.md. Autocommit must be off. */
 final class FencedTransaction {
-  private static final CommittedTokens COMMITTED = new CommittedTokens();
+  static final CommittedTokens COMMITTED = new CommittedTokens();
   private static final int RECORD_CHANGED = 1020;
   private static final int LOCK_TIMEOUT = 1205;
   private static final int DEADLOCK = 1213;
@@ -84,11 +84,17 @@ final class FencedTransaction {
   /** Checks that the work has kept its limit and its transaction. Without {@code commits}, a library commits next. */
   void finish(boolean commits) throws SQLException {
     if (deadline.stop()) throw new FenceLimitException(call.limitMs, null);
+    deadline = null;
     try {
-      if (postgres) Sql.column(connection, "select fencing.finish(?)", report.get("transaction"));
-      else if (!commits) Sql.execute(connection, "release savepoint fencing_guard");
-      deadline = null;
-      if (commits) commit();
+      if (postgres) {
+        // One string takes one round trip.
+        String check = "select fencing.finish('" + Long.parseLong(report.get("transaction")) + "')";
+        Sql.execute(connection, commits ? check + "; commit" : check);
+      } else if (commits) {
+        commit();
+      } else {
+        Sql.execute(connection, "release savepoint fencing_guard");
+      }
       // PostgreSQL has nothing to restore, and the library may return the connection to its pool at the commit.
       if (postgres) open = false;
     } catch (SQLException error) {

@@ -1,8 +1,11 @@
 package dev.fencepost.jdbc;
 
 import java.sql.Connection;
+import java.sql.PreparedStatement;
 import java.sql.SQLException;
+import java.sql.Statement;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
 import java.util.stream.Stream;
@@ -30,12 +33,26 @@ final class Sql {
   /** Returns the first column of a query. */
   static List<String> column(Connection connection, String sql, Object... values) throws SQLException {
     try (var statement = connection.prepareStatement(sql)) {
-      for (int at = 0; at < values.length; at++) statement.setObject(at + 1, values[at]);
+      bind(statement, Arrays.asList(values));
       var column = new ArrayList<String>();
       try (var rows = statement.executeQuery()) {
         while (rows.next()) column.add(rows.getString(1));
       }
       return column;
+    }
+  }
+
+  static void bind(PreparedStatement statement, List<Object> values) throws SQLException {
+    for (int at = 0; at < values.size(); at++) statement.setObject(at + 1, values.get(at));
+  }
+
+  /** Returns the number of rows that the current result has returned or changed. */
+  static long rowCount(Statement statement, boolean hasRows) throws SQLException {
+    if (!hasRows) return statement.getLargeUpdateCount();
+    try (var rows = statement.getResultSet()) {
+      long count = 0;
+      while (rows.next()) count++;
+      return count;
     }
   }
 

@@ -13,6 +13,7 @@ import dev.fencepost.jdbc.FenceLimitException;
 import dev.fencepost.jdbc.FenceOptions;
 import dev.fencepost.jdbc.FenceRejectedException;
 import dev.fencepost.jdbc.Migration;
+import dev.fencepost.jdbc.SqlStatement;
 import dev.fencepost.redis.JedisFence;
 import dev.fencepost.redis.LettuceFence;
 import dev.fencepost.redis.RedisFence;
@@ -45,11 +46,17 @@ import redis.clients.jedis.JedisPool;
 final class GuardAdapter {
   private record Acquire(String domain, long ttlMs, boolean shared) {}
 
+  private record Statement(String text, List<Object> values) {
+    SqlStatement forJdbc() {
+      return SqlStatement.of(text.replaceAll("\\$\\d", "?"), values == null ? new Object[0] : values.toArray());
+    }
+  }
+
   private record Command(
       int id, String op, int target, Map<String, String> lease, Acquire acquire, List<Map<String, String>> steps,
       Long limitMs, String isolation, Integer preload, String url, String grant, Map<String, String> protect,
       Map<String, String> protectColumn, List<List<String>> commands, String script, List<String> keys,
-      List<String> args) {}
+      List<String> args, List<Statement> statements, int repeat) {}
 
   private static final class WorkException extends Exception {
     private static final long serialVersionUID = 1;
@@ -61,13 +68,17 @@ final class GuardAdapter {
 
   private final FencepostClient client = FencepostClient.connect();
   private final Map<Integer, CompletableFuture<Void>> waits = new ConcurrentHashMap<>();
+  private DataSource source;
   private Library library;
   private RedisFence redis;
 
   private GuardAdapter(String name, String url) throws SQLException {
     var address = new HostAndPort(URI.create(url).getHost(), URI.create(url).getPort());
     switch (name) {
-      case "jdbc" -> library = new Library.Jdbc(pool(url));
+      case "jdbc" -> {
+        source = pool(url);
+        library = new Library.Jdbc(source);
+      }
       case "spring-jdbc" -> library = new Library.SpringJdbc(pool(url));
       case "spring-data-jpa" -> library = new Library.SpringDataJpa(pool(url));
       case "jedis" -> redis = JedisFence.of(new ConnectionPool(address, DefaultJedisClientConfig.builder().build()));
@@ -110,7 +121,7 @@ final class GuardAdapter {
   private void respond(Command command) {
     var response = new HashMap<String, Object>(Map.of("id", command.id()));
     try {
-      response.putAll(run(command));
+      for (int left = Math.max(command.repeat(), 1); left > 0; left--) response.putAll(run(command));
     } catch (Throwable error) {
       response.putAll(Map.of("error", kindOf(error), "message", error.toString()));
     }
@@ -128,6 +139,8 @@ final class GuardAdapter {
     Object value = null;
     switch (command.op()) {
       case "fenced" -> value = fenced(command);
+      case "write" -> value = Fence.write(source, List.of(leaseOf(command)), optionsOf(command),
+          command.statements().stream().map(Statement::forJdbc).toList());
       case "resume" -> waits.get(command.target()).complete(null);
       case "migrate" -> migrate(command);
       case "redis" -> value = command.script() == null ? redis.fenced(leaseOf(command), command.commands())

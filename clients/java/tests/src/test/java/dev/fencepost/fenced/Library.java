@@ -50,7 +50,11 @@ interface Library {
         return work.call();
       };
       var session = CURRENT.get();
-      return session == null ? Fence.fenced(source, lease, options, bound) : Fence.fenced(session, lease, options, bound);
+      try {
+        return session == null ? Fence.fenced(source, lease, options, bound) : Fence.fenced(session, lease, options, bound);
+      } finally {
+        CURRENT.set(session);
+      }
     }
 
     @Override
