@@ -18,10 +18,18 @@ guardSuite({
   },
   port: 'apiAddress',
   libraries: {
-    postgres: ['pgx', 'gorm', ...inFullRun('lib/pq', 'pgx/stdlib')],
+    postgres: ['pgx', 'gorm', ...inFullRun('lib/pq', 'pgx/stdlib', 'pgx/simple')],
     mysql: ['go-sql-driver', ...inFullRun('gorm')],
     redis: ['go-redis'],
   },
+  roundTrips: {
+    pgx: { fenced: 4, write: 1 },
+    'pgx/simple': { fenced: 4, write: 1 },
+    'pgx/stdlib': { fenced: 5, write: 5 },
+    gorm: { fenced: 5, write: 5 },
+    'lib/pq': { fenced: 5, write: 6 },
+  },
+  mysqlWriter: 'go-sql-driver',
 });
 
 it.skipIf(goMissing ?? REDIS.missing)('guards a Redis Cluster while a slot moves', { tags: [FULL_TAG] }, async () => {

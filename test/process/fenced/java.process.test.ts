@@ -11,4 +11,10 @@ guardSuite({
     mysql: ['jdbc', ...inFullRun('spring-data-jpa', 'spring-jdbc')],
     redis: ['jedis', 'lettuce', ...inFullRun('jedis-pool')],
   },
+  roundTrips: {
+    jdbc: { fenced: 3, write: 1 },
+    'spring-jdbc': { fenced: 4 },
+    'spring-data-jpa': { fenced: 4 },
+  },
+  mysqlWriter: 'jdbc',
 });

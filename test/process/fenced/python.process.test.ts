@@ -18,4 +18,16 @@ guardSuite({
     mysql: ['pymysql', ...inFullRun(...ORMS, ...OTHER_FORMS)],
     redis: ['redis', 'redis-async'],
   },
+  roundTrips: {
+    psycopg: { fenced: 4, write: 1 },
+    'psycopg-async': { fenced: 4, write: 1 },
+    asyncpg: { fenced: 4, write: 4 },
+    django: { fenced: 4, write: 4 },
+    sqlalchemy: { fenced: 4, write: 4 },
+    'sqlalchemy-core': { fenced: 4, write: 4 },
+    psycopg2: { fenced: 5, write: 5 },
+    'sqlalchemy-async': { fenced: 5, write: 5 },
+    'sqlalchemy-core-async': { fenced: 5, write: 5 },
+  },
+  mysqlWriter: 'pymysql',
 });

@@ -3,18 +3,18 @@ import { expect } from 'vitest';
 import type { Message } from '../conformance/adapter.js';
 import { SHARED, type Stage, tokenOf } from './stage.js';
 
-type Scenario = (stage: Stage) => Promise<void>;
+export type Scenario = (stage: Stage) => Promise<void>;
 
-const WAIT = { wait: true };
+export const WAIT = { wait: true };
 const SHORT = { limitMs: 3_000 };
-const ISOLATIONS = ['read committed', 'repeatable read', 'serializable'];
+export const ISOLATIONS = ['read committed', 'repeatable read', 'serializable'];
 
 export function succeeded({ error, message, value }: Message): unknown {
   expect(error, message).toBeUndefined();
   return value;
 }
 
-function expectLimit({ error, message }: Message, seconds: number): void {
+export function expectLimit({ error, message }: Message, seconds: number): void {
   expect(error, message).toBe('limit');
   expect(message).toMatch(new RegExp(`\\b${seconds}(?:000 ?ms|(?:\\.0)? ?s)`));
   expect(message).toMatch(/raise.*(?:limit|timeout)/is);

@@ -56,6 +56,16 @@ export class Stage {
     return this.begin(lease, steps, options).result();
   }
 
+  write(lease: number | object, statements: readonly object[], options: object = {}): Pending {
+    const headers = typeof lease === 'number' ? this.lease(lease) : lease;
+    return this.adapter.send('write', { lease: headers, statements, limitMs: 600_000, ...options });
+  }
+
+  /** The statement for `write` that adds to the row of the protected table. */
+  add(amount: number): object {
+    return { text: 'update counters set n = n + $1 where id = $2', values: [amount, this.row] };
+  }
+
   /** Returns the call once it has reached its wait. */
   async held(call: Pending): Promise<Pending> {
     await this.adapter.until('the work to wait', () => {

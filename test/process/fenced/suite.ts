@@ -1,12 +1,15 @@
 /** Runs the libraries of one language through the suite. `docs/testing/guard-conformance.md` specifies the adapter. */
-import { afterAll, beforeAll, describe, it, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { IOREDIS, REDIS, RedisServer } from '../../servers/redis.js';
+import { FULL_TAG } from '../../support/gate.js';
 import { Adapter } from '../conformance/adapter.js';
 import { ProcessCluster } from '../harness/cluster.js';
 import { type Database, type Dialect, SERVERS } from './database.js';
 import * as features from './features.js';
+import { countRoundTrips, type RoundTrips } from './round-trips.js';
 import { pausedHolder, SCENARIOS } from './scenarios.js';
 import { Stage } from './stage.js';
+import { BATCH_SCENARIOS, commitsStatements, WRITE_SCENARIOS } from './write-scenarios.js';
 
 export interface Language {
   /** Why the language cannot be tested on this machine. */
@@ -15,9 +18,13 @@ export interface Language {
   readonly port: 'clientAddress' | 'apiAddress';
   /** The values of `GUARD_LIBRARY`. The first library of a database also runs the migration. */
   readonly libraries: Readonly<Record<Dialect | 'redis', readonly string[]>>;
+  /** The round trips of each library on PostgreSQL. */
+  readonly roundTrips: Readonly<Record<string, RoundTrips>>;
+  /** The library whose `write` is tested on MySQL and MariaDB. */
+  readonly mysqlWriter?: string;
 }
 
-export function guardSuite({ missing, build, port, libraries }: Language): void {
+export function guardSuite({ missing, build, port, libraries, roundTrips, mysqlWriter }: Language): void {
   // The scenarios mostly wait for a limit.
   vi.setConfig({ maxConcurrency: 8 });
 
@@ -59,6 +66,21 @@ export function guardSuite({ missing, build, port, libraries }: Language): void 
           it.concurrent.each(Object.entries(SCENARIOS))('%s', async (_, scenario) =>
             scenario(await Stage.start(adapter, database)),
           );
+
+          const trips = server.dialect === 'postgres' ? roundTrips[library] : undefined;
+          const [writes, batches] = [trips?.write !== undefined, trips?.write === 1];
+          // Without a batch, `write` is a loop inside `fenced`.
+          const options = { tags: batches ? [] : [FULL_TAG] };
+          const scenarios = { ...(batches && BATCH_SCENARIOS), ...(writes && WRITE_SCENARIOS) };
+          for (const [name, scenario] of Object.entries(scenarios))
+            it.concurrent(`write ${name}`, options, async () => scenario(await Stage.start(adapter, database)));
+          if (writes || library === mysqlWriter)
+            it('write commits the statements, and returns their row counts', async () =>
+              commitsStatements(await Stage.start(adapter, database)));
+          if (server.dialect === 'postgres')
+            it('takes the documented round trips', options, async () => {
+              expect(await countRoundTrips(database, (url) => start(library, url), writes)).toEqual(trips);
+            });
           if (library === libraries[server.dialect][0])
             it('migrates, grants and protects', () =>
               features.migration(adapter, database, (url) => start(library, url)));

@@ -119,12 +119,20 @@ const STEPS = {
   fail: () => Promise.reject(OWN_ERROR),
 };
 
+function guardOf({ limitMs, isolation }) {
+  const key = `${limitMs} ${isolation}`;
+  if (!guards.has(key)) guards.set(key, library.guard({ limitMs, isolation }));
+  return guards.get(key);
+}
+
 const OPERATIONS = {
-  async fenced({ id, steps, preload, limitMs, isolation, ...source }) {
-    const key = `${limitMs} ${isolation}`;
-    if (!guards.has(key)) guards.set(key, library.guard({ limitMs, isolation }));
+  async write({ statements, ...source }) {
+    const results = await guardOf(source).write(await leaseOf(source), statements);
+    return { value: results.map(({ rowCount }) => rowCount) };
+  },
+  async fenced({ id, steps, preload, ...source }) {
     if (preload) await read(library.db, preload).then(() => wait(id));
-    return guards.get(key).fenced(await leaseOf(source), async (tx) => {
+    return guardOf(source).fenced(await leaseOf(source), async (tx) => {
       let value;
       for (const [name, argument] of steps.flatMap(Object.entries))
         value = (await STEPS[name](tx, argument, id)) ?? value;
@@ -167,6 +175,7 @@ function kindOf(error) {
 
 async function perform(command) {
   try {
+    for (let left = command.repeat ?? 1; left > 1; left--) await OPERATIONS[command.op](command);
     write({ id: command.id, ...(await OPERATIONS[command.op](command)) });
   } catch (error) {
     write({ id: command.id, error: kindOf(error), message: error.message });

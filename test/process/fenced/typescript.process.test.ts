@@ -8,4 +8,5 @@ guardSuite({
   build: () => Promise.resolve({ command: [process.execPath, join(import.meta.dirname, 'typescript-adapter.mjs')] }),
   port: 'clientAddress',
   libraries: { postgres: ['pg', ...ORMS], mysql: ['mysql2', ...ORMS], redis: ['ioredis'] },
+  roundTrips: { pg: { fenced: 3, write: 1 }, ...Object.fromEntries(ORMS.map((name) => [name, { fenced: 5 }])) },
 });
