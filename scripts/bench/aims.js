@@ -39,6 +39,7 @@ const AIMS = [
 const GUARD_AIMS = [
   { resource: 'PostgreSQL', variant: 'domain layout', atMost: 1.5 },
   { resource: 'PostgreSQL', variant: 'domain layout through an adapter', atMost: 2 },
+  { resource: 'PostgreSQL, 2 ms away', variant: 'batched write', atMost: 0.6 },
   { resource: 'MariaDB', variant: 'domain layout', atMost: 2.5 },
 ];
 

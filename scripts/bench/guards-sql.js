@@ -6,6 +6,7 @@ import { runnerImport } from 'vite';
 import { mysqlFence, mysqlRows } from '../../dist/guard/mysql/index.js';
 import { postgresFence, postgresRows, postgresTransactions } from '../../dist/guard/postgres/index.js';
 import { sqliteFence } from '../../dist/guard/sqlite/index.js';
+import { delayed, ROUND_TRIP_MS } from './network.js';
 
 /** @typedef {import('../../dist/guard/postgres/index.js').FencedLease} FencedLease */
 /** @typedef {import('./guards.js').Opened} Opened */
@@ -18,14 +19,30 @@ const BASES = { 'cost against plain': 'plain update', 'against begin … commit'
  * @param {FencedLease} lease
  * @returns {Promise<Opened>}
  */
-export async function openPostgres(lease) {
+export function openDistantPostgres(lease) {
+  return openPostgres(lease, true);
+}
+
+/**
+ * @param {FencedLease} lease
+ * @returns {Promise<Opened>}
+ */
+export async function openPostgres(lease, isDistant = false) {
   /** @type {{ module: any }} */
   const { module } = await runnerImport('./test/servers/postgres.ts');
   /** @type {{ module: any }} */
   const adapters = await runnerImport('./test/guard/postgres/pg-adapter.ts');
   const kind = found(module.POSTGRES, 'bin');
   const server = await module.PostgresServer.start(kind, ['autovacuum=off']);
-  const pool = server.pool({ max: WRITERS });
+  const close = () => server[Symbol.asyncDispose]();
+  let { port } = server.connection;
+  try {
+    if (isDistant) port = await delayed(port);
+  } catch (error) {
+    await close();
+    throw error;
+  }
+  const pool = server.pool({ max: WRITERS, port });
   await pool.query(await readFile('src/guard/postgres/fencing.sql', 'utf8'));
   await pool.query(`
     create table account (id int primary key, balance bigint, fence_token bigint not null default 0, fence_issuer text)
@@ -40,8 +57,14 @@ export async function openPostgres(lease) {
     ...variantsOf({ pool, takeOut, fence, rows, update, lease }),
     'domain layout through an adapter': (/** @type {number} */ id) =>
       adapted.run(lease, (/** @type {any} */ tx) => tx.query(update, [id]).then(() => undefined)),
+    fenced: (/** @type {number} */ id) => fence.fenced(lease, (tx) => tx.query(update, [id])),
+    'batched write': (/** @type {number} */ id) => fence.write(lease, [{ text: update, values: [id] }]),
+    'round trip of an empty query': () => pool.query(';'),
   };
-  return { subjects: [{ name: kind.name, ways, bases: BASES }], close: () => server[Symbol.asyncDispose]() };
+  const name = isDistant ? `${kind.name}, ${ROUND_TRIP_MS} ms away` : kind.name;
+  // The aims of the layouts apply to a local server.
+  const chosen = Object.entries(ways).filter(([way]) => !isDistant || !way.includes('layout'));
+  return { subjects: [{ name, ways: Object.fromEntries(chosen), bases: BASES }], close };
 }
 
 /**

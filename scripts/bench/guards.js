@@ -1,6 +1,6 @@
 /** Measures the cost of a fenced update relative to a plain one, as the median ratio over interleaved rounds. */
 import { openRedis } from './guards-redis.js';
-import { openMariadb, openPostgres, openSqlite } from './guards-sql.js';
+import { openDistantPostgres, openMariadb, openPostgres, openSqlite } from './guards-sql.js';
 import { openDynamo, openS3 } from './guards-stores.js';
 import { median } from './stats.js';
 
@@ -22,6 +22,7 @@ const LEASE = { domain: 'bench', token: 1_796_000_000_000_041n, cluster: 'bench'
 
 const RESOURCES = new Map([
   ['postgres', openPostgres],
+  ['postgres-distant', openDistantPostgres],
   ['redis', openRedis],
   ['mariadb', openMariadb],
   ['sqlite', openSqlite],
@@ -75,6 +76,7 @@ async function compared({ name, ways, bases }) {
         writers,
         variant: way,
         'updates/s': Math.round(median(rounds.map((rates) => rates[way] ?? 0))),
+        'ms each': median(rounds.map((rates) => (writers * 1_000) / (rates[way] ?? 0))).toFixed(2),
         ...Object.fromEntries(Object.entries(bases).map(([column, base]) => [column, of(base).toFixed(2)])),
       });
     }
