@@ -6,6 +6,7 @@ import { median, pairedRatio } from './stats.js';
 const LONE = { table: 'cycles', load: '1 × 1', figure: 'p50 ms' };
 const FLEET = { table: 'cycles', load: '64 × 1', figure: 'cycles/s' };
 const BUSY = { table: 'cycles', load: '1 × 256', figure: 'cycles/s' };
+const CONTENDED = { table: 'contended', load: '16 × 1', figure: 'cycles/s' };
 const WATCHED = { table: 'watchers', load: '100 watchers', figure: 'cycles/s' };
 const MILLION = { table: 'million', load: `${format(SIZES.full.liveLeases.many)} leases` };
 
@@ -22,16 +23,18 @@ const MILLION = { table: 'million', load: `${format(SIZES.full.liveLeases.many)}
  */
 
 const ETCD = { system: 'etcd' };
+const ZOOKEEPER = { system: 'zookeeper' };
 
 /** @type {readonly Aim[]} */
 const AIMS = [
-  { ...BUSY, system: 'go', over: ETCD, atLeast: 2.5 },
-  { ...FLEET, system: 'go', over: ETCD, atLeast: 1.3 },
-  { ...FLEET, system: 'go', over: { system: 'zookeeper' }, atLeast: 1 },
+  { ...FLEET, system: 'go', over: ZOOKEEPER, atLeast: 1.1 },
+  { ...BUSY, system: 'java', over: ETCD, atLeast: 2 },
+  { ...LONE, system: 'python', over: ETCD, atMost: 1.3 },
+  { ...LONE, system: 'go', over: ZOOKEEPER, atMost: 1.1 },
+  { ...BUSY, system: 'go', over: ETCD, atLeast: 3.5 },
+  { ...CONTENDED, system: 'go', over: ZOOKEEPER, atLeast: 2 },
   { ...WATCHED, system: 'fencepost', over: { load: '0 watchers' }, atLeast: 0.35 },
-  ...['fencepost', 'go', 'python'].map((system) => ({ ...LONE, system, over: ETCD, atMost: 1 })),
-  { ...FLEET, system: 'unary', over: ETCD, atLeast: 0.9 },
-  { ...BUSY, system: 'python', over: { system: 'python-against' }, atLeast: 2 },
+  { table: 'group, idle', load: 'TTL 15 s', system: 'fencepost', figure: 'nodes, % of a core', atMost: 7 },
   { ...MILLION, system: 'fencepost', figure: 'largest RSS MB', atMost: 1_000 },
 ];
 

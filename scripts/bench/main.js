@@ -1,6 +1,9 @@
 /** Runs the benchmark on what is installed and built. Tables go to standard output, and progress to standard error. */
+import { writeFileSync } from 'node:fs';
 import { cpus } from 'node:os';
+import { resolve } from 'node:path';
 import { aimCells } from './aims.js';
+import { chart } from './chart.js';
 import { optionsOrExit } from './options.js';
 import { cleanUp } from './processes.js';
 import { markdown } from './results.js';
@@ -10,6 +13,7 @@ import { catchUp } from './workloads/catch-up.js';
 import { cold } from './workloads/cold.js';
 import { expiry } from './workloads/expiry.js';
 import { failover } from './workloads/failover.js';
+import { follower } from './workloads/follower.js';
 import { outage } from './workloads/outage.js';
 import { group } from './workloads/group.js';
 import { growth } from './workloads/growth.js';
@@ -29,6 +33,7 @@ const WORKLOADS = {
   cycles: steady,
   'open-loop': steady,
   contended: steady,
+  follower,
   failover,
   outage,
   cold,
@@ -62,7 +67,8 @@ const systems = await findSystems(options).catch((error) => {
 });
 const session = new Session(options, systems);
 const against = options.against === undefined ? '' : `, against ${options.against}`;
-console.log(`${cpus().length} × ${cpus()[0]?.model}, Node ${process.version}, size ${options.size.name}${against}`);
+const machine = `${cpus().length} × ${cpus()[0]?.model}, Node ${process.version}`;
+console.log(`${machine}, size ${options.size.name}${against}`);
 console.log(LEGEND);
 
 for (const workload of new Set(options.workloads.map((name) => WORKLOADS[name]))) {
@@ -75,7 +81,11 @@ for (const workload of new Set(options.workloads.map((name) => WORKLOADS[name]))
 
 for (const failure of session.failures) console.log(`\nFailed: ${failure}`);
 const aims = aimCells(session.results, guardRows);
-if (aims.length > 1) printTable('aims (they apply to the full size, with etcd 3.7 and --against 0.2.0)', aims);
+if (aims.length > 1) printTable('aims (they apply to the full size, with etcd 3.7 and Node 24)', aims);
+if (options.chart !== undefined) {
+  const caption = `A cycle is an acquire and a release. Three servers and the clients share ${machine}.`;
+  writeFileSync(resolve(process.env['INIT_CWD'] ?? '.', options.chart), chart(session.results, caption));
+}
 process.exitCode = session.failures.length === 0 ? 0 : 1;
 
 /**

@@ -7,6 +7,7 @@ const DEFAULT_WORKLOADS = [
   'cycles',
   'open-loop',
   'contended',
+  'follower',
   'failover',
   'outage',
   'cold',
@@ -39,9 +40,11 @@ const TWINS = new Map([
   ['go', 'go-against'],
   ['python', 'python-against'],
   ['unary', 'unary-against'],
+  ['java', 'java-against'],
 ]);
-const DEFAULT_SYSTEMS = [...TWINS.keys(), 'java', ...PEERS];
+const DEFAULT_SYSTEMS = [...TWINS.keys(), ...PEERS];
 const DEFAULT_LOADS = '1x1,64x1,1x256';
+const SETTINGS = /** @type {const} */ (['local', 'network']);
 
 const USAGE = `Usage: npm run bench -- [WORKLOAD …] [FLAG …]
 
@@ -49,22 +52,27 @@ Workloads: ${DEFAULT_WORKLOADS.join(', ')}.
 All of these run by default. million-memory, guards and heap run only when they are named. growth includes watchers.
 
   --systems NAME,…       some of ${DEFAULT_SYSTEMS.join(', ')} (default: all);
-                         fencepost is the TypeScript client; go and python run in cycles and outage,
-                         unary (stock gRPC) only in cycles, and java only in outage
+                         fencepost is the TypeScript client; go, python and java run in cycles, contended and outage,
+                         and unary (stock gRPC) only in cycles
+  --settings NAME,…      for cycles, open-loop and contended: local, which is plain loopback, and network, which has
+                         mutual TLS and a round trip of 2 ms (default: both); follower needs network
   --against REF|DIR      also measure the nodes and clients of a release, a commit or a built directory;
                          --systems may limit that to some of ${[...TWINS.values()].join(', ')}
   --runs N               runs of every workload (default: 5, and fewer for the expensive ones)
   --loads CxN,…          the loads of cycles: C clients with N cycles in flight each (default: ${DEFAULT_LOADS})
   --in-flight N,…        the same as --loads 1xN,…
   --size NAME            full (default); short, for a quick comparison; smoke, which only shows that it works
+  --chart FILE           draw cycles and contended into an SVG file
 
-ETCD_BIN names the etcd program (default: etcd on the path). The peers, go, unary and watchers need Go.`;
+ETCD_BIN names the etcd program (default: etcd on the path). The peers, go, unary, network and watchers need Go.`;
 
 /**
  * @typedef {object} Options
  * @property {boolean} help
  * @property {string[]} workloads in the order in which they run
  * @property {string[]} systems
+ * @property {(typeof SETTINGS)[number][]} settings
+ * @property {string | undefined} chart
  * @property {string | undefined} against
  * @property {number | undefined} runs undefined leaves the number to each workload
  * @property {{ clients: number, inFlight: number }[]} loads
@@ -83,6 +91,8 @@ export function parseOptions(args) {
     options: {
       against: { type: 'string' },
       systems: { type: 'string' },
+      settings: { type: 'string' },
+      chart: { type: 'string' },
       runs: { type: 'string' },
       loads: { type: 'string' },
       'in-flight': { type: 'string' },
@@ -98,6 +108,8 @@ export function parseOptions(args) {
     help,
     workloads: named.length === 0 ? DEFAULT_WORKLOADS : choose('workload', named, WORKLOADS),
     systems: chooseSystems(values.systems?.split(',') ?? DEFAULT_SYSTEMS, against),
+    settings: choose('setting', values.settings?.split(',') ?? SETTINGS, SETTINGS),
+    chart: values.chart,
     against,
     runs: values.runs === undefined ? undefined : positiveInteger('--runs', values.runs),
     loads: parseLoads(values.loads, values['in-flight']),
@@ -123,7 +135,7 @@ export function optionsOrExit() {
  * @param {string | undefined} against
  */
 function chooseSystems(names, against) {
-  const known = [...TWINS, 'java', PEERS].flat();
+  const known = [...TWINS, PEERS].flat();
   const namedTwin = [...TWINS.values()].find((twin) => names.includes(twin));
   if (namedTwin !== undefined && against === undefined) throw new Error(`the system ${namedTwin} needs --against`);
   if (namedTwin !== undefined || against === undefined) return choose('system', names, known);
@@ -148,12 +160,13 @@ function parseLoads(loads, levels) {
 
 /**
  * Returns the named choices once each, in the order of `known`.
+ * @template {string} Name
  * @param {string} kind
  * @param {readonly string[]} names
- * @param {readonly string[]} known
+ * @param {readonly Name[]} known
  */
 function choose(kind, names, known) {
-  const unknown = names.find((name) => !known.includes(name));
+  const unknown = names.find((name) => !known.some((each) => each === name));
   if (unknown !== undefined) throw new Error(`unknown ${kind} "${unknown}"; choose from ${known.join(', ')}`);
   return known.filter((name) => names.includes(name));
 }

@@ -46,6 +46,7 @@ test('every earlier name is accepted, and each workload runs once', () => {
 test.each([
   ['cycle', 'unknown workload "cycle"; choose from machine, cycles'],
   ['--systems consul', 'unknown system "consul"'],
+  ['--settings wan', 'unknown setting "wan"; choose from local, network'],
   ['--systems against', 'needs --against'],
   ['--size constructor', 'unknown size "constructor"'],
   ['--runs 0', '--runs takes positive integers, not "0"'],

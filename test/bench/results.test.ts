@@ -17,6 +17,7 @@ const { Results, format, markdown } = await loadBench<{
   markdown: (cells: string[][]) => string;
 }>('results.js');
 const { aimCells } = await loadBench<{ aimCells: (results: Results, guardRows?: object[]) => string[][] }>('aims.js');
+const { chart } = await loadBench<{ chart: (results: Results, caption: string) => string }>('chart.js');
 
 /** The rates of each system by run. An undefined rate is a failed turn. */
 function resultsOf(rates: Record<string, (number | undefined)[]>): Results {
@@ -50,8 +51,7 @@ test('a ratio pairs the figures of one run, and leaves out a run that lacks one'
 
 test('only the aims with both of their figures are reported', () => {
   expect(aimCells(resultsOf({ go: [60], etcd: [10], zookeeper: [120] })).slice(1)).toEqual([
-    ['go, 64 × 1: cycles/s', 'etcd', '6', '≥ 1.3', 'met'],
-    ['go, 64 × 1: cycles/s', 'zookeeper', '0.500', '≥ 1', 'missed'],
+    ['go, 64 × 1: cycles/s', 'zookeeper', '0.500', '≥ 1.1', 'missed'],
   ]);
 });
 
@@ -70,4 +70,12 @@ test('figures keep three digits, and a table drops its empty columns', () => {
     ['long', '', '1'],
   ];
   expect(markdown(cells)).toBe('| a    | b |\n| ---- | - |\n| long | 1 |');
+});
+
+test('the chart draws medians to scale, and names what was not measured', () => {
+  const svg = chart(resultsOf({ go: [10, 20, 90], zookeeper: [100] }), 'a <b> & c');
+  const bars = [...svg.matchAll(/<rect x.* width="(\d+)".*\n.*>(.*)<\/text>/g)];
+  expect(bars.map(([, width, label]) => `${label}: ${width}`)).toEqual(['20: 23', '100: 115']);
+  expect(svg.match(/not measured/g)).toHaveLength(46);
+  expect(svg).toContain('a &lt;b> &amp; c');
 });

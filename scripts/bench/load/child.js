@@ -23,9 +23,12 @@ function firstClient() {
 }
 
 const COMMANDS = {
-  /** @param {{ recipe: string | undefined, endpoints: string[][] }} target has one list of endpoints for each client */
+  /**
+   * The target has one list of endpoints for each client.
+   * @param {{ recipe: string | undefined, endpoints: string[][], tls: import('../setting.js').Tls | undefined }} target
+   */
   async connect(target) {
-    clients = target.endpoints.map((endpoints) => connect({ endpoints }));
+    clients = target.endpoints.map((endpoints) => connect({ endpoints, ...(target.tls && { tls: target.tls }) }));
     // A client connects on its first call. The peers' clients also connect before the measurement starts.
     await Promise.all(clients.map((client) => client.status()));
   },

@@ -1,4 +1,4 @@
-"""The load process for the asyncio client. It runs the commands of `child.js` that the workload `cycles` needs."""
+"""The load process for the asyncio client. It runs the commands of `child.js` that a closed loop needs."""
 
 import asyncio
 import json
@@ -16,7 +16,7 @@ def now_ms() -> float:
     return time.perf_counter() * 1000
 
 
-async def closed_loop(in_flight: int, count: float, ms: float) -> dict[str, float]:
+async def closed_loop(in_flight: int, count: float, ms: float, contended: bool) -> dict[str, float]:
     """Works like `closedLoop` in `loops.js`."""
     latencies: list[float] = []
     started = 0
@@ -26,7 +26,7 @@ async def closed_loop(in_flight: int, count: float, ms: float) -> dict[str, floa
         nonlocal started
         while (since := now_ms()) < start + ms and started < count:
             started += 1
-            lease = await client.acquire(domain)
+            lease = await (client.acquire("bench/contended", wait=600) if contended else client.acquire(domain))
             latencies.append(now_ms() - since)
             await lease.release()
 
@@ -42,12 +42,15 @@ async def closed_loop(in_flight: int, count: float, ms: float) -> dict[str, floa
 async def run(command: str, argument: dict[str, Any]) -> dict[str, float] | None:
     match command:
         case "connect":
-            clients[:] = [fencepost.AsyncClient(endpoints) for endpoints in argument["endpoints"]]
+            tls = None
+            if pem := argument.get("tls"):
+                tls = fencepost.Tls(ca_file=pem["caFile"], cert_file=pem["certFile"], key_file=pem["keyFile"])
+            clients[:] = [fencepost.AsyncClient(endpoints, tls=tls) for endpoints in argument["endpoints"]]
         case "disconnect":
             await asyncio.gather(*(client.close() for client in clients))
         case "closedLoop":
             count, ms = argument.get("count", math.inf), argument.get("ms", math.inf)
-            return await closed_loop(argument["inFlight"], count, ms)
+            return await closed_loop(argument["inFlight"], count, ms, argument.get("contended", False))
         case _:
             raise ValueError(f"unknown command {command}")
     return None

@@ -5,6 +5,7 @@ import { copyFileSync, existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from '../../prepare.js';
 import { importTestModule } from '../builds.js';
+import { versionOf } from '../processes.js';
 
 /**
  * @typedef {object} Driver
@@ -68,6 +69,23 @@ export async function pythonDriver(build) {
   return {
     command: ['env', `PYTHONPATH=${source}`, python, '-B', join(import.meta.dirname, 'child.py')],
     version: (await output([python, '--version'], root)).trim(),
+  };
+}
+
+/**
+ * Uses the cached build of the tests, but a JVM with default options. Throws if Java is missing.
+ * @param {string} build the package whose Java client runs
+ * @returns {Promise<Driver>}
+ */
+export async function javaDriver(build) {
+  clientFolder(build, 'clients/java');
+  const { javaCommand, javaMissing } = await importTestModule('process/java/toolchain.ts');
+  if (javaMissing !== undefined) throw new Error(javaMissing);
+  // Only this build has the program, in the first folder of its class path.
+  const classPath = `${(await javaCommand(build)).at(-1)}:${(await javaCommand()).at(-1).split(':')[0]}`;
+  return {
+    command: ['java', '-XX:-UsePerfData', '-cp', classPath, 'dev.fencepost.bench.Load'],
+    version: `Java ${versionOf(['java', '--version'], 'java is missing')}`,
   };
 }
 

@@ -45,14 +45,15 @@ export class Load {
    * @param {Server | readonly Server[]} servers
    */
   connect(servers, clients = 1) {
-    const addresses = [servers]
-      .flat()
-      .map(({ address, apiAddress = address }) => (this.#recipe === 'go' ? apiAddress : address));
+    const all = [servers].flat();
+    const addresses = all.map(({ endpoint, apiEndpoint = endpoint }) =>
+      this.#recipe === 'go' ? apiEndpoint : endpoint,
+    );
     const endpoints = Array.from({ length: clients }, (_, at) => {
       const first = at % addresses.length;
       return [...addresses.slice(first), ...addresses.slice(0, first)];
     });
-    return this.run('connect', { recipe: this.#recipe, endpoints });
+    return this.run('connect', { recipe: this.#recipe, endpoints, tls: all[0]?.tls });
   }
 
   /**

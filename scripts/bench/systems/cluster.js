@@ -3,32 +3,51 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { killProcess, removeDirectory, startProcess, until } from '../processes.js';
 
+/** @typedef {import('../setting.js').Setting} Setting */
+
 /**
  * A system under test.
  * @typedef {object} System
  * @property {string} name
  * @property {import('../load/drivers.js').Driver} driver
- * @property {() => Promise<Cluster>} start starts a new cluster and waits for its leader
+ * @property {(setup?: { setting?: Setting }) => Promise<Cluster>} start starts a cluster and waits for its leader
  * @property {import('../load/drivers.js').Driver} [primer] a faster client of the same cluster, for the long warm-up
  */
 
 export class Server {
   #command;
   #stdio;
-  /** @type {string | undefined} the address of a Fencepost node's JSON API, if that is on */
-  apiAddress;
+  /** @type {string | undefined} what clients dial for a Fencepost node's JSON API, if that is on */
+  apiEndpoint;
+  /** @type {string | undefined} where a Fencepost node listens for its peers */
+  peerAddress;
+  /** @type {Setting['tls']} the credentials of its clients */
+  tls;
 
   /**
    * Starts the process.
-   * @param {string} address the client address
+   * @param {string} address a client address without delay, for administration
    * @param {readonly string[]} command
    * @param {import('node:child_process').StdioOptions} stdio
    */
   constructor(address, command, stdio = 'ignore') {
     this.address = address;
+    /** What the clients under test dial. */
+    this.endpoint = address;
     this.#command = command;
     this.#stdio = stdio;
     this.child = startProcess(command, stdio);
+  }
+
+  /**
+   * Sends the clients under test through the network of a setting.
+   * @param {Setting} setting
+   * @param {string} secureAddress where the server listens with TLS
+   */
+  async expose({ route, tls }, secureAddress = this.address) {
+    this.tls = tls;
+    this.endpoint = await route(tls ? secureAddress : this.address);
+    return this;
   }
 
   /** Starts the server again on its data, after a kill if it still runs. */

@@ -1,8 +1,10 @@
 /** Three members of etcd, with its default timeouts. */
+import { spawnSync } from 'node:child_process';
 import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { freePorts } from '../../../dist/testing/processes/ports.js';
 import { makeDirectory, versionOf } from '../processes.js';
+import { LOCAL, portOf } from '../setting.js';
 import { Cluster, Server } from './cluster.js';
 
 const PROGRAM = process.env['ETCD_BIN'] || 'etcd';
@@ -11,7 +13,11 @@ export const etcd = {
   name: 'etcd',
   version: () => versionOf([PROGRAM, '--version'], `${PROGRAM} is missing (put etcd on the path, or set ETCD_BIN)`),
 
-  start: async () => start(await freePorts(6), 3),
+  async start({ setting = LOCAL } = {}) {
+    const ports = await freePorts(6);
+    for (const port of ports.slice(3)) ports.push(portOf(await setting.route(`127.0.0.1:${port}`)));
+    return start(ports, setting);
+  },
 
   /** Starts a cluster whose members reach each other through proxies, so that one can be partitioned. */
   async startBehindProxies() {
@@ -19,7 +25,7 @@ export const etcd = {
     /** @type {number | undefined} the advertised port of the partitioned member */
     let isolated;
     for (const at of [0, 1, 2]) proxy(Number(ports[6 + at]), Number(ports[3 + at]), (port) => port === isolated);
-    const cluster = await start(ports, 6);
+    const cluster = await start(ports, LOCAL);
     const isolate = (/** @type {Server} */ server) => void (isolated = ports[6 + cluster.servers.indexOf(server)]);
     return Object.assign(cluster, { isolate });
   },
@@ -48,40 +54,52 @@ function proxy(port, target, isIsolated) {
 }
 
 /**
- * @param {readonly number[]} ports three for clients, and three for peers
- * @param {number} advertised the index of the three ports that peers connect to
+ * @param {readonly number[]} ports three for clients, three for peers, and the three that peers dial
+ * @param {import('../setting.js').Setting} setting
  */
-async function start(ports, advertised) {
+async function start(ports, setting) {
   const home = makeDirectory();
-  const members = [0, 1, 2].map((at) => ({
-    name: `e${at}`,
-    address: `127.0.0.1:${ports[at]}`,
-    listenUrl: `http://127.0.0.1:${ports[3 + at]}`,
-    peerUrl: `http://127.0.0.1:${ports[advertised + at]}`,
-  }));
-  const servers = members.map(
-    ({ name, address, listenUrl, peerUrl }) =>
-      new Server(address, [
-        PROGRAM,
-        `--name=${name}`,
-        `--data-dir=${join(home, name)}`,
-        `--listen-client-urls=http://${address}`,
-        `--advertise-client-urls=http://${address}`,
-        `--listen-peer-urls=${listenUrl}`,
-        `--initial-advertise-peer-urls=${peerUrl}`,
-        `--initial-cluster=${members.map((member) => `${member.name}=${member.peerUrl}`).join()}`,
-      ]),
-  );
+  const { tls } = setting;
+  const peerUrl = (/** @type {number} */ at) => `${tls ? 'https' : 'http'}://127.0.0.1:${ports[at]}`;
+  const servers = [];
+  for (const [at, securePort] of (await freePorts(3)).entries()) {
+    const [address, secureAddress] = [`127.0.0.1:${ports[at]}`, `127.0.0.1:${securePort}`];
+    const server = new Server(address, [
+      PROGRAM,
+      `--name=e${at}`,
+      `--data-dir=${join(home, `e${at}`)}`,
+      ...(tls ? tlsFlags(tls, address, secureAddress) : [`--listen-client-urls=http://${address}`]),
+      `--advertise-client-urls=http://${address}`,
+      `--listen-peer-urls=${peerUrl(3 + at)}`,
+      `--initial-advertise-peer-urls=${peerUrl(6 + at)}`,
+      `--initial-cluster=${[0, 1, 2].map((other) => `e${other}=${peerUrl(6 + other)}`).join()}`,
+    ]);
+    servers.push(await server.expose(setting, secureAddress));
+  }
   const cluster = new Cluster(home, servers, roleOf);
   await cluster.leader();
   return cluster;
 }
 
+/**
+ * A port with TLS that also serves HTTP sends gRPC through Go's slower HTTP server, so etcd recommends a port for each.
+ * @param {import('../setting.js').Tls} tls
+ * @param {string} address
+ * @param {string} secureAddress
+ */
+function tlsFlags({ caFile, certFile, keyFile }, address, secureAddress) {
+  const flags = ['client-cert-auth', `trusted-ca-file=${caFile}`, `cert-file=${certFile}`, `key-file=${keyFile}`];
+  // Releases before 3.4.25 have only the shared port.
+  const canSplit = spawnSync(PROGRAM, ['--help'], { encoding: 'utf8' }).output.join().includes('client-http-urls');
+  const listeners = canSplit
+    ? [`--listen-client-urls=https://${secureAddress}`, `--listen-client-http-urls=http://${address}`]
+    : [`--listen-client-urls=https://${secureAddress},http://${address}`];
+  return [...listeners, ...flags.flatMap((flag) => [`--${flag}`, `--peer-${flag}`])];
+}
+
 /** @param {Server} server */
 async function roleOf({ address }) {
-  const request = { method: 'POST', body: '{}', signal: AbortSignal.timeout(2_000) };
-  const response = await fetch(`http://${address}/v3/maintenance/status`, request);
-  const { header, leader } = /** @type {{ header: { member_id: string }, leader?: string }} */ (await response.json());
-  if (leader === undefined) return undefined;
-  return leader === header.member_id ? 'leader' : 'follower';
+  const metrics = await (await fetch(`http://${address}/metrics`, { signal: AbortSignal.timeout(2_000) })).text();
+  if (!/^etcd_server_has_leader 1/m.test(metrics)) return undefined;
+  return /^etcd_server_is_leader 1/m.test(metrics) ? 'leader' : 'follower';
 }

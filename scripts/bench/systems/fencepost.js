@@ -6,10 +6,19 @@ import { configText, placeNodes } from '../../../dist/testing/processes/config.j
 import { importClient } from '../builds.js';
 import { nodeDriver } from '../load/drivers.js';
 import { makeDirectory, until } from '../processes.js';
+import { LOCAL } from '../setting.js';
 import { Cluster, Server } from './cluster.js';
 
 /** @typedef {import('../../../dist/client/index.js').Client} Client */
-/** @typedef {{ members?: number, settings?: object, nodeFlags?: readonly string[], api?: boolean }} Setup */
+
+/**
+ * @typedef {object} Setup
+ * @property {number} [members]
+ * @property {object} [settings] those of each node
+ * @property {readonly string[]} [nodeFlags]
+ * @property {boolean} [api]
+ * @property {import('../setting.js').Setting} [setting]
+ */
 
 /** Release 0.1.0 has no `apiAddress`. */
 const SETTINGS = { cluster: 'bench', logLevel: 'error', httpAddress: 'none', apiAddress: undefined };
@@ -29,15 +38,22 @@ export class Fencepost {
   }
 
   /** @param {Setup} setup */
-  async start({ members = 3, settings = {}, nodeFlags = [], api = false } = {}) {
+  async start({ members = 3, settings = {}, nodeFlags = [], api = false, setting = LOCAL } = {}) {
     const home = makeDirectory();
     const nodes = await placeNodes(home, members);
     const { connect } = await importClient(this.root);
-    const servers = nodes.map((node) => {
+    const routed = await Promise.all(
+      nodes.map(async (node) => ({ ...node, peerAddress: await setting.route(node.peerAddress) })),
+    );
+    const servers = [];
+    for (const node of nodes) {
       const apiAddress = api ? node.apiAddress : undefined;
-      const config = configText(node, nodes, { ...SETTINGS, ...settings, apiAddress });
-      return Object.assign(this.#startNode(node, config, nodeFlags), { apiAddress });
-    });
+      const config = configText(node, routed, { ...SETTINGS, ...tlsSettings(setting), ...settings, apiAddress });
+      const server = await this.#startNode(node, config, nodeFlags).expose(setting);
+      server.apiEndpoint = apiAddress && (await setting.route(apiAddress));
+      server.peerAddress = node.peerAddress;
+      servers.push(server);
+    }
     await Promise.all(servers.map((server) => server.untilListening()));
     const cluster = new FencepostCluster(home, servers, connect);
     await cluster.leader();
@@ -70,6 +86,13 @@ export class Fencepost {
     const command = [process.execPath, ...nodeFlags, this.command, 'start', '--config', file];
     return new Server(clientAddress, command, ['ignore', 'ignore', 'ignore', 'ipc']);
   }
+}
+
+/** @param {import('../setting.js').Setting} setting */
+function tlsSettings({ tls }) {
+  if (tls === undefined) return {};
+  const client = { clientCaFile: tls.caFile, clientCertFile: tls.certFile, clientKeyFile: tls.keyFile };
+  return { ...client, peerCaFile: tls.caFile, peerCertFile: tls.certFile, peerKeyFile: tls.keyFile };
 }
 
 export class FencepostCluster extends Cluster {
@@ -143,7 +166,8 @@ export class FencepostCluster extends Cluster {
    * @param {readonly Server[]} servers
    */
   async withClient(work, servers = this.servers) {
-    const client = this.#connect({ endpoints: servers.map(({ address }) => address) });
+    const tls = servers[0]?.tls;
+    const client = this.#connect({ endpoints: servers.map(({ address }) => address), ...(tls && { tls }) });
     try {
       return await work(client);
     } finally {

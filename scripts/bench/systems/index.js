@@ -1,7 +1,7 @@
 /** Finds the systems that the command line names. */
 import { root } from '../../prepare.js';
 import { findBuild } from '../builds.js';
-import { goDriver, pythonDriver } from '../load/drivers.js';
+import { buildGo, goDriver, javaDriver, pythonDriver } from '../load/drivers.js';
 import { etcd } from './etcd.js';
 import { Fencepost } from './fencepost.js';
 import { redis } from './redis.js';
@@ -14,6 +14,7 @@ import { zookeeper } from './zookeeper.js';
  * @property {Fencepost[]} builds this build and the one to compare with, through their TypeScript clients
  * @property {System[]} clients the same builds through their other clients
  * @property {System[]} peers the installed ones of etcd, ZooKeeper and Redis
+ * @property {import('../options.js').Options['settings']} settings those that this machine can provide
  */
 
 const WORKLOADS_WITH_PEERS = ['cycles', 'open-loop', 'contended', 'failover', 'outage', 'cold', 'idle'];
@@ -22,6 +23,7 @@ const DRIVERS = {
   go: (/** @type {string} */ build) => goDriver('go', build),
   python: pythonDriver,
   unary: () => goDriver('unary'),
+  java: javaDriver,
 };
 
 /**
@@ -29,24 +31,35 @@ const DRIVERS = {
  * @param {import('../options.js').Options} options
  * @returns {Promise<Systems>}
  */
-export async function findSystems({ systems, against, workloads }) {
+export async function findSystems({ systems, against, workloads, settings }) {
   const builds = [new Fencepost('fencepost', root)];
   if (against !== undefined) builds.push(new Fencepost('against', await findBuild(against)));
   /** @type {Systems} */
-  const found = { builds: builds.filter(({ name }) => systems.includes(name)), clients: [], peers: [] };
+  const found = { builds: builds.filter(({ name }) => systems.includes(name)), clients: [], peers: [], settings };
+  const runs = (/** @type {readonly string[]} */ names) => workloads.some((name) => names.includes(name));
 
-  for (const [client, driverOf] of workloads.includes('cycles') ? Object.entries(DRIVERS) : []) {
+  if (settings.includes('network') && runs(['cycles', 'open-loop', 'contended', 'follower'])) {
+    if (!(await orSkip('network', () => buildGo('delay')))) found.settings = settings.filter((it) => it !== 'network');
+  }
+
+  for (const [client, driverOf] of runs(['cycles', 'contended']) ? Object.entries(DRIVERS) : []) {
     for (const build of builds) {
       const name = build.name === 'against' ? `${client}-against` : client;
       if (!systems.includes(name)) continue;
       const driver = await orSkip(name, () => driverOf(build.root));
       if (driver === undefined) continue;
       console.log(`${name}: ${driver.version}`);
-      found.clients.push({ name, driver, primer: build.driver, start: () => build.start({ api: client === 'go' }) });
+      found.clients.push({
+        name,
+        driver,
+        // A JVM needs the warm-up as much as the nodes do.
+        ...(client !== 'java' && { primer: build.driver }),
+        start: (setup) => build.start({ ...setup, api: client === 'go' }),
+      });
     }
   }
 
-  const peers = workloads.some((name) => WORKLOADS_WITH_PEERS.includes(name)) ? [etcd, zookeeper, redis] : [];
+  const peers = runs(WORKLOADS_WITH_PEERS) ? [etcd, zookeeper, redis] : [];
   for (const { name, version, start } of peers.filter((peer) => systems.includes(peer.name))) {
     const peer = await orSkip(name, () => ({ version: version(), driver: goDriver(name) }));
     if (peer === undefined) continue;

@@ -1,6 +1,8 @@
 /** The workloads `cycles`, `open-loop` and `contended`. They share their clusters, because the warm-up is long. */
+import { cleanUp } from '../processes.js';
 import { format } from '../results.js';
 import { Rig } from '../rig.js';
+import { SETTINGS } from '../setting.js';
 
 /** @typedef {import('../session.js').Session} Session */
 
@@ -20,8 +22,9 @@ const CONTENDERS = 16;
 /** @type {Measurement} */
 const CONTENDED = {
   table: 'contended',
-  load: `${CONTENDERS} on one domain`,
-  measure: (rig, ms) => rig.closedLoop({ inFlight: CONTENDERS, ms, contended: true }),
+  load: `${CONTENDERS} × 1`,
+  clients: CONTENDERS,
+  measure: (rig, ms) => rig.closedLoop({ inFlight: 1, ms, contended: true }),
 };
 
 /** @type {Measurement} */
@@ -37,12 +40,22 @@ const OPEN_LOOP = {
   },
 };
 
+/** @param {Session} session */
+export async function steady(session) {
+  for (const name of session.systems.settings) {
+    await compare(session, await SETTINGS[name].open(), SETTINGS[name].suffix);
+    await cleanUp();
+  }
+}
+
 /**
  * Every system has a cluster of its own and the same warm-up: a fixed number of cycles, and then each of its loads for
  * a fixed time.
  * @param {Session} session
+ * @param {import('../setting.js').Setting} setting
+ * @param {string} suffix
  */
-export async function steady(session) {
+async function compare(session, setting, suffix) {
   const { options, size, systems, results } = session;
   /** @type {Measurement[]} */
   const cycles = options.loads.map(({ clients, inFlight }) => ({
@@ -56,9 +69,12 @@ export async function steady(session) {
   /** @type {{ name: string, rig: Rig, measurements: Measurement[] }[]} */
   const subjects = [];
   for (const system of [...systems.builds, ...systems.clients, ...systems.peers]) {
-    const measurements = systems.clients.includes(system) ? cycles : all;
+    const measurements = all
+      .filter((it) => it !== OPEN_LOOP || !systems.clients.includes(system))
+      .filter((it) => it !== CONTENDED || system.driver.recipe !== 'unary');
+    if (measurements.length === 0) continue;
     await session.attempt(`${system.name}, warm-up`, async () => {
-      const rig = new Rig(system, await system.start());
+      const rig = new Rig(system, await system.start({ setting }));
       await rig.turn(() => rig.warmUp(size.wideWarmUp));
       // This turn follows a pause, because V8 discards compiled code at the first election.
       await rig.turn(async () => {
@@ -73,7 +89,7 @@ export async function steady(session) {
     rig.turn(async () => {
       for (const { table, load, clients, measure } of measurements) {
         const figures = await rig.connected(() => measure(rig, size.windowMs), clients);
-        results.add({ table, load, system: name }, run, figures);
+        results.add({ table: table + suffix, load, system: name }, run, figures);
       }
     }),
   );

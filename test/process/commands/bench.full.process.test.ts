@@ -9,6 +9,7 @@ import { temporaryFolder } from '../../support/cleanup.js';
 import { goMissing, run } from '../go/toolchain.js';
 import { execute } from '../harness/child.js';
 import { ROOT } from '../harness/package.js';
+import { javaMissing } from '../java/toolchain.js';
 import { pythonMissing } from '../python/environment.js';
 
 const MAIN = join(ROOT, 'scripts/bench/main.js');
@@ -32,16 +33,17 @@ test('the benchmark measures each installed system, names the others, and leaves
   if (goMissing !== undefined) context.skip(goMissing);
   const home = temporaryFolder();
   const rows = {
-    fencepost: 6,
-    go: 2,
-    unary: 2,
-    python: pythonMissing === undefined ? 2 : 0,
-    etcd: ETCD.isHere ? 4 : 0,
-    zookeeper: existsSync('/usr/share/java/zookeeper.jar') ? 4 : 0,
-    redis: REDIS_MISSING === undefined ? 4 : 0,
+    fencepost: 13,
+    go: 6,
+    unary: 4,
+    java: javaMissing === undefined ? 6 : 0,
+    python: pythonMissing === undefined ? 6 : 0,
+    etcd: ETCD.isHere ? 8 : 0,
+    zookeeper: existsSync('/usr/share/java/zookeeper.jar') ? 8 : 0,
+    redis: REDIS_MISSING === undefined ? 8 : 0,
   };
 
-  const output = await bench('cycles open-loop contended watchers --loads 1x4,3x1', { TMPDIR: home });
+  const output = await bench('cycles open-loop contended follower watchers --loads 1x4,3x1', { TMPDIR: home });
 
   for (const [system, count] of Object.entries(rows)) {
     expect(countRows(output, system), output).toBe(count);
@@ -54,7 +56,9 @@ test('with only Node, the benchmark measures the TypeScript client and names all
   const output = await bench('cycles watchers --loads 1x1', { PATH: temporaryFolder() });
 
   expect(countRows(output, 'fencepost'), output).toBe(1);
-  expect(output.match(/(?<=^Skipping )\w+/gm)?.join(' ')).toBe('go python unary etcd zookeeper redis watchers');
+  expect(output.match(/(?<=^Skipping )\w+/gm)?.join(' ')).toBe(
+    'network go python unary java etcd zookeeper redis watchers',
+  );
 });
 
 test('the benchmark measures each change of a group, and its idle load', async () => {

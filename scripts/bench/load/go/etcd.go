@@ -1,9 +1,8 @@
 package main
 
 import (
-	"crypto/rand"
+	"crypto/tls"
 	"errors"
-	"sync"
 	"time"
 
 	etcd "go.etcd.io/etcd/client/v3"
@@ -11,13 +10,11 @@ import (
 	"go.uber.org/zap"
 )
 
-const etcdQueues = "queues/"
-
 // openEtcd uses etcd's own client, which sends its calls to all endpoints in turn. All locks of a client share one
 // session lease, so a lock costs one transaction and one delete. That is less than concurrency.Mutex costs, which also
 // reads a range. The token is the key's create revision.
-func openEtcd(endpoints []string) (recipe, error) {
-	client, err := etcd.New(etcd.Config{Endpoints: endpoints, Logger: zap.NewNop()})
+func openEtcd(endpoints []string, secure *tls.Config) (recipe, error) {
+	client, err := etcd.New(etcd.Config{Endpoints: endpoints, TLS: secure, Logger: zap.NewNop()})
 	if err != nil {
 		return recipe{}, err
 	}
@@ -25,8 +22,22 @@ func openEtcd(endpoints []string) (recipe, error) {
 	if err != nil {
 		return recipe{}, err
 	}
-	locks := &etcdLocks{client: client, lease: session.Lease()}
-	return recipe{locks.acquire, locks.queue, func() error { return errors.Join(session.Close(), client.Close()) }}, nil
+	return recipe{
+		acquire: func(name string) (releaseFunc, error) {
+			isFree := etcd.Compare(etcd.CreateRevision(name), "=", 0)
+			created, err := client.Txn(ctx).If(isFree).Then(etcd.OpPut(name, holder, etcd.WithLease(session.Lease()))).Commit()
+			return func() error {
+				deleted, err := client.Delete(ctx, name)
+				return expect(err == nil && deleted.Deleted == 1, err)
+			}, expect(err == nil && created.Succeeded, err)
+		},
+		// A waiter's watch can start at a past revision, and etcd serves such watches only every 100 ms.
+		queue: func(name string) (releaseFunc, error) {
+			mutex := concurrency.NewMutex(session, name)
+			return func() error { return mutex.Unlock(ctx) }, mutex.Lock(ctx)
+		},
+		close: func() error { return errors.Join(session.Close(), client.Close()) },
+	}, nil
 }
 
 // lockEtcd waits for concurrency.Mutex with default options, and tries again after an error.
@@ -43,66 +54,4 @@ func lockEtcd(endpoints []string) error {
 		time.Sleep(10 * time.Millisecond)
 	}
 	return nil
-}
-
-type etcdLocks struct {
-	client    *etcd.Client
-	lease     etcd.LeaseID
-	watching  sync.Once
-	deletions signals
-}
-
-func (l *etcdLocks) acquire(name string) (releaseFunc, error) {
-	_, err := l.create(name)
-	return l.releaseOf(name), err
-}
-
-// queue is the algorithm of concurrency.Mutex: each waiter waits for the key before its own.
-func (l *etcdLocks) queue(name string) (releaseFunc, error) {
-	l.watching.Do(l.watchDeletions)
-	prefix := etcdQueues + name + "/"
-	key := prefix + rand.Text()
-	created, err := l.create(key, etcd.OpGet(prefix, etcd.WithFirstCreate()...))
-	if err != nil {
-		return nil, err
-	}
-	token := created.Header.Revision
-	if created.Responses[1].GetResponseRange().Kvs[0].CreateRevision == token {
-		return l.releaseOf(key), nil
-	}
-	for {
-		earlier, err := l.client.Get(ctx, prefix, append(etcd.WithLastCreate(), etcd.WithMaxCreateRev(token-1))...)
-		if err != nil || len(earlier.Kvs) == 0 {
-			return l.releaseOf(key), err
-		}
-		<-l.deletions.of(string(earlier.Kvs[0].Key))
-	}
-}
-
-// watchDeletions opens one watch for all waiters. The watch per waiter of concurrency.Mutex starts at a past revision,
-// and etcd serves such watches only every 100 ms.
-func (l *etcdLocks) watchDeletions() {
-	responses := l.client.Watch(ctx, etcdQueues, etcd.WithPrefix(), etcd.WithFilterPut(), etcd.WithCreatedNotify())
-	<-responses
-	go func() {
-		for response := range responses {
-			for _, event := range response.Events {
-				close(l.deletions.of(string(event.Kv.Key)))
-			}
-		}
-	}()
-}
-
-func (l *etcdLocks) create(key string, reads ...etcd.Op) (*etcd.TxnResponse, error) {
-	isFree := etcd.Compare(etcd.CreateRevision(key), "=", 0)
-	operations := append([]etcd.Op{etcd.OpPut(key, holder, etcd.WithLease(l.lease))}, reads...)
-	response, err := l.client.Txn(ctx).If(isFree).Then(operations...).Commit()
-	return response, expect(err == nil && response.Succeeded, err)
-}
-
-func (l *etcdLocks) releaseOf(key string) releaseFunc {
-	return func() error {
-		response, err := l.client.Delete(ctx, key)
-		return expect(err == nil && response.Deleted == 1, err)
-	}
 }

@@ -2,28 +2,32 @@ package main
 
 import (
 	"crypto/rand"
+	"crypto/tls"
 	"fmt"
+	"time"
 
 	"fencepost.invalid/fencepost"
 )
 
 // openFencepost uses the Go client with its default options. The client moves to the leader by itself.
-func openFencepost(endpoints []string) (recipe, error) {
-	client, err := fencepost.NewClient(fencepost.Config{Endpoints: endpoints})
+func openFencepost(endpoints []string, secure *tls.Config) (recipe, error) {
+	client, err := fencepost.NewClient(fencepost.Config{Endpoints: endpoints, TLS: secure})
 	if err != nil {
 		return recipe{}, err
 	}
-	acquire := func(name string) (releaseFunc, error) {
-		lease, err := client.Acquire(ctx, name, fencepost.Options{})
-		return func() error { return lease.Release(ctx) }, err
+	waiting := func(wait time.Duration) acquireFunc {
+		return func(name string) (releaseFunc, error) {
+			lease, err := client.Acquire(ctx, name, fencepost.Options{Wait: wait})
+			return func() error { return lease.Release(ctx) }, err
+		}
 	}
-	return recipe{acquire: acquire, close: client.Close}, nil
+	return recipe{acquire: waiting(0), queue: waiting(10 * time.Minute), close: client.Close}, nil
 }
 
 // openUnary makes one unary gRPC call for each operation, as a generated stub does. It stays with its first endpoint,
 // like gRPC's default policy, so a follower forwards its calls.
-func openUnary(endpoints []string) (recipe, error) {
-	conn, err := dial(endpoints[0])
+func openUnary(endpoints []string, secure *tls.Config) (recipe, error) {
+	conn, err := dial(endpoints[0], secure)
 	if err != nil {
 		return recipe{}, err
 	}

@@ -3,7 +3,10 @@ package main
 // Stock grpc-go for lease.proto. The few messages are built by field number, so the benchmark needs no protoc.
 
 import (
+	"crypto/tls"
+
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/mem"
 	"google.golang.org/protobuf/encoding/protowire"
@@ -80,8 +83,12 @@ func (codec) Unmarshal(data mem.BufferSlice, read any) error {
 // The default pool has no size between 32 KiB and 1 MiB, and clears a whole buffer for each use.
 var buffers = mem.NewTieredBufferPool(4<<10, 16<<10, 32<<10, 64<<10, 256<<10, 1<<20)
 
-func dial(endpoint string, options ...grpc.DialOption) (*grpc.ClientConn, error) {
+func dial(endpoint string, secure *tls.Config, options ...grpc.DialOption) (*grpc.ClientConn, error) {
+	transport := insecure.NewCredentials()
+	if secure != nil {
+		transport = credentials.NewTLS(secure)
+	}
 	return grpc.NewClient(endpoint, append(options,
-		grpc.WithTransportCredentials(insecure.NewCredentials()),
+		grpc.WithTransportCredentials(transport),
 		grpc.WithDefaultCallOptions(grpc.ForceCodecV2(codec{})))...)
 }

@@ -4,13 +4,14 @@ package main
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"log"
 	"os"
-	"sync"
 	"time"
 )
 
@@ -32,12 +33,12 @@ type (
 type recipe struct {
 	// acquire takes a free lock, and fails if it is held.
 	acquire acquireFunc
-	// queue waits for a lock in order of arrival. Only the peers have it.
+	// queue waits for a lock in order of arrival. The unary client lacks it.
 	queue acquireFunc
 	close func() error
 }
 
-var recipes = map[string]func(endpoints []string) (recipe, error){
+var recipes = map[string]func(endpoints []string, secure *tls.Config) (recipe, error){
 	"go":        openFencepost,
 	"unary":     openUnary,
 	"etcd":      openEtcd,
@@ -49,6 +50,7 @@ var recipes = map[string]func(endpoints []string) (recipe, error){
 type argument struct {
 	Recipe    string
 	Endpoints [][]string // One list for each client.
+	TLS       *tlsFiles
 	InFlight  int
 	Count     *float64
 	Ms        *float64
@@ -60,6 +62,20 @@ type argument struct {
 	Events    int64
 }
 
+type tlsFiles struct{ CAFile, CertFile, KeyFile string }
+
+// config returns nil without files.
+func (files *tlsFiles) config() (*tls.Config, error) {
+	if files == nil {
+		return nil, nil
+	}
+	ca, caErr := os.ReadFile(files.CAFile)
+	pair, err := tls.LoadX509KeyPair(files.CertFile, files.KeyFile)
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM(ca)
+	return &tls.Config{RootCAs: roots, Certificates: []tls.Certificate{pair}}, errors.Join(caErr, err)
+}
+
 type process struct {
 	clients  []recipe
 	watchers []*watcher
@@ -68,9 +84,13 @@ type process struct {
 func (p *process) run(command string, arg argument) (result any, err error) {
 	switch command {
 	case "connect":
+		secure, err := arg.TLS.config()
+		if err != nil {
+			return nil, err
+		}
 		p.clients = make([]recipe, len(arg.Endpoints))
 		return nil, concurrently(len(p.clients), func(at int) (err error) {
-			p.clients[at], err = recipes[arg.Recipe](arg.Endpoints[at])
+			p.clients[at], err = recipes[arg.Recipe](arg.Endpoints[at], secure)
 			return err
 		})
 	case "disconnect":
@@ -126,12 +146,4 @@ func expect(hadEffect bool, err error) error {
 		return errors.New("a lock was not granted or not released")
 	}
 	return err
-}
-
-// signals has a channel for each name. Either side may create it, because a signal can arrive before its waiter.
-type signals struct{ channels sync.Map }
-
-func (s *signals) of(name string) chan struct{} {
-	channel, _ := s.channels.LoadOrStore(name, make(chan struct{}))
-	return channel.(chan struct{})
 }

@@ -2,8 +2,10 @@ package main
 
 import (
 	"crypto/rand"
+	"crypto/tls"
 	"errors"
 	"strings"
+	"sync"
 
 	"github.com/redis/go-redis/v9"
 )
@@ -27,8 +29,8 @@ var (
 
 // openRedis uses go-redis with automatic pipelining, so concurrent calls share a write and an fsync. One script sets
 // the key and increments the token, and another compares and deletes.
-func openRedis(endpoints []string) (recipe, error) {
-	client := redis.NewClient(&redis.Options{Addr: endpoints[0]})
+func openRedis(endpoints []string, secure *tls.Config) (recipe, error) {
+	client := redis.NewClient(&redis.Options{Addr: endpoints[0], TLSConfig: secure})
 	pipeline, err := client.AutoPipeline()
 	if err != nil {
 		return recipe{}, err
@@ -63,4 +65,12 @@ func openRedis(endpoints []string) (recipe, error) {
 		},
 		close: func() error { return errors.Join(subscription.Close(), client.Close()) },
 	}, nil
+}
+
+// signals has a channel for each name. Either side may create it, because a signal can arrive before its waiter.
+type signals struct{ channels sync.Map }
+
+func (s *signals) of(name string) chan struct{} {
+	channel, _ := s.channels.LoadOrStore(name, make(chan struct{}))
+	return channel.(chan struct{})
 }

@@ -18,7 +18,7 @@ type watcher struct{ events atomic.Int64 }
 
 // watch returns when the node has confirmed the watch. A watch that ends also ends this process.
 func watch(address string) (*watcher, error) {
-	conn, err := dial(address, grpc.WithStaticStreamWindowSize(watchWindow), grpc.WithStaticConnWindowSize(watchWindow))
+	conn, err := dial(address, nil, grpc.WithStaticStreamWindowSize(watchWindow), grpc.WithStaticConnWindowSize(watchWindow))
 	if err != nil {
 		return nil, err
 	}

@@ -1,8 +1,10 @@
 package main
 
 import (
+	"crypto/tls"
 	"io"
 	"log"
+	"net"
 	"strings"
 	"time"
 
@@ -12,9 +14,16 @@ import (
 // openZooKeeper uses go-zookeeper, which stays with one random endpoint. A lock is one ephemeral node, and its token is
 // the zxid of the create. The response carries that zxid. This library does not expose it, but others do, so the recipe
 // adds no read for it.
-func openZooKeeper(endpoints []string) (recipe, error) {
+func openZooKeeper(endpoints []string, secure *tls.Config) (recipe, error) {
 	hosts := eagerHosts{zk.NewDNSHostProvider()}
-	conn, _, err := zk.Connect(endpoints, ttl, zk.WithHostProvider(hosts), zk.WithLogger(log.New(io.Discard, "", 0)))
+	dial := net.DialTimeout
+	if secure != nil {
+		dial = func(network, address string, timeout time.Duration) (net.Conn, error) {
+			return tls.DialWithDialer(&net.Dialer{Timeout: timeout}, network, address, secure)
+		}
+	}
+	quiet := zk.WithLogger(log.New(io.Discard, "", 0))
+	conn, _, err := zk.Connect(endpoints, ttl, zk.WithHostProvider(hosts), zk.WithDialer(dial), quiet)
 	if err != nil {
 		return recipe{}, err
 	}
