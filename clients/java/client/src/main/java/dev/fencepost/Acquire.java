@@ -175,7 +175,7 @@ final class Acquire {
   private void withdraw(AcquireRequest request) {
     recorded = false;
     var withdrawal = WithdrawRequest.newBuilder().setDomain(domain).setRequestId(request.getRequestId()).build();
-    Task.await(cleanup.send(Rpc.WITHDRAW, withdrawal, request.getTtlMs() + GRACE_MS), WITHDRAW_WAIT_MS);
+    Task.await(cleanup.prepare(Rpc.WITHDRAW, withdrawal, request.getTtlMs() + GRACE_MS).start(), WITHDRAW_WAIT_MS);
   }
 
   private void pauseOrThrow(FencepostException error) throws InterruptedException {

@@ -8,7 +8,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 
-/** Sends releases and withdrawals. They have their own threads, so that no interrupt or timeout stops them. */
+/** Sends releases and withdrawals. Their retries have their own threads, which no interrupt or timeout stops. */
 final class Cleanup {
   private static final int THREADS = 128;
   /** A close gives up when no call has ended for this long. The remaining leases then expire. */
@@ -23,22 +23,52 @@ final class Cleanup {
     this.retry = retry;
   }
 
-  /** Retries for up to {@code timeoutMs}. The future has the response, or null after a failure. */
-  <Q, R> CompletableFuture<R> send(Rpc<Q, R> rpc, Q request, long timeoutMs) {
-    var done = begin();
-    var response = new CompletableFuture<R>();
-    long endsAt = Clock.ms() + timeoutMs;
-    enqueue(() -> {
+  /** A call that is retried until its timeout. Its creator must call one of its two methods. */
+  final class Call<Q, R> {
+    /** Has null after a failure. */
+    final CompletableFuture<R> response = new CompletableFuture<>();
+    private final CompletableFuture<Void> done = begin();
+    private final Rpc<Q, R> rpc;
+    private final Q request;
+    private final long endsAt;
+
+    private Call(Rpc<Q, R> rpc, Q request, long timeoutMs) {
+      this.rpc = rpc;
+      this.request = request;
+      endsAt = Clock.ms() + timeoutMs;
+    }
+
+    CompletableFuture<R> start() {
+      enqueue(() -> {
+        try {
+          if (Clock.ms() < endsAt) response.complete(retry.call(rpc, request, endsAt - Clock.ms()).body());
+        } catch (RuntimeException | InterruptedException error) {
+          Task.warn("A " + rpc.method().getBareMethodName() + " failed, so its lease must expire: " + error, null);
+        } finally {
+          response.complete(null);
+          done.complete(null);
+        }
+      });
+      return response;
+    }
+
+    /** Makes the first attempt on this thread, which saves a caller that would wait anyway two switches of threads. */
+    void startHere() {
       try {
-        if (Clock.ms() < endsAt) response.complete(retry.call(rpc, request, endsAt - Clock.ms()).body());
-      } catch (RuntimeException | InterruptedException error) {
-        Task.warn("A " + rpc.method().getBareMethodName() + " failed, so its lease must expire: " + error, null);
-      } finally {
-        response.complete(null);
+        response.complete(retry.attempt(retry.endpoints.choose(), rpc, request, Retry.FIRST_ATTEMPT_MS).body());
         done.complete(null);
+      } catch (InterruptedException error) {
+        Thread.currentThread().interrupt();
+      } catch (RuntimeException ignored) {
+        // The retries report a failure that lasts.
+      } finally {
+        if (!done.isDone()) start();
       }
-    });
-    return response;
+    }
+  }
+
+  <Q, R> Call<Q, R> prepare(Rpc<Q, R> rpc, Q request, long timeoutMs) {
+    return new Call<>(rpc, request, timeoutMs);
   }
 
   /** Makes {@link #close} wait until the caller completes the returned future. */

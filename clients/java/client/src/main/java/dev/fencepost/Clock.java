@@ -18,6 +18,8 @@ final class Clock {
   /** The uptime is coarse, so a smaller lead over the monotonic clock is noise. The deadline's margin covers it. */
   private static final long UPTIME_NOISE_MS = 20;
 
+  private static volatile Moment last = new Moment(-1, 0, 0);
+
   private Clock() {}
 
   /** A reading of all clocks. The uptime is 0 if it is unknown. */
@@ -34,7 +36,15 @@ final class Clock {
   }
 
   static Moment now() {
-    return new Moment(ms(), HAS_UPTIME ? uptimeMs() : 0, System.currentTimeMillis());
+    var moment = last;
+    long monotonicMs = ms();
+    long wallMs = System.currentTimeMillis();
+    // The uptime costs several system calls. A suspend moves the wall clock with it, so equal readings rule one out.
+    if (monotonicMs != moment.monotonicMs() || wallMs != moment.wallMs()) {
+      moment = new Moment(monotonicMs, HAS_UPTIME ? uptimeMs() : 0, wallMs);
+      last = moment;
+    }
+    return moment;
   }
 
   /** Reads only the monotonic clock, which is enough for timeouts. The result is never negative. */

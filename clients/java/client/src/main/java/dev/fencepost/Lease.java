@@ -6,6 +6,7 @@ import dev.fencepost.v1.AcquireResponse;
 import dev.fencepost.v1.EndReason;
 import dev.fencepost.v1.LeaseRef;
 import dev.fencepost.v1.ReleaseRequest;
+import dev.fencepost.v1.ReleaseResponse;
 import java.time.Duration;
 import java.util.Locale;
 import java.util.concurrent.Callable;
@@ -41,7 +42,7 @@ public final class Lease implements AutoCloseable, FencedLease {
   private final Grant grant;
   private final Supplier<Clock.Moment> clock;
   private final Cleanup cleanup;
-  private final long callTimeoutMs;
+  private final long releaseWaitMs;
   /** It is null without a listener. */
   private final Reporter reporter;
   private final CompletableFuture<LeaseLostException> loss = new CompletableFuture<>();
@@ -63,12 +64,12 @@ public final class Lease implements AutoCloseable, FencedLease {
     this.confirmedAt = confirmedAt;
     this.clock = clock;
     this.cleanup = cleanup;
-    this.callTimeoutMs = callTimeoutMs;
     var header = reply.header();
     ref = refOf(reply.body().getGranted());
     info = Views.lease(reply.body().getGranted());
     grant = new Grant(info.domain(), info.token(), "fencepost:" + header.getCluster(), header.getIncarnation());
     ttlMs = info.ttl().toMillis();
+    releaseWaitMs = Math.min(ttlMs, callTimeoutMs);
     visitedAt = clock.get().monotonicMs();
   }
 
@@ -142,7 +143,7 @@ public final class Lease implements AutoCloseable, FencedLease {
    */
   @Override
   public void close() {
-    release().join();
+    release(releaseWaitMs >= Retry.FIRST_ATTEMPT_MS).join();
   }
 
   /**
@@ -178,16 +179,26 @@ public final class Lease implements AutoCloseable, FencedLease {
 
   /** Works like {@link #close}, without the wait. */
   CompletableFuture<Void> release() {
+    return release(false);
+  }
+
+  private CompletableFuture<Void> release(boolean mayBlock) {
+    long endsAt = Clock.ms() + releaseWaitMs;
+    Cleanup.Call<ReleaseRequest, ReleaseResponse> call;
+    CompletableFuture<Void> released;
     synchronized (lock) {
       update(clock.get());
-      if (isAlive()) {
-        state = State.RELEASED;
-        report(LeaseEvent.Type.RELEASED, "");
-        release = sendRelease();
-      }
       if (work != null) work.complete(true);
-      return release;
+      if (!isAlive()) return release;
+      state = State.RELEASED;
+      report(LeaseEvent.Type.RELEASED, "");
+      call = prepareRelease();
+      released = call.response.thenAccept(this::reportEarlierLoss);
+      release = released;
     }
+    if (mayBlock) call.startHere();
+    else call.start();
+    return released.completeOnTimeout(null, endsAt - Clock.ms(), MILLISECONDS);
   }
 
   /** Releases the lease for someone other than its holder, who therefore sees a loss. */
@@ -275,16 +286,21 @@ public final class Lease implements AutoCloseable, FencedLease {
   }
 
   private CompletableFuture<Void> sendRelease() {
+    var released = prepareRelease().start().thenAccept(this::reportEarlierLoss);
+    return released.completeOnTimeout(null, releaseWaitMs, MILLISECONDS);
+  }
+
+  private Cleanup.Call<ReleaseRequest, ReleaseResponse> prepareRelease() {
     // After one TTL the lease has expired anyway.
-    var sent = cleanup.send(Rpc.RELEASE, ReleaseRequest.newBuilder().setLease(ref).build(), ttlMs);
-    return sent.thenAccept(response -> {
-      // An expiry is no loss here, because the work ended before the safe deadline.
-      if (response != null && response.getEnded().getReason() == EndReason.END_REASON_FORCE_RELEASED) {
-        if (!loss.isDone() || loss.join().reason().equals("closed")) {
-          report(LeaseEvent.Type.LOST_BEFORE_RELEASE, "force_released");
-        }
-        Task.warnNow(new LeaseLostException(this, "force_released", response.getEnded().getNote()).getMessage());
-      }
-    }).completeOnTimeout(null, Math.min(ttlMs, callTimeoutMs), MILLISECONDS);
+    return cleanup.prepare(Rpc.RELEASE, ReleaseRequest.newBuilder().setLease(ref).build(), ttlMs);
+  }
+
+  private void reportEarlierLoss(ReleaseResponse response) {
+    // An expiry is no loss here, because the work ended before the safe deadline.
+    if (response == null || response.getEnded().getReason() != EndReason.END_REASON_FORCE_RELEASED) return;
+    if (!loss.isDone() || loss.join().reason().equals("closed")) {
+      report(LeaseEvent.Type.LOST_BEFORE_RELEASE, "force_released");
+    }
+    Task.warnNow(new LeaseLostException(this, "force_released", response.getEnded().getNote()).getMessage());
   }
 }

@@ -93,14 +93,19 @@ final class Pipeline {
     return batch.build();
   }
 
-  private synchronized void receive(PipelineResponse message) {
-    responded = true;
+  /** The callers wake up without the lock, which each of them needs for its next operation. */
+  private void receive(PipelineResponse message) {
     for (var result : message.getResultsList()) {
-      var caller = open.get(result.getId());
+      var caller = callerOf(result);
       if (caller == null) continue;
       if (result.hasError()) caller.result().completeExceptionally(link.error(result.getError()));
       else caller.complete(result, message.getHeader());
     }
+  }
+
+  private synchronized Open<?> callerOf(OperationResult result) {
+    responded = true;
+    return open.get(result.getId());
   }
 
   private synchronized void fail(FencepostException error) {

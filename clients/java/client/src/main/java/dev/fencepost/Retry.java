@@ -11,7 +11,7 @@ import java.util.function.Supplier;
 
 /** Retries calls across the endpoints. Every call is safe to repeat (rule 3 in lease.proto). */
 final class Retry {
-  private static final long FIRST_ATTEMPT_MS = 1_000;
+  static final long FIRST_ATTEMPT_MS = 1_000;
   private static final long MAX_ATTEMPT_MS = 8_000;
   /** No retry starts with less time left, because its timeout would hide the real error. */
   private static final long MIN_ATTEMPT_MS = 150;
