@@ -74,18 +74,14 @@ def test_the_work_starts_under_a_new_lease_after_a_lease_has_ended(client, domai
     assert new_stop.is_set()
 
 
-def test_shards_wait_for_a_replacement_during_the_delay(join):
-    first, leave = join(shards=4, rebalance_delay=0.2)
-    until(lambda: len(first) == 4)
-    # This worker has no delay, so the next one joins a settled pair.
-    second, leave_second = join(shards=4)
-    until(lambda: len(second) == 2)
+def test_shards_wait_for_a_replacement_during_the_delay(other, domain, join):
+    # A real worker would take all shards while it is alone, so the older member is only a lease.
+    older = other.acquire(f"{domain}/members/older", metadata={"member": "older", "shards": "4"})
     starts = []
     patient, _ = join(starts.append, shards=4, rebalance_delay=3600)
-    leave_second()
     until(lambda: len(patient) == 2)
-    freed = set(first)
-    leave()
+    freed = set(range(4)) - set(patient)
+    older.release()
     replacement, _ = join(shards=4, rebalance_delay=3600)
     until(lambda: set(replacement) == freed)
     assert len(starts) == 2
