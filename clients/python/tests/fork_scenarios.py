@@ -101,7 +101,7 @@ def forks_during_calls():
 
 
 def fork_with_an_idle_stream():
-    _pipeline_stream._IDLE = _fork._MAX_DELAY = LIMIT
+    _pipeline_stream._IDLE = LIMIT
     for _ in range(3):
         hold_briefly("parent")
         if (pid := fork()) == 0:

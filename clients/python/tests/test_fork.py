@@ -11,7 +11,6 @@ from support import LIMIT
     [
         "child_leaves_the_block",
         "child_outlives_its_parent",
-        "forks_during_calls",
         "fork_with_a_silent_node",
         "child_keeps_its_lease",
         "no_interpreter_for_the_helper",
@@ -30,8 +29,10 @@ def test_fork_with_the_fork_support_of_grpc(domain, monkeypatch):
     run("forks_during_calls", domain)
 
 
-def test_a_fork_right_after_calls_prints_nothing(domain):
-    assert run("fork_with_an_idle_stream", domain) == ""
+@pytest.mark.parametrize("scenario", ["fork_with_an_idle_stream", "forks_during_calls"])
+def test_a_fork_meets_no_thread_inside_grpc(scenario, domain):
+    # gRPC reports each such fork, and aborts about one child in a hundred.
+    assert run(scenario, domain) == ""
 
 
 def run(scenario, domain):

@@ -11,6 +11,7 @@ import grpc
 
 from . import _clock
 from ._errors import Outcome
+from ._threads import Latch, native
 
 _SERVICE = "/fencepost.v1.LeaseService"
 _OPTIONS = (
@@ -84,30 +85,58 @@ class _Timeout(float):
         return _clock.unix_time() + float(self)
 
 
+class GrpcChannels:
+    """The open channels of one process."""
+
+    def __init__(self) -> None:
+        self.lock = native("_thread", "RLock")()
+        """No call starts while another thread holds this lock."""
+        self.all: set[GrpcChannel] = set()
+
+    def end_calls(self, grace: float) -> None:
+        """Leaves no thread inside gRPC. Short calls get `grace` seconds to finish. The caller holds the lock."""
+        deadline = _clock.monotonic() + grace
+        for channel in self.all.copy():
+            channel.end_calls(deadline)
+
+
 class GrpcChannel:
     """A `Channel` in this process."""
 
-    def __init__(self, target: Target) -> None:
+    def __init__(self, target: Target, owner: GrpcChannels) -> None:
+        self._target = target
+        self._owner = owner
+        self._calls: dict[Latch, Call] = {}
         self._streams: set[object] = set()
         """A fork drops the reading threads. These references keep gRPC's finalizers from running in the child."""
-        name = f"dns:///{target.address}"
-        if target.pems is None:
-            self._channel = grpc.insecure_channel(name, _OPTIONS)
-        else:
-            self._channel = grpc.secure_channel(name, grpc.ssl_channel_credentials(*target.pems), _OPTIONS)
+        self._has_streamed = False
+        with owner.lock:
+            self._channel = _connect(target)
+            owner.all.add(self)
 
     def start(self, call: Call, done: Done) -> Callable[[], object]:
-        path, metadata = f"{_SERVICE}/{call.method}", _metadata(call.token)
-        rpc = self._channel.unary_unary(path).future(call.request, _Timeout(call.timeout), metadata)
-        rpc.add_done_callback(lambda _: done(rpc.result() if rpc.code() == grpc.StatusCode.OK else _failure(rpc)))
+        path, metadata, ended = f"{_SERVICE}/{call.method}", _metadata(call.token), Latch()
+
+        def finish(_: object) -> None:
+            del self._calls[ended]
+            ended.set()
+            done(rpc.result() if rpc.code() == grpc.StatusCode.OK else _failure(rpc))
+
+        with self._owner.lock:
+            rpc = self._channel.unary_unary(path).future(call.request, _Timeout(call.timeout), metadata)
+            self._calls[ended] = call
+        rpc.add_done_callback(finish)
         return lambda: rpc.cancel()
 
     def open_stream(self, token: str | None, receive: Done, watch: bytes | None = None) -> Write:
         outbox: queue.SimpleQueue[bytes | None] = queue.SimpleQueue()
-        if watch is None:
-            rpc = self._channel.stream_stream(f"{_SERVICE}/Pipeline")(iter(outbox.get, None), None, _metadata(token))
-        else:
-            rpc = self._channel.unary_stream(f"{_SERVICE}/Watch")(watch, None, _metadata(token))
+        metadata = _metadata(token)
+        with self._owner.lock:
+            self._has_streamed = True
+            if watch is None:
+                rpc = self._channel.stream_stream(f"{_SERVICE}/Pipeline")(iter(outbox.get, None), None, metadata)
+            else:
+                rpc = self._channel.unary_stream(f"{_SERVICE}/Watch")(watch, None, metadata)
 
         def read() -> None:
             # gRPC raises ValueError for a read on a closed channel.
@@ -132,8 +161,28 @@ class GrpcChannel:
         ).start()
         return write
 
+    def end_calls(self, deadline: float) -> None:
+        """Cancels the streams, the acquires, and the other calls that outlast `deadline`. The next call reconnects."""
+        for ended, call in self._calls.copy().items():
+            if call.method != "Acquire":
+                ended.wait(max(deadline - _clock.monotonic(), 0))
+        if self._calls or self._has_streamed:
+            # The new channel comes first, because gRPC would begin to shut down without one.
+            old, self._channel, self._has_streamed = self._channel, _connect(self._target), False
+            # Unlike a cancellation, a close waits for gRPC's polling thread.
+            old.close()
+
     def close(self) -> None:
-        self._channel.close()
+        with self._owner.lock:
+            self._owner.all.discard(self)
+            self._channel.close()
+
+
+def _connect(target: Target) -> Any:
+    name = f"dns:///{target.address}"
+    if target.pems is None:
+        return grpc.insecure_channel(name, _OPTIONS)
+    return grpc.secure_channel(name, grpc.ssl_channel_credentials(*target.pems), _OPTIONS)
 
 
 def _metadata(token: str | None) -> tuple[tuple[str, str], ...]:

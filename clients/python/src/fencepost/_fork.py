@@ -4,15 +4,14 @@ import contextlib
 import os
 from pathlib import Path
 
-from ._channel import Channel, GrpcChannel, Target
-from ._pipeline_stream import end_idle_streams
+from ._channel import Channel, GrpcChannel, GrpcChannels, Target
 from ._relay import Relay
 from ._threads import native, under_gevent
 
 # The prefixes of the names of gRPC's native threads.
 _GRPC_THREADS = (b"grpc", b"event_engine")
-# A fork waits at most this many seconds for idle streams to end.
-_MAX_DELAY = 0.1
+# A fork waits at most this many seconds for short calls, so that frequent forks cannot prevent all renewals.
+_MAX_DELAY = 1.0
 
 
 class Process:
@@ -23,6 +22,7 @@ class Process:
         self.lock = native("_thread", "RLock")()
         self._needs_relay = needs_relay
         self._grpc_started = False
+        self._channels = GrpcChannels()
         self._relay_lock = native("_thread", "RLock")()
         self._relay: Relay | None = None
         self._successors: dict[int, Process] = {}
@@ -31,7 +31,7 @@ class Process:
         # Under gevent, gRPC's Python threads would be greenlets that block in native code.
         if not self._needs_relay and not under_gevent():
             self._grpc_started = True
-            return GrpcChannel(target)
+            return GrpcChannel(target, self._channels)
         with self._relay_lock:
             if self._relay is None or self._relay.exited:
                 self._relay = Relay()
@@ -41,10 +41,17 @@ class Process:
         self._grpc_started = self._grpc_started or _has_grpc_thread(self.pid)
 
     def before_fork(self) -> None:
+        """Ends the calls, which the client then repeats.
+
+        gRPC starts threads in the child that fail each inherited call. They abort the child if they try to wake the
+        thread that polled for that call, because its stack has been reused.
+        """
+        self._channels.lock.acquire()
         self.detect_grpc()
-        # While a stream is open in this process, gRPC skips its fork handlers and says so on standard error.
-        if not self._needs_relay and not under_gevent():
-            end_idle_streams(_MAX_DELAY)
+        self._channels.end_calls(_MAX_DELAY)
+
+    def resume_parent(self) -> None:
+        self._channels.lock.release()
 
     def after_fork(self) -> "Process":
         """Returns the state of the child. Threads that race get the same one."""
@@ -84,4 +91,8 @@ _process = Process(needs_relay=os.environ.get("GRPC_ENABLE_FORK_SUPPORT", "").lo
 
 # The parent may have exited by the child's first call.
 if hasattr(os, "register_at_fork"):
-    os.register_at_fork(before=lambda: this_process().before_fork(), after_in_child=this_process)
+    os.register_at_fork(
+        before=lambda: this_process().before_fork(),
+        after_in_parent=lambda: this_process().resume_parent(),
+        after_in_child=this_process,
+    )

@@ -2,17 +2,15 @@
 
 import asyncio
 import math
-import weakref
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from typing import Any
 
 from google.protobuf.message import DecodeError, Message
 
-from . import _clock
 from ._channel import DENIED, TIMED_OUT, UNREADABLE, Channel, Failure
 from ._errors import Outcome
-from ._threads import Latch, on_this_loop, resolve
+from ._threads import on_this_loop, resolve
 from .v1 import lease_pb2 as pb
 
 FIELDS: dict[type[Message], str] = {
@@ -37,16 +35,6 @@ _MAX_CHECK = 0.1
 # Operations get `_GRACE` more seconds, unless the client has listened for `_QUIET` seconds and heard nothing.
 _GRACE = 1.0
 _QUIET = 0.25
-
-# A `WeakSet` cannot be read while another thread changes it.
-_streams: set[weakref.ref["PipelineStream"]] = set()
-
-
-def end_idle_streams(timeout: float) -> None:
-    """Ends the streams without open operations, and waits up to `timeout` seconds for that. Any thread may call it."""
-    deadline = _clock.monotonic() + timeout
-    for settled in [stream.end_if_idle() for each in _streams.copy() if (stream := each())]:
-        settled.wait(max(deadline - _clock.monotonic(), 0))
 
 
 @dataclass(slots=True)
@@ -73,28 +61,8 @@ class PipelineStream:
         self._busy_at = -math.inf
         self._responded = False
         self._retired = False
-        self._ended = Latch()
         self._write = channel.open_stream(token, on_this_loop(self._receive))
         self._loop.call_later(_MAX_CHECK, self._check)
-        _streams.add(weakref.ref(self, _streams.discard))
-
-    def end_if_idle(self) -> Latch:
-        """Returns a latch that is set once the stream has ended or has proved busy. Any thread may call this method."""
-        settled = Latch()
-
-        def end() -> None:
-            if self._open:
-                settled.set()
-                return
-            self._ended.listen(settled.set)
-            self._end()
-
-        try:
-            self._loop.call_soon_threadsafe(end)
-        except RuntimeError:
-            # The client is closed.
-            settled.set()
-        return settled
 
     def accepts(self, token: str | None) -> bool:
         """Whether the stream takes another operation. A stream keeps the identity with which it was opened."""
@@ -134,7 +102,6 @@ class PipelineStream:
         if isinstance(data, Failure):
             self.fail_all(data)
             self._on_end(self)
-            self._ended.set()
             return
         self._responded, self._busy_at = True, self._loop.time()
         try:

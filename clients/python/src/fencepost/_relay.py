@@ -19,7 +19,7 @@ from multiprocessing.connection import Connection
 from pathlib import Path
 from typing import Any, NoReturn
 
-from ._channel import Call, Channel, Done, Failure, GrpcChannel, Target, Write
+from ._channel import Call, Channel, Done, Failure, GrpcChannel, GrpcChannels, Target, Write
 from ._errors import ForkError
 from ._threads import native, start_thread
 
@@ -145,6 +145,7 @@ def serve() -> NoReturn:
     connection: Connection[Any, Any] = Connection(os.dup(0))
     os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
     lock = threading.Lock()
+    owner = GrpcChannels()
     channels: dict[int, GrpcChannel] = {}
     cancels: dict[int, Callable[[], object]] = {}
     writers: dict[int, dict[int, Write]] = {}
@@ -161,7 +162,7 @@ def serve() -> NoReturn:
         while True:
             match connection.recv():
                 case ("open", number, target):
-                    channels[number], writers[number] = GrpcChannel(target), {}
+                    channels[number], writers[number] = GrpcChannel(target, owner), {}
                 case ("start", number, channel, call):
                     cancels[number] = channels[channel].start(call, respond_to(number))
                 case ("cancel", _, call):
