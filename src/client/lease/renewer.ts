@@ -107,7 +107,7 @@ export class Renewer {
       ttlMs,
       onLost,
       state: { type: 'held', sentAt },
-      dueAtMs: this.#dueAfter(sentAt, ttlMs),
+      dueAtMs: dueAfter(sentAt, ttlMs, this.#ports.random()),
       call: 0,
       failures: 0,
       denial: undefined,
@@ -238,6 +238,8 @@ export class Renewer {
       return;
     }
     const now = this.#ports.timeline.now();
+    // A jitter for each lease would soon spread the leases of one call over many calls.
+    let jitter: number | undefined;
     for (const [at, tracked] of batch.entries()) {
       const ours = tracked.call === call;
       if (ours) tracked.call = 0;
@@ -256,7 +258,8 @@ export class Renewer {
           tracked.failures = 0;
           this.#input(tracked, { type: 'renewed', sentAt: reply.sentAt, now }, now);
           if (tracked.state.type === 'held' && tracked.call === 0) {
-            tracked.dueAtMs = this.#dueAfter(tracked.state.sentAt, tracked.ttlMs);
+            jitter ??= this.#ports.random();
+            tracked.dueAtMs = dueAfter(tracked.state.sentAt, tracked.ttlMs, jitter);
           }
           break;
         }
@@ -275,10 +278,6 @@ export class Renewer {
   #backoffMs(failures: number): number {
     if (failures <= 1) return 0;
     return fullBackoffMs(failures) * (0.5 + this.#ports.random() / 2);
-  }
-
-  #dueAfter(sentAt: Moment, ttlMs: number): number {
-    return sentAt.monotonicMs + (ttlMs / 3) * (1 - JITTER * this.#ports.random());
   }
 
   #lateMs(now: Moment): number {
@@ -310,6 +309,10 @@ export class Renewer {
       this.#wake();
     });
   }
+}
+
+function dueAfter(sentAt: Moment, ttlMs: number, jitter: number): number {
+  return sentAt.monotonicMs + (ttlMs / 3) * (1 - JITTER * jitter);
 }
 
 /** Unlike UNAUTHENTICATED, this denial may concern only some leases of a call. */

@@ -89,6 +89,18 @@ describe('the renewal loop', () => {
     expect(new Set(sent.flatMap((call) => call.leases.map((ref) => ref.domain))).size).toBe(2_500);
   });
 
+  test('keeps the leases of one call together', async () => {
+    const { time, sent, keep } = setUp();
+    let draws = 0;
+    for (let n = 1; n <= 100; n++) keep(n);
+    time.runtime.random = () => (draws++ % 100) / 100;
+    for (let n = 0; n < 5; n++) {
+      await time.run(TTL / 3);
+      nth(sent, n).live();
+    }
+    expect(new Set(sent.map((call) => call.leases.length))).toEqual(new Set([100]));
+  });
+
   test('gives a call a timeout of a sixth of the TTL', async () => {
     const { time, sent, keep } = setUp();
     keep(1, 6_000);
