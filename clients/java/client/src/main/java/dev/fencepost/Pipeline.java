@@ -26,6 +26,7 @@ final class Pipeline {
   private static final int MAX_OPEN = 10_000;
   private static final int MAX_BATCH = 1_000;
   private static final int BATCH_BYTES = 256 * 1024;
+  private static final int MAX_YIELDS = 8;
 
   private record Open<R>(CompletableFuture<Rpc.Response<R>> result, Function<OperationResult, R> take, long endsAt) {
     void complete(OperationResult operation, ResponseHeader header) {
@@ -74,8 +75,24 @@ final class Pipeline {
   }
 
   private void flush() {
+    awaitOtherCallers();
     synchronized (writing) {
       for (var batch = nextBatch(); batch.getOperationsCount() > 0; batch = nextBatch()) call.sendMessage(batch);
+    }
+  }
+
+  /**
+   * Yields while the outbox grows. The system runs a woken thread first, so callers that got their results together have
+   * not added their next operations yet. Only the size of a batch depends on the scheduler.
+   */
+  @SuppressWarnings("ThreadPriorityCheck")
+  private void awaitOtherCallers() {
+    for (int yields = 0, queued = 0; yields < MAX_YIELDS; yields++) {
+      synchronized (this) {
+        if (open.size() < 2 || outbox.size() == queued) return;
+        queued = outbox.size();
+      }
+      Thread.yield();
     }
   }
 
