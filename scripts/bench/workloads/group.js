@@ -35,6 +35,9 @@ async function measure({ size, results }, rig, run) {
 
   await change(`${workers} workers start on ${shards} shards`, 0, workers, shards);
   await sleep(size.settleMs);
+  // A new worker also watches the roll call for one TTL.
+  const fresh = await idleLoad(rig, ttlMs);
+  results.add({ table: 'group, new workers', load: `TTL ${ttlMs / 1_000} s`, system: rig.name }, run, fresh);
   const idle = await idleLoad(rig, ttlMs);
   results.add({ table: 'group, idle', load: `TTL ${ttlMs / 1_000} s`, system: rig.name }, run, idle);
   await change('one leaves', 1, workers, shards / workers);
