@@ -1,4 +1,4 @@
-/** `npm run docs:screenshot`: takes `docs/dashboard.png` again. It needs Chromium and optipng. */
+/** `npm run docs:screenshot`: takes `docs/operations/dashboard.png` again. It needs Chromium and optipng. */
 import { build, checkNode, install, installServers } from './prepare.js';
 import { runTypeScript } from './sim/typescript.js';
 

@@ -1,5 +1,5 @@
 /**
- * Turns the events of a client into the spans and metrics of `docs/telemetry.md`. It needs `@opentelemetry/api`.
+ * Turns the events of a client into the spans and metrics of `docs/guides/telemetry.md`. It needs `@opentelemetry/api`.
  *
  * @packageDocumentation
  */

@@ -1,4 +1,4 @@
-// Package otelfencepost turns the events of a client into the spans and metrics of docs/telemetry.md.
+// Package otelfencepost turns the events of a client into the spans and metrics of docs/guides/telemetry.md.
 package otelfencepost
 
 import (

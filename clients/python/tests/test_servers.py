@@ -62,7 +62,7 @@ app.conf.broker_transport_options = {"data_folder_in": "queue", "data_folder_out
 
 
 def test_the_celery_beat_recipe_runs_the_task_of_two_schedulers_once(tmp_path):
-    page = (Path(__file__).parents[3] / "docs/coming-from.md").read_text()
+    page = (Path(__file__).parents[3] / "docs/guides/coming-from.md").read_text()
     (tmp_path / "tasks.py").write_text(
         re.search(r"### Celery beat.*?```python\n(.*?)```", page, re.S)[1] + FAST_SCHEDULE
     )

@@ -5,7 +5,7 @@ import { type Client, connect } from '../../../src/client/index.js';
 import { ProcessCluster } from '../harness/cluster.js';
 import { openTab } from './browser.js';
 
-const FILE = 'docs/dashboard.png';
+const FILE = 'docs/operations/dashboard.png';
 const LOAD_MS = 40_000;
 const CONTESTED = 'billing/invoice-run';
 

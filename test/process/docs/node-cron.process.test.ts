@@ -1,4 +1,4 @@
-/** Runs the recipe of docs/coming-from.md on the real node-cron. */
+/** Runs the recipe of docs/guides/coming-from.md on the real node-cron. */
 import { readFileSync, symlinkSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { expect, it } from 'vitest';
@@ -7,7 +7,7 @@ import { FULL_TAG } from '../../support/gate.js';
 import { blocksIn, UserProject } from '../../support/snippets.js';
 import { execute } from '../harness/child.js';
 
-const [RECIPE = ''] = blocksIn(readFileSync('docs/coming-from.md', 'utf8'), 'js');
+const [RECIPE = ''] = blocksIn(readFileSync('docs/guides/coming-from.md', 'utf8'), 'js');
 const EXIT_AFTER_RUN = `for (const task of cron.getTasks().values()) task.on('execution:finished', () => process.exit());`;
 
 it('a host whose schedule fires after another has finished skips the job', { tags: [FULL_TAG] }, async () => {

@@ -1,4 +1,4 @@
-/** Drills five copies of the worker of docs/groups.md, with and without its guard. */
+/** Drills five copies of the worker of docs/guides/groups.md, with and without its guard. */
 import { readFileSync, symlinkSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { describe, expect, it } from 'vitest';
@@ -8,7 +8,7 @@ import { blocksIn, UserProject } from '../../support/snippets.js';
 import { fencepost } from '../harness/package.js';
 import { scratchDatabase } from './database.js';
 
-const [TABLE = '', EXAMPLE = ''] = blocksIn(readFileSync('docs/groups.md', 'utf8'), 'sql', 'js');
+const [TABLE = '', EXAMPLE = ''] = blocksIn(readFileSync('docs/guides/groups.md', 'utf8'), 'sql', 'js');
 /** Each payment also logs its token, which shows a stale write even if it loses no update. */
 const GUARDED = EXAMPLE.replace(
   /'(update accounts .*)'/,

@@ -155,7 +155,7 @@ describe.skipIf(missing)('the Spring Boot application', { tags: [FULL_TAG] }, ()
 
   describe('without the guard', () => {
     beforeAll(async () => {
-      const [recipe = ''] = blocksIn(readFileSync('docs/coming-from.md', 'utf8'), 'java');
+      const [recipe = ''] = blocksIn(readFileSync('docs/guides/coming-from.md', 'utf8'), 'java');
       const app = withoutGuard(block('App.java')) + recipe.replace('0 0 * * * *', '* * * * * *') + PRINT_HEALTH;
       const source = app.replace('import ', 'import java.time.Duration;\n$&');
       await create('unguarded', [pomWith(`${STARTER}-actuator`), source, block('application.properties')]);

@@ -47,7 +47,7 @@ interface Point {
   readonly bounds?: readonly number[];
 }
 
-const PAGE = readFileSync(join(ROOT, 'docs/telemetry.md'), 'utf8');
+const PAGE = readFileSync(join(ROOT, 'docs/guides/telemetry.md'), 'utf8');
 const SOURCES = {
   js: join(import.meta.dirname, 'typescript.mjs'),
   python: join(PACKAGE, 'tests/telemetry_program.py'),

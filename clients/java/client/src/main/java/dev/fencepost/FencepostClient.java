@@ -134,7 +134,7 @@ public final class FencepostClient implements AutoCloseable {
 
   /**
    * Works in a group until an interrupt or an error, with a thread for each shard. Work that throws starts again after
-   * a pause. See docs/groups.md.
+   * a pause. See docs/guides/groups.md.
    *
    * @param name a domain of at most 210 bytes
    * @throws InterruptedException after the worker has left and released its shards

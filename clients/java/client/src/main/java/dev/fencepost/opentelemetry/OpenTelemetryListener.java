@@ -20,7 +20,7 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Supplier;
 
-/** Turns the events of a client into the spans and metrics of docs/telemetry.md. Several clients may share it. */
+/** Turns the events of a client into the spans and metrics of docs/guides/telemetry.md. Several clients may share it. */
 public final class OpenTelemetryListener implements LeaseListener {
   /** The SDK's default buckets suit milliseconds, not seconds. */
   private static final List<Double> BUCKETS =
