@@ -4,11 +4,14 @@
  */
 import { get } from 'node:http';
 
-const address = (process.env['FENCEPOST_HTTP_ADDRESS'] ?? '').replace(/^(0\.0\.0\.0|\[::\]):/, '127.0.0.1:');
+const variable = process.env['FENCEPOST_METRICS_ADDRESS']?.trim()
+  ? 'FENCEPOST_METRICS_ADDRESS'
+  : 'FENCEPOST_HTTP_ADDRESS';
+const address = (process.env[variable] ?? '').replace(/^(0\.0\.0\.0|\[::\]):/, '127.0.0.1:');
 get(`http://${address}${process.argv[2] ?? '/livez'}`, { agent: false }, (response) => {
   process.exitCode = response.statusCode === 200 ? 0 : 1;
   response.pipe(process.stdout);
 }).on('error', (error) => {
-  console.error(`no response from FENCEPOST_HTTP_ADDRESS (${address}): ${error.message}`);
+  console.error(`no response from ${variable} (${address}): ${error.message}`);
   process.exitCode = 1;
 });

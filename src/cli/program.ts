@@ -20,82 +20,103 @@ interface Entry {
   load(): Promise<{ readonly spec: CommandSpec }>;
 }
 
+/** The commands under the headings of `--help`. */
+const COMMANDS_BY_TASK: Readonly<Record<string, readonly Entry[]>> = {
+  'Develop and test': [
+    { name: 'dev', about: 'run a local cluster for development', load: () => import('./dev/dev.js') },
+    { name: 'drill', about: 'test a worker with pauses, kills and partitions', load: () => import('./drill/drill.js') },
+  ],
+  'Use leases': [
+    { name: 'run', about: 'run a command while holding a lease', load: () => import('./run/run.js') },
+    { name: 'lock', about: 'wait for a lease; hold it or run a command', load: () => import('./run/lock.js') },
+    { name: 'elect', about: 'campaign in a leader election, or follow it', load: () => import('./run/elect.js') },
+    { name: 'acquire', about: 'acquire a lease and its fencing token', load: () => import('./leases/acquire.js') },
+    { name: 'renew', about: 'renew a lease', load: () => import('./leases/renew.js') },
+    { name: 'release', about: 'release a lease that you hold', load: () => import('./leases/release.js') },
+    { name: 'verify', about: 'check whether a token is current', load: () => import('./leases/verify.js') },
+  ],
+  'Inspect leases': [
+    { name: 'get', about: "show a domain's holder and waiters", load: () => import('./leases/get.js') },
+    { name: 'list', about: 'list the domains that are in use', load: () => import('./leases/list.js') },
+    { name: 'watch', about: 'print lease changes as they happen', load: () => import('./leases/watch.js') },
+    { name: 'group', about: 'show which worker has which shard', load: () => import('./leases/group.js') },
+  ],
+  'Manage leases and fences': [
+    {
+      name: 'force-release',
+      about: "end another holder's lease",
+      load: () => import('./leases/force-release.js'),
+    },
+    {
+      name: 'end-cool-down',
+      about: 'open a domain that a cool-down or a minimum hold has closed',
+      load: () => import('./leases/end-cool-down.js'),
+    },
+    {
+      name: 'semaphore',
+      about: 'list, grow, shrink or delete semaphores',
+      load: () => import('./leases/semaphore.js'),
+    },
+    {
+      name: 'fence',
+      about: 'manage the fences of a resource: migrate, show, reset, doctor',
+      load: () => import('./fence/fence.js'),
+    },
+  ],
+  'Set up a cluster': [
+    { name: 'init', about: 'write the files of a secure cluster', load: () => import('./init/init.js') },
+    { name: 'cert', about: 'create or renew TLS certificates', load: () => import('./cert/cert.js') },
+    { name: 'token', about: 'create a bearer token for the access file', load: () => import('./node/token.js') },
+    { name: 'config', about: "check a node's configuration", load: () => import('./node/config.js') },
+    { name: 'start', about: 'run one node', load: () => import('./node/start.js') },
+  ],
+  'Operate a cluster': [
+    { name: 'status', about: 'show the leader, members and alarms', load: () => import('./cluster/status.js') },
+    { name: 'health', about: 'fail if a member is down or has an alarm', load: () => import('./cluster/health.js') },
+    {
+      name: 'member',
+      about: 'list, add, promote, remove, replace or move members',
+      load: () => import('./cluster/member.js'),
+    },
+    {
+      name: 'transfer-leadership',
+      about: 'transfer leadership to another node',
+      load: () => import('./cluster/transfer-leadership.js'),
+    },
+    {
+      name: 'limits',
+      about: 'show or set the cluster-wide limits',
+      load: () => import('./cluster/limits.js'),
+    },
+    {
+      name: 'update-pods',
+      about: 'in Kubernetes: update the members one at a time',
+      load: () => import('./kubernetes/update-pods.js'),
+    },
+  ],
+  'Back up and recover': [
+    { name: 'snapshot', about: 'save, inspect or restore a backup', load: () => import('./backup/snapshot.js') },
+    {
+      name: 'recover',
+      about: 'rebuild a cluster from one surviving member',
+      load: () => import('./backup/recover.js'),
+    },
+    { name: 'move', about: 'give a stopped cluster new peer addresses', load: () => import('./backup/move.js') },
+  ],
+  Other: [
+    {
+      name: 'completion',
+      about: 'print a completion script for bash, zsh or fish',
+      load: () => Promise.resolve({ spec: completionSpec(listWords) }),
+    },
+    { name: 'version', about: 'print the version', load: () => import('./version.js') },
+  ],
+};
+
 /** All commands, in the order of `--help`. */
-export const COMMANDS: readonly Entry[] = [
-  { name: 'dev', about: 'run a local cluster for development', load: () => import('./dev/dev.js') },
-  { name: 'drill', about: 'test a worker with pauses, kills and partitions', load: () => import('./drill/drill.js') },
-  { name: 'init', about: 'write the files of a secure cluster', load: () => import('./init/init.js') },
-  { name: 'start', about: 'run one node', load: () => import('./node/start.js') },
-  { name: 'config', about: "check a node's configuration", load: () => import('./node/config.js') },
-  { name: 'status', about: 'show the leader, members and alarms', load: () => import('./cluster/status.js') },
-  { name: 'health', about: 'fail if a member is down or has an alarm', load: () => import('./cluster/health.js') },
-  { name: 'acquire', about: 'acquire a lease and its fencing token', load: () => import('./leases/acquire.js') },
-  { name: 'run', about: 'run a command while holding a lease', load: () => import('./run/run.js') },
-  { name: 'lock', about: 'wait for a lease; hold it or run a command', load: () => import('./run/lock.js') },
-  { name: 'elect', about: 'campaign in a leader election, or follow it', load: () => import('./run/elect.js') },
-  { name: 'renew', about: 'renew a lease', load: () => import('./leases/renew.js') },
-  { name: 'release', about: 'release a lease that you hold', load: () => import('./leases/release.js') },
-  { name: 'verify', about: 'check whether a token is current', load: () => import('./leases/verify.js') },
-  { name: 'get', about: "show a domain's holder and waiters", load: () => import('./leases/get.js') },
-  { name: 'list', about: 'list the domains that are in use', load: () => import('./leases/list.js') },
-  { name: 'group', about: 'show which worker has which shard', load: () => import('./leases/group.js') },
-  { name: 'watch', about: 'print lease changes as they happen', load: () => import('./leases/watch.js') },
-  {
-    name: 'transfer-leadership',
-    about: 'transfer leadership to another node',
-    load: () => import('./cluster/transfer-leadership.js'),
-  },
-  {
-    name: 'force-release',
-    about: "end another holder's lease",
-    load: () => import('./leases/force-release.js'),
-  },
-  {
-    name: 'end-cool-down',
-    about: 'open a domain that a cool-down or a minimum hold has closed',
-    load: () => import('./leases/end-cool-down.js'),
-  },
-  {
-    name: 'member',
-    about: 'list, add, promote, remove, replace or move members',
-    load: () => import('./cluster/member.js'),
-  },
-  {
-    name: 'limits',
-    about: 'show or set the cluster-wide limits',
-    load: () => import('./cluster/limits.js'),
-  },
-  {
-    name: 'semaphore',
-    about: 'list, grow, shrink or delete semaphores',
-    load: () => import('./leases/semaphore.js'),
-  },
-  { name: 'snapshot', about: 'save, inspect or restore a backup', load: () => import('./backup/snapshot.js') },
-  {
-    name: 'recover',
-    about: 'rebuild a cluster from one surviving member',
-    load: () => import('./backup/recover.js'),
-  },
-  { name: 'move', about: 'give a stopped cluster new peer addresses', load: () => import('./backup/move.js') },
-  {
-    name: 'fence',
-    about: 'manage the fences of a resource: migrate, show, reset, doctor',
-    load: () => import('./fence/fence.js'),
-  },
-  { name: 'token', about: 'create a bearer token for the access file', load: () => import('./node/token.js') },
-  { name: 'cert', about: 'create or renew TLS certificates', load: () => import('./cert/cert.js') },
-  {
-    name: 'update-pods',
-    about: 'in Kubernetes: update the members one at a time',
-    load: () => import('./kubernetes/update-pods.js'),
-  },
-  {
-    name: 'completion',
-    about: 'print a completion script for bash, zsh or fish',
-    load: () => Promise.resolve({ spec: completionSpec(listWords) }),
-  },
-  { name: 'version', about: 'print the version', load: () => import('./version.js') },
-];
+export const COMMANDS = Object.entries(COMMANDS_BY_TASK).flatMap(([task, entries]) =>
+  entries.map((entry) => ({ ...entry, task })),
+);
 
 const ENCODE_OPTION: OptionSpec = { flag: 'encode', about: 'accept any text as the domain, and encode it' };
 
@@ -181,6 +202,7 @@ async function parse(args: readonly string[], io: Io): Promise<number> {
     );
   let run: (() => Promise<number>) | undefined;
   for (const entry of COMMANDS) {
+    program.commandsGroup(`${entry.task}:`);
     const command = redirect(program.command(entry.name), io).description(entry.about);
     // Only the chosen command needs its flags. The others are registered so that `--help` lists them.
     if (entry !== chosen) continue;
@@ -190,6 +212,8 @@ async function parse(args: readonly string[], io: Io): Promise<number> {
       run = () => spec.run(inputOf(command, args), io);
     });
   }
+  // Declared here, `help` joins the last group.
+  program.helpCommand(true);
   program.parse(['node', 'fencepost', ...args]);
   return run === undefined ? EXIT.usage : await run();
 }

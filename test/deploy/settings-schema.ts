@@ -1,7 +1,7 @@
 /** Derives the JSON Schema of a configuration file from the node's settings. */
 import { z } from 'zod';
 import { MAX_MEMBERS, MAX_PREFIX_QUOTAS, MAX_QUOTA } from '../../src/base/limits.js';
-import { FIELDS, SPELLINGS } from '../../src/node/config/fields.js';
+import { FIELDS, SPELLINGS, unitlessName } from '../../src/node/config/fields.js';
 import type { NodeConfig } from '../../src/node/config/types.js';
 import { BOOLEANS } from '../../src/node/config/values.js';
 
@@ -64,7 +64,7 @@ function formsOf(key: string, name: keyof NodeConfig): readonly Schema[] {
       return integers;
     case 'duration':
     case 'size':
-      return key === name ? [...integers, WITH_UNIT[kind]] : [WITH_UNIT[kind]];
+      return key !== unitlessName(key) ? [...integers, WITH_UNIT[kind]] : [WITH_UNIT[kind]];
     case 'members': {
       const items = { anyOf: [object({ nodeId: NAME, peerAddress: matching(ADDRESS) }), MEMBER] };
       return [{ type: 'array', minItems: 1, maxItems: MAX_MEMBERS, items }, MEMBER];

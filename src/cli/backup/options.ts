@@ -18,11 +18,12 @@ export const RESTORE_OPTIONS: readonly OptionSpec[] = [
     about: 'all new tokens will be higher than this one, even if the clocks are behind',
   },
   {
-    flag: 'hold-ms',
+    flag: 'grant-freeze-ms',
     value: 'MS',
     about:
       'grant nothing for this long after the restore (default: the longest TTL plus cool-down in the backup, plus 2 %)',
   },
+  { flag: 'hold-ms', value: 'MS', about: 'the same as --grant-freeze-ms' },
 ];
 
 /** Reads {@link RESTORE_OPTIONS}. */
@@ -35,8 +36,15 @@ export function readRestoreOptions(input: Input, io: Io): RestoreOptions {
   return {
     dataDir: resolve(io.folder, dataDir),
     floor: input.revision('floor'),
-    holdMs: input.integer('hold-ms', 0, MAX_TTL_MS),
+    holdMs: readGrantFreeze(input),
   };
+}
+
+function readGrantFreeze(input: Input): number | undefined {
+  const [ms, aliasMs] = ['grant-freeze-ms', 'hold-ms'].map((flag) => input.integer(flag, 0, MAX_TTL_MS));
+  if (ms !== undefined && aliasMs !== undefined && ms !== aliasMs)
+    input.addProblem(`--grant-freeze (${ms} ms) and --hold (${aliasMs} ms) are one setting, so give one value`);
+  return ms ?? aliasMs;
 }
 
 /** Returns the absolute path of the backup file `name`, and reports a name that cannot be one. */

@@ -27,12 +27,13 @@ const VALUES: Readonly<Record<Kind, string | undefined>> = {
 export const SETTING_OPTIONS: readonly OptionSpec[] = [
   { flag: 'config', value: 'FILE', about: 'YAML or JSON file with these settings' },
   ...[...SPELLINGS].map(([key, name]): OptionSpec => {
-    const { kind, about } = FIELDS[name];
     const flag = flagName(key).slice(2);
-    const unitless = unitlessName(name) ?? key;
+    const unitless = unitlessName(key);
     if (unitless !== key)
       return { flag, value: 'NUMBER', about: `like ${flagName(unitless)}, but the unit is optional` };
-    const value = VALUES[kind];
+    const first = unitlessName(name);
+    const about = key === first ? FIELDS[name].about : `the same as ${flagName(first)}`;
+    const value = VALUES[FIELDS[name].kind];
     return value === undefined ? { flag, about } : { flag, value, about };
   }),
 ];

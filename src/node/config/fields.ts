@@ -34,6 +34,8 @@ export interface Field<T> {
   readonly about: string;
   /** Whether an empty value is an error instead of "not set", because the default gives up a protection. */
   readonly protective?: true;
+  /** A second, clearer name. Output keeps the first, because programs read it. */
+  readonly alias?: string;
 }
 
 const DAY_MS = 86_400_000;
@@ -125,6 +127,7 @@ export const FIELDS: { readonly [K in keyof NodeConfig]: Field<NodeConfig[K]> } 
     about: 'listen address for the other members',
   },
   httpAddress: {
+    alias: 'metricsAddress',
     kind: 'optionalAddress',
     schema: optionalAddress,
     fallback: '127.0.0.1:7301',
@@ -170,6 +173,7 @@ export const FIELDS: { readonly [K in keyof NodeConfig]: Field<NodeConfig[K]> } 
     protective: true,
   },
   holdMs: {
+    alias: 'grantFreezeMs',
     kind: 'duration',
     schema: integer(0, DAY_MS),
     fallback: 0,
@@ -299,14 +303,16 @@ export const FIELDS: { readonly [K in keyof NodeConfig]: Field<NodeConfig[K]> } 
 /** The names of {@link FIELDS}, in the order of the documentation. */
 export const FIELD_NAMES = Object.keys(FIELDS) as readonly (keyof NodeConfig)[];
 
-/** `heartbeatMs` → `heartbeat`. A value under that name needs a unit. Undefined for a setting without a unit. */
-export function unitlessName(field: keyof NodeConfig): string | undefined {
-  return /^(.+)(?:Ms|Bytes)$/.exec(field)?.[1];
+/** `heartbeatMs` → `heartbeat`. A value under that name needs a unit. A name without a unit stays as it is. */
+export function unitlessName(key: string): string {
+  return key.replace(/(?:Ms|Bytes)$/, '');
 }
 
 /** Every name under which a setting may be given, and that setting. */
 export const SPELLINGS: ReadonlyMap<string, keyof NodeConfig> = new Map(
-  FIELD_NAMES.flatMap((name) => [unitlessName(name) ?? name, name].map((key) => [key, name] as const)),
+  FIELD_NAMES.flatMap((name) =>
+    [name, FIELDS[name].alias ?? name].flatMap((key) => [[unitlessName(key), name] as const, [key, name] as const]),
+  ),
 );
 
 /** `dataDir` → `FENCEPOST_DATA_DIR`. */

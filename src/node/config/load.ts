@@ -3,7 +3,7 @@
  * that the operator can fix them in one pass.
  */
 import { resolve } from 'node:path';
-import { environmentName, type Field, FIELD_NAMES, FIELDS, flagName } from './fields.js';
+import { environmentName, type Field, FIELD_NAMES, FIELDS, flagName, unitlessName } from './fields.js';
 import { checkRelations, type Valid } from './relations.js';
 import { type ConfigSources, expandPath, type Findings, isBlank, mergeSources, type RawValue } from './sources.js';
 import type { NodeConfig } from './types.js';
@@ -82,7 +82,7 @@ function formProblem(name: keyof NodeConfig, raw: RawValue): string | undefined 
   if (isBlank(raw))
     return `${origin}: ${key} must not be empty, because its default gives up a protection; set a value or remove it`;
   const unit = UNITS[kind];
-  if (unit === undefined || key === name || (typeof value === 'string' && unit.parse(value) !== undefined))
+  if (unit === undefined || key !== unitlessName(key) || (typeof value === 'string' && unit.parse(value) !== undefined))
     return undefined;
   return `${origin}: ${key} must be ${unit.form}, not ${shown(value)}`;
 }

@@ -3,9 +3,10 @@ import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { distance } from 'fastest-levenshtein';
-import { environmentName, FIELDS, flagName, SPELLINGS } from './fields.js';
+import { environmentName, FIELDS, flagName, SPELLINGS, unitlessName } from './fields.js';
 import { readConfigFile, type ValuePath } from './file.js';
 import type { NodeConfig } from './types.js';
+import { parseSetting } from './values.js';
 
 /** Where a configuration comes from. */
 export interface ConfigSources {
@@ -67,13 +68,16 @@ function add(raw: RawValue, given: Merged['given'], { problems, warnings }: Find
     problems.push(`${raw.locate([])}: ${unknownSetting(raw.key)}`);
     return;
   }
-  if (isBlank(raw) && FIELDS[name].protective !== true) return;
+  const { kind, protective } = FIELDS[name];
+  if (isBlank(raw) && protective !== true) return;
   const earlier = given[name];
   if (earlier?.source === raw.source) {
     const twice = `${raw.locate([])}: ${name} is also set by ${earlier.locate([])}`;
     // JSON allows a repeated key, and files in use may rely on that.
     if (earlier.key === raw.key) warnings.push(`${twice}; the later value is used`);
-    else problems.push(`${twice}; remove one of them`);
+    else if (unitlessName(earlier.key) === unitlessName(raw.key)) problems.push(`${twice}; remove one of them`);
+    else if (parseSetting(kind, earlier.value) !== parseSetting(kind, raw.value))
+      problems.push(`${twice}, with another value; ${raw.key} and ${earlier.key} are one setting, so give one value`);
   }
   given[name] = raw;
 }

@@ -142,7 +142,7 @@ describe('usage', () => {
       err: expect.stringContaining('Did you mean acquire') as string,
     });
     expect(await run('--bogus')).toMatchObject({ code: 2 });
-    expect(await run('')).toMatchObject({ code: 2, err: expect.stringContaining('Commands:') as string });
+    expect(await run('')).toMatchObject({ code: 2, err: expect.stringContaining('Use leases:') as string });
   });
 
   it('suggests the intended flag', async () => {
@@ -185,10 +185,22 @@ describe('usage', () => {
     expect(await run(`help ${name}`)).toEqual(result);
   });
 
-  it('lists every command in --help', async () => {
+  it('lists every command in --help, grouped by task', async () => {
     const { out } = await run('--help');
     for (const { name } of COMMANDS) expect(out).toContain(`  ${name}`);
+    expect(out).toMatch(/^Back up and recover:\n {2}snapshot .*\n {2}recover .*\n {2}move .*\n\n/m);
+    expect(out).not.toContain('Commands:');
   });
+
+  it.each(['snapshot restore a --data-dir b', 'recover', 'config check'])(
+    '%s rejects two different grant freezes',
+    async (command) => {
+      const { code, err } = await run(`${command} --grant-freeze 2s --hold-ms 1000`);
+      expect(code).toBe(2);
+      expect(err).toContain('are one setting, so give one value');
+      expect((await run(`${command} --grant-freeze 1s --hold-ms 1000 --xyz`)).err).not.toContain('--grant-freeze');
+    },
+  );
 });
 
 describe('endpoints', () => {

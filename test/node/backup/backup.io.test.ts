@@ -173,7 +173,7 @@ it('one backup that is restored twice freezes grants and gives higher tokens eac
   const incarnations = new Set([old.context?.genesis.incarnation]);
   for (const generation of ['first', 'second', 'frozen']) {
     const [node] = await nodes(generation, 'n1');
-    const hold = generation === 'frozen' ? '' : '--hold-ms 50';
+    const hold = generation === 'frozen' ? '' : '--grant-freeze 50ms';
     await fencepost(`snapshot restore a.backup --data-dir ${node.config.dataDir} ${hold}`);
     await node.start();
     if (generation === 'frozen') expect(await node.outcome(acquire('other'))).toMatchObject({ reason: 'recovering' });

@@ -130,6 +130,36 @@ describe('a file', () => {
   });
 });
 
+describe('an alias', () => {
+  const text = YAML_TEXT.replace('httpAddress: None', '');
+  const address = '127.0.0.1:9';
+
+  it.each([
+    ['the file', `metricsAddress: ${address}\ngrantFreezeMs: 2000`, {}],
+    ['variables', '', { environment: { FENCEPOST_METRICS_ADDRESS: address, FENCEPOST_GRANT_FREEZE: '2s' } }],
+    ['flags', 'httpAddress: none\nhold: 1s', { flags: { metricsAddress: address, grantFreezeMs: '2000' } }],
+    [
+      'agreement with the first name',
+      `metricsAddress: ${address}\nhttpAddress: ${address}\ngrantFreeze: 2s\nholdMs: 2000`,
+      {},
+    ],
+  ])('works in %s', (_, lines, sources) => {
+    expect(explain('a.yaml', text + lines, sources)).toMatchObject({
+      config: { httpAddress: address, holdMs: 2_000 },
+      warnings: [],
+    });
+  });
+
+  it.each([
+    [`metricsAddress: ${address}`, 'with another value; metricsAddress and httpAddress are one setting'],
+    ['grantFreeze: 1s\nhold: 2s', 'with another value; hold and grantFreeze are one setting'],
+    ['grantFreeze: 30', 'grantFreeze must be a number with a unit'],
+    ['grantFreeze:', 'grantFreeze must not be empty'],
+  ])('is rejected in %j', (lines, problem) => {
+    expect(problemsOf('a.yaml', YAML_TEXT + lines)).toEqual([expect.stringContaining(problem)]);
+  });
+});
+
 describe('variables and flags', () => {
   it('take units and any letter case, and override either spelling', () => {
     const environment = { FENCEPOST_DISK_FLOOR: '1kB', FENCEPOST_FORM: 'FALSE\r', FENCEPOST_PREFIX_QUOTAS: 'None' };
