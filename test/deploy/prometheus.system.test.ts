@@ -13,7 +13,8 @@ import { tool } from './tool.js';
 const FILE = 'cluster/prometheus.yml';
 const ALERT_TESTS = 'test/deploy/alerts.test.yml';
 const ALERTS = readFileSync('cluster/monitoring/alerts.yml', 'utf8');
-const DOCS = readFileSync('docs/operations/monitoring.md', 'utf8');
+const ALERT_DOCS = readFileSync('docs/operations/monitoring.md', 'utf8');
+const METRIC_DOCS = readFileSync('docs/metrics.md', 'utf8');
 const DASHBOARD = JSON.parse(readFileSync('cluster/monitoring/dashboard.json', 'utf8')) as {
   readonly templating: { readonly list: readonly { readonly query: string }[] };
   readonly panels: readonly {
@@ -46,7 +47,7 @@ describe('the alert rules', () => {
 
   it('each have a test and a row in the docs', () => {
     expect(names(readFileSync(ALERT_TESTS, 'utf8'), /- alertname: (\w+)/g)).toEqual(alerts);
-    expect(names(DOCS, /^\| `(Fencepost\w+)`/gm)).toEqual(alerts);
+    expect(names(ALERT_DOCS, /^\| `(Fencepost\w+)`/gm)).toEqual(alerts);
   });
 
   it('name only errors that exist', () => {
@@ -100,13 +101,13 @@ describe('/metrics of a leader that has granted a lease', () => {
     expect(tool(context, 'promtool', 'prometheus')(['check', 'metrics'], text)).toEqual({ status: 0, said: '' });
   });
 
-  it('has the names, types and meanings of the table in docs/operations/monitoring.md, and no others', () => {
+  it('has the names, types and meanings of the table in docs/metrics.md, and no others', () => {
     const served = [...text.matchAll(/^# HELP (\w+) (.+)\n# TYPE \w+ (\w+)$/gm)].map(([, name, help, type]) => [
       name,
       type,
       help,
     ]);
-    const rows = DOCS.matchAll(/^\| `((?:fencepost|process)_\w+)\S* +\| (\w+) +\| (.+?) +\|$/gm);
+    const rows = METRIC_DOCS.matchAll(/^\| `((?:fencepost|process)_\w+)\S* +\| (\w+) +\| (.+?) +\|$/gm);
     expect([...rows].map((row) => row.slice(1)).sort()).toEqual(served.sort());
   });
 

@@ -4,7 +4,7 @@ import type { NodeId } from '../../src/base/ids.js';
 import { acquireOf, granted, refOf, release } from './helpers.js';
 import { heldScene, wait } from './waiters/kit.js';
 
-const DOCS = readFileSync('docs/operations/monitoring.md', 'utf8');
+const DOCS = readFileSync('docs/metrics.md', 'utf8');
 
 const namesIn = (text: string): string[] => [...text.matchAll(/`(\w+)`/g)].map(([, name = '']) => name);
 

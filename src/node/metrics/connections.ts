@@ -17,7 +17,7 @@ export function addConnectionMetrics(registry: Registry, { pools, dropped }: Con
   );
   new Counter({
     name: 'fencepost_connections_rejected_total',
-    help: 'Connections closed at a limit: full (new), evicted (idle) or backlog (held too much).',
+    help: 'Connections closed at a limit: full (new), evicted (idle or in a long poll) or backlog (held too much).',
     labelNames: ['port', 'reason'],
     registers: [registry],
     collect() {

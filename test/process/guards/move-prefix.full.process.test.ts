@@ -1,4 +1,4 @@
-/** Moves a prefix between two real clusters under load, with the commands of docs/performance.md. */
+/** Moves a prefix between two real clusters under load, with the commands of docs/operations/sizing.md. */
 import { randomUUID } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -18,7 +18,7 @@ const OPTIONS = { ttlMs: 60_000, waitMs: 5_000 };
 /** Runs the manual's command with this name, and returns its output. */
 async function documented(name: string, variables: Readonly<Record<string, string>>): Promise<string> {
   const [, line = ''] =
-    new RegExp(`^ +fencepost (${name} .*)`, 'm').exec(readFileSync('docs/performance.md', 'utf8')) ?? [];
+    new RegExp(`^ +fencepost (${name} .*)`, 'm').exec(readFileSync('docs/operations/sizing.md', 'utf8')) ?? [];
   const words = line.replace(/"\$(\w+)"/g, (_, variable: string) => variables[variable] ?? '').split(' ');
   return (await fencepost(words).success()).stdout;
 }
