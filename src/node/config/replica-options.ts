@@ -77,7 +77,10 @@ export function limitsOf({
   return { ...STATE_LIMITS, queue: queueLimit, leasesPerPrincipal, waitersPerPrincipal, prefixes: prefixQuotas };
 }
 
-/** For the code, V8's young generation, the finished requests, the watch history and the log. */
+/**
+ * For the code, V8's young generation, the finished requests, the watch history and the log. The finished requests take
+ * an estimated 30 MB, or up to 150 MB with the longest names and notes.
+ */
 const RESERVED_BYTES = 256 * 1024 * 1024;
 
 /**
