@@ -12,10 +12,10 @@ const LIMIT_MS = 180_000;
 /** The gate shortens the race of two holders, which takes most of a suite's time. */
 const GATE_ROUNDS = 50;
 
-/** Returns the manual's reason for each case that `guard` skips. A row of its table lists several guards and cases. */
+/** Returns the documented reason for each case that `guard` skips. A row of the table lists several guards and cases. */
 function documentedSkips(guard: string): Map<string, string> {
   const reasons = new Map<string, string>();
-  for (const row of readFileSync('docs/guards/custom.md', 'utf8').split('\n')) {
+  for (const row of readFileSync('test/guard/README.md', 'utf8').split('\n')) {
     const [, guards = '', cases = '', reason = ''] = row.split(/ *\| */);
     if (guards.split('; ').includes(guard)) for (const name of cases.split('; ')) reasons.set(name, reason);
   }
@@ -24,7 +24,7 @@ function documentedSkips(guard: string): Map<string, string> {
 
 /**
  * Registers one test per case that applies to the guard. A skipped case gets no test, so it cannot count as passed, and
- * the file fails unless `docs/guards/custom.md` gives its reason. A store with a slow client can lower `rounds`.
+ * the file fails unless `test/guard/README.md` gives its reason. A store with a slow client can lower `rounds`.
  */
 export function describeConformance(subject: GuardSubject, options: ConformanceOptions = {}): void {
   const settings = { limitMs: LIMIT_MS, ...options, ...(IN_GATE && { rounds: GATE_ROUNDS }) };

@@ -83,7 +83,6 @@ it('pages and messages start the command with npx only where the package is inst
     'cluster/examples/README.md': 'In the root of the clone',
     'docs/cli.md': 'in a project that depends on the package',
     'docs/client.md': 'npm install git+',
-    'docs/guards/orms.md': '[Install the package]',
     'docs/operations/containers.md': 'in the root of the repository',
     'docs/three-languages.md': 'npm install "$REPO"',
     'docs/tutorial.md': 'in the same directory',
