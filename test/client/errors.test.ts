@@ -71,17 +71,35 @@ describe('an error', () => {
   });
 });
 
+/** The name of each error in Python, Go and Java. */
+const OTHER_NAMES: Readonly<Record<OwnCode, readonly [string, string, string]>> = {
+  NOT_GRANTED: ['NotGrantedError', 'ErrNotGranted', 'NotGrantedException'],
+  LEASE_LOST: ['LeaseLostError', 'ErrLost', 'LeaseLostException'],
+  OLD_CLUSTER: ['UnexpectedResponseError', '*Error', 'FencepostException'],
+  COMPACTED: ['CompactedError', '*Error', 'FencepostException'],
+  ABORTED: ['AbortedError', 'ctx.Err()', 'InterruptedException'],
+  CLOSED: ['ClosedError', 'ErrClosed', 'FencepostException'],
+  UNREACHABLE: ['UnreachableError', '*Error', 'FencepostException'],
+  UNEXPECTED_ANSWER: ['UnexpectedResponseError', '*Error', 'FencepostException'],
+  INVALID_OPTIONS: ['InvalidOptionsError', '*Error', 'IllegalArgumentException'],
+};
+const asCode = (name: string): string => `\`${name}\``;
+
 describe('docs/errors.md', () => {
   it("lists the client's errors as the code defines them (UPDATE_DOCS=1 writes the table)", () => {
     const text = readFileSync(PAGE, 'utf8');
     const rows = Object.entries(CLIENT_ERRORS).map(([code, { name, retryable, outcome, meaning }]) => [
-      `\`${name}\``,
-      `\`${code}\``,
+      ...[code, name, ...OTHER_NAMES[code as OwnCode]].map(asCode),
       retryable ? 'yes' : 'no',
       outcome,
       meaning,
     ]);
-    const table = markdownTable([['class', 'code', 'retry', 'outcome', 'what happened'], ...rows]);
+    const fromCluster = ['ClusterError', 'ClusterError', '*Error', 'FencepostException'].map(asCode);
+    const table = markdownTable([
+      ['code', 'TypeScript', 'Python', 'Go', 'Java', 'retry', 'outcome', 'what happened'],
+      ...rows,
+      ['a reason above', ...fromCluster, 'varies', 'varies', 'A node reported an error.'],
+    ]);
     if (process.env['UPDATE_DOCS'] === '1') writeFileSync(PAGE, text.replace(BETWEEN, `$1${table}$3`));
     else expect(BETWEEN.exec(text)?.[2]).toBe(table);
   });
