@@ -12,7 +12,6 @@ const MAVEN = /<artifactId>fencepost[a-z-]*<\/artifactId>\s*<version>/;
 
 /** The files that hold a copy, each with a pattern for the text before it. */
 const COPIES = {
-  'clients/go/README.md': /fencepost@v(?!0\.0\.0)/,
   'clients/go/otelfencepost/go.mod': /fencepost v/,
   'clients/go/version.go': /Version = "/,
   'clients/java/pom.xml': MAVEN,
@@ -21,7 +20,7 @@ const COPIES = {
   'clients/java/shedlock/pom.xml': MAVEN,
   'clients/java/spring-boot-starter/pom.xml': MAVEN,
   'clients/java/tests/pom.xml': MAVEN,
-  'clients/java/README.md': new RegExp(`${MAVEN.source}|:fencepost[a-z-]*:|/fencepost-`),
+  'clients/java/README.md': /:fencepost[a-z-]*:/,
   'clients/python/src/fencepost/__init__.py': /__version__ = "/,
   'cluster/Dockerfile': /image\.version="/,
   'cluster/chart/Chart.yaml': /^(?:version|appVersion): /,
@@ -30,8 +29,14 @@ const COPIES = {
   'cluster/kubernetes/stateful-set.yaml': /fencepost:/,
   'cluster/kubernetes/updater.yaml': /fencepost:/,
   'docs/client.md': /fencepost-/,
+  'docs/guides/spring.md': MAVEN,
   'docs/operations/deploy.md': /fencepost-/,
   'docs/operations/kubernetes.md': /fencepost:/,
+  'docs/start/go.md': /fencepost@v/,
+  'docs/start/grpc.md': /fencepost-/,
+  'docs/start/install.md': /fencepost-/,
+  'docs/start/java.md': MAVEN,
+  'docs/start/typescript.md': /fencepost-/,
   'test/process/conformance/telemetry/go.mod': /\/fencepost v/,
 };
 

@@ -82,10 +82,7 @@ it('pages and messages start the command with npx only where the package is inst
     'README.md': 'another terminal in the clone',
     'cluster/examples/README.md': 'In the root of the clone',
     'docs/cli.md': 'in a project that depends on the package',
-    'docs/client.md': 'npm install git+',
     'docs/operations/containers.md': 'in the root of the repository',
-    'docs/three-languages.md': 'npm install "$REPO"',
-    'docs/tutorial.md': 'in the same directory',
     'scripts/postprepare.js': 'an install script',
     'src/cli/dev/command-name.ts': 'isInstalledFor(folder) ?',
   };

@@ -120,6 +120,7 @@ describe.each(EDITIONS)("the guards' pages and the README of $name", (edition) =
     ]);
     running.push(project, { [Symbol.asyncDispose]: () => server.stop() }, mails);
     instead.set("['127.0.0.1:7101', '127.0.0.1:7102', '127.0.0.1:7103']", JSON.stringify(server.endpoints));
+    instead.set('client = connect()', `client = connect({ endpoints: ${JSON.stringify(server.endpoints)} })`);
     // The README's lease comes from another cluster than that of the other blocks, so it needs a fence of its own.
     instead.set("withLease('orders/eu'", "withLease('orders/readme'");
     instead.set('http://stock', `http://127.0.0.1:${port}`).set('PORT', String(port)).set('MAIL', mails.url);

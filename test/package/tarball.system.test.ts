@@ -13,7 +13,6 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { startTestServer, type TestServer } from 'fencepost/testing';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { execute } from '../process/harness/child.js';
 import { ProcessCluster } from '../process/harness/cluster.js';
@@ -22,13 +21,8 @@ import { snippetsIn, UserProject } from '../support/snippets.js';
 import { HELM, releaseFolder, releaseMissing } from './release-tools.js';
 
 /** The addresses of `npm start`. */
-const ADDRESSES = /\['127\.0\.0\.1:7101', [^\]]*\]/g;
 /** The output of each code block. It detects a block that was removed from the page or that exits early. */
-const PRINTS = [
-  /^applied\n$/,
-  /^the report is mine, under token \d{16}\njob 1, .*\njob 2, .*\njob 3, .*\nworking on gpu#0\n$/,
-  /^true\nThe lease of orders\/eu .*force_released/,
-];
+const PRINTS = [/^true\nThe lease of orders\/eu .*force_released/];
 
 const RIGHT = `import { connect } from 'fencepost';
 const client = connect({ endpoints: ['127.0.0.1:7101'] });
@@ -57,12 +51,10 @@ const WHEEL = `release/fencepost-${VERSION}-py3-none-any.whl`;
 const CHART = `release/fencepost-chart-${VERSION}.tgz`;
 
 const snippets = snippetsIn(readFileSync('docs/client.md', 'utf8'));
-let server: TestServer;
 let project: UserProject;
 const faults = new Map<string, readonly string[]>();
 
 beforeAll(async () => {
-  server = await startTestServer();
   project = await UserProject.create();
   if (releaseMissing !== undefined) return;
   cpSync(await releaseFolder(), join(project.home, 'release'), { recursive: true });
@@ -86,7 +78,6 @@ beforeEach((context) => {
 });
 
 afterAll(async () => {
-  await server.stop();
   await project[Symbol.asyncDispose]();
 });
 
@@ -287,8 +278,7 @@ describe('docs/client.md', () => {
     'has a block at line $line that compiles and runs',
     async ({ language, code, prints }) => {
       expect(faults.get(code)).toEqual([]);
-      const here = code.replace(ADDRESSES, JSON.stringify(server.endpoints));
-      expect(await project.run({ language, code: here })).toMatch(prints);
+      expect(await project.run({ language, code })).toMatch(prints);
     },
   );
 });

@@ -287,7 +287,7 @@ for (let at = 0; at < 2; at++) await fetch('http://127.0.0.1:PORT', { method: 'P
   },
   {
     // The README's example takes one from the stock. That of earlier releases paid the order that the outbox shipped.
-    block: "update stock set qty = $1 where sku = 'a'",
+    block: "update stock set qty = qty - 1 where sku = 'a'",
     formerly: "update orders set status = 'paid'",
     given: '',
     show: "console.log((await new pg.Pool().query('select status || qty as both from orders, stock')).rows[0].both);",

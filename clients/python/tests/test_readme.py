@@ -1,4 +1,4 @@
-"""Runs each Python block of the README as a program, or with pytest. The first one prepares the database."""
+"""Runs each Python block of the README and of the guide to testing. The first one prepares the database."""
 
 import os
 import re
@@ -10,20 +10,9 @@ import psycopg
 import pytest
 from support import ENDPOINTS, LIMIT, SERVERS
 
-BLOCKS = re.findall(r"^```python\n(.*?)^```$", (Path(__file__).parents[1] / "README.md").read_text(), re.M | re.S)
-OUTPUTS = [
-    r"",
-    r"balance \d+0 under token \d{16}\n",
-    r"balance \d+0\n",
-    r"(\[1\]\n){2}",
-    r"\[\d+\]\n\d+\n",
-    r"balance \d+0\n",
-    r"",
-    r"(job \d under token \d{16}\n){3}no leader\n",
-    r"accounts/a\naccounts/b\naccounts/a went to .+\n",
-    r"tenant-42 under token \d{16}\n",
-    r"(?s).*\n1 passed in .*",
-]
+PAGES = [Path(__file__).parents[1] / "README.md", Path(__file__).parents[3] / "docs/test-your-application.md"]
+BLOCKS = [code for page in PAGES for code in re.findall(r"^```python\n(.*?)^```$", page.read_text(), re.M | re.S)]
+OUTPUTS = [r"", r"balance \d+0\n", r"\[\d+\]\n\d+\n", r"(?s).*\n1 passed in .*"]
 
 
 @pytest.mark.parametrize(("code", "output"), list(zip(BLOCKS, OUTPUTS, strict=True)), ids=range(len(BLOCKS)))

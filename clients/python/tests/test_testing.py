@@ -1,4 +1,4 @@
-"""The wrapper of `fencepost dev --control`. The README's block covers the fixture."""
+"""The wrapper of `fencepost dev --control`. test_readme.py covers the fixture."""
 
 import importlib.metadata
 import os

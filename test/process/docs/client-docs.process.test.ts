@@ -4,30 +4,8 @@ import { startTestServer } from 'fencepost/testing';
 import { describe, expect, it } from 'vitest';
 import { releasedFiles, requireRelease } from '../../compat/history.js';
 import { RELEASES } from '../../compat/releases.js';
-import { blocksIn, snippetsIn, UserProject } from '../../support/snippets.js';
-import { ProcessCluster } from '../harness/cluster.js';
+import { blocksIn, UserProject } from '../../support/snippets.js';
 import { ROOT } from '../harness/package.js';
-
-const SHOW =
-  "import { Level } from 'level';\nconst db = new Level('orders');\nconsole.log(await db.get('paid'));\nawait db.close();\n";
-
-describe('docs/client.md', () => {
-  it('has a guard example that runs unchanged, twice, against real nodes', async () => {
-    const snippet = snippetsIn(readFileSync(join(ROOT, 'docs/client.md'), 'utf8')).find(({ code }) =>
-      code.includes('fence'),
-    );
-    if (snippet === undefined) throw new Error('the page has no block with a guard');
-    await using cluster = await ProcessCluster.started();
-    await using project = await UserProject.create();
-    const endpoints = cluster.endpoints;
-    // Only the addresses are replaced.
-    const here = snippet.code.replace(/127\.0\.0\.1:710(\d)/g, (_, at: string) => endpoints[Number(at) - 1] ?? '');
-    for (const paid of ['1', '2']) {
-      await project.run({ language: snippet.language, code: here });
-      expect((await project.run({ language: 'js', code: SHOW })).trim()).toBe(paid);
-    }
-  });
-});
 
 it('the test cluster of docs/test-your-application.md runs unchanged', async () => {
   const [code = ''] = blocksIn(readFileSync(join(ROOT, 'docs/test-your-application.md'), 'utf8'), 'js');

@@ -1,19 +1,41 @@
-/** Drills five copies of the worker of docs/guides/groups.md, with and without its guard. */
-import { readFileSync, symlinkSync } from 'node:fs';
+/** Drills five copies of a group's worker, with and without its guard. */
+import { symlinkSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { POSTGRES, PostgresServer } from '../../servers/postgres.js';
 import { FULL_TAG } from '../../support/gate.js';
-import { blocksIn, UserProject } from '../../support/snippets.js';
+import { UserProject } from '../../support/snippets.js';
 import { fencepost } from '../harness/package.js';
 import { scratchDatabase } from './database.js';
 
-const [TABLE = '', EXAMPLE = ''] = blocksIn(readFileSync('docs/guides/groups.md', 'utf8'), 'sql', 'js');
+const TABLE = `create table accounts as select 'account-' || n as id, 0 as balance, 0 as payments,
+  'billing/shards#' || get_byte(sha256(convert_to('account-' || n, 'UTF8')), 3) % 64 as domain -- shardOf(id, 64)
+from generate_series(1, 500) n;`;
 /** Each payment also logs its token, which shows a stale write even if it loses no update. */
-const GUARDED = EXAMPLE.replace(
-  /'(update accounts .*)'/,
-  '`with paid as ($1) insert into writes (shard, token) values (${shard}, ${lease.token})`',
-);
+const GUARDED = `import { setTimeout as sleep } from 'node:timers/promises';
+import { connect, shardOf } from 'fencepost';
+import { postgresFence } from 'fencepost/guard/postgres';
+import pg from 'pg';
+
+const SHARDS = 64;
+const client = connect();
+const pool = new pg.Pool();
+const fence = postgresFence(pool);
+const { rows: accounts } = await pool.query('select id from accounts');
+const quit = new AbortController();
+process.once('SIGTERM', () => quit.abort());
+
+await client.group('billing', { shards: SHARDS, ttlMs: 3_000, signal: quit.signal }, async (shard, lease, stop) => {
+  const own = accounts.filter(({ id }) => shardOf(id, SHARDS) === shard);
+  for (let turn = 0; own.length > 0 && !stop.aborted; turn++) {
+    const { id } = own[turn % own.length];
+    const { rows } = await fence.fenced(lease, (tx) => tx.query('select balance from accounts where id = $1', [id]));
+    await sleep(500); // the work
+    const pay = 'with paid as (update accounts set balance = $2, payments = payments + 1 where id = $1) insert into writes (shard, token) values ($3, $4)';
+    await fence.fenced(lease, (tx) => tx.query(pay, [id, rows[0].balance + 10, shard, lease.token]));
+  }
+});
+await Promise.all([client.close(), pool.end()]);`;
 const UNGUARDED = GUARDED.replace(/fence\.fenced.* tx(\.query.*)\);/g, 'pool$1;');
 const FINDINGS = `create table writes (at serial, shard int, token bigint);
 create view findings as select

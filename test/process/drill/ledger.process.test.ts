@@ -8,9 +8,10 @@ import { blocksIn, UserProject } from '../../support/snippets.js';
 import { fencepost } from '../harness/package.js';
 import { scratchDatabase } from './database.js';
 
-const [, SECTION = ''] = readFileSync('docs/test-your-application.md', 'utf8').split('\n## Drill\n');
-const [TABLE = '', TYPESCRIPT = ''] = blocksIn(SECTION, 'sql', 'js');
-const CHECK = /--check '(.*)'/.exec(SECTION)?.[1] ?? '';
+const PAGE = readFileSync('docs/start/typescript.md', 'utf8');
+const TABLE = /psql -c '(create .*)'/.exec(PAGE)?.[1] ?? '';
+const TYPESCRIPT = blocksIn(PAGE, 'js').join('').replace('turn < 10', '');
+const CHECK = /--check '(.*)'/.exec(PAGE)?.[1] ?? '';
 const NODE = [process.execPath, '--input-type=module', '--eval'];
 
 /** A check of the lease takes the place of the guard. Only a forced release shows that it protects nothing. */
@@ -31,7 +32,7 @@ describe.skipIf(postgres === undefined)('a drill fails the ledger without a guar
 
   async function expectDrill({ home }: UserProject, words: readonly string[], code: 0 | 1): Promise<void> {
     const { pool, env } = await scratchDatabase(server, TABLE);
-    if (code === 0) await pool.query("select fencing.protect('ledger', 'ledger', mode => 'enforce')");
+    if (code === 0) await pool.query("select fencing.protect('ledger', 'books', mode => 'enforce')");
     const options = { cwd: home, root: join(home, 'node_modules/fencepost'), env };
     await using drill = fencepost(['drill', '--check', CHECK, ...words], options);
     expect(await drill.exited, drill.output).toBe(code);
@@ -50,22 +51,6 @@ describe.skipIf(postgres === undefined)('a drill fails the ledger without a guar
     await using project = await UserProject.create();
     symlinkSync(resolve('node_modules/pg'), join(project.home, 'node_modules/pg'));
     await expectBoth(project, ['--seed', '1', '--duration', '10s', '--workers', '2', '--', ...NODE]);
-  });
-
-  it("passes the README's example in a loop", { tags: [FULL_TAG] }, async () => {
-    await using project = await UserProject.create();
-    symlinkSync(resolve('node_modules/pg'), join(project.home, 'node_modules/pg'));
-    const [example = ''] = blocksIn(readFileSync('README.md', 'utf8'), 'js');
-    const worker = example.replace(/connect\(.*\)/, 'connect()').replace('await client.withLease', 'for (;;) $&');
-    const { pool, env } = await scratchDatabase(
-      server,
-      `create table stock as select 'a' as sku, 0 as qty; create table sales ();
-      create rule log as on update to stock do also insert into sales default values`,
-    );
-    await pool.query("select fencing.protect('stock', 'orders/eu', mode => 'enforce')");
-    const check = 'test "$(psql -Atc "select qty < 0 and -qty = (select count(*) from sales) from stock")" = t';
-    await using drill = fencepost(['drill', '--check', check, '--', ...NODE, worker], { cwd: project.home, env });
-    expect(await drill.exited, drill.output).toBe(0);
   });
 
   it('from the installed package, with the default flags', { tags: [FULL_TAG] }, async () => {

@@ -1,19 +1,13 @@
-// manual.process.test.ts appends the functions of the Go client's manual to this file, which has their imports and calls them.
+// manual.full.process.test.ts appends the functions of the Go client's manual to this file, which has their imports and calls them.
 package main
 
 import (
 	"context"
 	"database/sql"
-	"errors"
-	"log"
-	"net/http"
-	"net/http/httptest"
 	"os"
 	"testing"
-	"time"
 
 	"fencepost.invalid/fencepost"
-	"fencepost.invalid/fencepost/fenceposttest"
 	"fencepost.invalid/fencepost/redisfence"
 	"fencepost.invalid/fencepost/sqlfence"
 	"github.com/jackc/pgx/v5"
@@ -30,8 +24,10 @@ func TestManual(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	ctx, leave := context.WithCancel(context.Background())
-	defer leave()
+	ctx := context.Background()
+	owner, err := sql.Open("pgx", os.Getenv("OWNER_URL"))
+	must(err)
+	must(migrate(ctx, owner))
 	client, err := fencepost.NewClient(fencepost.Config{})
 	must(err)
 	defer client.Close()
@@ -42,43 +38,14 @@ func TestManual(t *testing.T) {
 	lease, err := client.Acquire(ctx, "stock", fencepost.Options{})
 	must(err)
 	left, err := sellWithPgx(ctx, pool, lease)
-	if left != 998 {
+	if left != 999 {
 		t.Fatal(left, err)
 	}
 	must(sellWithGorm(ctx, db, lease))
-	if counts, err := resetSales(ctx, pool, lease); err != nil || counts[0] != 1 {
-		t.Fatal(counts, err)
-	}
-
-	plain, err := db.DB()
-	must(err)
-	service := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, request *http.Request) {
-		if err := serveSale(request, plain); err != nil {
-			t.Error(err)
-		}
-	}))
-	defer service.Close()
-	response, err := requestSale(ctx, service.URL, lease)
-	must(err)
-	response.Body.Close()
 
 	guard, err := newRedisGuard(os.Getenv("REDIS_ADDRESS"))
 	must(err)
 	if left, err := sellWithRedis(ctx, guard, lease); left != int64(4) {
 		t.Fatal(left, err)
 	}
-	must(lease.Release(ctx))
-	must(lead(ctx, client, plain))
-
-	go func() {
-		defer leave()
-		for due := 1; due > 0; time.Sleep(50 * time.Millisecond) {
-			if err := plain.QueryRow("select count(*) from invoices where not paid").Scan(&due); err != nil {
-				t.Error(err)
-				return
-			}
-		}
-	}()
-	plain.SetMaxOpenConns(8)
-	must(bill(ctx, client, plain))
 }

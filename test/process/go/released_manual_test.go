@@ -1,4 +1,4 @@
-// manual.process.test.ts appends the functions of the manual of 0.3.0 to this file, which has their imports and calls them.
+// manual.full.process.test.ts appends the functions of the manual of 0.3.0 to this file, which has their imports and calls them.
 package main
 
 import (

@@ -1,15 +1,14 @@
-/** Lints `clients/java`, and runs its JUnit tests and its first example against real servers. */
+/** Lints `clients/java`, and runs its JUnit tests against real servers. */
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { FULL_TAG, IN_GATE } from '../../support/gate.js';
-import { blocksIn } from '../../support/snippets.js';
 import { execute } from '../harness/child.js';
 import { ProcessCluster } from '../harness/cluster.js';
 import { ENVIRONMENT, executableIn, ROOT } from '../harness/package.js';
 import { serversMissing, startDatabases } from './servers.js';
-import { javaCommand, javaMissing, MANUAL } from './toolchain.js';
+import { javaCommand, javaMissing } from './toolchain.js';
 
 const started: AsyncDisposable[] = [];
 
@@ -51,33 +50,6 @@ describe.skipIf(javaMissing ?? serversMissing)('the Java client (needs a JDK, Ma
     ];
     const report = await java(words, { FENCEPOST_TEST_COMMAND: command, TEST_DATABASES: urls.join('\n') });
     expect(report).toMatch(/ (\d+) tests found.* \1 tests successful/s);
-  });
-
-  it('passes the drill with its first example', { tags: [FULL_TAG] }, async () => {
-    const [example = '', setup = ''] = blocksIn(MANUAL, 'java');
-    const [url = ''] = urls;
-    await java([await source('Setup', setup), url], {});
-    const command = await javaCommand();
-    const classPath = `${command.pop() ?? ''}:${folder}`;
-    await execute('javac', ['-proc:none', '-cp', classPath, await source('Example', example)], { cwd: folder });
-    const query = 'select payments > 0 and balance = 10 * payments from ledger';
-    const check = `test "$(psql '${url.replace(/^jdbc:|&.*/g, '')}' -Atc '${query}')" = t`;
-    const drill = [
-      'drill',
-      '--workers',
-      '2',
-      '--seed',
-      '1',
-      '--check',
-      check,
-      '--',
-      ...command,
-      classPath,
-      'Example',
-      url,
-    ];
-    const { stderr } = await execute(await executableIn(folder), drill, { env: ENVIRONMENT, timeout: 280_000 });
-    expect(stderr).toContain('FenceRejectedException');
   });
 
   it('lets a program exit without closing its client', { tags: [FULL_TAG] }, async () => {

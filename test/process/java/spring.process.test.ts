@@ -1,8 +1,8 @@
-/** Builds the Spring Boot application of the Java README from the release folder alone, with no Node on the path. */
+/** Builds the Spring Boot application of the manual from the release folder alone, with no Node on the path. */
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
-import { homedir, tmpdir } from 'node:os';
+import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { pathWithoutNode, releaseFolder, releaseMissing } from '../../package/release-tools.js';
@@ -13,9 +13,16 @@ import { until } from '../../support/until.js';
 import { Child } from '../harness/child.js';
 import { ProcessCluster } from '../harness/cluster.js';
 import { ENVIRONMENT } from '../harness/package.js';
-import { javaMissing, MANUAL, QUICK_JAVA } from './toolchain.js';
+import { createLocalRepository, javaMissing, QUICK_JAVA } from './toolchain.js';
 
 const RELEASE = '/path/to/release';
+const PAGES = [
+  'docs/start/install.md',
+  'docs/guides/spring.md',
+  'docs/test-your-application.md',
+  'clients/java/README.md',
+];
+const MANUAL = PAGES.map((page) => readFileSync(page, 'utf8')).join('');
 const [INSTALL = '', BUILD = '', DRILL = ''] = blocksIn(MANUAL, 'sh');
 const EXPORTS = BUILD.replace(/^(?!export ).*\n/gm, '');
 const RUN = `${EXPORTS}exec java -jar target/ledger-1.jar`;
@@ -28,7 +35,7 @@ const missing = javaMissing ?? releaseMissing ?? postgres === undefined;
 const pathOf = (code: string): string => code.split(/\s/)[1] ?? '';
 const block = (name: string): string =>
   blocksIn(MANUAL, 'java', 'xml', 'yaml', 'groovy', 'properties').find((code) => pathOf(code).endsWith(name)) ??
-  expect.unreachable(`The README has no ${name}.`);
+  expect.unreachable(`The manual has no ${name}.`);
 const SOURCES = ['App.java', 'application.properties', 'ClusterTestBase.java'].map(block);
 const STARTER = 'org.springframework.boot:spring-boot-starter';
 
@@ -57,13 +64,6 @@ function pomWith(...libraries: readonly string[]): string {
 
 const withoutGuard = (code: string): string =>
   code.replace(/^fencepost fence migrate.*\n/gm, '').replace(/guard\.fenced\([^>]*> (.*)\);/g, '$1;');
-
-/** Shares the user's downloads, except the group `dev`, where an earlier build of Fencepost may be installed. */
-function createLocalRepository(folder: string): void {
-  const downloads = join(homedir(), '.m2/repository');
-  for (const each of [folder, downloads]) mkdirSync(each, { recursive: true });
-  for (const name of readdirSync(downloads)) if (name !== 'dev') symlinkSync(join(downloads, name), join(folder, name));
-}
 
 describe.skipIf(missing)('the Spring Boot application', { tags: [FULL_TAG] }, () => {
   const started: AsyncDisposable[] = [];

@@ -1,7 +1,8 @@
 /** Builds `clients/java` with the JDK and the Maven on the path. */
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync } from 'node:fs';
+import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { execute } from '../harness/child.js';
 import { ROOT } from '../harness/package.js';
@@ -17,7 +18,12 @@ export const javaMissing =
 /** Turns off the optimising JIT compiler, which takes half of the CPU time of a program that runs for seconds. */
 export const QUICK_JAVA = { JAVA_TOOL_OPTIONS: '-XX:TieredStopAtLevel=1 -XX:+UseSerialGC' };
 
-export const MANUAL = readFileSync(join(ROOT, 'clients/java/README.md'), 'utf8');
+/** Shares the user's downloads, except the group `dev`, where an earlier build of Fencepost may be installed. */
+export function createLocalRepository(folder: string): void {
+  const downloads = join(homedir(), '.m2/repository');
+  for (const each of [folder, downloads]) mkdirSync(each, { recursive: true });
+  for (const name of readdirSync(downloads)) if (name !== 'dev') symlinkSync(join(downloads, name), join(folder, name));
+}
 
 function sourceHash(root: string): string {
   const hash = createHash('sha256');

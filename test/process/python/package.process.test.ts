@@ -112,18 +112,22 @@ describe('the source', () => {
     expect(await output([await pythonWith(), '-m', ...tool.split(' '), ...args], PACKAGE)).toContain(says);
   });
 
-  it('has the code that the command in its README generates from lease.proto', { tags: ['full'] }, async (context) => {
-    if (pythonMissing !== undefined) context.skip(pythonMissing);
-    const fresh = await mkdtemp(join(tmpdir(), 'fencepost-generated-'));
-    onTestFinished(() => rm(fresh, { recursive: true }));
-    const [command = ''] =
-      /(?<=^python )-m grpc_tools\.protoc .*$/m.exec(await readFile(join(PACKAGE, 'README.md'), 'utf8')) ?? [];
-    const python = await pythonWith('requirements-oldest.txt');
-    await output([python, ...command.replaceAll('=src', `=${fresh}`).split(' ')], PACKAGE);
-    for (const file of ['fencepost/v1/lease_pb2.py', 'fencepost/v1/lease_pb2.pyi']) {
-      expect(await readFile(join(PACKAGE, 'src', file), 'utf8'), command).toBe(
-        await readFile(join(fresh, file), 'utf8'),
-      );
-    }
-  });
+  it(
+    'has the code that the command in CONTRIBUTING.md generates from lease.proto',
+    { tags: ['full'] },
+    async (context) => {
+      if (pythonMissing !== undefined) context.skip(pythonMissing);
+      const fresh = await mkdtemp(join(tmpdir(), 'fencepost-generated-'));
+      onTestFinished(() => rm(fresh, { recursive: true }));
+      const [command = ''] =
+        /(?<=^python )-m grpc_tools\.protoc .*$/m.exec(await readFile('CONTRIBUTING.md', 'utf8')) ?? [];
+      const python = await pythonWith('requirements-oldest.txt');
+      await output([python, ...command.replaceAll('=src', `=${fresh}`).split(' ')], PACKAGE);
+      for (const file of ['fencepost/v1/lease_pb2.py', 'fencepost/v1/lease_pb2.pyi']) {
+        expect(await readFile(join(PACKAGE, 'src', file), 'utf8'), command).toBe(
+          await readFile(join(fresh, file), 'utf8'),
+        );
+      }
+    },
+  );
 });

@@ -45,7 +45,7 @@ import org.springframework.jdbc.datasource.DriverManagerDataSource;
 import org.springframework.scheduling.concurrent.ThreadPoolTaskExecutor;
 import org.springframework.transaction.PlatformTransactionManager;
 
-/** Tests the starter on Spring Boot 3.5. The application of the README runs on Spring Boot 4. */
+/** Tests the starter on Spring Boot 3.5. The application of the manual runs on Spring Boot 4. */
 final class StarterTest {
   private static final FencepostCluster CLUSTER = FencepostCluster.shared(1);
 

@@ -9,7 +9,7 @@ import { RELEASES } from '../../compat/releases.js';
 import { POSTGRES } from '../../servers/postgres.js';
 import { REDIS, RedisServer } from '../../servers/redis.js';
 import { blocksIn } from '../../support/snippets.js';
-import { executableIn, fencepost } from '../harness/package.js';
+import { executableIn } from '../harness/package.js';
 import { GoServers } from './servers.js';
 import { buildProgram, DRIVER_TESTS, goMissing, goTest, manualBlock, MODULE, run } from './toolchain.js';
 
@@ -23,8 +23,7 @@ allow = never
 [protocol "file"]
 allow = always
 `;
-const INVOICES = `create table invoices as select 'billing/shards#7' as domain, false as paid; grant all on invoices to app;
-  select fencing.protect('invoices', domain_column => 'domain', mode => 'enforce')`;
+const STOCK = "create table stock as select 'a' as sku, 1000 as qty; grant select, update on stock to app";
 
 let home: string;
 let plain: ProcessNode;
@@ -36,20 +35,8 @@ const isProgram = (code: string): boolean => code.startsWith('package main');
 async function startStock(context: TestContext) {
   const kind = POSTGRES.find(({ bin }) => bin !== undefined) ?? context.skip('apt-get install postgresql');
   const { pool, app, owner } = await servers.startPostgres(kind);
-  await pool.query(manualBlock('Set up the database'));
+  await pool.query(STOCK);
   return { pool, env: { FENCEPOST_API_ENDPOINTS: plain.apiAddress, DATABASE_URL: app, OWNER_URL: owner } };
-}
-
-async function currentBlocks(): Promise<string[]> {
-  return blocksIn(await readFile(join(MODULE, 'README.md'), 'utf8'), 'go');
-}
-
-/** Also runs the manual's migration. */
-async function startProtectedStock(context: TestContext) {
-  const started = await startStock(context);
-  await using migration = await buildProgram((await currentBlocks()).find((code) => code.includes('Migrate(')) ?? '');
-  await run([migration.path], home, started.env);
-  return started;
 }
 
 /** Creates a module with the pinned drivers. Its test is the file `callers` and the blocks that are not programs. */
@@ -76,60 +63,36 @@ afterAll(async () => {
 });
 
 describe("the Go client's manual", () => {
-  it('has a first example that writes to a protected table', async (context) => {
-    const { pool, env } = await startProtectedStock(context);
-    await using program = await buildProgram(manualBlock('Fence a transaction'));
-    expect(await run([program.path], home, env)).toBe('');
-    expect((await pool.query('select qty, sold from stock')).rows).toEqual([{ qty: 999, sold: 1 }]);
-    await expect(pool.query('update stock set qty = 0')).rejects.toThrow('protected');
+  it.for(RELEASES.slice(1))('of $version runs on the schema of that release', async (release, context) => {
+    await requireRelease(release, context);
+    const [manual = '', schema = ''] = (
+      await releasedFiles(release, 'clients/go/README.md', 'src/guard/postgres/fencing.sql')
+    ).values();
+    const { pool, env } = await startStock(context);
+    await pool.query(`${schema}; select fencing.grant_access('app')`);
+    const blocks = blocksIn(manual, 'go');
+    for (const source of blocks.filter(isProgram)) {
+      await using program = await buildProgram(source);
+      await run([program.path], home, env);
+    }
+    expect((await pool.query('select qty from stock')).rows).toEqual([{ qty: 999 }]);
+    if (blocks.every(isProgram)) return;
+    const project = join(home, release.version);
+    await createProject(project, 'released_manual_test.go', blocks);
+    await run(['go', 'mod', 'edit', '-replace', `${MODULE_PATH}=${MODULE}`], project);
+    await goTest(project, { ...env, FENCEPOST_TEST_COMMAND: await executableIn(project) });
+    expect((await pool.query('select qty from stock')).rows).toEqual([{ qty: 997 }]);
   });
 
-  it('has a first example that passes the drill', { tags: ['full'] }, async (context) => {
-    const { DATABASE_URL } = (await startProtectedStock(context)).env;
-    await using program = await buildProgram(manualBlock('Fence a transaction'));
-    const check = 'test "$(psql "$DATABASE_URL" -Atc "select sold > 0 and qty + sold = 1000 from stock")" = t';
-    // The race detector would otherwise delay each exit by a second.
-    const env = { DATABASE_URL, GORACE: 'atexit_sleep_ms=0' };
-    await using drill = fencepost(['drill', '--check', check, '--', program.path], { env });
-    expect(await drill.exited, drill.output).toBe(0);
-  });
-
-  it.for(RELEASES.slice(1))(
-    'of $version runs on the schema of that release',
-    { tags: ['full'] },
-    async (release, context) => {
-      await requireRelease(release, context);
-      const [manual = '', schema = ''] = (
-        await releasedFiles(release, 'clients/go/README.md', 'src/guard/postgres/fencing.sql')
-      ).values();
-      const { pool, env } = await startStock(context);
-      await pool.query(`${schema}; select fencing.grant_access('app')`);
-      const blocks = blocksIn(manual, 'go');
-      for (const source of blocks.filter(isProgram)) {
-        await using program = await buildProgram(source);
-        await run([program.path], home, env);
-      }
-      expect((await pool.query('select qty from stock')).rows).toEqual([{ qty: 999 }]);
-      if (blocks.every(isProgram)) return;
-      const project = join(home, release.version);
-      await createProject(project, 'released_manual_test.go', blocks);
-      await run(['go', 'mod', 'edit', '-replace', `${MODULE_PATH}=${MODULE}`], project);
-      await goTest(project, { ...env, FENCEPOST_TEST_COMMAND: await executableIn(project) });
-      expect((await pool.query('select qty from stock')).rows).toEqual([{ qty: 997 }]);
-    },
-  );
-
-  it('runs when the go tool fetches the client from a git URL', { tags: ['full'] }, async (context) => {
+  it('runs when the go tool fetches the client from a git URL', async (context) => {
     if (REDIS.missing !== undefined) context.skip(REDIS.missing);
     await using redis = await RedisServer.start();
-    const { pool, env } = await startProtectedStock(context);
-    await pool.query(INVOICES);
+    const { pool, env } = await startStock(context);
     const [source, project] = [join(home, 'source'), join(home, 'project')];
     const variables = {
       // The manual's commands write to these two files.
       GIT_CONFIG_GLOBAL: join(home, 'gitconfig'),
       GOENV: join(home, 'goenv'),
-      FENCEPOST_TEST_COMMAND: await executableIn(home),
       REDIS_ADDRESS: `127.0.0.1:${redis.port}`,
       ...env,
     };
@@ -141,15 +104,14 @@ describe("the Go client's manual", () => {
     await shell('git init --initial-branch main; git add .; git commit --message client', source);
 
     // The project starts with the pinned drivers, but without the client.
-    await createProject(project, 'manual_test.go', await currentBlocks());
+    await createProject(project, 'manual_test.go', blocksIn(await readFile(join(MODULE, 'README.md'), 'utf8'), 'go'));
     await shell(`go mod edit -module project -droprequire ${MODULE_PATH} -dropreplace ${MODULE_PATH}`);
-    await writeFile(join(project, 'main.go'), manualBlock('Fence a transaction'));
     await shell(manualBlock('From a git URL').replace('/path/to/fencepost', source));
     await rm(source, { recursive: true });
 
     expect(await shell(`go list -m ${MODULE_PATH}`)).toMatch(/=> \S+ v0\.0\.0-\d{14}-\w{12}\n/);
-    await shell('go run -race .');
-    expect(await goTest(project, variables, '-vet=all')).toEqual(['TestManual', 'TestALossStopsTheWork']);
-    expect((await pool.query('select qty, paid from stock, invoices')).rows).toEqual([{ qty: 993, paid: true }]);
+    expect(await goTest(project, variables, '-vet=all')).toEqual(['TestManual']);
+    expect((await pool.query('select qty from stock')).rows).toEqual([{ qty: 998 }]);
+    await expect(pool.query('update stock set qty = 0')).rejects.toThrow('protected');
   });
 });
