@@ -10,10 +10,10 @@ import (
 // Forever is the value of [Options.Wait] for a wait that only the context ends.
 const Forever time.Duration = math.MaxInt64
 
-// Options configures one acquire. The zero value requests an exclusive lease for 15 s, without waiting.
+// Options configures one acquire. The zero value requests an exclusive lease with the default TTL, without waiting.
 type Options struct {
 	// TTL is how long the lease lasts after its last renewal, from the cluster's minimum (3 s by default) to 24 h. The
-	// default is 15 s.
+	// default is the cluster's setting defaultTtlMs, usually 15 s.
 	TTL time.Duration
 	// Wait is how long to wait in the domain's queue: 0, at least 1 ms, or [Forever]. An acquire takes at most Wait plus
 	// [Config.CallTimeout].

@@ -1,4 +1,4 @@
-/** The roles, and the role that each call needs. `docs/operations/access.md` shows the same rules as a table. */
+/** The roles, and the role that each call needs. `docs/operations/access.md` summarizes them. */
 import { createHash } from 'node:crypto';
 import type { Call } from '../../base/api.js';
 
