@@ -48,7 +48,7 @@ module.exports = {
       comment:
         'A port knows no other port, and reaches the access rules and the replica only through the admission layer.',
       severity: 'error',
-      from: { path: '^src/server/(grpc|api|pipeline)/' },
+      from: { path: '^src/server/(grpc|http|pipeline)/' },
       to: {
         path: '^src/(server/[^/]+/|wire/public/request-parse)',
         pathNot: '^src/server/($1/|admission/(account|admission|call|meter|scheduler|session)[.]ts)',
@@ -145,7 +145,7 @@ module.exports = {
     only(
       'drill-relay',
       '^src/cli/drill/relay/',
-      '^src/(cli/drill/relay/|wire/|server/api/upgrade)',
+      '^src/(cli/drill/relay/|wire/|server/http/upgrade)',
       'The relays of a drill speak the public protocols.',
     ),
     {

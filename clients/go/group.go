@@ -135,22 +135,22 @@ func (w *worker) terms(slots int) Options {
 	return Options{TTL: w.TTL, Slots: slots, Metadata: labels, OnRetry: w.report}
 }
 
-// join holds a member lease until ctx ends. After a loss or a rest, the worker joins again as the youngest member.
+// join holds a member lease until ctx ends. After a loss or a rest, the worker joins again as the youngest worker.
 func (w *worker) join(ctx context.Context) error {
 	// A misconfigured worker must not join even briefly, because a correct one that starts meanwhile would give way to it.
-	members, _, err := w.list(ctx, w.membersPrefix())
-	if err = cmp.Or(err, w.checkAgreement(members)); err != nil {
+	workers, _, err := w.list(ctx, w.membersPrefix())
+	if err = cmp.Or(err, w.checkAgreement(workers)); err != nil {
 		return err
 	}
-	w.callRoll(ctx, members)
+	w.callRoll(ctx, workers)
 	attended := make(chan struct{})
 	go func() {
 		defer close(attended)
 		w.attend(ctx)
 	}()
 	health := &workHealth{worker: w}
-	lead := func(ctx context.Context, member *Lease) error {
-		w.serveAsMember(ctx, health, member)
+	lead := func(ctx context.Context, memberLease *Lease) error {
+		w.serveInGroup(ctx, health, memberLease)
 		return nil
 	}
 	for ctx.Err() == nil {
@@ -164,8 +164,8 @@ func (w *worker) join(ctx context.Context) error {
 	return nil
 }
 
-// serveAsMember holds the worker's share of the shards until ctx ends or the worker gives way.
-func (w *worker) serveAsMember(ctx context.Context, health *workHealth, member *Lease) {
+// serveInGroup holds the worker's target number of shards until ctx ends or the worker gives way.
+func (w *worker) serveInGroup(ctx context.Context, health *workHealth, memberLease *Lease) {
 	ctx, leave := context.WithCancel(ctx)
 	shards := newShards(ctx, w)
 	shards.unfinished.Add(1)
@@ -174,10 +174,10 @@ func (w *worker) serveAsMember(ctx context.Context, health *workHealth, member *
 		defer leave()
 		health.watch(ctx, shards)
 	}()
-	if err := w.followMembers(ctx, member.Token, shards.resize); ctx.Err() == nil {
+	if err := w.followWorkers(ctx, memberLease.Token, shards.resize); ctx.Err() == nil {
 		w.fail(err)
 	}
 	// The member lease ends while the work stops. The others then already wait when each shard is released.
-	member.end(ErrReleased)
+	memberLease.end(ErrReleased)
 	shards.unfinished.Wait()
 }

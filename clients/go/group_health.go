@@ -13,7 +13,7 @@ const (
 	minRest, maxRest = 8, 64
 )
 
-// workHealth makes a worker whose work keeps failing give way, but only to a member that does better.
+// workHealth makes a worker whose work keeps failing give way, but only to a worker that does better.
 type workHealth struct {
 	*worker
 	lastRest time.Duration
@@ -38,7 +38,7 @@ func (h *workHealth) watch(ctx context.Context, shards *shards) {
 			mark, _ = h.client.Acquire(ctx, h.failingPrefix()+h.id, h.terms(1))
 		}
 		switch {
-		case mark == nil || !h.hasHealthyMember(ctx):
+		case mark == nil || !h.hasHealthyWorker(ctx):
 			aloneSince = time.Time{}
 		case aloneSince.IsZero():
 			aloneSince = time.Now()
@@ -49,7 +49,7 @@ func (h *workHealth) watch(ctx context.Context, shards *shards) {
 	}
 }
 
-// rest stays out of the group until the rest is over, no healthy member is left, or ctx ends.
+// rest stays out of the group until the rest is over, no healthy worker is left, or ctx ends.
 func (h *workHealth) rest(ctx context.Context) {
 	if longest := maxRest * h.period(); time.Since(h.restEnd) < h.RebalanceDelay+longest {
 		h.lastRest = min(2*h.lastRest, longest)
@@ -60,14 +60,14 @@ func (h *workHealth) rest(ctx context.Context) {
 	slog.Warn("fencepost: the work keeps failing on all shards of this worker, so it gives way to the others",
 		"group", h.name, "until", h.restEnd)
 	for h.nextCheck(ctx) {
-		if time.Now().After(h.restEnd) || !h.hasHealthyMember(ctx) {
+		if time.Now().After(h.restEnd) || !h.hasHealthyWorker(ctx) {
 			return
 		}
 	}
 }
 
-// hasHealthyMember is false after an error. In doubt, a worker belongs in its group.
-func (h *workHealth) hasHealthyMember(ctx context.Context) bool {
+// hasHealthyWorker is false after an error. In doubt, a worker belongs in its group.
+func (h *workHealth) hasHealthyWorker(ctx context.Context) bool {
 	marks, err := h.client.List(ctx, h.failingPrefix())
 	if err != nil {
 		return false
@@ -78,8 +78,8 @@ func (h *workHealth) hasHealthyMember(ctx context.Context) bool {
 			failing[mark.Lease.Metadata["member"]] = true
 		}
 	}
-	members, _, _ := h.list(ctx, h.membersPrefix())
-	return slices.ContainsFunc(members, func(member *LeaseInfo) bool { return !failing[member.Metadata["member"]] })
+	workers, _, _ := h.list(ctx, h.membersPrefix())
+	return slices.ContainsFunc(workers, func(lease *LeaseInfo) bool { return !failing[lease.Metadata["member"]] })
 }
 
 func (h *workHealth) nextCheck(ctx context.Context) bool {

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// This file keeps a crash loop from filling a group with dead members. Newcomers share a lease, and release it whenever
+// This file keeps a crash loop from filling a group with dead workers. Newcomers share a lease, and release it whenever
 // a worker asks for it. A dead newcomer cannot, so its next start waits.
 
 const (
@@ -20,18 +20,18 @@ func (w *worker) newcomersName() string { return w.name + "/newcomers" }
 
 // callRoll waits until all newcomers have proved to be alive, for at most one period. An error ends the wait, because
 // the roll call must never keep a worker out.
-func (w *worker) callRoll(ctx context.Context, members []*LeaseInfo) {
+func (w *worker) callRoll(ctx context.Context, workers []*LeaseInfo) {
 	// A deploy must not drain the group while its replacements wait.
-	tooFew := max(1, len(members)-2)
+	tooFew := max(1, len(workers)-2)
 	options := w.terms(1)
 	options.Wait = rollCallWait
-	for left := w.period(); left > 0 && len(members) > tooFew; left -= rollCallWait {
+	for left := w.period(); left > 0 && len(workers) > tooFew; left -= rollCallWait {
 		lease, err := w.client.Acquire(ctx, w.newcomersName(), options)
 		if !errors.Is(err, ErrNotGranted) {
 			discard(lease)
 			return
 		}
-		members, _, _ = w.list(ctx, w.membersPrefix())
+		workers, _, _ = w.list(ctx, w.membersPrefix())
 	}
 }
 

@@ -39,9 +39,9 @@ type shards struct {
 	// turns has a lock for each shard, because a lost shard may come back while its earlier work is still stopping.
 	turns []sync.Mutex
 
-	mu    sync.Mutex
-	share int
-	// waiting and held have the claims that count towards the share, oldest first.
+	mu     sync.Mutex
+	target int
+	// waiting and held have the claims that count towards the target, oldest first.
 	waiting, held []*claim
 	failures      []failedRun
 }
@@ -51,12 +51,12 @@ func newShards(ctx context.Context, w *worker) *shards {
 }
 
 // resize sets the number of shards to hold. Open acquires are given up first, and then the newest shards.
-func (s *shards) resize(share int) {
+func (s *shards) resize(target int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.share = share
-	s.waiting = keepOldest(s.waiting, max(share-len(s.held), 0))
-	s.held = keepOldest(s.held, share)
+	s.target = target
+	s.waiting = keepOldest(s.waiting, max(target-len(s.held), 0))
+	s.held = keepOldest(s.held, target)
 	s.fill()
 }
 
@@ -92,7 +92,7 @@ func keepOldest(claims []*claim, count int) []*claim {
 
 // fill needs the mutex.
 func (s *shards) fill() {
-	for s.ctx.Err() == nil && len(s.waiting) < min(maxOpenClaims, s.share-len(s.held)) {
+	for s.ctx.Err() == nil && len(s.waiting) < min(maxOpenClaims, s.target-len(s.held)) {
 		ctx, stop := context.WithCancel(s.ctx)
 		c := &claim{stop: stop}
 		s.waiting = append(s.waiting, c)
@@ -114,7 +114,7 @@ func (s *shards) promote(c *claim) bool {
 	return true
 }
 
-// replace stops counting a held claim, and opens another if the share needs it.
+// replace stops counting a held claim, and opens another if the target needs it.
 func (s *shards) replace(c *claim) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

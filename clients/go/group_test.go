@@ -10,23 +10,23 @@ import (
 	"time"
 )
 
-func TestSharesFollowTheMembersAfterTheDelay(t *testing.T) {
+func TestTargetsFollowTheWorkersAfterTheDelay(t *testing.T) {
 	// The shard leases show five owners.
 	var held []*LeaseInfo
 	for at := range 64 {
 		held = append(held, &LeaseInfo{Metadata: map[string]string{"member": fmt.Sprint(at % 5)}})
 	}
-	shares := make(chan int, 1)
-	s := &share{shards: 64, delay: time.Hour, resize: func(count int) { shares <- count }, size: sizeAtJoin(64, held, 5, 0)}
+	targets := make(chan int, 1)
+	s := &targetShards{shards: 64, delay: time.Hour, resize: func(count int) { targets <- count }, size: sizeAtJoin(64, held, 5, 0)}
 	defer s.close()
-	expect := func(rank, members, want int) {
+	expect := func(rank, workers, want int) {
 		t.Helper()
 		var tokens []int64
-		for at := range members {
+		for at := range workers {
 			tokens = append(tokens, int64(at))
 		}
 		s.update(tokens, int64(rank))
-		equal(t, receive(t, shares), want)
+		equal(t, receive(t, targets), want)
 	}
 	expect(5, 6, 10)
 	timer := s.timer
@@ -36,7 +36,7 @@ func TestSharesFollowTheMembersAfterTheDelay(t *testing.T) {
 	equal(t, s.timer, nil)
 	expect(3, 4, 13)
 	s.timer.Reset(0)
-	equal(t, receive(t, shares), 16)
+	equal(t, receive(t, targets), 16)
 	expect(-1, 4, 0)
 	expect(200, 201, 0)
 	timer = s.timer
@@ -146,7 +146,7 @@ func TestClusterRunsAGroupWithoutWebSockets(t *testing.T) {
 	leave := join(&older)
 	until(t, "all shards", func() bool { return older.Load() == 41 })
 	defer join(&younger)()
-	until(t, "equal shares", func() bool { return older.Load() == 21 && younger.Load() == 20 })
+	until(t, "equal targets", func() bool { return older.Load() == 21 && younger.Load() == 20 })
 	must(t, leave())
 	equal(t, older.Load(), 0)
 	until(t, "the handoff", func() bool { return younger.Load() == 41 })

@@ -23,7 +23,7 @@ export interface PooledSocket {
 /** A connection that has not begun a call after this many milliseconds is no longer taken for a slow handshake. */
 const HANDSHAKE_MS = 10_000;
 /** The share of a port that such connections may fill before they are evicted first, whatever their age. */
-const HANDSHAKE_SHARE = 1 / 8;
+const HANDSHAKE_FRACTION = 1 / 8;
 
 /** Sockets with the time of their last activity, least recent first. */
 type Queue = Map<PooledSocket, number>;
@@ -113,7 +113,7 @@ export class ConnectionPool {
 
   #victim(): PooledSocket | undefined {
     const { connections, idleMs, silentMs } = this.limits;
-    const flooded = this.#unused.size > connections * HANDSHAKE_SHARE;
+    const flooded = this.#unused.size > connections * HANDSHAKE_FRACTION;
     return (
       this.#oldest(this.#unused, flooded ? 0 : HANDSHAKE_MS) ??
       this.#oldest(this.#idle, idleMs) ??

@@ -96,7 +96,7 @@ export const MAX_UNCOMMITTED_BYTES = 16 * 1024 * 1024;
  * The share of {@link MAX_UNCOMMITTED_BYTES} and {@link MAX_PARKED_CALLS} that acquires may use. Under overload,
  * acquires are rejected first, which leaves room for renewals and releases.
  */
-export const ACQUIRE_SHARE = 0.75;
+export const ACQUIRE_FRACTION = 0.75;
 /** A new leader starts this many timers per tick for each of leases, waiters and cool-downs: a few ms of work. */
 export const TIMERS_PER_TICK = 5_000;
 /** The budget of each kind of paced work in one step, in approximate microseconds. See `replica/pacing.ts`. */

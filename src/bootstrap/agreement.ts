@@ -10,7 +10,7 @@ import { clocksApart, statesDiffer } from './messages.js';
 import type { BootstrapOptions } from './options.js';
 
 /** One member's contribution to the Genesis record. */
-export type Terms = Pick<FormRequest, 'initialMembersDigest' | 'unixUs' | 'stateDigest' | 'floor' | 'holdMs'>;
+export type Terms = Pick<FormRequest, 'initialMembersDigest' | 'unixUs' | 'stateDigest' | 'floor' | 'freezeMs'>;
 
 /** A new record with the line to log, or no record and the reason why bootstrap fails. */
 export interface Decision {
@@ -21,13 +21,13 @@ export interface Decision {
 /** Returns this member's terms. Of a setting and the value given to a restore, the safer one counts. */
 export function termsOf({ members, restored, ...options }: BootstrapOptions, time: Time): Terms {
   const floor = highestFloor([options.floor, restored?.floor]);
-  const holdMs = Math.max(options.holdMs, restored?.holdMs ?? 0);
+  const freezeMs = Math.max(options.freezeMs, restored?.freezeMs ?? 0);
   return {
     initialMembersDigest: membersDigest(members),
     unixUs: Math.floor(time.unixMs * 1_000),
     stateDigest: restored?.digest ?? '',
     ...(floor !== undefined && { floor }),
-    ...(holdMs > 0 && { holdMs }),
+    ...(freezeMs > 0 && { freezeMs }),
   };
 }
 
@@ -50,7 +50,7 @@ export function decideGenesis(options: BootstrapOptions, time: Time, peers: read
   const clock = Math.max(...clocks);
   // An operator may have given the floor or the freeze to only one member, which need not be this one.
   const floor = highestFloor(terms.map((each) => each.floor));
-  const holdMs = Math.max(...terms.map((each) => each.holdMs ?? 0));
+  const freezeMs = Math.max(...terms.map((each) => each.freezeMs ?? 0));
   // Each peer's clock was compared only with this node's clock. Two peers may be further apart.
   const apartMs = (clock - Math.min(...clocks)) / 1_000;
   const problem =
@@ -58,7 +58,7 @@ export function decideGenesis(options: BootstrapOptions, time: Time, peers: read
   if (problem !== undefined) return { genesis: undefined, message: problem };
   const members = [options.self, ...peers.map(({ hello: { node, directory } }) => ({ node, directory }))];
   const base = baseOf(clock, floor, restored);
-  const origin = restored === undefined ? '' : `; it is restored from a backup and grants nothing for ${holdMs} ms`;
+  const origin = restored === undefined ? '' : `; it is restored from a backup and grants nothing for ${freezeMs} ms`;
   return {
     message: `a new incarnation of cluster "${cluster}" begins at revision ${base}, decided by ${base === clock ? 'the clock' : 'the floor or the backup, with a margin'}${origin}`,
     genesis: {
@@ -66,7 +66,7 @@ export function decideGenesis(options: BootstrapOptions, time: Time, peers: read
       cluster,
       history: { base, start: 0 },
       startTerm: 0,
-      holdMs,
+      freezeMs,
       limits: restored?.limits ?? options.limits,
       members: members.sort((left, right) => (left.node < right.node ? -1 : 1)),
       stateDigest: restored?.digest ?? '',

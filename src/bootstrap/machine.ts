@@ -16,7 +16,7 @@ import type { Member, MemberAddress } from '../raft/types.js';
 import type { FormRequest, FormResponse, Genesis, ListedMember, Time } from '../replica/types.js';
 import { decideGenesis, disagreement, termsOf } from './agreement.js';
 import {
-  holdRequired,
+  freezeRequired,
   notAddedYet,
   notAdmitted,
   oldClusterAlive,
@@ -102,7 +102,7 @@ interface Machine {
 export function createBootstrap(options: BootstrapOptions): Bootstrap {
   const { genesis } = options;
   const machine: Machine = {
-    options: { ...options, form: options.form && !lacksHold(options) },
+    options: { ...options, form: options.form && !lacksFreeze(options) },
     peers: peersAt(options, options.members),
     former: formerPeers(options),
     listed: genesis?.members ?? [],
@@ -259,8 +259,8 @@ function ownRequest(machine: Machine, node: NodeId, directory: DirectoryId | und
 }
 
 /** Whether a bootstrap would grant beside the holders of a lost cluster. A restore chooses its own grant freeze. */
-function lacksHold({ requireHold = false, holdMs, restored }: BootstrapOptions): boolean {
-  return requireHold && holdMs === 0 && restored === undefined;
+function lacksFreeze({ requireHold = false, freezeMs, restored }: BootstrapOptions): boolean {
+  return requireHold && freezeMs === 0 && restored === undefined;
 }
 
 function ownDigest({ options }: Machine): string {
@@ -366,7 +366,7 @@ function waitReason(machine: Machine): string {
     const isOld = options.restored !== undefined && holder.genesis?.stateDigest !== options.restored.digest;
     return isOld ? oldClusterAlive(holder) : notAdmitted(options, holder, responsesOf(machine));
   }
-  if (lacksHold(options)) return holdRequired();
+  if (lacksFreeze(options)) return freezeRequired();
   if (!options.form) return options.restored === undefined ? notAddedYet(options) : restoredWithoutForm();
   return waitingForPeers(
     peers.filter(({ response }) => response === undefined).map(({ address }) => address.node),

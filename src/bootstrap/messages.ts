@@ -44,7 +44,7 @@ export function restoredWithoutForm(): string {
 }
 
 /** Explains why an empty directory does not bootstrap a cluster that has existed before. */
-export function holdRequired(): string {
+export function freezeRequired(): string {
   return 'the data directory is empty and no member with data responds, but requireHold says that the cluster has existed, so its holders may still run. If all disks are lost, restore a backup, or start all members with --form and with --hold-ms (FENCEPOST_HOLD_MS) set to the longest TTL in use';
 }
 

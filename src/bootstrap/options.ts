@@ -17,7 +17,7 @@ export interface BootstrapOptions {
   readonly form: boolean;
   /** An operator's lower bound for tokens: the first revision must exceed it. */
   readonly floor: Revision | undefined;
-  readonly holdMs: number;
+  readonly freezeMs: number;
   /** Whether the cluster has existed before, so that holders of its leases may still run. */
   readonly requireHold?: boolean;
   readonly limits: StateLimits;
@@ -44,5 +44,5 @@ export interface RestoredStart {
   /** The floor that was given to the restore, or 0 for none. */
   readonly floor: Revision;
   /** The grant freeze that the restore chose, in milliseconds. */
-  readonly holdMs: number;
+  readonly freezeMs: number;
 }

@@ -7,7 +7,7 @@ import { grantDomain, grantWaiter } from './grant-next.js';
 import { termsOf, endedRequest, findRequest, type FoundRequest, blockingLease, queueOf } from './lookup.js';
 import { createSemaphore, joinQueue } from './mutate.js';
 import { overLeases, overSemaphores, overWaiters } from './quotas.js';
-import { differenceFrom } from './reuse.js';
+import { conflictingTerm } from './reuse.js';
 import { targetFor } from './shares.js';
 import { slotDomain, slotsDiffer } from './slots.js';
 import type { State } from './state.js';
@@ -28,7 +28,7 @@ export function acquire(state: State, command: AcquireCommand, effects: ApplyEff
   // The first grant creates the semaphore and takes slot 0.
   const createsSemaphore = slots > 1 && !state.slots.has(domain);
   const target = createsSemaphore ? slotDomain(domain, 0) : targetFor(state, command);
-  if (target === undefined || state.holding) return queueOrReject(state, command, effects);
+  if (target === undefined || state.grantsFrozen) return queueOrReject(state, command, effects);
   const over = createsSemaphore ? overSemaphores(state, command) : undefined;
   const rejection = over ?? overLeases(state, command);
   if (rejection !== undefined) return rejection;
@@ -45,7 +45,7 @@ export function acquire(state: State, command: AcquireCommand, effects: ApplyEff
  * or the writer ahead of it has left.
  */
 function repeatAcquire(state: State, command: AcquireCommand, found: FoundRequest, effects: ApplyEffects): Result {
-  const difference = differenceOf(state, command, found);
+  const difference = conflictingField(state, command, found);
   if (difference !== undefined) return { type: 'reused', difference };
   switch (found.type) {
     case 'live':
@@ -54,7 +54,7 @@ function repeatAcquire(state: State, command: AcquireCommand, found: FoundReques
       return { type: 'ended', ended: endedRequest(state, found.request) };
     case 'waiting': {
       const { waiter } = found;
-      const target = state.holding ? undefined : targetFor(state, waiter);
+      const target = state.grantsFrozen ? undefined : targetFor(state, waiter);
       if (target === undefined) return { type: 'queued', waiter, current: blockingLease(state, waiter.domain) };
       return { type: 'granted', lease: grantWaiter(state, target, waiter, command.atUnixMs, effects) };
     }
@@ -62,7 +62,7 @@ function repeatAcquire(state: State, command: AcquireCommand, found: FoundReques
 }
 
 /** Returns the first field in which an Acquire differs from the known request with its id, or undefined. */
-export function differenceOf(
+export function conflictingField(
   state: State,
   command: Omit<AcquireCommand, 'type' | 'atUnixMs'>,
   found: FoundRequest,
@@ -71,12 +71,12 @@ export function differenceOf(
   switch (found.type) {
     case 'live':
       return (
-        differenceFrom(found.lease, termsOf(state, found.lease), command, semaphore) ?? otherMode(found.lease, command)
+        conflictingTerm(found.lease, termsOf(state, found.lease), command, semaphore) ?? otherMode(found.lease, command)
       );
     case 'waiting':
-      return differenceFrom(found.waiter, found.waiter, command, semaphore) ?? otherMode(found.waiter, command);
+      return conflictingTerm(found.waiter, found.waiter, command, semaphore) ?? otherMode(found.waiter, command);
     case 'finished':
-      return differenceFrom(found.request, found.request.asked, command, semaphore);
+      return conflictingTerm(found.request, found.request.asked, command, semaphore);
   }
 }
 
@@ -103,7 +103,7 @@ function queueOrReject(state: State, command: AcquireCommand, effects: ApplyEffe
 
 /** A domain that is neither held nor free is in a cool-down. For a semaphore, all slots are. */
 function rejectReason(state: State, domain: Domain): RejectReason {
-  if (state.holding) return 'recovering';
+  if (state.grantsFrozen) return 'recovering';
   return blockingLease(state, domain) === undefined ? 'cool_down' : 'held';
 }
 

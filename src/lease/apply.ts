@@ -87,7 +87,7 @@ function dispatch(state: State, term: number, command: Command, effects: ApplyEf
     case 'clearCheckpoint':
       clearCheckpoints(state, command);
       return undefined;
-    case 'endHold':
+    case 'endFreeze':
       endGrantFreeze(state, command, term);
       return undefined;
     case 'raiseVersion':

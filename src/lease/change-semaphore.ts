@@ -29,6 +29,6 @@ function outcomeOf(state: State, { action, slots }: ChangeCommand, before: Semap
   if (action === 'grow') return slots > before.slots ? 'done' : 'wrong_direction';
   if (slots > before.slots) return 'wrong_direction';
   // During a grant freeze, holders from an earlier incarnation may still work in slots that look free.
-  const idle = before.taken === 0 && before.queueLength === 0 && !state.holding;
+  const idle = before.taken === 0 && before.queueLength === 0 && !state.grantsFrozen;
   return idle ? 'done' : 'in_use';
 }

@@ -1,13 +1,13 @@
 /**
  * The commands that record the leader's timers in the state: Checkpoint, ClearCheckpoint, CheckpointHolds, EndCoolDown
- * and EndHold. No clock is read here. A checkpoint is a duration that one leader measured and later leaders resume from.
+ * and EndFreeze. No clock is read here. A checkpoint is a duration that one leader measured for later leaders.
  */
 import { appended } from '../base/collections/short-list.js';
 import type { Domain } from '../base/ids.js';
 import type { CommandOf } from './commands.js';
 import { grantNextAll } from './grant-next.js';
 import { coolDownOf, holdOf, liveLease } from './lookup.js';
-import { endHold, open, setCheckpoint, setHeld } from './mutate.js';
+import { endFreeze, open, setCheckpoint, setHeld } from './mutate.js';
 import type { State } from './state.js';
 import type { ApplyEffects } from './types.js';
 
@@ -64,6 +64,6 @@ export function endCoolDown(
  * Ends the grant freeze. Ignored unless the entry has the proposer's term. This entry grants nothing:
  * a waiter is granted by its next call, or by its open long poll.
  */
-export function endGrantFreeze(state: State, command: CommandOf<'endHold'>, term: number): void {
-  if (command.term === term && state.holding) endHold(state);
+export function endGrantFreeze(state: State, command: CommandOf<'endFreeze'>, term: number): void {
+  if (command.term === term && state.grantsFrozen) endFreeze(state);
 }

@@ -16,7 +16,7 @@ export type CommandOf<Type extends Command['type']> = Extract<Command, { readonl
  * The disconnected waiters that a handoff skips, as the proposer saw the queue. They keep their queue positions. If a
  * command frees several slots of one semaphore, only the first of those slots carries the list.
  */
-export type SkipList = Pick<stored.ReleaseCommand, 'detached'>;
+export type SkipList = Pick<stored.ReleaseCommand, 'skippedWaiters'>;
 /** The leader's wall clock at the proposal. It is shown as the time of a grant and decides nothing. */
 export type Timestamped = Pick<stored.ReleaseCommand, 'atUnixMs'>;
 /** For a lease with a minimum hold: the time since its grant, as the proposer measured it. Absent counts as 0. */

@@ -11,12 +11,12 @@ import type { State } from './state.js';
 import type { ApplyEffects, Lease, Waiter } from './types.js';
 
 /**
- * Grants the free domain or slots of `name` to its waiters in FIFO order, lowest slot first. The `detached` waiters are
+ * Grants the free domain or slots of `name` to its waiters in FIFO order, lowest slot first. The `skippedWaiters` are
  * disconnected and would not learn of a grant; they keep their queue positions. If all waiters are skipped, the domain
  * stays free, and the next Acquire for it is granted. Readers are granted together, up to the first writer.
  */
 export function grantNext(state: State, name: Domain, command: SkipList & Timestamped, effects: ApplyEffects): void {
-  if (state.queues.has(name)) grantWaiters(state, name, new Set(command.detached), command.atUnixMs, effects);
+  if (state.queues.has(name)) grantWaiters(state, name, new Set(command.skippedWaiters), command.atUnixMs, effects);
 }
 
 function grantWaiters(
@@ -27,7 +27,7 @@ function grantWaiters(
   effects: ApplyEffects,
 ): void {
   const queue = state.queues.get(name);
-  if (queue === undefined || state.holding) return;
+  if (queue === undefined || state.grantsFrozen) return;
   for (;;) {
     const waiter = firstNotSkipped(queue, skipped);
     const target = waiter && targetFor(state, waiter);
@@ -50,7 +50,7 @@ export function grantNextAll(
   // In a mass expiry, most freed domains have no waiters.
   const wanted = new Set(freed.map(nameOf).filter((name) => state.queues.has(name)));
   if (wanted.size === 0) return;
-  const skipped = new Set(lists.flatMap(({ detached }) => detached));
+  const skipped = new Set(lists.flatMap(({ skippedWaiters }) => skippedWaiters));
   for (const name of wanted) grantWaiters(state, name, skipped, atUnixMs, effects);
 }
 

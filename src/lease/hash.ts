@@ -56,11 +56,11 @@ function costOf({ metadata }: Lease | Waiter): number {
   return cost;
 }
 
-function summaryFields({ revision, requests, holding, limits, clusterVersion }: State): readonly unknown[] {
+function summaryFields({ revision, requests, grantsFrozen, limits, clusterVersion }: State): readonly unknown[] {
   const { finishedRequests, queue, leasesPerPrincipal, waitersPerPrincipal, semaphores, prefixes } = limits;
   const quotas = prefixes.map(({ prefix, leases, waiters }) => [prefix, leases, waiters]);
   const numbers = [finishedRequests, queue, leasesPerPrincipal, waitersPerPrincipal, semaphores];
-  const fields = ['summary', revision, requests.forgotten, holding, numbers, quotas];
+  const fields = ['summary', revision, requests.forgotten, grantsFrozen, numbers, quotas];
   // Members of the first release run only at version 1, and must get the same hash.
   return clusterVersion === FIRST_CLUSTER_VERSION ? fields : [...fields, clusterVersion];
 }

@@ -76,7 +76,7 @@ export function* loadInSteps(
   appliedRevision: Revision,
   records: Iterable<StateRecord>,
 ): Generator<number, State> {
-  const { limits, forgotten, holding, clusterVersion = FIRST_CLUSTER_VERSION, skipped = 0 } = summary;
+  const { limits, forgotten, grantsFrozen, clusterVersion = FIRST_CLUSTER_VERSION, skipped = 0 } = summary;
   checkLimits(limits);
   check(
     appliedRevision >= history.base,
@@ -92,7 +92,7 @@ export function* loadInSteps(
     skipped,
     clusterVersion,
     limits,
-    holding,
+    grantsFrozen,
     leases: new StringMap(),
     queues: new Map(),
     coolDowns: new StringMap(),

@@ -223,8 +223,8 @@ export function deleteSemaphore(state: State, { semaphore, count: used }: Slots)
 }
 
 /** Ends the grant freeze. */
-export function endHold(state: State): void {
-  state.holding = false;
+export function endFreeze(state: State): void {
+  state.grantsFrozen = false;
   state.changes.bytes += recordBytes.summary;
 }
 

@@ -20,7 +20,7 @@ export function hasOtherOwner(bound: Bound, caller: Bound): boolean {
  * another principal learns nothing about the other fields. `asked` is undefined if the id is known only from a
  * Withdraw. `semaphore` is the one that has the requested name now.
  */
-export function differenceFrom(
+export function conflictingTerm(
   known: Bound & { readonly domain: Domain },
   asked: AcquireTerms | undefined,
   command: Bound & AcquireTerms & { readonly domain: Domain },

@@ -23,8 +23,8 @@ export interface State {
   clusterVersion: number;
   /** Replaced, never modified, because a snapshot in flight may refer to the previous object. */
   limits: StateLimits;
-  /** True during the grant freeze, which an EndHold ends. The freeze lets leases of an earlier incarnation run out. */
-  holding: boolean;
+  /** True during the grant freeze, which an EndFreeze ends. It lets leases of an earlier incarnation run out. */
+  grantsFrozen: boolean;
   /** By domain, or by slot. */
   readonly leases: StringMap<Domain, Lease>;
   /** By domain or semaphore. No queue is empty. */
@@ -121,6 +121,6 @@ export interface Dirty {
 /** Returns the part of the state that goes into a snapshot's meta record. */
 export function summaryOf(state: State): StateSummary {
   const { clusterVersion, skipped } = state;
-  const summary = { forgotten: state.requests.forgotten, holding: state.holding, limits: state.limits };
+  const summary = { forgotten: state.requests.forgotten, grantsFrozen: state.grantsFrozen, limits: state.limits };
   return clusterVersion === FIRST_CLUSTER_VERSION ? summary : { ...summary, clusterVersion, skipped };
 }

@@ -120,8 +120,8 @@ export type RecordKey =
 export interface StateSummary {
   /** The highest finish revision that was evicted. An unknown id with a lower `seenRevision` is rejected. */
   readonly forgotten: Revision;
-  /** True during the grant freeze, which lasts from a bootstrap with `holdMs` until an EndHold. */
-  readonly holding: boolean;
+  /** True during the grant freeze, which lasts from a bootstrap with `freezeMs` until an EndFreeze. */
+  readonly grantsFrozen: boolean;
   readonly limits: StateLimits;
   /** The cluster version. This field and the next are absent at version 1, so that the first release can read it. */
   readonly clusterVersion?: number;

@@ -13,7 +13,7 @@ export type PortName = (typeof PORT_NAMES)[number];
 /** Reserved for Node.js itself, LevelDB's log files, and the outgoing connections to six other members. */
 const OWN_DESCRIPTORS = 64;
 /** LevelDB keeps table files open, up to a fifth of the descriptor limit. */
-const LEVELDB_SHARE = 1 / 4;
+const LEVELDB_FRACTION = 1 / 4;
 /** Six other members with three streams and a snapshot each, and as many again while they reconnect. */
 const MIN_PEER_CONNECTIONS = 48;
 const MIN_CONNECTIONS = 8;
@@ -26,7 +26,7 @@ export function connectionLimits(descriptors: number, heapBytes: number): Record
   const side = Math.min(MAX_SIDE_CONNECTIONS, Math.floor(descriptors / 16));
   const peer = Math.max(MIN_PEER_CONNECTIONS, side);
   const http = Math.max(MIN_CONNECTIONS, side);
-  const left = descriptors * (1 - LEVELDB_SHARE) - OWN_DESCRIPTORS - peer - http;
+  const left = descriptors * (1 - LEVELDB_FRACTION) - OWN_DESCRIPTORS - peer - http;
   const client = Math.max(MIN_CONNECTIONS, Math.floor(Math.min(left, heapBytes / HEAP_BYTES_PER_CONNECTION)));
   return {
     // A queued Acquire gets a response within 20 s and a watch within 5 s, so neither is ever silent for 30 s.

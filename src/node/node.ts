@@ -16,7 +16,7 @@ import { failed, headerOf } from '../replica/state.js';
 import type { Event, Genesis, Hello, ListedMember } from '../replica/types.js';
 import { CallTable } from '../server/admission/call-table.js';
 import { WatchTable } from '../server/admission/watch-table.js';
-import type { ApiOptions } from '../server/api/server.js';
+import type { ApiOptions } from '../server/http/server.js';
 import { type ClientServer, createClientServer } from '../server/client-server.js';
 import { DirectoryRefused } from '../storage/refused.js';
 import { retireDirectory, retirementOf } from '../storage/retired.js';
@@ -134,7 +134,7 @@ export class Node {
         cluster,
         version,
         limits,
-        access: access.gate,
+        access: access.control,
         calls: this.#calls,
         watches: this.#watches,
         meter: this.#monitor.calls,
@@ -156,7 +156,7 @@ export class Node {
     addCertificateGauges(this.#monitor.registry, tls.certificates);
     addConnectionMetrics(this.#monitor.registry, connections, this.#server.backlog);
     this.#timers.push(tls.watch(), access.start(this.#monitor.registry));
-    const dispatchIfAllowed = checkForwarded(access.gate, {
+    const dispatchIfAllowed = checkForwarded(access.control, {
       leadership: () => this.#replica?.context.leadership,
       peers: () => this.#transport,
       dispatch: this.#dispatch.bind(this),
@@ -257,7 +257,7 @@ export class Node {
       members: addressesOf(this.#config),
       form,
       floor: floor === 0 ? undefined : floor,
-      holdMs,
+      freezeMs: holdMs,
       requireHold,
       limits: limitsOf(this.#config),
       incarnation: hexId() as Incarnation,

@@ -12,7 +12,7 @@ import { PARTS } from './parts.js';
 import type { Context } from './state.js';
 
 /** The longest sleep, as a share of the minimum election timeout. The watchdog must not take a sleep for a stall. */
-const MAX_SLEEP_SHARE = 1 / 4;
+const MAX_SLEEP_FRACTION = 1 / 4;
 
 /** Returns the time from the last step to the first tick that may have work, or 0 if the next tick may. */
 export function idleMs(context: Readonly<Context>): number {
@@ -37,7 +37,7 @@ export function skipIdleTicks(context: Context, nowMs: number): void {
 
 function skippableTicks(context: Readonly<Context>, lastTickAt: number): number {
   const { options } = context;
-  let dueAt = lastTickAt + options.electionMinMs * MAX_SLEEP_SHARE;
+  let dueAt = lastTickAt + options.electionMinMs * MAX_SLEEP_FRACTION;
   for (const part of PARTS) {
     dueAt = Math.min(dueAt, part.dueAt(context, dueAt));
     if (dueAt <= lastTickAt) return 0;

@@ -1,5 +1,5 @@
 /**
- * The in-memory state of one member. Each part declares its share in the `state.ts` of its folder, and only that folder
+ * The in-memory state of one member. Each part declares its state in the `state.ts` of its folder, and only that folder
  * uses those fields. Times are monotonic milliseconds unless a name says otherwise.
  */
 import type { Header } from '../base/api.js';

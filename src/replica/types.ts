@@ -139,7 +139,7 @@ export type Event =
       readonly principal: Principal;
       readonly timeoutMs: number;
       /** The remaining time of the call's long poll. */
-      readonly holdMs: number;
+      readonly longPollMs: number;
       readonly call: ForwardableCall;
     }
   | { readonly type: 'forwardCancelled'; readonly from: NodeId; readonly id: CallId }
@@ -209,7 +209,7 @@ export type Effect =
       readonly term: number;
       readonly principal: Principal;
       readonly timeoutMs: number;
-      readonly holdMs: number;
+      readonly longPollMs: number;
       readonly call: ForwardableCall;
     }
   | { readonly type: 'forwardCancel'; readonly to: NodeId; readonly id: CallId }

@@ -7,7 +7,7 @@ import { backupMethod, type BackupSource } from './admission/backup.js';
 import type { HandlerContext } from './admission/session.js';
 import { unaryMethod } from './admission/unary.js';
 import { watchMethod } from './admission/watch.js';
-import { type ApiOptions, ApiServer } from './api/server.js';
+import { type ApiOptions, ApiServer } from './http/server.js';
 import { GrpcServer } from './grpc/server.js';
 import { Health } from './health.js';
 import { type ClientTls, Listener } from './listener.js';

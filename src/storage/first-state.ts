@@ -17,7 +17,7 @@ export interface FirstState {
 export function emptyState(genesis: Genesis): FirstState {
   return {
     position: { index: genesis.history.start, term: genesis.startTerm },
-    summary: { forgotten: ZERO_REVISION, holding: genesis.holdMs > 0, limits: genesis.limits },
+    summary: { forgotten: ZERO_REVISION, grantsFrozen: genesis.freezeMs > 0, limits: genesis.limits },
     records: [],
   };
 }
@@ -39,7 +39,7 @@ export function restoredState(genesis: Genesis, restored: Pick<RestoredState, 's
 
 /** Keeps every field of the backup's summary, except those that belong to an incarnation. */
 function restoredSummary(saved: StateSummary, genesis: Genesis): StateSummary {
-  return { ...saved, holding: genesis.holdMs > 0, ...(saved.skipped !== undefined && { skipped: 0 }) };
+  return { ...saved, grantsFrozen: genesis.freezeMs > 0, ...(saved.skipped !== undefined && { skipped: 0 }) };
 }
 
 /** A cool-down must have begun in the current incarnation, so it gets the revision of the restore. */

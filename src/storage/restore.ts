@@ -61,7 +61,7 @@ export async function readRestore(path: string, files: Files): Promise<RestoredS
 
 /** Describes `state` without its records. */
 export function restoreInfo(state: RestoredState): RestoreInfo {
-  const { cluster, incarnation, revision, latestUnixMs, formerMembers, holdMs, floor } = state;
+  const { cluster, incarnation, revision, latestUnixMs, formerMembers, freezeMs, floor } = state;
   const [digest, { limits }] = [stateDigest(state), state.summary];
-  return { cluster, incarnation, revision, latestUnixMs, formerMembers, holdMs, floor, digest, limits };
+  return { cluster, incarnation, revision, latestUnixMs, formerMembers, freezeMs, floor, digest, limits };
 }

@@ -51,7 +51,7 @@ export interface MemoryImage {
 
 /** Returns the disk contents of a member that has just stored `genesis`. */
 export function newImage(genesis: Genesis): MemoryImage {
-  const { history, startTerm, members, limits, holdMs } = genesis;
+  const { history, startTerm, members, limits, freezeMs } = genesis;
   const position = { index: history.start, term: startTerm };
   const configuration = { voters: members, outgoing: [], learners: [], addresses: [] };
   return {
@@ -62,7 +62,7 @@ export function newImage(genesis: Genesis): MemoryImage {
     table: {
       records: new Map(),
       snapshot: { ...position, configuration, configurationIndex: history.start },
-      summary: { forgotten: ZERO_REVISION, holding: holdMs > 0, limits },
+      summary: { forgotten: ZERO_REVISION, grantsFrozen: freezeMs > 0, limits },
       count: 0,
       sum: ZERO_DIGEST,
     },

@@ -84,10 +84,10 @@ export class Peer {
   }
 
   /** Queues a client's call. Returns false if the queue is full or the peer is not dialled. */
-  forward({ id: of, term, principal, timeoutMs, holdMs, call }: Forward): boolean {
+  forward({ id: of, term, principal, timeoutMs, longPollMs, call }: Forward): boolean {
     const id = this.#forwarded.issue(of);
     const sent = this.#links.forward.send(
-      partFrame(encodeForwardedCall({ id, term, principal, timeoutMs, holdMs, call })),
+      partFrame(encodeForwardedCall({ id, term, principal, timeoutMs, longPollMs, call })),
     );
     if (!sent) this.#forwarded.take(of);
     return sent;

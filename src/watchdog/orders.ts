@@ -1,5 +1,5 @@
 /** What a watchdog and its owner share. */
-import type { Scope } from './members.js';
+import type { Scope } from './descendants.js';
 
 /** One line of JSON on the watchdog's standard input. It replaces the previous one. */
 export interface Orders {

@@ -6,7 +6,7 @@
 import { write } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { createInterface } from 'node:readline';
-import { Members } from './members.js';
+import { Descendants } from './descendants.js';
 import { machineMs, type Orders } from './orders.js';
 
 // A service manager signals all processes of a service at once. The watchdog must outlast the others.
@@ -15,11 +15,11 @@ for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT', 'SIGUSR1', 'SIGU
 process.stdout.on('error', () => undefined).write('ready\n');
 
 let orders: Orders | undefined;
-let members = new Members(undefined);
+let descendants = new Descendants(undefined);
 let deadline: NodeJS.Timeout | undefined;
 
 function kill(): void {
-  members.signal('SIGKILL');
+  descendants.signal('SIGKILL');
 }
 
 /** Kills the command, unless a later deadline is waiting in the pipe because this process was itself delayed. */
@@ -39,20 +39,20 @@ function arm({ deadlineMs }: Orders): void {
 try {
   for await (const line of createInterface({ input: process.stdin })) {
     orders = JSON.parse(line) as Orders;
-    members = new Members(orders.scope);
+    descendants = new Descendants(orders.scope);
     arm(orders);
   }
 } catch {
   // The owner died in the middle of a line, or with unread input. The previous orders apply.
 }
 
-if (orders !== undefined && !members.isGone()) {
-  members.signal(orders.stopSignal);
+if (orders !== undefined && !descendants.isGone()) {
+  descendants.signal(orders.stopSignal);
   const grace = setTimeout(kill, orders.killAfterMs);
   const [, , name = ''] = process.argv;
   const text = `fencepost ${name}: The lease is no longer renewed, because ${name} has died. The command gets ${orders.stopSignal}.\n`;
   if (orders.deadlineMs !== undefined) write(3, text, () => undefined);
-  await members.untilGone();
+  await descendants.untilGone();
   clearTimeout(grace);
 }
 clearTimeout(deadline);

@@ -48,7 +48,7 @@ export class BootstrapFixture {
       members: names.map((node) => ({ node: node as NodeId, peerAddress: `${node}:1` })),
       form: true,
       floor: undefined,
-      holdMs: 0,
+      freezeMs: 0,
       limits: STATE_LIMITS,
       incarnation: this.#hex() as Incarnation,
       genesis: undefined,

@@ -26,7 +26,7 @@ const BACKUP: RestoredStart = {
   limits: { ...STATE_LIMITS, queue: 7 },
   formerMembers: [],
   floor: ZERO_REVISION,
-  holdMs: 15_300,
+  freezeMs: 15_300,
 };
 
 /** Three members that have restored `restored`, except as `others` says. */
@@ -59,7 +59,7 @@ function oldRequest(fixture: BootstrapFixture, name: string): FormRequest {
 describe('members that restored one backup', () => {
   it("begin at the clock, with the backup's digest, limits and freeze", () => {
     const genesis = outcome(cluster());
-    expect(genesis).toMatchObject({ stateDigest: BACKUP.digest, limits: BACKUP.limits, holdMs: 15_300 });
+    expect(genesis).toMatchObject({ stateDigest: BACKUP.digest, limits: BACKUP.limits, freezeMs: 15_300 });
     expect(genesis?.history.base).toBeGreaterThanOrEqual(START_UNIX_MS * 1_000);
   });
 
@@ -73,10 +73,10 @@ describe('members that restored one backup', () => {
 
   it('use the highest floor and the longest freeze that any of them was given', () => {
     const floor = ((START_UNIX_MS + HOUR_MS) * 1_000) as Revision;
-    const byRestore = cluster(BACKUP, { n2: { restored: { ...BACKUP, floor } }, n3: { holdMs: 20_000 } });
-    const bySetting = cluster(BACKUP, { n3: { floor }, n2: { restored: { ...BACKUP, holdMs: 20_000 } } });
+    const byRestore = cluster(BACKUP, { n2: { restored: { ...BACKUP, floor } }, n3: { freezeMs: 20_000 } });
+    const bySetting = cluster(BACKUP, { n3: { floor }, n2: { restored: { ...BACKUP, freezeMs: 20_000 } } });
     for (const genesis of [outcome(byRestore), outcome(bySetting)]) {
-      expect(genesis?.holdMs).toBe(20_000);
+      expect(genesis?.freezeMs).toBe(20_000);
       expect(genesis?.history.base).toBeGreaterThanOrEqual(floor + DAY_US);
     }
   });
@@ -205,7 +205,7 @@ it('a directory that is restored after the new cluster began must replace its me
 });
 
 it('the floor and the freeze survive the wire', () => {
-  const request = { ...oldRequest(cluster(), 'n1'), floor: BACKUP.revision, holdMs: 5, stateDigest: BACKUP.digest };
+  const request = { ...oldRequest(cluster(), 'n1'), floor: BACKUP.revision, freezeMs: 5, stateDigest: BACKUP.digest };
   const response = { ...request, bootstrapping: true };
   expect(decodeFormRequest(encodeFormRequest(request))).toEqual(request);
   expect(decodeFormResponse(encodeFormResponse(response))).toEqual(response);
@@ -220,10 +220,10 @@ describe('members that require a grant freeze', () => {
   });
 
   it.each([
-    [{ holdMs: 5_000 }, 5_000],
-    [{ restored: BACKUP }, BACKUP.holdMs],
-    [{ restored: { ...BACKUP, holdMs: 0 } }, 0],
-  ])('bootstrap with the freeze that the operator chose (%#)', (options, holdMs) => {
-    expect(outcome(new BootstrapFixture(NAMES, { requireHold: true, ...options }))?.holdMs).toBe(holdMs);
+    [{ freezeMs: 5_000 }, 5_000],
+    [{ restored: BACKUP }, BACKUP.freezeMs],
+    [{ restored: { ...BACKUP, freezeMs: 0 } }, 0],
+  ])('bootstrap with the freeze that the operator chose (%#)', (options, freezeMs) => {
+    expect(outcome(new BootstrapFixture(NAMES, { requireHold: true, ...options }))?.freezeMs).toBe(freezeMs);
   });
 });

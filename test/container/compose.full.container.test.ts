@@ -3,7 +3,7 @@ import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { freePorts } from '../../src/testing/processes/ports.js';
-import { post } from '../server/api/kit.js';
+import { post } from '../server/http/kit.js';
 import { temporaryFolder } from '../support/cleanup.js';
 import { until } from '../support/until.js';
 import { buildImage, docker, ENGINE_MISSING, IMAGE, inspect, output, RUN, works } from './engine.js';

@@ -5,7 +5,7 @@ import { FencepostContainer } from 'fencepost/testcontainers';
 import { Network } from 'testcontainers';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { freePorts } from '../../src/testing/processes/ports.js';
-import { post } from '../server/api/kit.js';
+import { post } from '../server/http/kit.js';
 import { blocksIn, UserProject } from '../support/snippets.js';
 import { buildImage, docker, ENGINE_MISSING, IMAGE, RUN } from './engine.js';
 

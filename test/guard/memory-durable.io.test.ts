@@ -3,7 +3,7 @@ import { mkdirSync, readFileSync, rmdirSync, rmSync, symlinkSync, writeFileSync 
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { Gate } from '../../src/guard/conformance/check.js';
+import { Barrier } from '../../src/guard/conformance/check.js';
 import {
   createFenceFile,
   type DurableMemoryFence,
@@ -55,26 +55,26 @@ describe('a durable in-process guard', () => {
   });
 
   it('times out on a hung save, never runs its work, and lets no later save overtake it', async () => {
-    const [store, work, gate] = [mockStore(), vi.fn(), new Gate()];
+    const [store, work, barrier] = [mockStore(), vi.fn(), new Barrier()];
     const guard = await durableMemoryFence({}, store, { workTimeoutMs: 5 });
-    store.save.mockImplementationOnce(gate.pass);
+    store.save.mockImplementationOnce(barrier.pass);
     await expect(guard.run(lease(7), work)).rejects.toThrow('workTimeoutMs');
     const next = guard.open(lease(8));
     await nextTurn();
     expect(store.save).toHaveBeenCalledOnce();
-    gate.open();
+    barrier.open();
     expect((await next).status).toBe('applied');
     expect(work).not.toHaveBeenCalled();
   });
 
   it('closes the store after the effects in flight, and starts no more work', async () => {
-    const [store, gate] = [mockStore(), new Gate()];
+    const [store, barrier] = [mockStore(), new Barrier()];
     const guard = await durableMemoryFence({}, store);
-    await gate.reached(guard.run(lease(6), (act) => act(gate.pass)));
+    await barrier.reached(guard.run(lease(6), (act) => act(barrier.pass)));
     const closed = guard.close();
     await nextTurn();
     expect(store.close).not.toHaveBeenCalled();
-    gate.open();
+    barrier.open();
     await Promise.all([closed, guard.close()]);
     expect(store.close).toHaveBeenCalledOnce();
     await expect(guard.open(lease(6))).rejects.toThrow('closed');

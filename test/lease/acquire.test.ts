@@ -6,7 +6,7 @@ import {
   acquire,
   domain,
   emptyState,
-  END_HOLD,
+  END_FREEZE,
   forceRelease,
   expire,
   granted,
@@ -143,14 +143,14 @@ describe('acquire with a known id', () => {
 
 describe('an acquire', () => {
   it('gets recovering during a grant freeze, and is granted afterwards', () => {
-    const state = emptyState({ holding: true });
+    const state = emptyState({ grantsFrozen: true });
     expect(resultOf(state, acquire(state, 'a', 1))).toEqual({
       type: 'notGranted',
       reason: 'recovering',
       current: undefined,
     });
     expect(liveCount(state)).toBe(0);
-    next(state, END_HOLD);
+    next(state, END_FREEZE);
     expect(resultOf(state, acquire(state, 'a', 1)).type).toBe('granted');
   });
 
@@ -165,10 +165,10 @@ describe('an acquire', () => {
   });
 
   it('gets tooOld in preference to recovering or held', () => {
-    const state = emptyState({ holding: true, forgotten: rev(0) });
+    const state = emptyState({ grantsFrozen: true, forgotten: rev(0) });
     const old = acquire(state, 'a', 1, { seenRevision: ZERO_REVISION });
     expect(resultOf(state, old)).toEqual({ type: 'tooOld', forgotten: rev(0) });
-    next(state, END_HOLD);
+    next(state, END_FREEZE);
     granted(state, 'a', 2);
     expect(resultOf(state, old)).toEqual({ type: 'tooOld', forgotten: rev(0) });
   });

@@ -38,7 +38,7 @@ describe('the cluster version', () => {
   });
 
   it('is absent from the summary at version 1, which the first release must read', () => {
-    expect(Object.keys(summaryOf(emptyState()))).toEqual(['forgotten', 'holding', 'limits']);
+    expect(Object.keys(summaryOf(emptyState()))).toEqual(['forgotten', 'grantsFrozen', 'limits']);
   });
 
   it('is part of the state hash', () => {

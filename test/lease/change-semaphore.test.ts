@@ -24,9 +24,17 @@ import {
 const TWO = { slots: 2 };
 const WAITS = { slots: 2, waitMs: 9 };
 
-function change(action: SemaphoreAction, slots = 0, detached: readonly number[] = []): Command {
+function change(action: SemaphoreAction, slots = 0, skippedWaiters: readonly number[] = []): Command {
   const name = domain('gpu');
-  return { type: 'changeSemaphore', name, action, slots, by: 'ann', detached: detached.map(id), atUnixMs: FREED_AT };
+  return {
+    type: 'changeSemaphore',
+    name,
+    action,
+    slots,
+    by: 'ann',
+    skippedWaiters: skippedWaiters.map(id),
+    atUnixMs: FREED_AT,
+  };
 }
 
 /** Returns a state with the idle semaphore `gpu`. */
@@ -93,7 +101,7 @@ describe.each([change('shrink', 2), change('delete')])('a change that drops slot
 
   it('is rejected during a grant freeze', () => {
     const state = idle(3);
-    state.holding = true;
+    state.grantsFrozen = true;
     expect(resultOf(state, command)).toMatchObject({ outcome: 'in_use' });
   });
 

@@ -77,16 +77,16 @@ describe('an expiry', () => {
 
 describe('the end of a grant freeze', () => {
   it('takes effect only in the term in which it was proposed', () => {
-    const state = emptyState({ holding: true });
-    next(state, { type: 'endHold', term: 1 }, 2);
+    const state = emptyState({ grantsFrozen: true });
+    next(state, { type: 'endFreeze', term: 1 }, 2);
     expect(resultOf(state, acquire(state, 'a', 1))).toMatchObject({ type: 'notGranted', reason: 'recovering' });
-    next(state, { type: 'endHold', term: 2 }, 2);
+    next(state, { type: 'endFreeze', term: 2 }, 2);
     expect(resultOf(state, acquire(state, 'a', 1)).type).toBe('granted');
   });
 
   it('changes nothing if there is no freeze', () => {
     const state = emptyState();
-    expect(next(state, { type: 'endHold', term: 1 })).toEqual({ result: { type: 'done' }, ...NOTHING });
-    expect(state.holding).toBe(false);
+    expect(next(state, { type: 'endFreeze', term: 1 })).toEqual({ result: { type: 'done' }, ...NOTHING });
+    expect(state.grantsFrozen).toBe(false);
   });
 });

@@ -24,12 +24,12 @@ import {
   withdraw,
 } from './kit.js';
 
-type Free = (lease: Lease, detached: readonly number[]) => Command;
+type Free = (lease: Lease, skippedWaiters: readonly number[]) => Command;
 const freeing: [string, Free][] = [
-  ['release', (lease, detached) => release(lease, '', detached)],
-  ['withdrawal', (_lease, detached) => withdraw('a', 1, '', detached)],
+  ['release', (lease, skippedWaiters) => release(lease, '', skippedWaiters)],
+  ['withdrawal', (_lease, skippedWaiters) => withdraw('a', 1, '', skippedWaiters)],
   ['force-release', forceRelease],
-  ['expiry', (lease, detached) => expire([lease], 1, detached)],
+  ['expiry', (lease, skippedWaiters) => expire([lease], 1, skippedWaiters)],
 ];
 
 /** Requests 2, 3, 4 wait for `a`, which request 1 holds. */
@@ -190,7 +190,7 @@ describe('an Expire of many leases', () => {
 
 describe('during a grant freeze', () => {
   it('an acquire waits or gets recovering, even for a free domain', () => {
-    const state = emptyState({ holding: true });
+    const state = emptyState({ grantsFrozen: true });
     const recovering = { type: 'notGranted', reason: 'recovering', current: undefined };
     expect(resultOf(state, acquire(state, 'a', 1))).toEqual(recovering);
     const waiter = queued(state, 'a', 2);
@@ -206,7 +206,7 @@ describe('during a grant freeze', () => {
     const lease = granted(state, 'a', 1, { coolDownMs: 9 });
     queued(state, 'a', 2);
     queued(state, 'a', 3);
-    state.holding = true;
+    state.grantsFrozen = true;
     next(state, expire([lease]));
     expect(next(state, endCoolDown([{ domain: lease.domain, since: rev(4) }])).granted).toEqual([]);
     next(state, endWait([2]));
@@ -214,10 +214,10 @@ describe('during a grant freeze', () => {
   });
 
   it('a waiter queues, and its first retry after the freeze is granted', () => {
-    const state = emptyState({ holding: true });
+    const state = emptyState({ grantsFrozen: true });
     queued(state, 'a', 1);
     queued(state, 'a', 2);
-    expect(next(state, { type: 'endHold', term: 1 })).toEqual({ result: { type: 'done' }, ...NOTHING });
+    expect(next(state, { type: 'endFreeze', term: 1 })).toEqual({ result: { type: 'done' }, ...NOTHING });
     expect(granted(state, 'a', 1).token).toBe(rev(4));
     expect(resultOf(state, acquire(state, 'a', 2)).type).toBe('queued');
   });

@@ -182,7 +182,7 @@ describe('the hash of a state', () => {
   const quota = { prefix: 'b', leases: 9, waiters: 9 };
   it.each<Partial<StateSummary>>([
     { forgotten: rev(1) },
-    { holding: true },
+    { grantsFrozen: true },
     { limits: { ...limits, finishedRequests: 999 } },
     { limits: { ...limits, queue: 999 } },
     { limits: { ...limits, leasesPerPrincipal: 999 } },

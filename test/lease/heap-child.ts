@@ -24,7 +24,7 @@ const genesis: Genesis = {
   cluster: 'heap',
   history: { base: 1_796_000_000_000_000 as Revision, start: 0 },
   startTerm: 0,
-  holdMs: 0,
+  freezeMs: 0,
   limits: { ...STATE_LIMITS, finishedRequests: Number(finished) },
   members: [self],
   stateDigest: '',
@@ -45,7 +45,7 @@ const replica = createReplica(
     compactionPoint: start,
     entries: [],
     snapshot: { ...start, configuration, configurationIndex: 0 },
-    summary: { forgotten: ZERO_REVISION, holding: false, limits: genesis.limits },
+    summary: { forgotten: ZERO_REVISION, grantsFrozen: false, limits: genesis.limits },
     records: [],
   },
 );

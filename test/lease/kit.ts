@@ -55,18 +55,18 @@ export function id(number: number): RequestId {
 
 export interface SummaryOptions {
   readonly keep?: number;
-  readonly holding?: boolean;
+  readonly grantsFrozen?: boolean;
   readonly forgotten?: Revision;
   readonly limits?: Partial<StateLimits>;
 }
 
 export function summary({
   keep = 1_000,
-  holding = false,
+  grantsFrozen = false,
   forgotten = ZERO_REVISION,
   limits,
 }: SummaryOptions = {}): StateSummary {
-  return { forgotten, holding, limits: { ...STATE_LIMITS, finishedRequests: keep, ...limits } };
+  return { forgotten, grantsFrozen, limits: { ...STATE_LIMITS, finishedRequests: keep, ...limits } };
 }
 
 /** An empty state at the start of an incarnation. */
@@ -122,50 +122,53 @@ export function queued(state: State, name: string, request: number, more: Partia
   return result.waiter;
 }
 
-/** The skip list and timestamp of a command that may free a domain. `detached` holds request numbers. */
-function freeing(detached: readonly number[]): { readonly detached: readonly RequestId[]; readonly atUnixMs: number } {
-  return { detached: detached.map(id), atUnixMs: FREED_AT };
+/** The skip list and timestamp of a command that may free a domain. `skippedWaiters` holds request numbers. */
+function freeing(skippedWaiters: readonly number[]): {
+  readonly skippedWaiters: readonly RequestId[];
+  readonly atUnixMs: number;
+} {
+  return { skippedWaiters: skippedWaiters.map(id), atUnixMs: FREED_AT };
 }
 
-export function release({ domain: of, token }: LeaseKey, owner = '', detached: readonly number[] = []): Command {
-  return { type: 'release', domain: of, token, owner, ...freeing(detached) };
+export function release({ domain: of, token }: LeaseKey, owner = '', skippedWaiters: readonly number[] = []): Command {
+  return { type: 'release', domain: of, token, owner, ...freeing(skippedWaiters) };
 }
 
-export function withdraw(name: string, request: number, owner = '', detached: readonly number[] = []): Command {
-  return { type: 'withdraw', domain: domain(name), requestId: id(request), owner, ...freeing(detached) };
+export function withdraw(name: string, request: number, owner = '', skippedWaiters: readonly number[] = []): Command {
+  return { type: 'withdraw', domain: domain(name), requestId: id(request), owner, ...freeing(skippedWaiters) };
 }
 
-export function forceRelease({ domain: of, token }: LeaseKey, detached: readonly number[] = []): Command {
-  return { type: 'forceRelease', domain: of, token, by: 'ann', note: 'stuck', ...freeing(detached) };
+export function forceRelease({ domain: of, token }: LeaseKey, skippedWaiters: readonly number[] = []): Command {
+  return { type: 'forceRelease', domain: of, token, by: 'ann', note: 'stuck', ...freeing(skippedWaiters) };
 }
 
 export function expire(
   leases: readonly Pick<Lease, 'domain' | 'token' | 'version'>[],
   term = 1,
-  detached: readonly number[] = [],
+  skippedWaiters: readonly number[] = [],
 ): Command {
-  const { atUnixMs, detached: passed } = freeing(detached);
-  const ends = leases.map(({ domain: of, token, version }) => ({ domain: of, token, version, detached: passed }));
+  const { atUnixMs, skippedWaiters: passed } = freeing(skippedWaiters);
+  const ends = leases.map(({ domain: of, token, version }) => ({ domain: of, token, version, skippedWaiters: passed }));
   return { type: 'expire', term, leases: ends, atUnixMs };
 }
 
-export function endWait(requests: readonly number[], term = 1, detached: readonly number[] = []): Command {
-  const { atUnixMs, detached: passed } = freeing(detached);
-  const waits = requests.map((request) => ({ requestId: id(request), detached: passed }));
+export function endWait(requests: readonly number[], term = 1, skippedWaiters: readonly number[] = []): Command {
+  const { atUnixMs, skippedWaiters: passed } = freeing(skippedWaiters);
+  const waits = requests.map((request) => ({ requestId: id(request), skippedWaiters: passed }));
   return { type: 'endWait', term, waits, atUnixMs };
 }
 
 export function endCoolDown(
   closed: readonly Pick<CoolDown, 'domain' | 'since'>[],
   term = 1,
-  detached: readonly number[] = [],
+  skippedWaiters: readonly number[] = [],
 ): Command {
-  const { atUnixMs, detached: passed } = freeing(detached);
-  const domains = closed.map(({ domain: of, since }) => ({ domain: of, since, detached: passed }));
+  const { atUnixMs, skippedWaiters: passed } = freeing(skippedWaiters);
+  const domains = closed.map(({ domain: of, since }) => ({ domain: of, since, skippedWaiters: passed }));
   return { type: 'endCoolDown', term, domains, atUnixMs };
 }
 
-export const END_HOLD: Command = { type: 'endHold', term: 1 };
+export const END_FREEZE: Command = { type: 'endFreeze', term: 1 };
 
 /** Grants and releases `count` requests of other domains, numbered from `first`, to evict older requests. */
 export function others(state: State, count: number, first: number): void {

@@ -22,7 +22,7 @@ import {
 import { LeaseModel, presented } from './model.js';
 import { commandOf, operation, SMALL_LIMITS } from './operations.js';
 
-const options = (holding: boolean): SummaryOptions => ({ keep: 3, holding, limits: SMALL_LIMITS });
+const options = (grantsFrozen: boolean): SummaryOptions => ({ keep: 3, grantsFrozen, limits: SMALL_LIMITS });
 const holds = fc.oneof({ arbitrary: fc.constant(false), weight: 3 }, { arbitrary: fc.constant(true), weight: 1 });
 const many = { minLength: 1, maxLength: 150, size: 'max' } as const;
 const operations = fc.array(operation, many);
@@ -36,9 +36,9 @@ describe('apply, over random commands with small limits', () => {
   it('matches the model in results, changes and state, also across reloads', () => {
     const steps = fc.array(fc.record({ one: operation, reload: fc.nat({ max: 7 }) }), many);
     fc.assert(
-      fc.property(steps, holds, (list, holding) => {
-        let state = emptyState(options(holding));
-        const model = new LeaseModel(summary(options(holding)));
+      fc.property(steps, holds, (list, grantsFrozen) => {
+        let state = emptyState(options(grantsFrozen));
+        const model = new LeaseModel(summary(options(grantsFrozen)));
         for (const { one, reload } of list) {
           const { leases, waiters, coolDowns } = model;
           const before = { leases, waiters, coolDowns: [...coolDowns] };
@@ -81,9 +81,9 @@ describe('apply, over random commands with small limits', () => {
 describe('the records, over random commands', () => {
   it('restore the state with the same hash after every entry, when loaded in reverse order', () => {
     fc.assert(
-      fc.property(operations, holds, (list, holding) => {
-        const model = new LeaseModel(summary(options(holding)));
-        const state = emptyState(options(holding));
+      fc.property(operations, holds, (list, grantsFrozen) => {
+        const model = new LeaseModel(summary(options(grantsFrozen)));
+        const state = emptyState(options(grantsFrozen));
         for (const one of list) {
           const command = commandOf(one, model);
           model.apply(0, command);
@@ -188,10 +188,10 @@ function leaseKey({ domain, token }: Lease): string {
 
 function compareState(state: State, model: LeaseModel): void {
   expect(contents(allRecords(state))).toEqual(inOrder(model));
-  const { forgotten, holding, limits, clusterVersion } = model;
+  const { forgotten, grantsFrozen, limits, clusterVersion } = model;
   expect(summaryOf(state)).toEqual({
     forgotten,
-    holding,
+    grantsFrozen,
     limits,
     ...(clusterVersion > 1 && { clusterVersion, skipped: 0 }),
   });

@@ -37,7 +37,7 @@ export class LeaseModel {
   semaphore: Semaphore[] = [];
   finished: FinishedRequest[] = [];
   forgotten: Revision;
-  holding: boolean;
+  grantsFrozen: boolean;
   limits: StateLimits;
   clusterVersion: number;
   /** The revision at which the incarnation began. */
@@ -52,9 +52,9 @@ export class LeaseModel {
   /** Unlike the real state, the model remembers every grant. */
   readonly everGranted: Lease[] = [];
 
-  constructor({ forgotten, holding, limits, clusterVersion = 1 }: StateSummary, base = BASE) {
+  constructor({ forgotten, grantsFrozen, limits, clusterVersion = 1 }: StateSummary, base = BASE) {
     this.forgotten = forgotten;
-    this.holding = holding;
+    this.grantsFrozen = grantsFrozen;
     this.limits = limits;
     this.clusterVersion = clusterVersion;
     this.base = base;
@@ -139,8 +139,8 @@ export class LeaseModel {
       case 'advance':
         if (command.to > this.revision) this.revision = command.to;
         return DONE;
-      case 'endHold':
-        this.holding = false;
+      case 'endFreeze':
+        this.grantsFrozen = false;
         return DONE;
     }
   }
@@ -153,14 +153,14 @@ export class LeaseModel {
     const known = lease ?? waiter ?? over;
     if (known !== undefined) {
       const asked = lease !== undefined ? this.asked(lease) : (waiter ?? over?.asked);
-      const difference = differenceOf(known, asked, { ...command, slots: this.countToCompare(command, asked) });
+      const difference = conflictingField(known, asked, { ...command, slots: this.countToCompare(command, asked) });
       if (difference !== undefined) return { type: 'reused', difference };
       const open = lease ?? waiter;
       if (open !== undefined && open.shared !== command.shared) return { type: 'reused', difference: 'shared' };
     }
     if (lease !== undefined) return { type: 'granted', lease };
     if (over !== undefined) return { type: 'ended', ended: this.endedView(over) };
-    const place = this.holding ? undefined : this.placeFor(waiter ?? command);
+    const place = this.grantsFrozen ? undefined : this.placeFor(waiter ?? command);
     if (waiter !== undefined) {
       if (place === undefined) return { type: 'queued', waiter, current: this.blockingLease(name) };
       return { type: 'granted', lease: this.grantWaiter(place, waiter, command.atUnixMs) };
@@ -182,7 +182,7 @@ export class LeaseModel {
     const { domain: name, requestId, holder, metadata, ttlMs, coolDownMs, slots, waitMs, owner, principal } = command;
     const current = this.blockingLease(name);
     if (waitMs === 0) {
-      return this.rejected(name, this.holding ? 'recovering' : current === undefined ? 'cool_down' : 'held');
+      return this.rejected(name, this.grantsFrozen ? 'recovering' : current === undefined ? 'cool_down' : 'held');
     }
     if (this.createsSemaphore(command) && this.clusterVersion < 4) return this.rejected(name, 'recovering');
     if (this.queue(name).length >= this.limits.queue) return this.rejected(name, 'queue_full');
@@ -202,7 +202,7 @@ export class LeaseModel {
     return { type: 'queued', waiter, current };
   }
 
-  private withdraw({ requestId, domain: name, owner, detached, atUnixMs }: CommandOf<'withdraw'>): Result {
+  private withdraw({ requestId, domain: name, owner, skippedWaiters, atUnixMs }: CommandOf<'withdraw'>): Result {
     const lease = this.leases.find((one) => one.requestId === requestId);
     const waiter = this.waiters.find((one) => one.requestId === requestId);
     const known = lease ?? waiter ?? this.finished.find((one) => one.requestId === requestId);
@@ -212,7 +212,7 @@ export class LeaseModel {
     if (waiter !== undefined) this.leave(waiter, 'withdrawn');
     if (lease !== undefined) {
       this.end(lease, 'withdrawn');
-      this.handOff([name], [{ detached }], atUnixMs);
+      this.handOff([name], [{ skippedWaiters }], atUnixMs);
     }
     return { type: 'withdrawn' };
   }
@@ -288,10 +288,10 @@ export class LeaseModel {
 
   /** Grants the freed domains to their waiters, except those in any of the skip lists. */
   private handOff(freed: readonly Domain[], lists: readonly SkipList[], atUnixMs: number): void {
-    if (this.holding) return;
+    if (this.grantsFrozen) return;
     for (const name of freed) {
       for (const waiter of this.queue(name)) {
-        if (lists.some((list) => list.detached.includes(waiter.requestId))) continue;
+        if (lists.some((list) => list.skippedWaiters.includes(waiter.requestId))) continue;
         const place = this.placeFor(waiter);
         if (place !== undefined) this.grantWaiter(place, waiter, atUnixMs);
       }
@@ -383,7 +383,7 @@ export class LeaseModel {
     const { principal, minSlots = old.slots } = old;
     const before = this.semaphoreView(old);
     if (action === 'grow' ? slots < old.slots : slots > old.slots) return { type, outcome: 'wrong_direction', before };
-    if (slots < old.slots && (before.taken + before.queueLength > 0 || this.holding))
+    if (slots < old.slots && (before.taken + before.queueLength > 0 || this.grantsFrozen))
       return { type, outcome: 'in_use', before };
     this.semaphore = this.semaphore.filter((one) => one !== old);
     if (slots > 0) this.semaphore.push({ name, slots, principal, ...(minSlots < slots && { minSlots }) });
@@ -593,7 +593,7 @@ function optionsOf({ minHoldMs, shared }: LeaseOptions): LeaseOptions {
   return { ...(minHoldMs !== undefined && { minHoldMs }), ...(shared && { shared }) };
 }
 
-function differenceOf(
+function conflictingField(
   known: { readonly owner: string; readonly domain: Domain },
   asked: AcquireTerms | undefined,
   command: CommandOf<'acquire'>,

@@ -65,7 +65,7 @@ export type Operation =
     }
   | { readonly type: 'endWait'; readonly picks: readonly RequestPick[]; readonly term: number }
   | { readonly type: 'endCoolDown'; readonly picks: readonly LeasePick[]; readonly term: number }
-  | { readonly type: 'endHold'; readonly term: number }
+  | { readonly type: 'endFreeze'; readonly term: number }
   | { readonly type: 'limits'; readonly change: Partial<ChangeableLimits> }
   | {
       readonly type: 'changeSemaphore';
@@ -172,7 +172,7 @@ export const operation: fc.Arbitrary<Operation> = fc.oneof(
     }),
   },
   { weight: 3, arbitrary: fc.record({ type: fc.constant('endCoolDown' as const), picks: leasePicks, term }) },
-  { weight: 1, arbitrary: fc.record({ type: fc.constant('endHold' as const), term }) },
+  { weight: 1, arbitrary: fc.record({ type: fc.constant('endFreeze' as const), term }) },
   { weight: 1, arbitrary: fc.record({ type: fc.constant('limits' as const), change: limitsChange }) },
   {
     weight: 3,
@@ -205,17 +205,17 @@ export function commandOf(operation: Operation, model: LeaseModel): Command | un
       const { pick } = operation;
       const { requestId, name } = requestOf(pick, model);
       const other = operation.otherDomain === 0 ? name : domain(`d/${operation.otherDomain}`);
-      const detached = detachedOf(name, pick.passed, model);
-      return { type: 'withdraw', domain: other, requestId, owner: ownerOf(operation), detached, atUnixMs };
+      const skippedWaiters = skippedWaitersOf(name, pick.passed, model);
+      return { type: 'withdraw', domain: other, requestId, owner: ownerOf(operation), skippedWaiters, atUnixMs };
     }
     case 'release': {
-      const { domain: of, token, detached } = leaseOf(operation.pick, model);
+      const { domain: of, token, skippedWaiters } = leaseOf(operation.pick, model);
       const heldMs = heldMsOf(operation.pick);
-      return { type: 'release', domain: of, token, owner: ownerOf(operation), heldMs, detached, atUnixMs };
+      return { type: 'release', domain: of, token, owner: ownerOf(operation), heldMs, skippedWaiters, atUnixMs };
     }
     case 'forceRelease': {
-      const { domain: of, token, detached } = leaseOf(operation.pick, model);
-      return { type: 'forceRelease', domain: of, token, by: 'ann', note: 'stuck', detached, atUnixMs };
+      const { domain: of, token, skippedWaiters } = leaseOf(operation.pick, model);
+      return { type: 'forceRelease', domain: of, token, by: 'ann', note: 'stuck', skippedWaiters, atUnixMs };
     }
     case 'forceEndCoolDown': {
       const [closed] = coolDownOf(operation.pick, model);
@@ -235,7 +235,7 @@ export function commandOf(operation: Operation, model: LeaseModel): Command | un
     case 'endWait': {
       const waits = operation.picks.map((one) => {
         const { requestId, name } = requestOf(one, model);
-        return { requestId, detached: detachedOf(name, one.passed, model) };
+        return { requestId, skippedWaiters: skippedWaitersOf(name, one.passed, model) };
       });
       return { type: 'endWait', term: operation.term, waits, atUnixMs };
     }
@@ -256,10 +256,18 @@ export function commandOf(operation: Operation, model: LeaseModel): Command | un
       const { type, action } = operation;
       const name = domain(`d/${operation.number}`);
       const slots = action === 'delete' ? 0 : operation.slots;
-      return { type, name, action, slots, by: 'ann', detached: detachedOf(name, operation.passed, model), atUnixMs };
+      return {
+        type,
+        name,
+        action,
+        slots,
+        by: 'ann',
+        skippedWaiters: skippedWaitersOf(name, operation.passed, model),
+        atUnixMs,
+      };
     }
-    case 'endHold':
-      return { type: 'endHold', term: operation.term };
+    case 'endFreeze':
+      return { type: 'endFreeze', term: operation.term };
   }
 }
 
@@ -300,7 +308,7 @@ function ownerOf(operation: { readonly owner: number }): string {
 }
 
 /** The waiters of `name` whose bits are set, plus an id that is not waiting and must have no effect. */
-function detachedOf(name: Domain, bits: number, model: LeaseModel): RequestId[] {
+function skippedWaitersOf(name: Domain, bits: number, model: LeaseModel): RequestId[] {
   if (bits === 0) return [];
   const waiting = model.queue(name).filter((_, at) => (bits & (1 << at)) !== 0);
   return [id(REQUESTS), ...waiting.map(({ requestId }) => requestId)];
@@ -320,11 +328,12 @@ function requestOf(
 function leaseOf(
   { back, wrong, passed: bits }: LeasePick,
   model: LeaseModel,
-): Pick<Lease, 'domain' | 'token' | 'version'> & { readonly detached: readonly RequestId[] } {
+): Pick<Lease, 'domain' | 'token' | 'version'> & { readonly skippedWaiters: readonly RequestId[] } {
   const grantedLease = model.everGranted.at(-1 - back);
-  if (grantedLease === undefined) return { domain: domain('d/0'), token: rev(1 + back), version: 0, detached: [] };
+  if (grantedLease === undefined)
+    return { domain: domain('d/0'), token: rev(1 + back), version: 0, skippedWaiters: [] };
   const { domain: of, token, version } = model.live(grantedLease) ?? grantedLease;
-  const right = { domain: of, token, version, detached: detachedOf(bare(of), bits, model) };
+  const right = { domain: of, token, version, skippedWaiters: skippedWaitersOf(bare(of), bits, model) };
   switch (wrong) {
     case 'no':
       return right;
@@ -344,10 +353,14 @@ function leaseOf(
 function coolDownOf(
   { back, wrong, passed: bits }: LeasePick,
   model: LeaseModel,
-): (Pick<CoolDown, 'domain' | 'since'> & { readonly detached: readonly RequestId[] })[] {
+): (Pick<CoolDown, 'domain' | 'since'> & { readonly skippedWaiters: readonly RequestId[] })[] {
   const closed = model.coolDowns[back % Math.max(1, model.coolDowns.length)];
   if (closed === undefined) return [];
-  const right = { domain: closed.domain, since: closed.since, detached: detachedOf(bare(closed.domain), bits, model) };
+  const right = {
+    domain: closed.domain,
+    since: closed.since,
+    skippedWaiters: skippedWaitersOf(bare(closed.domain), bits, model),
+  };
   if (wrong === 'domain') return [{ ...right, domain: domain('d/x') }];
   return [wrong === 'no' ? right : { ...right, since: (closed.since + 1) as Revision }];
 }

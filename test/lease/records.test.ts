@@ -129,7 +129,7 @@ describe('the estimate of changed bytes', () => {
     const state = emptyState({ keep: 2 });
     expect(changedBytes(state)).toBe(0);
     next(state, undefined);
-    resultOf(state, { type: 'endHold', term: 1 });
+    resultOf(state, { type: 'endFreeze', term: 1 });
     expect(changedBytes(state)).toBe(0);
     const lease = granted(state, 'a', 1, { metadata: [['key', 'x'.repeat(1_000)]] });
     const afterGrant = changedBytes(state);
@@ -148,10 +148,10 @@ describe('the estimate of changed bytes', () => {
   });
 
   it('counts the end of a grant freeze, which changes only the summary', () => {
-    const state = emptyState({ holding: true });
-    next(state, { type: 'endHold', term: 1 });
+    const state = emptyState({ grantsFrozen: true });
+    next(state, { type: 'endFreeze', term: 1 });
     expect(changedBytes(state)).toBeGreaterThan(0);
-    expect(takeChanges(state).summary.holding).toBe(false);
+    expect(takeChanges(state).summary.grantsFrozen).toBe(false);
   });
 });
 

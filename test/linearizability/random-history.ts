@@ -20,7 +20,7 @@ import type { CheckedCall, Operation, Outcome } from './operations.js';
 const BASE = 1_000_000 as Revision;
 const HISTORY: History = { base: BASE, start: 0 };
 /** These histories have no waiters, so no command has to skip one. */
-const ENDING = { detached: [], atUnixMs: 0 } as const;
+const ENDING = { skippedWaiters: [], atUnixMs: 0 } as const;
 
 /** The parameters of a random history. */
 export interface Shape {
@@ -75,7 +75,7 @@ class HistoryGenerator {
     this.#shape = shape;
     const summary = {
       forgotten: ZERO_REVISION,
-      holding: false,
+      grantsFrozen: false,
       limits: { ...STATE_LIMITS, finishedRequests: shape.keep },
     };
     this.#state = createState(summary, HISTORY, BASE, []);
@@ -204,7 +204,7 @@ class HistoryGenerator {
   #expire(): void {
     for (const { domain, token, version } of this.#state.leases.values()) {
       if ((this.#deadlines.get(token) ?? 0) > this.#now) continue;
-      this.#apply({ type: 'expire', term: 1, leases: [{ domain, token, version, detached: [] }], atUnixMs: 0 });
+      this.#apply({ type: 'expire', term: 1, leases: [{ domain, token, version, skippedWaiters: [] }], atUnixMs: 0 });
     }
   }
 

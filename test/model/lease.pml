@@ -6,7 +6,7 @@
  * member takes no step, and a lost message is a step that is never taken. Timers count down, so time is unbounded.
  * Terms and log lengths are bounded.
  *
- * VOID is the ClearCheckpoint command, END_HOLD ends the grant freeze, and a "round" is a ReadIndex round.
+ * VOID is the ClearCheckpoint command, END_FREEZE ends the grant freeze, and a "round" is a ReadIndex round.
  */
 #ifndef TTL
 #define TTL 2
@@ -48,7 +48,7 @@ bool Reached;       /* Not an invariant: the event REACH has happened (see model
 #define CHECKPOINT 3 /* arg: remaining time */
 #define VOID 4
 #define EXPIRE 5 /* arg: version; from: the proposer's term */
-#define END_HOLD 6
+#define END_FREEZE 6
 #define ADVANCE 7 /* arg: the clock of a majority, in tens of revisions */
 #define entry(kind, term, tok, arg, from) ((kind) | ((term) << 3) | ((tok) << 5) | ((arg) << 9) | ((from) << 12))
 #define kindOf(e) ((e) & 7)
@@ -74,10 +74,10 @@ byte owner[MEMBERS];   /* applied state: holder + 1, or 0 if the domain is free 
 byte token[MEMBERS];   /* applied state: index of the grant */
 byte version[MEMBERS]; /* applied state: number of Checkpoints and ClearCheckpoints of this lease */
 byte noted[MEMBERS];   /* applied state: checkpointed remaining time + 1, or 0 for no checkpoint */
-bool closed[MEMBERS];  /* applied state: grants are frozen until EndHold */
+bool closed[MEMBERS];  /* applied state: grants are frozen until EndFreeze */
 byte left[MEMBERS];    /* lease timer: time until expiry; while closed, time until the freeze ends */
 byte decided[MEMBERS]; /* index of the leader's latest Checkpoint (src/replica/expiry/clock.ts, checkpointIndex) */
-byte open[MEMBERS];    /* index of the leader's pending Expire or EndHold */
+byte open[MEMBERS];    /* index of the leader's pending Expire or EndFreeze */
 byte round[MEMBERS];   /* ReadIndex round: 0 none, 1 sent, 2 a majority has replied and the replies are in flight */
 
 /* Clients. A call arrives as soon as it is sent, which is the worst case: a delay only shortens the holder's time. */
@@ -310,7 +310,7 @@ inline applyNext(n) {
     :: ofItsTerm(e) && !unchanged(n, e) -> reached(6)
     :: else -> effect = 1
     fi
-  :: kindOf(e) == END_HOLD && fromOf(e) == termOf(e) -> closed[n] = 0
+  :: kindOf(e) == END_FREEZE && fromOf(e) == termOf(e) -> closed[n] = 0
 #if defined(ADVANCE_BACKWARD)
   :: kindOf(e) == ADVANCE && 10 * argOf(e) >= applied[n] -> skipped[n] = 10 * argOf(e) - applied[n]
 #elif defined(ROLL_BACK)
@@ -558,9 +558,9 @@ inline repeat(n) {
   stray = 0
 }
 
-#define canEndHold(n) (ready[n] && closed[n] && open[n] == 0 && left[n] == 0 && !full(n))
-inline endHold(n) {
-  append(n, entry(END_HOLD, term[n], 0, 0, term[n]));
+#define canEndFreeze(n) (ready[n] && closed[n] && open[n] == 0 && left[n] == 0 && !full(n))
+inline endFreeze(n) {
+  append(n, entry(END_FREEZE, term[n], 0, 0, term[n]));
   open[n] = length[n]
 }
 
@@ -683,7 +683,7 @@ inline stop(n) {
   STEP(canCheckpoint(n), checkpoint(n)) \
   STEP(canExpire(n), expire(n)) \
   STEP(canRepeat(n), repeat(n)) \
-  STEP(canEndHold(n), endHold(n)) \
+  STEP(canEndFreeze(n), endFreeze(n)) \
   ADVANCES(n) \
   STEP(canStop(n), stop(n))
 

@@ -29,7 +29,7 @@ it('stops ticking once every member holds the record, and ticks again for a new 
       members: form ? [first, second] : [first, second, third],
       form,
       floor: undefined,
-      holdMs: 0,
+      freezeMs: 0,
       limits: STATE_LIMITS,
       incarnation: directory as string as Incarnation,
       genesis: undefined,

@@ -198,7 +198,7 @@ describe('lease timing', () => {
   });
 
   it('grants nothing during the grant freeze after a bootstrap', async () => {
-    const cluster = new MemoryCluster({ holdMs: 4_000 });
+    const cluster = new MemoryCluster({ freezeMs: 4_000 });
     const leader = await cluster.untilLeader();
     expect(await acquire(cluster, leader, acquireOf('d'))).toMatchObject({ type: 'notGranted', reason: 'recovering' });
     await cluster.run(4_500);
@@ -206,7 +206,7 @@ describe('lease timing', () => {
   });
 
   it('does not begin the grant freeze again at a leader change', async () => {
-    const cluster = new MemoryCluster({ holdMs: 8_000 });
+    const cluster = new MemoryCluster({ freezeMs: 8_000 });
     const leader = await cluster.untilLeader();
     const from = cluster.now;
     await cluster.run(5_000);
@@ -216,7 +216,7 @@ describe('lease timing', () => {
   });
 
   it('lets a request for a new semaphore wait for the end of the grant freeze', async () => {
-    const cluster = new MemoryCluster({ holdMs: 4_000 });
+    const cluster = new MemoryCluster({ freezeMs: 4_000 });
     const call = acquireOf('gpu', { slots: 4, ttlMs: 60_000, waitMs: 9_000 });
     expect((await granted(cluster, await cluster.untilLeader(), call)).domain).toBe('gpu#0');
   });

@@ -57,7 +57,7 @@ describe('a node that forwarded calls and disconnected', () => {
       term: cluster.replica(leader).context.raft.hard.term,
       principal: PRINCIPAL,
       timeoutMs: 10_000,
-      holdMs: 1_500,
+      longPollMs: 1_500,
       call: acquireOf('d'),
     };
     step(1, forwarded);
@@ -84,7 +84,7 @@ describe('a forwarded call', () => {
       term: raft.hard.term - 1,
       principal: PRINCIPAL,
       timeoutMs: 10_000,
-      holdMs: 1_500,
+      longPollMs: 1_500,
       call: acquireOf('d'),
     } as const;
     expect(step(1, forwarded)).toContainEqual({
@@ -111,7 +111,7 @@ describe('chunks of a snapshot', () => {
       request: 1,
       sequence: 0,
       meta: { index: 100, term: 1, configuration, configurationIndex: 0 },
-      summary: { forgotten: ZERO_REVISION, holding: false, limits: lease.limits },
+      summary: { forgotten: ZERO_REVISION, grantsFrozen: false, limits: lease.limits },
       records: [],
       total: { count: 0, digest: '0'.repeat(16) },
     };
@@ -128,7 +128,7 @@ describe('chunks of a snapshot', () => {
       term: raft.hard.term,
       request: 1,
       meta: { index: 100, term: 1, configuration, configurationIndex: 0 },
-      summary: { forgotten: ZERO_REVISION, holding: false, limits: lease.limits },
+      summary: { forgotten: ZERO_REVISION, grantsFrozen: false, limits: lease.limits },
       records: [],
     };
     const types = (sequence: number, total?: { count: number; digest: string }): string[] =>

@@ -17,7 +17,7 @@ import type { DirectoryId, Domain, Incarnation, NodeId, RequestId } from '../../
 import type { Revision } from '../../src/base/revision.js';
 import type { SharedLimits } from '../../src/base/shared-limits.js';
 import type { Event } from '../../src/replica/types.js';
-import { Gate } from '../../src/server/access/gate.js';
+import { AccessControl } from '../../src/server/access/access-control.js';
 import type { BacklogLimits } from '../../src/server/admission/backlog.js';
 import { CallTable } from '../../src/server/admission/call-table.js';
 import type { HandlerContext } from '../../src/server/admission/session.js';
@@ -237,7 +237,7 @@ export function contextOf(
     cluster: 'test',
     version: '1.2.3',
     limits: { minTtlMs: 3_000, maxTtlMs: 86_400_000, defaultTtlMs: 15_000 },
-    access: new Gate(),
+    access: new AccessControl(),
     calls,
     watches,
     isWaiting,
@@ -255,8 +255,8 @@ export async function serve(
   {
     pool = poolOf('client'),
     limits,
-    access = new Gate(),
-  }: { readonly pool?: ConnectionPool; readonly limits?: BacklogLimits; readonly access?: Gate } = {},
+    access = new AccessControl(),
+  }: { readonly pool?: ConnectionPool; readonly limits?: BacklogLimits; readonly access?: AccessControl } = {},
 ): Promise<Served> {
   const calls = new CallTable();
   const watches = new WatchTable();

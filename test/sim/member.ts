@@ -236,7 +236,7 @@ export class SimMember implements Server {
       members: this.addresses,
       form: this.mayBootstrap,
       floor: this.floor,
-      holdMs: parameters.holdMs,
+      freezeMs: parameters.freezeMs,
       requireHold: this.requireHold,
       limits: parameters.limits,
       incarnation: hexId(this.streams('incarnations')) as Incarnation,

@@ -86,7 +86,7 @@ export interface Parameters {
   readonly disk: DiskParameters;
   readonly clients: ClientParameters;
   readonly limits: StateLimits;
-  readonly holdMs: number;
+  readonly freezeMs: number;
   /** The probability that a member starts to allow the latest cluster version at a start. */
   readonly upgrades: number;
   /** The maximum delay between the arrival of an event at a process and the executor turn that handles it. */
@@ -177,7 +177,7 @@ export function drawParameters(seed: number): Parameters {
       membersEveryMs: 0,
     },
     limits: drawLimits(of),
-    holdMs: chance(of('holdMs'), 100) ? nextInt(of('holdMs'), 100, 2_000) : 0,
+    freezeMs: chance(of('holdMs'), 100) ? nextInt(of('holdMs'), 100, 2_000) : 0,
     upgrades: chance(of('upgrades'), 120) ? 600 : 1_000,
     turnMs: chance(of('turnMs'), 400) ? skewed(of('turnMs'), 0.1, replica.tickMs) : 0,
     rates: Array.from({ length: nodes }, () => drawRate(of('rates'))),

@@ -33,5 +33,5 @@ export interface RunOptions {
    * Selects the checkers that can fail the run; the default is `all`. `relation` is the refinement check (STATE and
    * CALL), and `checks` is everything else. `harm` is limited to the codes in `checkers/violations.ts`.
    */
-  readonly judges?: 'all' | 'checks' | 'harm' | 'relation';
+  readonly checkers?: 'all' | 'checks' | 'harm' | 'relation';
 }

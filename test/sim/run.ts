@@ -67,7 +67,7 @@ class Run {
       stretch: options.stretch ?? drawn.stretch,
       replica: { ...drawn.replica, ...options.replica },
     };
-    this.#world = new World(parameters, options.judges ?? 'all');
+    this.#world = new World(parameters, options.checkers ?? 'all');
     this.#injector = new FaultInjector(this.#world);
     const plan = planFaults(parameters).filter(({ number }) => options.without?.has(number) !== true);
     for (const fault of plan) {

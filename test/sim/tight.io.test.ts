@@ -19,7 +19,7 @@ it(
     const reached = new Set<string>();
     for (let seed = 1; seed <= SEEDS; seed++) {
       // REPLAY expects full List pages, and other checkers expect no deferred work, so only the checks for real harm apply.
-      const { failure, counts } = await worker.run(seed, { replica: TIGHT, judges: 'harm' });
+      const { failure, counts } = await worker.run(seed, { replica: TIGHT, checkers: 'harm' });
       expect(failure, `seed ${seed}`).toBeUndefined();
       for (const name of Object.keys(counts)) if (/deferred$|^memory quota$/.test(name)) reached.add(name);
     }

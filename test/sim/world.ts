@@ -80,7 +80,7 @@ export class World {
   readonly report = (violation: Violation): void => {
     this.#fail('check', violation);
   };
-  readonly #judges: NonNullable<RunOptions['judges']>;
+  readonly #checkers: NonNullable<RunOptions['checkers']>;
   readonly #paths = new PathCounter(this.coverage);
   readonly #memberPaths = new MemberPathCounter(this.coverage);
   readonly #queues: QueueChecker;
@@ -101,9 +101,9 @@ export class World {
   #revision = 0;
   #eventsBeforeLoss = 0;
 
-  constructor(parameters: Parameters, judges: NonNullable<RunOptions['judges']>) {
+  constructor(parameters: Parameters, checkers: NonNullable<RunOptions['checkers']>) {
     this.parameters = parameters;
-    this.#judges = judges;
+    this.#checkers = checkers;
     const { nodes, spares, codecs, rates, wallOffsetsMs } = parameters;
     this.#watches = new WatchChecker(this.report, this.coverage);
     this.#queues = new QueueChecker(this.report, this.coverage);
@@ -287,9 +287,9 @@ export class World {
   }
 
   #fail(by: NonNullable<RunResult['failure']>['by'], violation: Violation): void {
-    if (this.#judges === 'relation' && by === 'check') return;
-    if (this.#judges === 'checks' && by === 'relation') return;
-    if (this.#judges === 'harm' && (by === 'relation' || !HARM.has(violation.code))) return;
+    if (this.#checkers === 'relation' && by === 'check') return;
+    if (this.#checkers === 'checks' && by === 'relation') return;
+    if (this.#checkers === 'harm' && (by === 'relation' || !HARM.has(violation.code))) return;
     if (this.rolledBack && !AFTER_ROLLBACK.has(violation.code)) return;
     if (this.checksDisabled && violation.code !== 'STUCK') {
       this.coverage.count('broken by a copy of a directory');
@@ -330,8 +330,8 @@ export class World {
           this.coverage.count(begun.ahead ? 'history begun' : 'history begun behind an older one');
           this.#replays.set(process.genesis.incarnation, new ReplayChecker(loaded));
           this.#states.set(process.genesis.incarnation, new StateChecker(loaded, this.#deviated));
-          const holdMs = Math.max(this.parameters.holdMs, this.restore?.neededHoldMs ?? 0);
-          this.clients.incarnationChanged(process.genesis.incarnation, begun.ahead, holdMs, loaded);
+          const freezeMs = Math.max(this.parameters.freezeMs, this.restore?.neededFreezeMs ?? 0);
+          this.clients.incarnationChanged(process.genesis.incarnation, begun.ahead, freezeMs, loaded);
         }
         this.#opened(process);
         this.#safety(process).started(process, loaded, context);

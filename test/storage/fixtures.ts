@@ -37,7 +37,7 @@ export function genesisFor(
     cluster: EXPECTED.cluster,
     history: { base: (history.base ?? 1_796_000_000_000_000) as Revision, start: history.start ?? 0 },
     startTerm: history.startTerm ?? 0,
-    holdMs: 0,
+    freezeMs: 0,
     limits: LIMITS,
     members: [{ node: EXPECTED.node, directory }, B, C],
     stateDigest: '',
@@ -74,7 +74,7 @@ export function meta(index: number, term: number): SnapshotMeta {
   return { index, term, configuration: CONFIGURATION, configurationIndex: 0 };
 }
 
-export const SUMMARY: StateSummary = { forgotten: 0 as Revision, holding: false, limits: LIMITS };
+export const SUMMARY: StateSummary = { forgotten: 0 as Revision, grantsFrozen: false, limits: LIMITS };
 
 /** The record of a leased domain. The request id is derived from `token`. */
 export function domainRecord(domain: string, token: number, holder = 'h'): StateRecord {

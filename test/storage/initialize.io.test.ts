@@ -98,7 +98,7 @@ describe('the first start', () => {
     const directory = await prepareDirectory(path, EXPECTED);
     await storeGenesis(
       path,
-      { ...genesisFor(directory, { start: 1_000, startTerm: 7 }), holdMs: 5 },
+      { ...genesisFor(directory, { start: 1_000, startTerm: 7 }), freezeMs: 5 },
       memberA(directory),
     );
     const store = await openStore(path, EXPECTED);
@@ -106,7 +106,7 @@ describe('the first start', () => {
     expect(compactionPoint).toEqual({ index: 1_000, term: 7 });
     expect(hard).toEqual({ term: 7, vote: undefined });
     expect(snapshot).toMatchObject({ index: 1_000, term: 7, configurationIndex: 1_000 });
-    expect(summary.holding).toBe(true);
+    expect(summary.grantsFrozen).toBe(true);
     const reports = new Reports();
     store.listen(reports);
     store.write(logWrite(1, 8, entries(1_001, 1_003, 8)));

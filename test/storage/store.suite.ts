@@ -121,7 +121,7 @@ export function storeSuite(make: () => Promise<Directory>, sequences: number): v
       const { store, reports } = await runs.start(directory);
       store.write(logWrite(1, 1, entries(1, 9, 1)));
       store.saveSnapshot(snapshotAt(4, 1, { put: [domainRecord('x', 2), domainRecord('y', 3), finishedRecord(3, 4)] }));
-      const summary = { forgotten: 7 as Revision, holding: true, limits: { ...LIMITS, finishedRequests: 5 } };
+      const summary = { forgotten: 7 as Revision, grantsFrozen: true, limits: { ...LIMITS, finishedRequests: 5 } };
       store.saveSnapshot(
         snapshotAt(8, 1, {
           summary,

@@ -128,7 +128,7 @@ export interface ClusterSettings {
   readonly nodes?: number;
   readonly seed?: number;
   readonly options?: Partial<ReplicaOptions>;
-  readonly holdMs?: number;
+  readonly freezeMs?: number;
   readonly limits?: Partial<StateLimits>;
   /** If false, writes complete before they are synced, so a crash loses acknowledged data. The default is true. */
   readonly sync?: boolean;

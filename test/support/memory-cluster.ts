@@ -86,7 +86,7 @@ export class MemoryCluster {
       cluster: 'test',
       history: { base: (START_UNIX_MS * 1_000) as Revision, start: 0 },
       startTerm: 0,
-      holdMs: settings.holdMs ?? 0,
+      freezeMs: settings.freezeMs ?? 0,
       limits: { ...STATE_LIMITS, ...settings.limits },
       members,
       stateDigest: '',

@@ -33,7 +33,7 @@ async function resultsOf(responses: readonly Answer[]): Promise<string[]> {
       term: 1,
       principal,
       timeoutMs: 1,
-      holdMs: 0,
+      longPollMs: 0,
       call,
     });
   }

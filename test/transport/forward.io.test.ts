@@ -35,7 +35,7 @@ function forward(from: TestNode, id: number, call: ForwardableCall): void {
     term: 3,
     principal: { name: 'addr:10.0.0.7', authenticated: false },
     timeoutMs: 1_500,
-    holdMs: 1_250,
+    longPollMs: 1_250,
     call,
   });
 }
@@ -64,7 +64,7 @@ test('a call arrives with its principal and timeouts, and each kind of result co
     term: 3,
     principal: { name: 'addr:10.0.0.7', authenticated: false },
     timeoutMs: 1_500,
-    holdMs: 1_250,
+    longPollMs: 1_250,
     call: acquire,
   });
   const { requestId } = acquire;

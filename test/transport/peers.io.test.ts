@@ -44,7 +44,7 @@ test('an added peer is dialled, and a removed peer is disconnected and its calls
     term: 1,
     principal: { name: 'addr:test', authenticated: false },
     timeoutMs: 1_000,
-    holdMs: 1_000,
+    longPollMs: 1_000,
     call: { type: 'transferLeadership', to: undefined },
   });
   await until('a call is under way', () => n2.all('forwarded').length === 1);

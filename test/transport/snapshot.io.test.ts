@@ -72,7 +72,7 @@ class Snapshot implements SnapshotReader {
     }));
     return Promise.resolve({
       meta,
-      summary: { forgotten: 0 as Revision, holding: false, limits: STATE_LIMITS },
+      summary: { forgotten: 0 as Revision, grantsFrozen: false, limits: STATE_LIMITS },
       records: records.map(encodeStateRecord),
       total:
         this.read === this.#count && !this.#ragged ? { count: 64 * this.#count, digest: 'd'.repeat(16) } : undefined,

@@ -118,7 +118,7 @@ const limitsChange: fc.Arbitrary<Partial<ChangeableLimits>> = fc.record(
 );
 
 const key = { domain: leasedDomain, token };
-const passing = { detached: fc.array(requestId, { maxLength: 3 }) };
+const passing = { skippedWaiters: fc.array(requestId, { maxLength: 3 }) };
 const freeing = { ...passing, atUnixMs: count };
 /** The fields that an Acquire and a waiter share. */
 const asks = {
@@ -183,7 +183,7 @@ export const command: fc.Arbitrary<Command> = fc.oneof(
     type: fc.constant('checkpointHolds' as const),
     holds: fc.array(fc.record({ domain: leasedDomain, since: token, heldMs: uint32 }), { maxLength: 4 }),
   }),
-  fc.record({ type: fc.constant('endHold' as const), term: count }),
+  fc.record({ type: fc.constant('endFreeze' as const), term: count }),
   fc.record({ type: fc.constant('raiseVersion' as const), version: fc.constant(2) }),
   fc.record({ type: fc.constant('advance' as const), to: revision }),
   fc
@@ -244,8 +244,14 @@ export const stateRecord: fc.Arbitrary<StateRecord> = fc.oneof(
   }),
 );
 export const summary: fc.Arbitrary<StateSummary> = fc.oneof(
-  fc.record({ forgotten: revision, holding: fc.boolean(), limits }),
-  fc.record({ forgotten: revision, holding: fc.boolean(), limits, clusterVersion: fc.constant(2), skipped: count }),
+  fc.record({ forgotten: revision, grantsFrozen: fc.boolean(), limits }),
+  fc.record({
+    forgotten: revision,
+    grantsFrozen: fc.boolean(),
+    limits,
+    clusterVersion: fc.constant(2),
+    skipped: count,
+  }),
 );
 
 export const genesis: fc.Arbitrary<Genesis> = fc.record({
@@ -253,7 +259,7 @@ export const genesis: fc.Arbitrary<Genesis> = fc.record({
   cluster: name,
   history: fc.record({ base: token, start: count }),
   startTerm: count,
-  holdMs: count,
+  freezeMs: count,
   limits,
   members: fc
     .uniqueArray(member, { selector: ({ node }) => node, minLength: 1, maxLength: 5 })

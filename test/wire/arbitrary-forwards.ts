@@ -14,7 +14,7 @@ export const forwardedCall: fc.Arbitrary<ForwardedCall> = fc.record({
   term: any.count,
   principal: fc.record({ name: any.name, authenticated: fc.boolean() }),
   timeoutMs: any.uint32,
-  holdMs: any.uint32,
+  longPollMs: any.uint32,
   call: call.filter(isForwardable),
 });
 const result: fc.Arbitrary<CallResult> = fc.oneof(

@@ -334,7 +334,7 @@ describe('trailers', () => {
 });
 
 it('a force-release whose cool_down is stored as false round-trips', () => {
-  const fields = { domain: 'd', token: 1, note: '', by: 'a', detached: [], atUnixMs: 0, coolDown: true };
+  const fields = { domain: 'd', token: 1, note: '', by: 'a', skippedWaiters: [], atUnixMs: 0, coolDown: true };
   const bytes = encodeCommand({ type: 'forceRelease', ...fields } as never);
   const command = decodeCommand(bytes.with(-1, 0));
   expect(decodeCommand(encodeCommand(command))).toEqual(command);

@@ -28,7 +28,14 @@ const member = (node: string, digit: string): { node: NodeId; directory: Directo
   node: node as NodeId,
   directory: digit.repeat(32) as DirectoryId,
 });
-const release: Command = { type: 'release', domain: A, token: 9 as Revision, owner: '', detached: [], atUnixMs: 0 };
+const release: Command = {
+  type: 'release',
+  domain: A,
+  token: 9 as Revision,
+  owner: '',
+  skippedWaiters: [],
+  atUnixMs: 0,
+};
 const lease: Lease = {
   domain: A,
   token: 1_796_000_000_000_041 as Revision,
@@ -78,8 +85,8 @@ describe('a command', () => {
     ['owner is not valid UTF-8', { ...body, owner: 'x\ufffd' }],
     ['domain', { ...body, domain: 'a#01' }],
     ['domain', { ...body, domain: 'a#1000' }],
-    ['detached', { ...body, detached: [ID, 'x'] }],
-    ['detached', { ...body, detached: [ID.toUpperCase()] }],
+    ['skippedWaiters', { ...body, skippedWaiters: [ID, 'x'] }],
+    ['skippedWaiters', { ...body, skippedWaiters: [ID.toUpperCase()] }],
     ['atUnixMs is above 2^53', { ...body, atUnixMs: TWO_TO_53 }],
   ])('with an invalid field is rejected: %s', (fault, wrong) => {
     expect(() => decodeCommand(made('Command', { format: 1, release: wrong }))).toThrow(fault);
@@ -152,7 +159,7 @@ describe('a chunk', () => {
       request: 2,
       sequence: 3,
       meta: { index: 4, term: 1, configuration, configurationIndex: 0 },
-      summary: { forgotten: 0 as Revision, holding: false, limits: STATE_LIMITS },
+      summary: { forgotten: 0 as Revision, grantsFrozen: false, limits: STATE_LIMITS },
       records: [{ type: 'domain', domain: A, lease }],
       total: undefined,
     });
@@ -173,7 +180,7 @@ describe('a Genesis record', () => {
     cluster: 'local',
     history: { base: 1_796_000_000_000_000 as Revision, start: 0 },
     startTerm: 0,
-    holdMs: 0,
+    freezeMs: 0,
     limits: STATE_LIMITS,
     members: [member('n1', 'a'), member('n2', 'b')],
     stateDigest: '',

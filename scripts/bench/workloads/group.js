@@ -31,7 +31,7 @@ async function measure({ size, results }, rig, run) {
     const { ms, moves } = await settle(from, to);
     results.add({ table: 'group', load, system: rig.name }, run, { 'settled ms': ms, moves, 'fewest moves': fewest });
   };
-  const smallShare = Math.floor(shards / (workers + 1));
+  const smallTarget = Math.floor(shards / (workers + 1));
 
   await change(`${workers} workers start on ${shards} shards`, 0, workers, shards);
   await sleep(size.settleMs);
@@ -45,8 +45,8 @@ async function measure({ size, results }, rig, run) {
 
   const victim = new Load(rig.system.driver);
   await victim.connect(rig.cluster.servers, 1);
-  await settle(0, 1, smallShare, victim).finally(() => victim.kill());
-  await change('one is killed', 0, workers, smallShare);
+  await settle(0, 1, smallTarget, victim).finally(() => victim.kill());
+  await change('one is killed', 0, workers, smallTarget);
 
   await settle(0, 0, 0);
   await change('one starts alone', 0, 1, shards);

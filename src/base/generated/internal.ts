@@ -384,7 +384,7 @@ export interface ForwardedCall {
   /** The encoded public request, with its request_id and seen_revision filled in. */
   readonly request: Uint8Array;
   /** The remaining long-poll time if the call is queued, in milliseconds. */
-  readonly holdMs: number;
+  readonly longPollMs: number;
   /** The term of the leader that the call is addressed to. A leader of another term does not serve it. */
   readonly term: number;
 }
@@ -456,7 +456,7 @@ export interface FormRequest {
   /** The sender's floor, or 0 for none. Genesis gets the highest of all initial members. */
   readonly floor?: Revision | undefined;
   /** The sender's grant freeze in milliseconds. Genesis gets the longest of all initial members. */
-  readonly holdMs?: number | undefined;
+  readonly freezeMs?: number | undefined;
 }
 
 /** The responder's identity and bootstrap state. */
@@ -481,7 +481,7 @@ export interface FormResponse {
   /** The sender's floor, or 0 for none. Genesis gets the highest of all initial members. */
   readonly floor?: Revision | undefined;
   /** The sender's grant freeze in milliseconds. Genesis gets the longest of all initial members. */
-  readonly holdMs?: number | undefined;
+  readonly freezeMs?: number | undefined;
 }
 
 /** A cluster member. Quorums count the pair of ids, so a node with a new disk is a different member. */
@@ -546,7 +546,7 @@ export interface Command {
     | ExpireCommand
     | CheckpointCommand
     | ClearCheckpointCommand
-    | EndHoldCommand
+    | EndFreezeCommand
     | EndWaitCommand
     | EndCoolDownCommand
     | LimitsCommand
@@ -568,7 +568,7 @@ export interface ChangeSemaphoreCommand {
   /** The operator's principal. */
   readonly by: string;
   /** The request ids of the disconnected waiters that the handoff of the new slots skips. */
-  readonly detached: readonly ids.RequestId[];
+  readonly skippedWaiters: readonly ids.RequestId[];
   /** The leader's wall clock at the proposal, in Unix milliseconds. */
   readonly atUnixMs: number;
 }
@@ -630,7 +630,7 @@ export interface WithdrawCommand {
   /** The caller's authenticated subject, or empty if it has none. */
   readonly owner: string;
   /** The request ids of disconnected waiters, which the handoff skips. */
-  readonly detached: readonly ids.RequestId[];
+  readonly skippedWaiters: readonly ids.RequestId[];
   /** The leader's wall clock, in milliseconds since 1970. It is informational only. */
   readonly atUnixMs: number;
 }
@@ -645,7 +645,7 @@ export interface ReleaseCommand {
   /** The caller's authenticated subject, or empty if it has none. */
   readonly owner: string;
   /** The request ids of disconnected waiters, which the handoff skips. */
-  readonly detached: readonly ids.RequestId[];
+  readonly skippedWaiters: readonly ids.RequestId[];
   /** The leader's wall clock, in milliseconds since 1970. It is informational only. */
   readonly atUnixMs: number;
   /** For a lease with a minimum hold: the time since its grant, in milliseconds. */
@@ -664,7 +664,7 @@ export interface ForceReleaseCommand {
   /** The operator's principal. */
   readonly by: string;
   /** The request ids of disconnected waiters, which the handoff skips. */
-  readonly detached: readonly ids.RequestId[];
+  readonly skippedWaiters: readonly ids.RequestId[];
   /** The leader's wall clock, in milliseconds since 1970. It is informational only. */
   readonly atUnixMs: number;
   /** Ends a cool-down that began at or before the revision `token`, and no lease. */
@@ -689,7 +689,7 @@ export interface LeaseEnd {
   /** The number of CheckpointCommands and ClearCheckpointCommands applied to this lease. */
   readonly version: number;
   /** The request ids of disconnected waiters, which the handoff skips. */
-  readonly detached: readonly ids.RequestId[];
+  readonly skippedWaiters: readonly ids.RequestId[];
   /** For a lease with a minimum hold: the time since its grant, in milliseconds. */
   readonly heldMs?: number | undefined;
 }
@@ -710,7 +710,7 @@ export interface WaitEnd {
   /** The waiter's request id. */
   readonly requestId: ids.RequestId;
   /** The request ids of disconnected waiters, which the handoff skips. */
-  readonly detached: readonly ids.RequestId[];
+  readonly skippedWaiters: readonly ids.RequestId[];
 }
 
 /**
@@ -734,7 +734,7 @@ export interface CoolDownEnd {
   /** The revision of the expiry. */
   readonly since: Revision;
   /** The request ids of disconnected waiters, which the handoff skips. */
-  readonly detached: readonly ids.RequestId[];
+  readonly skippedWaiters: readonly ids.RequestId[];
 }
 
 /** Ends these cool-downs. It has no effect unless the entry's term is `term`. */
@@ -798,8 +798,8 @@ export interface ClearCheckpointCommand {
 }
 
 /** Ends the grant freeze. It has no effect unless the entry's term is `term`. */
-export interface EndHoldCommand {
-  readonly type: 'endHold';
+export interface EndFreezeCommand {
+  readonly type: 'endFreeze';
   /** The proposer's term. */
   readonly term: number;
 }
@@ -989,8 +989,8 @@ export interface StateSummary {
   readonly format: number;
   /** The highest `finished_at` of any evicted request. */
   readonly forgotten: Revision;
-  /** Whether grants are frozen until an EndHoldCommand. */
-  readonly holding: boolean;
+  /** Whether grants are frozen until an EndFreezeCommand. */
+  readonly grantsFrozen: boolean;
   /** The current limits. */
   readonly limits: StateLimits;
   /** The number of revisions that the AdvanceCommands of this incarnation have skipped. Unset at version 1. */
@@ -1010,7 +1010,7 @@ export interface Genesis {
   /** The term at `start`. */
   readonly startTerm: number;
   /** The length of the initial grant freeze, in milliseconds. */
-  readonly holdMs: number;
+  readonly freezeMs: number;
   /** The state machine's initial limits. */
   readonly limits: StateLimits;
   /** The initial voters, sorted by node id. */

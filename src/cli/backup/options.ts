@@ -36,7 +36,7 @@ export function readRestoreOptions(input: Input, io: Io): RestoreOptions {
   return {
     dataDir: resolve(io.folder, dataDir),
     floor: input.revision('floor'),
-    holdMs: readGrantFreeze(input),
+    freezeMs: readGrantFreeze(input),
   };
 }
 

@@ -50,7 +50,7 @@ export function inspectedView(file: string, backup: InspectedBackup): View {
   const { json, rows } = savedView(file, backup);
   const { counts, digest, state } = backup;
   return {
-    json: { ...json, ...counts, stateDigest: digest, holdMs: state.holdMs },
+    json: { ...json, ...counts, stateDigest: digest, holdMs: state.freezeMs },
     rows: [
       ...rows,
       ['leases', String(counts.leases)],
@@ -59,7 +59,7 @@ export function inspectedView(file: string, backup: InspectedBackup): View {
       ['semaphores', String(counts.semaphores)],
       ['finished requests', String(counts.finishedRequests)],
       ['state digest', digest],
-      ['grant freeze', `${state.holdMs} ms after a restore`],
+      ['grant freeze', `${state.freezeMs} ms after a restore`],
     ],
   };
 }

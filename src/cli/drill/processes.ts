@@ -7,7 +7,7 @@ import { withoutSettings } from '../../testing/processes/config.js';
 import type { Io } from '../io.js';
 import { printable } from '../output/printable.js';
 import { type CommandEnd, endOf, type Launched, withMark } from '../supervise/launch.js';
-import { Members } from '../../watchdog/members.js';
+import { Descendants } from '../../watchdog/descendants.js';
 import { Watchdog } from '../../watchdog/watchdog.js';
 
 /** The longest wait for a killed command's last output. A descendant that has escaped may keep the pipes open. */
@@ -61,11 +61,11 @@ export class Processes {
       });
     const closed = new Promise((resolve) => child.once('close', resolve));
     const groups = child.pid === undefined ? [] : [child.pid];
-    const members = new Members({ type: 'tree', mark, known: [], groups });
+    const descendants = new Descendants({ type: 'tree', mark, known: [], groups });
     const remove = async (): Promise<void> => {
-      members.signal('SIGKILL');
-      await members.untilGone(KILL_MS);
-      if (!members.isGone()) {
+      descendants.signal('SIGKILL');
+      await descendants.untilGone(KILL_MS);
+      if (!descendants.isGone()) {
         this.#io.err(`${name} has survived SIGKILL. End process group ${groups.join()}, and run it without sudo.`);
         child.unref();
       }
@@ -75,7 +75,7 @@ export class Processes {
       await Promise.race([closed, sleep(OUTPUT_MS, undefined, { ref: false })]);
       for (const output of outputs) output.destroy();
     };
-    const started = { ended: endOf(child), members, remove };
+    const started = { ended: endOf(child), descendants, remove };
     this.#groups.set(started, groups);
     this.#instruct();
     return started;

@@ -51,7 +51,7 @@ export class Worker {
       const end = await started.ended;
       if (end.type === 'notStarted') throw notStarted(end.error);
       // A wrapper such as `sh -c` dies of SIGTERM at once, while its child still shuts down.
-      if (this.#phase === 'terminated') await started.members.untilGone(2 * SHUTDOWN_MS);
+      if (this.#phase === 'terminated') await started.descendants.untilGone(2 * SHUTDOWN_MS);
       this.#process = undefined;
       await started.remove();
       this.ends.push(end);
@@ -68,16 +68,16 @@ export class Worker {
   }
 
   resume(): void {
-    if (this.#paused) this.#process?.members.signalKnown('SIGCONT');
+    if (this.#paused) this.#process?.descendants.signalKnown('SIGCONT');
     this.#paused = false;
   }
 
   /** Lets a paused worker run for `ms`. This blocks, because a timer cannot wait for less than a millisecond. */
   step(ms: number): void {
     if (!this.#paused) return;
-    this.#process?.members.signalKnown('SIGCONT');
+    this.#process?.descendants.signalKnown('SIGCONT');
     Atomics.wait(NEVER_NOTIFIED, 0, 0, ms);
-    this.#process?.members.signalKnown('SIGSTOP');
+    this.#process?.descendants.signalKnown('SIGSTOP');
   }
 
   kill(): void {
@@ -111,7 +111,7 @@ export class Worker {
   }
 
   #signal(signal: NodeJS.Signals): void {
-    this.#process?.members.signal(signal);
+    this.#process?.descendants.signal(signal);
   }
 
   #terminate(): void {

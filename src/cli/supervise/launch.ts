@@ -1,7 +1,7 @@
 /** Starts the command of `run`. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
-import { MARK_VARIABLE, Members, type Scope } from '../../watchdog/members.js';
+import { MARK_VARIABLE, Descendants, type Scope } from '../../watchdog/descendants.js';
 import { readProcess } from '../../watchdog/process-table.js';
 
 /** How a command ended. */
@@ -29,7 +29,7 @@ export interface LaunchOptions {
 export interface Launched {
   /** Resolves when the command itself has exited; its descendants may still run. Never rejects. */
   readonly ended: Promise<CommandEnd>;
-  readonly members: Members;
+  readonly descendants: Descendants;
 }
 
 /**
@@ -48,7 +48,7 @@ export function launch(options: LaunchOptions, announce: (scope: Scope) => void)
     ),
     env: withMark(environment, mark),
   });
-  return { ended: endOf(child), members: new Members(scopeOf(child.pid, mark, sharesGroup)) };
+  return { ended: endOf(child), descendants: new Descendants(scopeOf(child.pid, mark, sharesGroup)) };
 }
 
 /** Adds a mark to those of the enclosing runs. */

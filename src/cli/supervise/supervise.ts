@@ -8,7 +8,7 @@ import { LeaseLostError } from '../../client/errors.js';
 import type { Lease } from '../../client/lease/lease.js';
 import { REASONS } from '../leases/views.js';
 import { type CommandEnd, launch, type LaunchOptions } from './launch.js';
-import type { Scope } from '../../watchdog/members.js';
+import type { Scope } from '../../watchdog/descendants.js';
 import { machineMs } from '../../watchdog/orders.js';
 import type { Watchdog } from '../../watchdog/watchdog.js';
 
@@ -47,23 +47,23 @@ export async function supervise(lease: Pick<Lease, 'signal' | 'leftMs'>, options
     if (leftMs > 0) watchdog?.instruct({ scope, deadlineMs: nowMs + leftMs, stopSignal, killAfterMs });
     return leftMs;
   };
-  const { ended, members } = launch(options, (scope) => {
+  const { ended, descendants } = launch(options, (scope) => {
     if (watchdog !== undefined) instruct(scope);
   });
   forward((signal) => {
-    members.signal(signal);
+    descendants.signal(signal);
   });
   let stopped = false;
   const isStopped = (): boolean => stopped;
   let checkTimer: NodeJS.Timeout | undefined;
   let kill: NodeJS.Timeout | undefined;
   const killNow = (): void => {
-    members.signal('SIGKILL');
+    descendants.signal('SIGKILL');
   };
   const stop = (why: string): void => {
     stopped = true;
     say(`${why} The command gets ${stopSignal}${killAfterMs === 0 ? '' : `, and SIGKILL after ${killAfterMs} ms`}.`);
-    members.signal(stopSignal);
+    descendants.signal(stopSignal);
     kill = setTimeout(killNow, killAfterMs);
   };
   const lost = (): void => {
@@ -72,7 +72,7 @@ export async function supervise(lease: Pick<Lease, 'signal' | 'leftMs'>, options
     else stop(`The lease is lost: ${whyLost(lease.signal.reason)}.`);
   };
   const checkDeadline = (): void => {
-    const leftMs = instruct(members.refresh());
+    const leftMs = instruct(descendants.refresh());
     if (isStopped()) return;
     if (leftMs <= killAfterMs)
       stop(`The lease is nearly lost: no renewal was confirmed, and ${Math.floor(leftMs)} ms are left.`);
@@ -89,9 +89,9 @@ export async function supervise(lease: Pick<Lease, 'signal' | 'leftMs'>, options
     else checkDeadline();
     const end = await ended;
     if (end.type === 'notStarted') return end;
-    if (!members.isGone()) {
+    if (!descendants.isGone()) {
       if (!isStopped()) say('The command has exited; the lease is kept until its remaining child processes exit.');
-      await members.untilGone();
+      await descendants.untilGone();
     }
     // This process may have been paused past the deadline since the last check.
     lease.leftMs();

@@ -4,12 +4,12 @@ import { follow, onAbort } from '../abort.js';
 import { ClosedError } from '../errors.js';
 import { type Lease, markSelfReporting } from '../lease/lease.js';
 import { Health } from './health.js';
-import { checkAgreement, followMembers, listLeases, pauseBeforeRetry, retry } from './members.js';
+import { checkAgreement, followWorkers, listLeases, pauseBeforeRetry, retry } from './listing.js';
 import { membersPrefix, shardsName } from './names.js';
 import type { GroupSettings } from './options.js';
 import { attend, callRoll } from './roll-call.js';
 import { Shards } from './shards.js';
-import { estimateSize, Share } from './share.js';
+import { estimateSize, TargetShards } from './target-shards.js';
 import type { GroupPorts, Worker } from './worker.js';
 
 /** A long TTL must not keep a new worker waiting, or a failing one in place, for as long. */
@@ -52,7 +52,7 @@ export async function group(ports: GroupPorts, { signal, onError, ...settings }:
   if (failures.length > 0) throw failures[0];
 }
 
-/** Holds a member lease until `quit` aborts. After a loss or a rest, the worker joins again as the youngest member. */
+/** Holds a member lease until `quit` aborts. After a loss or a rest, the worker joins again as the youngest worker. */
 async function join(worker: Worker, quit: AbortSignal): Promise<void> {
   const prefix = membersPrefix(worker.name);
   // A misconfigured worker must not join even briefly, because a correct one that starts meanwhile would give way to it.
@@ -64,15 +64,15 @@ async function join(worker: Worker, quit: AbortSignal): Promise<void> {
   const attending = attend(worker, quit);
   const health = new Health(worker);
   const options = { ...worker.terms, onRetry: worker.report, signal: quit };
-  const lead = (member: Lease, stop: AbortSignal): Promise<boolean> => serve(worker, health, member, stop);
+  const lead = (memberLease: Lease, stop: AbortSignal): Promise<boolean> => serve(worker, health, memberLease, stop);
   while ((await worker.client.elect(prefix + worker.id, options, lead).catch(worker.fail)) === true)
     await health.rest(quit);
   await attending;
 }
 
-/** Holds the worker's share of the shards until `ended` aborts. Returns true if the worker gives way before that. */
-async function serve(worker: Worker, health: Health, member: Lease, ended: AbortSignal): Promise<boolean> {
-  markSelfReporting(member);
+/** Holds the worker's target number of shards until `ended` aborts. Returns true if it gives way before that. */
+async function serve(worker: Worker, health: Health, memberLease: Lease, ended: AbortSignal): Promise<boolean> {
+  markSelfReporting(memberLease);
   const leave = new AbortController();
   const stop = leave.signal;
   follow(ended, leave);
@@ -80,26 +80,26 @@ async function serve(worker: Worker, health: Health, member: Lease, ended: Abort
   const givesWay = health.watch(shards, stop).finally(() => {
     leave.abort();
   });
-  let share: Share | undefined;
+  let target: TargetShards | undefined;
   const listAndWatch = async (): Promise<void> => {
-    const members = await listLeases(worker, membersPrefix(worker.name), stop);
-    if (share === undefined) {
+    const workers = await listLeases(worker, membersPrefix(worker.name), stop);
+    if (target === undefined) {
       const { leases } = await listLeases(worker, shardsName(worker.name), stop);
-      const older = members.leases.filter(({ token }) => token < member.token);
+      const older = workers.leases.filter(({ token }) => token < memberLease.token);
       checkAgreement(worker, [...older, ...leases]);
       const queued = worker.rebalanceDelayMs === 0 ? 0 : (await worker.client.get(shardsName(worker.name))).queueLength;
-      share = new Share(worker, estimateSize(worker, leases, older.length, queued), shards);
+      target = new TargetShards(worker, estimateSize(worker, leases, older.length, queued), shards);
     }
-    for await (const tokens of followMembers(worker, members, stop)) share.update(tokens, member.token);
+    for await (const tokens of followWorkers(worker, workers, stop)) target.update(tokens, memberLease.token);
   };
   while (!stop.aborted) {
     await retry(worker, stop, listAndWatch).catch(worker.fail);
     await pauseBeforeRetry(worker, stop);
   }
-  share?.close();
-  if (member.state === 'lost') worker.report(member.signal.reason);
+  target?.close();
+  if (memberLease.state === 'lost') worker.report(memberLease.signal.reason);
   // The member lease ends while the work stops. The others then already wait when each shard is released.
-  const [mustRest] = await Promise.all([givesWay, member.release(), shards.ended()]);
+  const [mustRest] = await Promise.all([givesWay, memberLease.release(), shards.ended()]);
   return mustRest;
 }
 

@@ -1,7 +1,7 @@
-/** Makes a worker whose work keeps failing give way, but only to a member that does better. */
+/** Makes a worker whose work keeps failing give way, but only to a worker that does better. */
 import type { Lease } from '../lease/lease.js';
 import { pause } from '../pause.js';
-import { listLeases } from './members.js';
+import { listLeases } from './listing.js';
 import { failingPrefix, membersPrefix, roleIn } from './names.js';
 import type { Shards } from './shards.js';
 import type { Worker } from './worker.js';
@@ -37,7 +37,7 @@ export class Health {
           const options = { ...terms, waitMs: 0, signal: stop };
           mark = await client.acquire(failingPrefix(name) + id, options).catch(() => undefined);
         }
-        const isAlone = mark?.isHeld() === true && (await this.#hasHealthyMember(stop));
+        const isAlone = mark?.isHeld() === true && (await this.#hasHealthyWorker(stop));
         aloneSinceMs = isAlone ? Math.min(aloneSinceMs, this.#now()) : Infinity;
         // Only new failures count. After a common outage, this worker may merely be the last to try again.
         if (failedAtMs > Math.max(aloneSinceMs + periodMs, this.#restEndMs)) return true;
@@ -48,7 +48,7 @@ export class Health {
     }
   }
 
-  /** Stays out of the group until the rest is over, no healthy member is left, or `quit` aborts. */
+  /** Stays out of the group until the rest is over, no healthy worker is left, or `quit` aborts. */
   async rest(quit: AbortSignal): Promise<void> {
     const { periodMs, rebalanceDelayMs, warn } = this.#worker;
     const isRelapse = this.#now() < this.#restEndMs + rebalanceDelayMs + MAX_REST * periodMs;
@@ -57,10 +57,10 @@ export class Health {
     this.#restEndMs = this.#now() + restMs;
     warn(`The work keeps failing on all shards of this worker, so it gives way to the others for up to ${restMs} ms.`);
     while (await this.#nextCheck(quit))
-      if (this.#now() >= this.#restEndMs || !(await this.#hasHealthyMember(quit))) return;
+      if (this.#now() >= this.#restEndMs || !(await this.#hasHealthyWorker(quit))) return;
   }
 
-  async #hasHealthyMember(stop: AbortSignal): Promise<boolean> {
+  async #hasHealthyWorker(stop: AbortSignal): Promise<boolean> {
     const { name } = this.#worker;
     try {
       const marks = await listLeases(this.#worker, failingPrefix(name), stop);

@@ -2,8 +2,8 @@
 import { domainProblem, MAX_DOMAIN_BYTES, MAX_SLOTS } from '../../base/domain.js';
 import type { LeaseInfo } from '../views.js';
 
-const MEMBER_ID_BYTES = 36;
-const MAX_NAME_BYTES = MAX_DOMAIN_BYTES - membersPrefix('').length - MEMBER_ID_BYTES;
+const WORKER_ID_BYTES = 36;
+const MAX_NAME_BYTES = MAX_DOMAIN_BYTES - membersPrefix('').length - WORKER_ID_BYTES;
 
 /** The meaning of a lease in its group. */
 interface GroupRole {
@@ -30,7 +30,7 @@ export function newcomersName(group: string): string {
   return `${group}/newcomers`;
 }
 
-/** Returns the prefix of the leases that mark a group's failing members. */
+/** Returns the prefix of the leases that mark a group's failing workers. */
 export function failingPrefix(group: string): string {
   return `${group}/failing/`;
 }

@@ -1,11 +1,11 @@
 /**
- * Keeps a crash loop from filling a group with dead members. Newcomers share a lease, and release it whenever a worker
+ * Keeps a crash loop from filling a group with dead workers. Newcomers share a lease, and release it whenever a worker
  * asks for it. A dead newcomer cannot, so its next start waits. No rule depends on holder names.
  */
 import { follow } from '../abort.js';
 import { NotGrantedError } from '../errors.js';
 import { pause } from '../pause.js';
-import { listLeases } from './members.js';
+import { listLeases } from './listing.js';
 import { membersPrefix, newcomersName } from './names.js';
 import type { Worker } from './worker.js';
 
@@ -13,13 +13,13 @@ const CALL_MS = 1_000;
 /** The shortest time between two responses. A dead waiter stays in the queue for a while, and would cause a spin. */
 const RESPONSE_GAP_MS = 100;
 
-/** Waits until all newcomers have proved to be alive, for at most one period. `members` counts the group's members. */
-export async function callRoll(worker: Worker, members: number, signal: AbortSignal): Promise<void> {
+/** Waits until all newcomers have proved to be alive, for at most one period. `workers` counts the group's workers. */
+export async function callRoll(worker: Worker, workers: number, signal: AbortSignal): Promise<void> {
   const { client, name, terms, periodMs } = worker;
   // A deploy must not drain the group while its replacements wait.
-  const tooFew = Math.max(1, members - 2);
+  const tooFew = Math.max(1, workers - 2);
   try {
-    for (let waitedMs = 0, left = members; left > tooFew && waitedMs < periodMs; waitedMs += CALL_MS) {
+    for (let waitedMs = 0, left = workers; left > tooFew && waitedMs < periodMs; waitedMs += CALL_MS) {
       try {
         await (await client.acquire(newcomersName(name), { ...terms, waitMs: CALL_MS, signal })).release();
         return;

@@ -1,8 +1,8 @@
-/** Takes and gives up shards until a worker has its share. */
+/** Takes and gives up shards until a worker has its target. */
 import { follow, onAbort } from '../abort.js';
 import { InvalidOptionsError, NotGrantedError } from '../errors.js';
 import { type Lease, markSelfReporting } from '../lease/lease.js';
-import { pauseBeforeRetry } from './members.js';
+import { pauseBeforeRetry } from './listing.js';
 import { shardNumber, shardsName } from './names.js';
 import { type Failures, runWork } from './work.js';
 import type { Worker } from './worker.js';
@@ -19,7 +19,7 @@ const RELEASE_LANES = 16;
 export class Shards {
   readonly #worker: Worker;
   readonly #stop: AbortSignal;
-  /** The claims that count towards the share, oldest first. An aborted claim leaves these sets at once. */
+  /** The claims that count towards the target, oldest first. An aborted claim leaves these sets at once. */
   readonly #waiting = new Set<AbortController>();
   readonly #held = new Map<AbortController, number>();
   readonly #failures: Failures = new Map();
@@ -28,7 +28,7 @@ export class Shards {
   readonly #runs = new Map<number, Promise<void>>();
   /** The latest release in each lane. */
   readonly #releases = new Map<number, Promise<void>>();
-  #share = 0;
+  #target = 0;
 
   /** `stop` ends all claims. */
   constructor(worker: Worker, stop: AbortSignal) {
@@ -37,9 +37,9 @@ export class Shards {
   }
 
   /** Sets the number of shards to hold. Open acquires are given up first, and then the newest shards. */
-  resize(share: number): void {
-    this.#share = share;
-    for (const claim of [...this.#held.keys(), ...this.#waiting].slice(share)) claim.abort();
+  resize(target: number): void {
+    this.#target = target;
+    for (const claim of [...this.#held.keys(), ...this.#waiting].slice(target)) claim.abort();
     this.#fill();
   }
 
@@ -59,7 +59,7 @@ export class Shards {
   }
 
   #fill(): void {
-    while (!this.#stop.aborted && this.#waiting.size < Math.min(MAX_WAITING, this.#share - this.#held.size)) {
+    while (!this.#stop.aborted && this.#waiting.size < Math.min(MAX_WAITING, this.#target - this.#held.size)) {
       const finished = this.#claim().finally(() => this.#unfinished.delete(finished));
       this.#unfinished.add(finished);
     }

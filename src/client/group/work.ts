@@ -4,7 +4,7 @@ import { isCausedByAbort } from '../lease/elect.js';
 import type { Lease } from '../lease/lease.js';
 import { rejectGenerator } from '../options.js';
 import { pause } from '../pause.js';
-import { pauseBeforeRetry } from './members.js';
+import { pauseBeforeRetry } from './listing.js';
 import type { Worker } from './worker.js';
 
 /** The pause after the first failure, in milliseconds. It doubles, and jitter shortens it by up to half. */

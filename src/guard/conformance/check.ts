@@ -127,7 +127,7 @@ export function assertStale(outcome: Outcome<unknown>, fence: bigint, what: stri
 }
 
 /** Pauses a write between its check and its commit. */
-export class Gate {
+export class Barrier {
   isOpen = false;
   readonly #reached: Promise<void>;
   readonly #opened: Promise<void>;
@@ -153,7 +153,7 @@ export class Gate {
     this.#open();
   }
 
-  /** Waits until `write` reaches the gate. Throws if the write ends first. */
+  /** Waits until `write` reaches the barrier. Throws if the write ends first. */
   async reached(write: Promise<unknown>): Promise<void> {
     const ended = write.then(
       (outcome) => {

@@ -4,7 +4,7 @@ import {
   Actor,
   check,
   waitBriefly,
-  Gate,
+  Barrier,
   ITEM,
   leaseOf,
   requireMember,
@@ -18,12 +18,12 @@ import type { GuardedStore } from './subject.js';
 export async function staleBehindRaise(store: GuardedStore): Promise<void> {
   const actor = new Actor(store);
   await actor.expectApplied(leaseOf(5), 'before');
-  const gate = new Gate();
-  const raising = actor.write(leaseOf(6), 'new', ITEM, gate.pass);
-  await gate.reached(raising);
+  const barrier = new Barrier();
+  const raising = actor.write(leaseOf(6), 'new', ITEM, barrier.pass);
+  await barrier.reached(raising);
   const late = settled(actor.write(leaseOf(5), 'late'));
   await waitBriefly(late);
-  gate.open();
+  barrier.open();
   assertApplied(await raising, 'the write under token 6, which raised the fence');
   await late;
   // The late write may be ordered before the raise or be stale. Either way its value must not remain.
@@ -43,16 +43,16 @@ export async function raiseDuringFirstWrite(store: GuardedStore): Promise<void> 
 /** The successor calls `open` while the previous holder is paused between its check and its commit. */
 async function raiseDuringWrite(store: GuardedStore, before: string | undefined): Promise<void> {
   const actor = new Actor(store);
-  const gate = new Gate();
-  const old = actor.write(leaseOf(5), 'old', ITEM, gate.pass);
-  await gate.reached(old);
+  const barrier = new Barrier();
+  const old = actor.write(leaseOf(5), 'old', ITEM, barrier.pass);
+  await barrier.reached(old);
   const opened = { first: false };
   const opening = actor.expectOpen(leaseOf(6)).then((tenure) => {
-    opened.first = !gate.isOpen;
+    opened.first = !barrier.isOpen;
     return tenure;
   });
   await waitBriefly(opening);
-  gate.open();
+  barrier.open();
   const [outcome, six] = await Promise.all([settled(old), opening]);
   // Either the successor waits for the write, or the write fails at its commit.
   if (opened.first || outcome.status !== 'applied') {

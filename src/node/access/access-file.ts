@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { basename, dirname, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { isSpiffeId } from '../../server/access/certificate.js';
-import { Gate } from '../../server/access/gate.js';
+import { AccessControl } from '../../server/access/access-control.js';
 import type { Issuer, Policy } from '../../server/access/policy.js';
 import { expiryWarnings } from '../../server/access/status.js';
 import { type FileContents, type FileSetting, type PolledFiles, read, readNow } from '../config/polled-files.js';
@@ -23,9 +23,9 @@ interface Loaded {
   readonly digest: string;
 }
 
-/** The access file of a node, and the gate that enforces its last valid contents. */
+/** The access file of a node, and the access control that enforces its last valid contents. */
 export class AccessFile implements PolledFiles {
-  readonly gate: Gate;
+  readonly control: AccessControl;
   readonly denials: DenialLog;
   readonly issuers: Issuers;
   readonly #setting: FileSetting;
@@ -53,11 +53,11 @@ export class AccessFile implements PolledFiles {
     const problems = loaded.policy.issuers.flatMap(fileProblems);
     if (problems.length > 0) throw new UsageError(`${this.#setting.name} cannot be used`, problems);
     this.issuers = new Issuers(log, () => {
-      this.gate.recheck();
+      this.control.recheck();
     });
     this.issuers.trust(loaded.policy.issuers);
     this.denials = new DenialLog(log);
-    this.gate = new Gate(
+    this.control = new AccessControl(
       {
         policy: loaded.policy,
         jwts: this.issuers,
@@ -103,7 +103,7 @@ export class AccessFile implements PolledFiles {
     const added = [...current].filter((warning) => !this.#expiries.has(warning));
     this.#expiries = current;
     for (const warning of added) this.#log.warn(warning);
-    if (added.length > 0) this.gate.recheck();
+    if (added.length > 0) this.control.recheck();
   }
 
   async poll(complete = false): Promise<void> {
@@ -127,7 +127,7 @@ export class AccessFile implements PolledFiles {
     // The denials that this change causes get their own lines, even if the same clients were denied a moment ago.
     this.denials.endInterval();
     this.issuers.trust(loaded.policy.issuers);
-    this.gate.replace(loaded.policy);
+    this.control.replace(loaded.policy);
   }
 
   #announce(): void {

@@ -1,5 +1,5 @@
 import type { DenialReason } from '../../base/errors.js';
-import type { Denial } from '../../server/access/gate.js';
+import type { Denial } from '../../server/access/access-control.js';
 import type { Log } from '../log/log.js';
 
 /** The length of one interval of the rate limit, in milliseconds. */

@@ -7,7 +7,7 @@ import type { NodeId } from '../../base/ids.js';
 import type { PeerPort } from '../../replica/ports.js';
 import type { Leadership } from '../../replica/state.js';
 import type { CallId, Event, Principal } from '../../replica/types.js';
-import { type Gate, isLongPoll } from '../../server/access/gate.js';
+import { type AccessControl, isLongPoll } from '../../server/access/access-control.js';
 import type { Identity } from '../../server/access/identity.js';
 
 /** The parts of the node that the check uses. */
@@ -22,14 +22,17 @@ export interface ForwardedPorts {
  * Returns the function that passes the transport's events to `dispatch`, except for denied calls. A change of the
  * policy also ends the forwarded long polls that it denies.
  */
-export function checkForwarded(gate: Gate, { leadership, peers, dispatch }: ForwardedPorts): (event: Event) => void {
+export function checkForwarded(
+  control: AccessControl,
+  { leadership, peers, dispatch }: ForwardedPorts,
+): (event: Event) => void {
   const deny = (to: NodeId, id: CallId, denial: Failure): void => {
     peers().perform({ type: 'forwardResult', to, id, result: { type: 'failure', failure: denial } });
   };
-  gate.onChange(() => {
+  control.onChange(() => {
     for (const { origin, principal, call } of leadership()?.requests.values() ?? []) {
       if (origin.type === 'own' || !isLongPoll(call)) continue;
-      const denial = gate.check(identityOf(principal, origin.node), call);
+      const denial = control.check(identityOf(principal, origin.node), call);
       if (denial === undefined) continue;
       dispatch({ type: 'forwardCancelled', from: origin.node, id: origin.id });
       deny(origin.node, origin.id, { ...denial, outcome: 'unknown' });
@@ -37,7 +40,7 @@ export function checkForwarded(gate: Gate, { leadership, peers, dispatch }: Forw
   });
   return (event) => {
     if (event.type === 'forwarded') {
-      const denial = gate.check(identityOf(event.principal, event.from), event.call);
+      const denial = control.check(identityOf(event.principal, event.from), event.call);
       if (denial !== undefined) {
         deny(event.from, event.id, denial);
         return;

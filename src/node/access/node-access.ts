@@ -1,7 +1,7 @@
 /** Sets up the access control of a node. */
 import type { Registry } from 'prom-client';
 import { isLoopback, parseAddress } from '../../base/address.js';
-import { Gate } from '../../server/access/gate.js';
+import { AccessControl } from '../../server/access/access-control.js';
 import { keepPolling } from '../config/polled-files.js';
 import type { NodeConfig } from '../config/types.js';
 import type { Log } from '../log/log.js';
@@ -13,7 +13,7 @@ const EXPIRY_CHECK_MS = 500;
 
 /** The access control of one node. */
 export interface NodeAccess {
-  readonly gate: Gate;
+  readonly control: AccessControl;
   readonly file?: AccessFile;
   /** Registers the metrics and starts reloading the file. Returns a function that stops the reloading. */
   start(registry: Registry): () => void;
@@ -24,7 +24,7 @@ export function loadAccess(config: NodeConfig, log: Log): NodeAccess {
   if (config.accessFile === '') {
     warnIfReachable(config, log);
     return {
-      gate: new Gate(undefined, config.spiffeIds),
+      control: new AccessControl(undefined, config.spiffeIds),
       start(registry) {
         addMetrics(registry, undefined);
         return () => undefined;
@@ -33,7 +33,7 @@ export function loadAccess(config: NodeConfig, log: Log): NodeAccess {
   }
   const file = new AccessFile(config, log);
   return {
-    gate: file.gate,
+    control: file.control,
     file,
     start(registry) {
       addMetrics(registry, file);

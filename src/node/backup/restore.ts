@@ -32,7 +32,7 @@ export interface RestoreOptions {
   /** A lower bound for the new tokens. */
   readonly floor: Revision | undefined;
   /** The grant freeze in milliseconds. The default follows from the longest TTL plus cool-down in the backup. */
-  readonly holdMs: number | undefined;
+  readonly freezeMs: number | undefined;
 }
 
 /**
@@ -66,20 +66,20 @@ export async function inspectBackup(path: string): Promise<InspectedBackup> {
  * by a node. Throws {@link BackupRefused} or `DirectoryRefused`, and has then written nothing.
  */
 export async function restoreBackup(path: string, options: RestoreOptions): Promise<InspectedBackup> {
-  const { dataDir, floor, holdMs } = options;
+  const { dataDir, floor, freezeMs } = options;
   await checkRestoreTarget(dataDir, nodeFiles);
   const backup = await inspectBackup(path);
   // Bootstrap decides with the clocks of all members. This check only tells the operator sooner.
   const problem = baseProblem(Date.now() * 1_000, floor, backup.state);
   if (problem !== undefined) throw new BackupRefused(path, problem, 'Nothing was restored');
-  const state = { ...backup.state, floor: floor ?? ZERO_REVISION, holdMs: holdMs ?? backup.state.holdMs };
+  const state = { ...backup.state, floor: floor ?? ZERO_REVISION, freezeMs: freezeMs ?? backup.state.freezeMs };
   await writeRestore(dataDir, state, nodeFiles);
   return { ...backup, state };
 }
 
 /** Loads the state as the first members will. Records that contradict each other would stop all of them at once. */
 function checkLoads(path: string, state: RestoredState): void {
-  const { cluster, incarnation, revision, holdMs, summary: saved } = state;
+  const { cluster, incarnation, revision, freezeMs, summary: saved } = state;
   const history = { base: revision, start: 0 };
   const members: [] = [];
   const genesis = {
@@ -87,7 +87,7 @@ function checkLoads(path: string, state: RestoredState): void {
     incarnation,
     history,
     startTerm: 0,
-    holdMs,
+    freezeMs,
     limits: saved.limits,
     members,
     stateDigest: '',

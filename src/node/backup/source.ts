@@ -81,7 +81,7 @@ function headerOf({ genesis, options }: Context, first: StoredChunk, { atLeast }
     origin: atLeast === undefined ? 'local' : 'linearizable',
     revision: revisionOfSnapshot(genesis, first),
     savedAtUnixMs: Date.now(),
-    holdMs: first.summary.holding ? genesis.holdMs : 0,
+    freezeMs: first.summary.grantsFrozen ? genesis.freezeMs : 0,
     // The configuration has addresses only after the first membership change.
     members: addresses.length > 0 ? addresses : options.addresses,
     summary: encodeSummary(first.summary),

@@ -66,7 +66,7 @@ export function survivorState(
     origin: 'survivor',
     revision: state.revision,
     savedAtUnixMs,
-    holdMs: state.holding ? genesis.holdMs : 0,
+    freezeMs: state.grantsFrozen ? genesis.freezeMs : 0,
     members: latestConfiguration(loaded).addresses,
     summary: encodeSummary(summaryOf(state)),
   };

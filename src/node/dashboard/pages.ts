@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { extname, join, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import type { ApiPage } from '../../server/api/pages.js';
+import type { ApiPage } from '../../server/http/pages.js';
 import type { Log } from '../log/log.js';
 import type { Monitor } from '../monitor/monitor.js';
 import { ActivityRecorder, SAMPLE_EVERY_MS } from './activity.js';

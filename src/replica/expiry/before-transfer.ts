@@ -13,7 +13,7 @@ import { type LeaseTimer, timerOf } from './clock.js';
 import { leaseBudget, proposeCheckpoints, proposeDue } from './propose-due.js';
 
 /** A renewal is recent within this share of the TTL. The bundled client renews every third of the TTL. */
-const RECENT_SHARE = 0.4;
+const RECENT_FRACTION = 0.4;
 
 /** Runs `transfer` once the checkpoints are appended, and at the latest after a maximum election timeout. */
 export function checkpointBefore(context: Context, leadership: Leadership, transfer: () => void): void {
@@ -62,5 +62,5 @@ export function continueCheckpoints(context: Context, leadership: Leadership): v
 /** A lease that is due gets an Expire instead. A Checkpoint would raise its version, and so cancel that Expire. */
 function needsCheckpoint(timer: LeaseTimer, readySince: number, nowMs: number): boolean {
   if (timer.expiring !== undefined || timer.deadline <= nowMs) return false;
-  return timer.renewedAt <= readySince || nowMs - timer.renewedAt >= RECENT_SHARE * timer.ttlMs;
+  return timer.renewedAt <= readySince || nowMs - timer.renewedAt >= RECENT_FRACTION * timer.ttlMs;
 }

@@ -41,10 +41,10 @@ function proposeExpire(context: Context, leadership: Leadership, due: readonly L
   const parts = freeingBatches(context, leadership, due, ({ domain }) => domain, itemBytes);
   for (const part of parts) {
     const batch = part.map(({ item }) => item);
-    const leases = part.map(({ item: { domain, token }, detached }) => {
+    const leases = part.map(({ item: { domain, token }, skippedWaiters }) => {
       const lease = leaseOf(context.lease, domain);
       assert(lease?.token === token, () => `the timer of ${domain} does not belong to its live lease`);
-      return { domain, token, version: lease.version, detached, ...heldFor(context, lease) };
+      return { domain, token, version: lease.version, skippedWaiters, ...heldFor(context, lease) };
     });
     const atUnixMs = context.time.unixMs;
     const command = { type: 'expire', term: leadership.term, leases, atUnixMs } as const;

@@ -32,8 +32,8 @@ export interface ExpiryLeaderState {
         readonly transfers: (() => void)[];
       }
     | undefined;
-  /** True once this leader has proposed its EndHold. */
-  endHoldProposed: boolean;
+  /** True once this leader has proposed its EndFreeze. */
+  endFreezeProposed: boolean;
 }
 
 export function createLeaderState(): ExpiryLeaderState {
@@ -42,6 +42,6 @@ export function createLeaderState(): ExpiryLeaderState {
     leasesInFlight: 0,
     clearsWanted: [],
     beforeTransfer: undefined,
-    endHoldProposed: false,
+    endFreezeProposed: false,
   };
 }

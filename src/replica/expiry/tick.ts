@@ -11,17 +11,17 @@ import { freezeLeftMs } from './tracking.js';
 export function tick(context: Context, leadership: Leadership): void {
   startInheritedTimers(leadership.expiry.clock, context.options.timersPerTick);
   if (!grantsBlocked(leadership.revisions)) proposeDue(context, leadership);
-  if (context.lease.holding && !leadership.expiry.endHoldProposed && freezeLeftMs(context) <= 0) {
+  if (context.lease.grantsFrozen && !leadership.expiry.endFreezeProposed && freezeLeftMs(context) <= 0) {
     const resume = (): void => {
-      if (!context.lease.holding) grantFreezeEnded(context, leadership);
+      if (!context.lease.grantsFrozen) grantFreezeEnded(context, leadership);
       serveWaiting(context, leadership);
     };
-    const command = { type: 'endHold', term: leadership.term } as const;
-    leadership.expiry.endHoldProposed = proposeInternal(context, leadership, command, { resume }) !== undefined;
+    const command = { type: 'endFreeze', term: leadership.term } as const;
+    leadership.expiry.endFreezeProposed = proposeInternal(context, leadership, command, { resume }) !== undefined;
   }
 }
 
 export function dueAt({ lease }: Context, { expiry: { clock, beforeTransfer } }: Leadership): number {
-  if (lease.holding || beforeTransfer !== undefined || clock.inherited !== undefined) return EVERY_TICK;
+  if (lease.grantsFrozen || beforeTransfer !== undefined || clock.inherited !== undefined) return EVERY_TICK;
   return clock.queue.first?.queuedAt ?? Infinity;
 }

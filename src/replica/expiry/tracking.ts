@@ -74,17 +74,17 @@ export function leaseLeftMs({ leadership, time }: Context, lease: Lease): number
 
 /** Returns the remaining time of the grant freeze. The incarnation began before this process applied any of its entries. */
 export function freezeLeftMs({ genesis, time, expiry: { firstAppliedAt = time.nowMs } }: Context): number {
-  return genesis.holdMs - (time.nowMs - firstAppliedAt);
+  return genesis.freezeMs - (time.nowMs - firstAppliedAt);
 }
 
 /** Reports the remaining time of the grant freeze. Only the leader's count decides it. */
 export function grantFreezeAlarm(context: Context): string | undefined {
-  if (!context.lease.holding || context.leadership?.ready === undefined) return undefined;
+  if (!context.lease.grantsFrozen || context.leadership?.ready === undefined) return undefined;
   const left = Math.max(0, Math.ceil(freezeLeftMs(context)));
   return `grants are frozen for ${left} ms more: the cluster was restored, or bootstrapped with --hold-ms, because holders from an earlier incarnation may still be active`;
 }
 
-/** Whether this leader's EndHold is in flight. */
+/** Whether this leader's EndFreeze is in flight. */
 export function isFreezeEnding({ lease }: Context, { expiry }: Leadership): boolean {
-  return lease.holding && expiry.endHoldProposed;
+  return lease.grantsFrozen && expiry.endFreezeProposed;
 }

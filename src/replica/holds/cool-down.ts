@@ -85,9 +85,9 @@ export function scanCoolDowns(context: Context, leadership: Leadership): void {
     ({ coolDown }) => itemBytes(coolDown),
   );
   for (const part of parts) {
-    const domains = part.map(({ item: { coolDown }, detached }) => {
+    const domains = part.map(({ item: { coolDown }, skippedWaiters }) => {
       const { domain, since } = coolDown;
-      return { domain, since, detached };
+      return { domain, since, skippedWaiters };
     });
     const command = { type: 'endCoolDown', term: leadership.term, domains, atUnixMs: unixMs } as const;
     const frees = part.map(({ name }) => name);

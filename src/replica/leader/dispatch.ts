@@ -8,7 +8,7 @@ import { nameOf } from '../../base/domain.js';
 import type { Domain } from '../../base/ids.js';
 import { MAX_PREFIX_QUOTAS } from '../../base/limits.js';
 import { type LimitsChange, PREFIX_COUNT_RULE } from '../../base/shared-limits.js';
-import { differenceOf } from '../../lease/acquire.js';
+import { conflictingField } from '../../lease/acquire.js';
 import type { Command, SkipList, Timestamped } from '../../lease/commands.js';
 import { findRequest, liveLease } from '../../lease/lookup.js';
 import type { Applied } from '../../lease/types.js';
@@ -44,7 +44,7 @@ export function serve(context: Context, leadership: Leadership, request: LeaderR
   else start(context, leadership, request);
 }
 
-/** Starts the requests that waited for the leader's no-op, first Advance or EndHold, or for an aborted transfer. */
+/** Starts the requests that waited for the leader's no-op, first Advance or EndFreeze, or for an aborted transfer. */
 export function serveWaiting(context: Context, leadership: Leadership): void {
   for (const request of leadership.waiting.splice(0)) if (!request.done) start(context, leadership, request);
 }
@@ -121,8 +121,8 @@ function startNow(context: Context, leadership: Leadership, request: LeaderReque
     }
     case 'release': {
       const { domain, token } = call.lease;
-      const { detached, atUnixMs } = handoffFields(context, leadership, domain);
-      const command = { type: 'release', domain, token, owner, detached, atUnixMs } as const;
+      const { skippedWaiters, atUnixMs } = handoffFields(context, leadership, domain);
+      const command = { type: 'release', domain, token, owner, skippedWaiters, atUnixMs } as const;
       const held = heldFor(context, liveLease(context.lease, command));
       propose(context, leadership, held === undefined ? command : { ...command, ...held }, request);
       return;
@@ -142,8 +142,8 @@ function startNow(context: Context, leadership: Leadership, request: LeaderReque
       startLimitsChange(context, leadership, request, call.change);
       return;
     case 'changeSemaphore': {
-      const detached = waitersToSkip(context, leadership, call.name, freedByChange(call));
-      const command = { ...call, by: request.principal.name, detached, atUnixMs: context.time.unixMs };
+      const skippedWaiters = waitersToSkip(context, leadership, call.name, freedByChange(call));
+      const command = { ...call, by: request.principal.name, skippedWaiters, atUnixMs: context.time.unixMs };
       propose(context, leadership, command, request);
       return;
     }
@@ -219,7 +219,7 @@ function startAcquire(context: Context, leadership: Leadership, request: LeaderR
       break;
     case 'waiting': {
       // A `queued` response promises nothing, so no entry is needed. If the domain is free, `offer` proposes the call.
-      const difference = differenceOf(context.lease, command, known);
+      const difference = conflictingField(context.lease, command, known);
       if (difference === undefined) startLongPoll(context, leadership, request, known.waiter);
       else rejectReuse(context, request, difference);
       return;
@@ -227,7 +227,7 @@ function startAcquire(context: Context, leadership: Leadership, request: LeaderR
     case 'finished':
       break;
   }
-  // An entry right behind the EndHold would take a free domain before the leader can offer it to its queue.
+  // An entry right behind the EndFreeze would take a free domain before the leader can offer it to its queue.
   if (isFreezeEnding(context, leadership)) leadership.waiting.push(request);
   else propose(context, leadership, command, request);
 }
@@ -251,7 +251,7 @@ function restartOf(context: Context, leadership: Leadership, request: LeaderRequ
 
 /** Returns the skip list and the timestamp for a command that may free `domain`. */
 function handoffFields(context: Context, leadership: Leadership, domain: Domain): SkipList & Timestamped {
-  return { detached: waitersToSkip(context, leadership, nameOf(domain)), atUnixMs: context.time.unixMs };
+  return { skippedWaiters: waitersToSkip(context, leadership, nameOf(domain)), atUnixMs: context.time.unixMs };
 }
 
 function propose(context: Context, leadership: Leadership, command: Command, request: LeaderRequest): void {

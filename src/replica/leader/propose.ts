@@ -2,7 +2,7 @@
 import type { AcquireCall } from '../../base/api.js';
 import { assert, violation } from '../../base/assert.js';
 import type { Domain } from '../../base/ids.js';
-import { ACQUIRE_SHARE } from '../../base/limits.js';
+import { ACQUIRE_FRACTION } from '../../base/limits.js';
 import { withOptions } from '../../base/lease-options.js';
 import type { AcquireCommand } from '../../lease/acquire.js';
 import type { Command } from '../../lease/commands.js';
@@ -50,7 +50,7 @@ export function tryPropose(
 
 /** The limit of uncommitted bytes for acquires. The remainder is reserved for commands that keep or end leases. */
 export function acquireBytes({ options }: Context): number {
-  return Math.ceil(options.maxUncommittedBytes * ACQUIRE_SHARE);
+  return Math.ceil(options.maxUncommittedBytes * ACQUIRE_FRACTION);
 }
 
 /** Proposes the Acquire of a waiter's long poll. Returns false if the proposal was rejected. */

@@ -20,7 +20,7 @@ export interface LeaderRequest {
   /** The last log index at its arrival. An entry with a higher index was appended after the call arrived. */
   readonly lastIndexAtArrival: number;
   /** The end of the long poll, when a waiting acquire gets `queued`. */
-  readonly holdUntil: number;
+  readonly longPollUntil: number;
   /** True once an entry was appended for it. */
   proposed: boolean;
   /** True once it is completed, cancelled or returned for rerouting. It then gets no further result. */
@@ -100,7 +100,7 @@ export interface LeaderState {
   readonly pending: IntegerMap<PendingEntry>;
   /** The callbacks that wait for a ReadIndex round, in round order. */
   readonly rounds: RoundWaiter[];
-  /** The requests that arrived before `ready`, or that wait for the first Advance, an EndHold or a leadership transfer. */
+  /** The requests that arrived before `ready`, or that wait for the first Advance, an EndFreeze or a transfer. */
   readonly waiting: LeaderRequest[];
   /** Calls deferred to a later step. Renewals and releases have their own queues, so other calls cannot delay them. */
   readonly holderCalls: PacedQueue;

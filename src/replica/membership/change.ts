@@ -70,7 +70,7 @@ function advance(context: Context, leadership: Leadership, work: MemberWork): vo
       } else progress = 'a leadership transfer is in progress';
     }
   }
-  if (context.time.nowMs >= request.holdUntil) reply(context, request, false, progress);
+  if (context.time.nowMs >= request.longPollUntil) reply(context, request, false, progress);
 }
 
 function nextOf(context: Context, { call, found }: MemberWork): MemberStep {

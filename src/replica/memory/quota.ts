@@ -4,7 +4,7 @@
  * and never in `apply`. Each node also limits the calls that it keeps open.
  */
 import type { Call } from '../../base/api.js';
-import { ACQUIRE_SHARE, MIN_MEMORY_QUOTA_BYTES } from '../../base/limits.js';
+import { ACQUIRE_FRACTION, MIN_MEMORY_QUOTA_BYTES } from '../../base/limits.js';
 import { metadataFootprint, type RequestFields, requestFootprint } from '../../lease/footprint.js';
 import { findRequest } from '../../lease/lookup.js';
 import { listedMembers } from '../membership/current.js';
@@ -23,7 +23,7 @@ const MAX_BULK_ELEMENTS = 100_000;
 /**
  * Repeated acquires keep waiters in their queues. They and large renewals get more room than new acquires, but not all.
  */
-const REPEATED_ACQUIRE_SHARE = 0.875;
+const REPEATED_ACQUIRE_FRACTION = 0.875;
 
 /** The quota that limits the cluster. A member that is down keeps its last known quota, since it has to catch up. */
 function smallestQuota(context: Context): MemoryQuota {
@@ -71,9 +71,9 @@ export function overCallLimit(context: Context, call: Call, bytes: number): stri
     return `the large open calls at node ${node} have ${context.memory.bulkElements[bulk.type]} ${what}; the limit is ${MAX_BULK_ELEMENTS}`;
   }
   // Every kind of call gets at least this share. Finding the exact one takes a lookup of the request id.
-  if (context.memory.callFootprint + bytes <= Math.floor(context.memory.callLimitBytes * ACQUIRE_SHARE))
+  if (context.memory.callFootprint + bytes <= Math.floor(context.memory.callLimitBytes * ACQUIRE_FRACTION))
     return undefined;
-  const limit = Math.floor(context.memory.callLimitBytes * shareOf(context, call));
+  const limit = Math.floor(context.memory.callLimitBytes * fractionOf(context, call));
   if (context.memory.callFootprint + bytes <= limit) return undefined;
   return `the open calls at node ${node} take ${context.memory.callFootprint} bytes of memory, and the limit for this kind of call is ${limit}`;
 }
@@ -85,10 +85,11 @@ export function countCall(context: Context, { call, footprint }: ClientRequest, 
   if (bulk !== undefined) context.memory.bulkElements[bulk.type] += change * bulk.elements;
 }
 
-function shareOf(context: Context, call: Call): number {
-  if (call.type === 'renew' || call.type === 'release') return bulkOf(call) === undefined ? 1 : REPEATED_ACQUIRE_SHARE;
+function fractionOf(context: Context, call: Call): number {
+  if (call.type === 'renew' || call.type === 'release')
+    return bulkOf(call) === undefined ? 1 : REPEATED_ACQUIRE_FRACTION;
   const repeated = call.type === 'acquire' && findRequest(context.lease, call.requestId) !== undefined;
-  return repeated ? REPEATED_ACQUIRE_SHARE : ACQUIRE_SHARE;
+  return repeated ? REPEATED_ACQUIRE_FRACTION : ACQUIRE_FRACTION;
 }
 
 /** Derives the limits from the members' quotas. Called when the members change and after each handshake. */

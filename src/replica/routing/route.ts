@@ -7,7 +7,7 @@ import type { Call, ForwardableCall } from '../../base/api.js';
 import { assert, violation } from '../../base/assert.js';
 import { failure, type Failure, type Reason } from '../../base/errors.js';
 import type { NodeId } from '../../base/ids.js';
-import { ACQUIRE_SHARE, MAX_PARKED_MS } from '../../base/limits.js';
+import { ACQUIRE_FRACTION, MAX_PARKED_MS } from '../../base/limits.js';
 import { commitIndex, isMember, lastIndex, leaderOf } from '../../raft/view.js';
 import { isStopping } from '../health/state.js';
 import { serve } from '../leader/dispatch.js';
@@ -21,7 +21,7 @@ import { revisionOf } from '../revisions/mapping.js';
 import { type Context, failed, type Leadership, sendResult } from '../state.js';
 import { dropDue, setDue } from '../timer-wheel.js';
 import type { CallId, CallResult, Event } from '../types.js';
-import { clientDeadline, type ClientRequest, giveUpAt, holdUntil, respondBy } from './state.js';
+import { clientDeadline, type ClientRequest, giveUpAt, longPollUntil, respondBy } from './state.js';
 
 /** The delay before a call is forwarded again after `notLeader` or a lost forwarding stream, in milliseconds. */
 const RETRY_FORWARD_MS = 20;
@@ -115,7 +115,7 @@ function serveHere(context: Context, leadership: Leadership, clientRequest: Clie
     context,
     { type: 'own', id: clientRequest.id },
     clientRequest,
-    holdUntil(clientRequest),
+    longPollUntil(clientRequest),
   );
   clientRequest.at = { type: 'served', request };
   serve(context, leadership, request);
@@ -123,8 +123,8 @@ function serveHere(context: Context, leadership: Leadership, clientRequest: Clie
 
 /** Passes a call that a peer forwarded to this node's leadership. */
 export function handleForwarded(context: Context, event: Extract<Event, { type: 'forwarded' }>): void {
-  const { from, id, term, holdMs } = event;
-  const request = leaderRequest(context, { type: 'peer', node: from, id }, event, context.time.nowMs + holdMs);
+  const { from, id, term, longPollMs } = event;
+  const request = leaderRequest(context, { type: 'peer', node: from, id }, event, context.time.nowMs + longPollMs);
   // A forwarded call is never forwarded again; two nodes with outdated views could otherwise pass it back and forth.
   // A copy addressed to an earlier term of this node is also rejected. The peer may since have sent the call to another
   // leader and returned that response. Entries of earlier terms are decided before a leader responds to anything, but
@@ -137,7 +137,7 @@ function leaderRequest(
   { time, raft }: Context,
   origin: LeaderRequest['origin'],
   { principal, call }: Pick<LeaderRequest, 'principal' | 'call'>,
-  holdUntil: number,
+  longPollUntil: number,
 ): LeaderRequest {
   const lastIndexAtArrival = lastIndex(raft);
   return {
@@ -146,7 +146,7 @@ function leaderRequest(
     call,
     arrivedAt: time.nowMs,
     lastIndexAtArrival,
-    holdUntil,
+    longPollUntil,
     proposed: false,
     done: false,
   };
@@ -180,7 +180,7 @@ function forwardOrPark(context: Context, clientRequest: ClientRequest): void {
       term: context.raft.hard.term,
       principal,
       timeoutMs: Math.max(1, clientDeadline(clientRequest) - nowMs),
-      holdMs: Math.max(0, holdUntil(clientRequest) - nowMs),
+      longPollMs: Math.max(0, longPollUntil(clientRequest) - nowMs),
       call,
     });
     return;
@@ -192,7 +192,7 @@ function forwardOrPark(context: Context, clientRequest: ClientRequest): void {
     return;
   }
   const { maxHeldCalls } = context.options;
-  const most = clientRequest.call.type === 'acquire' ? Math.ceil(maxHeldCalls * ACQUIRE_SHARE) : maxHeldCalls;
+  const most = clientRequest.call.type === 'acquire' ? Math.ceil(maxHeldCalls * ACQUIRE_FRACTION) : maxHeldCalls;
   if (context.routing.parked > most) {
     const message = `node ${context.options.self.node} knows no leader and already has ${most} calls waiting for one`;
     failOpen(context, clientRequest, 'TOO_MANY_HELD_CALLS', message);

@@ -83,7 +83,7 @@ export function giveUpAt(request: ClientRequest): number {
  * Returns the end of the long poll for a queued acquire or a membership change. Other calls have no long poll.
  * Forwarding the call again does not extend it.
  */
-export function holdUntil(request: ClientRequest): number {
+export function longPollUntil(request: ClientRequest): number {
   const { call, acceptedAt } = request;
   if (call.type === 'changeMembers') return Math.min(acceptedAt + MEMBER_CHANGE_POLL_MS, respondBy(request));
   if (call.type !== 'acquire') return acceptedAt;

@@ -149,7 +149,7 @@ function offer(context: Context, leadership: Leadership, name: Domain): void {
   const { tracked, unoffered } = leadership.waiters;
   if (unoffered.size > 0) unoffered.delete(name);
   const queue = queueOf(context.lease, name);
-  if (queue.length === 0 || context.lease.holding || freeCount(context.lease, name) === 0) return;
+  if (queue.length === 0 || context.lease.grantsFrozen || freeCount(context.lease, name) === 0) return;
   for (const { requestId } of queue) {
     const trackedWaiter = tracked.get(requestId);
     if (trackedWaiter === undefined || trackedWaiter.ending !== undefined) continue;

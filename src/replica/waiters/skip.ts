@@ -28,30 +28,30 @@ const ID_BYTES = 38;
 export interface Freeing<T> {
   readonly item: T;
   readonly name: Domain;
-  readonly detached: readonly RequestId[];
+  readonly skippedWaiters: readonly RequestId[];
 }
 
 /** Returns the skip list for an entry that frees `frees` domains or slots of `name`, based on the applied state. */
 export function waitersToSkip(context: Context, leadership: Leadership, name: Domain, frees = 1): readonly RequestId[] {
   const queue = queueOf(context.lease, name);
   if (queue.length === 0) return NO_ITEMS;
-  const detached: RequestId[] = [];
+  const disconnected: RequestId[] = [];
   const listed: RequestId[] = [];
   let left = maxFree(context, leadership, name) + frees;
   if (left === 0) return listed;
   for (const waiter of queue) {
-    if (listed.length + detached.length === MAX_SKIPPED_WAITERS) break;
+    if (listed.length + disconnected.length === MAX_SKIPPED_WAITERS) break;
     const { requestId } = waiter;
     const trackedWaiter = trackedWaiterOf(context, leadership, waiter);
-    if (isDisconnected(context, trackedWaiter)) detached.push(requestId);
+    if (isDisconnected(context, trackedWaiter)) disconnected.push(requestId);
     else {
-      listed.push(...detached.splice(0));
+      listed.push(...disconnected.splice(0));
       if (!waiter.shared) left--;
       if (left === 0) return listed;
     }
   }
   // The queue has too few connected waiters, or the list is full. The handoff may reach the trailing disconnected ones.
-  return [...listed, ...detached];
+  return [...listed, ...disconnected];
 }
 
 /** Returns the maximum number of domains or slots of `name` that are free once the entries in flight are applied. */
@@ -101,17 +101,17 @@ export function* freeingBatches<T>(
   for (const item of items) {
     const name = nameOf(domainOf(item));
     // In a mass expiry, most names have no waiters and need no list.
-    if (queueOf(context.lease, name).length === 0) all.push({ item, name, detached: [] });
+    if (queueOf(context.lease, name).length === 0) all.push({ item, name, skippedWaiters: [] });
     else if (byName.has(name)) byName.get(name)?.push(item);
     else byName.set(name, [item]);
   }
   for (const [name, these] of byName) {
-    const detached = waitersToSkip(context, leadership, name, frees(name, these.length));
-    for (const item of these) all.push({ item, name, detached });
+    const skippedWaiters = waitersToSkip(context, leadership, name, frees(name, these.length));
+    for (const item of these) all.push({ item, name, skippedWaiters });
   }
-  const bytes = ({ item, name, detached }: Freeing<T>, before: Freeing<T> | undefined): number =>
-    bytesOf(item) + (before?.name === name ? 0 : ID_BYTES * detached.length);
+  const bytes = ({ item, name, skippedWaiters }: Freeing<T>, before: Freeing<T> | undefined): number =>
+    bytesOf(item) + (before?.name === name ? 0 : ID_BYTES * skippedWaiters.length);
   for (const batch of batches(all, bytes)) {
-    yield batch.map((each, at) => (batch[at - 1]?.name === each.name ? { ...each, detached: [] } : each));
+    yield batch.map((each, at) => (batch[at - 1]?.name === each.name ? { ...each, skippedWaiters: [] } : each));
   }
 }

@@ -36,7 +36,7 @@ export function dueAt(_: Context, { waiters }: Leadership, horizon: number): num
 /** Responds `queued` to the long polls that have timed out. The client then calls again with the same id. */
 function endLongPolls(context: Context, { waiter, calls, offered }: TrackedWaiter): void {
   for (const request of calls) {
-    if (request === offered || context.time.nowMs < request.holdUntil) continue;
+    if (request === offered || context.time.nowMs < request.longPollUntil) continue;
     const current = blockingLease(context.lease, waiter.domain);
     respondToAcquire(context, request, {
       type: 'queued',
@@ -73,7 +73,7 @@ function proposeEndWaits(context: Context, leadership: Leadership, timedOut: rea
     frees,
   );
   for (const part of parts) {
-    const waits = part.map(({ item, detached }) => ({ requestId: item.waiter.requestId, detached }));
+    const waits = part.map(({ item, skippedWaiters }) => ({ requestId: item.waiter.requestId, skippedWaiters }));
     const command = { type: 'endWait', term: leadership.term, waits, atUnixMs: unixMs } as const;
     const names = part.map(({ name }) => name).filter((name) => maxFree(context, leadership, name) > 0);
     if (proposeInternal(context, leadership, command, { frees: names }) !== undefined) continue;

@@ -82,7 +82,7 @@ export function reschedule({ options }: Context, { waiters }: Leadership, tracke
     return;
   }
   let at = Infinity;
-  for (const request of calls) if (request !== offered) at = Math.min(at, request.holdUntil);
+  for (const request of calls) if (request !== offered) at = Math.min(at, request.longPollUntil);
   if (offered === undefined) {
     if (calls.size > 0 || seen) at = Math.min(at, waitUntil);
     if (calls.size === 0) at = Math.min(at, silentSince + options.waiterGraceMs);

@@ -26,11 +26,11 @@ export function openConnection(tcp: Socket, pool: ConnectionPool, backlog: Backl
   const shed = (): void => {
     pool.shed(tcp);
   };
-  const holding = backlog.open(shed);
+  const account = backlog.open(shed);
   tcp.once('close', () => {
-    backlog.forget(holding);
+    backlog.forget(account);
   });
-  return { tcp, shed, openCall: () => new CallAccount(tcp, pool, backlog, holding) };
+  return { tcp, shed, openCall: () => new CallAccount(tcp, pool, backlog, account) };
 }
 
 /** The bytes that one call holds. */
@@ -38,19 +38,19 @@ export class CallAccount {
   readonly #tcp: Socket;
   readonly #pool: ConnectionPool;
   readonly #backlog: Backlog;
-  readonly #holding: ConnectionAccount;
+  readonly #account: ConnectionAccount;
   readonly #held: Record<Direction, number> = { requests: 0, responses: 0 };
   /** The sizes of the messages that a bidirectional handler has not taken yet; undefined for other calls. */
   #queued: number[] | undefined;
   #closed = false;
 
-  constructor(tcp: Socket, pool: ConnectionPool, backlog: Backlog, holding: ConnectionAccount) {
+  constructor(tcp: Socket, pool: ConnectionPool, backlog: Backlog, account: ConnectionAccount) {
     this.#tcp = tcp;
     this.#pool = pool;
     this.#backlog = backlog;
-    this.#holding = holding;
+    this.#account = account;
     pool.callOpened(tcp);
-    backlog.addCall(holding, 1);
+    backlog.addCall(account, 1);
   }
 
   get closed(): boolean {
@@ -75,8 +75,8 @@ export class CallAccount {
    * error instead if the connection has no room for a large request.
    */
   requestAnnounced(length: number): Failure | undefined {
-    if (!this.isBidirectional && length > LARGE_REQUEST_BYTES && !this.#backlog.hasRoom(this.#holding, 'requests')) {
-      const text = `${this.#holding.requests} bytes of requests on this connection are pending; send fewer at a time`;
+    if (!this.isBidirectional && length > LARGE_REQUEST_BYTES && !this.#backlog.hasRoom(this.#account, 'requests')) {
+      const text = `${this.#account.requests} bytes of requests on this connection are pending; send fewer at a time`;
       return failure('OVERLOADED', text);
     }
     this.#queued?.push(length + MESSAGE_OVERHEAD_BYTES);
@@ -122,8 +122,8 @@ export class CallAccount {
 
   /** Returns the error that replaces a large response if too many responses are unread; otherwise undefined. */
   overload(outcome: Outcome): Failure | undefined {
-    if (this.#backlog.hasRoom(this.#holding, 'responses')) return undefined;
-    const text = `${this.#holding.responses} bytes of responses on this connection are unread; read them, then retry`;
+    if (this.#backlog.hasRoom(this.#account, 'responses')) return undefined;
+    const text = `${this.#account.responses} bytes of responses on this connection are unread; read them, then retry`;
     return failure('OVERLOADED', text, { outcome });
   }
 
@@ -132,13 +132,13 @@ export class CallAccount {
     this.#add('requests', -this.#held.requests);
     this.#add('responses', -this.#held.responses);
     this.#closed = true;
-    this.#backlog.addCall(this.#holding, -1);
+    this.#backlog.addCall(this.#account, -1);
     this.#pool.callClosed(this.#tcp);
   }
 
   #add(direction: Direction, bytes: number): void {
     if (this.#closed) return;
     this.#held[direction] += bytes;
-    this.#backlog.addBytes(this.#holding, direction, bytes);
+    this.#backlog.addBytes(this.#account, direction, bytes);
   }
 }

@@ -53,7 +53,7 @@ export class Backlog implements BacklogBytes {
   requests = 0;
   responses = 0;
   readonly #limits: BacklogLimits;
-  readonly #holdings = new Set<ConnectionAccount>();
+  readonly #accounts = new Set<ConnectionAccount>();
   #calls = 0;
   #clock = 0;
 
@@ -63,43 +63,43 @@ export class Backlog implements BacklogBytes {
 
   /** Opens the account of a connection. `close` is called if the connection must be closed to enforce a limit. */
   open(close: () => void): ConnectionAccount {
-    const holding = { requests: 0, responses: 0, calls: 0, progress: 0, close };
-    this.#holdings.add(holding);
-    return holding;
+    const account = { requests: 0, responses: 0, calls: 0, progress: 0, close };
+    this.#accounts.add(account);
+    return account;
   }
 
   /** Removes the account of a closed connection. Later changes to the account are ignored. */
-  forget(holding: ConnectionAccount): void {
-    if (!this.#holdings.delete(holding)) return;
-    this.requests -= holding.requests;
-    this.responses -= holding.responses;
-    this.#calls -= holding.calls;
+  forget(account: ConnectionAccount): void {
+    if (!this.#accounts.delete(account)) return;
+    this.requests -= account.requests;
+    this.responses -= account.responses;
+    this.#calls -= account.calls;
   }
 
   /** Whether the connection may take on another large message. */
-  hasRoom(holding: ConnectionAccount, direction: Direction): boolean {
+  hasRoom(account: ConnectionAccount, direction: Direction): boolean {
     const { connectionSoft, nodeSoft, guaranteed } = this.#limits;
-    if (!this.#holdings.has(holding) || holding[direction] >= connectionSoft[direction]) return false;
-    return holding[direction] < guaranteed || bytesOf(this) < nodeSoft;
+    if (!this.#accounts.has(account) || account[direction] >= connectionSoft[direction]) return false;
+    return account[direction] < guaranteed || bytesOf(this) < nodeSoft;
   }
 
   /** Adds bytes, or frees them when `bytes` is negative. May close this connection or another. */
-  addBytes(holding: ConnectionAccount, direction: Direction, bytes: number): void {
-    if (bytes === 0 || !this.#holdings.has(holding)) return;
-    if (bytes < 0 || bytesOf(holding) === 0) holding.progress = ++this.#clock;
-    holding[direction] += bytes;
+  addBytes(account: ConnectionAccount, direction: Direction, bytes: number): void {
+    if (bytes === 0 || !this.#accounts.has(account)) return;
+    if (bytes < 0 || bytesOf(account) === 0) account.progress = ++this.#clock;
+    account[direction] += bytes;
     this[direction] += bytes;
-    if (bytesOf(holding) > this.#limits.connectionHard) this.#close(holding);
-    while (bytesOf(this) > this.#limits.nodeHard) this.#close(this.#longestStalled() ?? holding);
+    if (bytesOf(account) > this.#limits.connectionHard) this.#close(account);
+    while (bytesOf(this) > this.#limits.nodeHard) this.#close(this.#longestStalled() ?? account);
   }
 
   /** Counts a call that opens (1) or closes (-1). May close the connection with the most calls. */
-  addCall(holding: ConnectionAccount, change: 1 | -1): void {
-    if (!this.#holdings.has(holding)) return;
-    holding.calls += change;
+  addCall(account: ConnectionAccount, change: 1 | -1): void {
+    if (!this.#accounts.has(account)) return;
+    account.calls += change;
     this.#calls += change;
     if (this.#calls <= this.#limits.nodeCalls) return;
-    this.#close([...this.#holdings].reduce((most, each) => (each.calls > most.calls ? each : most)));
+    this.#close([...this.#accounts].reduce((most, each) => (each.calls > most.calls ? each : most)));
   }
 
   /**
@@ -107,7 +107,7 @@ export class Backlog implements BacklogBytes {
    * pick a client that has just been sent a page, and age alone a client with a single paused watch.
    */
   #longestStalled(): ConnectionAccount | undefined {
-    const holders = [...this.#holdings].filter((each) => bytesOf(each) > 0);
+    const holders = [...this.#accounts].filter((each) => bytesOf(each) > 0);
     const halfAverage = bytesOf(this) / holders.length / 2;
     let found: ConnectionAccount | undefined;
     for (const each of holders) {
@@ -116,9 +116,9 @@ export class Backlog implements BacklogBytes {
     return found;
   }
 
-  #close(holding: ConnectionAccount): void {
-    this.forget(holding);
-    holding.close();
+  #close(account: ConnectionAccount): void {
+    this.forget(account);
+    account.close();
   }
 }
 

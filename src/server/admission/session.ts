@@ -9,7 +9,7 @@ import type { CallId, CallResult, Principal } from '../../replica/types.js';
 import { parseRequest, type TtlLimits } from '../../wire/public/request-parse.js';
 import type { PublicResponse } from '../../wire/public/response-encode.js';
 import type { WireRequest } from '../../wire/public/messages.js';
-import type { Gate } from '../access/gate.js';
+import type { AccessControl } from '../access/access-control.js';
 import type { Identity } from '../access/identity.js';
 import type { Action } from '../access/policy.js';
 import type { CallAccount } from './account.js';
@@ -27,7 +27,7 @@ export interface HandlerContext {
   readonly cluster: string;
   readonly version: string;
   readonly limits: TtlLimits;
-  readonly access: Gate;
+  readonly access: AccessControl;
   readonly calls: CallTable;
   readonly watches: WatchTable;
   readonly meter?: CallMeter;

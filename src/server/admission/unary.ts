@@ -6,7 +6,7 @@ import { DEFAULT_CALL_MS, MAX_CALL_MS } from '../../base/limits.js';
 import type { CallId, CallResult } from '../../replica/types.js';
 import type { PublicResponse } from '../../wire/public/response-encode.js';
 import type { WireRequest } from '../../wire/public/messages.js';
-import { isLongPoll } from '../access/gate.js';
+import { isLongPoll } from '../access/access-control.js';
 import type { Admission } from './admission.js';
 import { type Codec, type UnaryCall, type UnaryMethod, UNEXPECTED } from './call.js';
 import { type CallError, CANCELLED, type MethodMeter } from './meter.js';

@@ -18,7 +18,7 @@ import type { BackupHeader } from '../format/backup.js';
  */
 const REQUESTS_PER_REVISION = 250;
 /** The grant freeze has a margin of 2 %, because the holder's and the leader's clock may each drift by 1 %. */
-const HOLD_PERCENT = 102;
+const FREEZE_PERCENT = 102;
 
 /** The numbers of items in a backup. */
 export interface BackupCounts {
@@ -36,7 +36,7 @@ export interface CarriedOver {
   readonly summary: StateSummary;
   readonly records: readonly StateRecord[];
   /** The time for which a holder of the old incarnation may still work or cool down, as far as the backup shows. */
-  readonly holdMs: number;
+  readonly freezeMs: number;
   /** The latest wall-clock time in the backup, in Unix milliseconds. */
   readonly latestUnixMs: number;
   /** The contents of the backup before anything was dropped. */
@@ -115,12 +115,12 @@ export class CarryOver {
     }));
     const batches = [...this.#finished, ...dropped].sort((left, right) => left.lastRevision - right.lastRevision);
     this.#evict(batches);
-    const holdMs = Math.ceil(((this.#longestMs === 0 ? DEFAULT_TTL_MS : this.#longestMs) * HOLD_PERCENT) / 100);
+    const freezeMs = Math.ceil(((this.#longestMs === 0 ? DEFAULT_TTL_MS : this.#longestMs) * FREEZE_PERCENT) / 100);
     return {
       revision: this.#revision,
       summary: { ...this.#summary, forgotten: this.#forgotten },
       records: [...this.#kept, ...batches.filter(({ lastRevision }) => lastRevision > this.#forgotten)],
-      holdMs: Math.max(holdMs, this.#header.holdMs),
+      freezeMs: Math.max(freezeMs, this.#header.freezeMs),
       latestUnixMs: this.#latestUnixMs,
       counts: this.#counts,
     };

@@ -49,7 +49,7 @@ export interface BackupHeader {
   /** The wall clock of the machine that wrote the backup, in Unix milliseconds. */
   readonly savedAtUnixMs: number;
   /** The length of the grant freeze that was in effect, in milliseconds; 0 if there was none. */
-  readonly holdMs: number;
+  readonly freezeMs: number;
   /** The peer addresses of the members, as far as they were known. */
   readonly members: readonly MemberAddress[];
   /** The encoded state summary. */
@@ -74,7 +74,7 @@ export class BackupEncoder {
       .uint8(ORIGINS.indexOf(header.origin))
       .uint64(header.revision)
       .uint64(header.savedAtUnixMs)
-      .uint64(header.holdMs);
+      .uint64(header.freezeMs);
     writeAddresses(writer, header.members);
     return this.#hashed(Buffer.concat([BACKUP_MAGIC, frameOf(writer.bytes(header.summary))]));
   }
@@ -103,7 +103,7 @@ export function decodeBackupHeader(bytes: Uint8Array): BackupHeader {
   const reader = new RecordReader(bytes, HEADER_KIND, BACKUP_FORMAT, what);
   const [cluster, incarnation, node] = [reader.text(), reader.text(), reader.text()];
   const origin = ORIGINS[reader.uint8()];
-  const [revision, savedAtUnixMs, holdMs] = [reader.uint64() as Revision, reader.uint64(), reader.uint64()];
+  const [revision, savedAtUnixMs, freezeMs] = [reader.uint64() as Revision, reader.uint64(), reader.uint64()];
   const members = readAddresses(reader, what);
   const summary = reader.bytes();
   reader.end();
@@ -116,7 +116,7 @@ export function decodeBackupHeader(bytes: Uint8Array): BackupHeader {
     origin,
     revision,
     savedAtUnixMs,
-    holdMs,
+    freezeMs,
     members,
     summary,
   };

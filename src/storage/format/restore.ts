@@ -27,14 +27,14 @@ export interface RestoredState {
   /** The peer addresses of the members of `incarnation`. */
   readonly formerMembers: readonly MemberAddress[];
   /** The length of the grant freeze in milliseconds. */
-  readonly holdMs: number;
+  readonly freezeMs: number;
   /** The operator's floor, or 0 for none. */
   readonly floor: Revision;
 }
 
 /** Encodes the contents of RESTORE. */
 export function encodeRestore(state: RestoredState): Uint8Array {
-  const writer = stateFields(state).uint64(state.latestUnixMs).uint64(state.holdMs).uint64(state.floor);
+  const writer = stateFields(state).uint64(state.latestUnixMs).uint64(state.freezeMs).uint64(state.floor);
   writeAddresses(writer, state.formerMembers);
   return writer.seal();
 }
@@ -49,7 +49,7 @@ export function decodeRestore(bytes: Uint8Array): RestoredState {
     summary: decodeSummary(reader.bytes()),
     records: readRecords(reader),
     latestUnixMs: reader.uint64(),
-    holdMs: reader.uint64(),
+    freezeMs: reader.uint64(),
     floor: reader.uint64() as Revision,
     formerMembers: readAddresses(reader, WHAT),
   };

@@ -1583,7 +1583,7 @@ function readForwardedCall(from: FieldReader, outer: number): types.ForwardedCal
   let $timeoutMs = 0;
   let $method = 0;
   let $request = runtime.NO_BYTES;
-  let $holdMs = 0;
+  let $longPollMs = 0;
   let $term = 0;
   while (from.pos < from.len) {
     const tag = from.uint32();
@@ -1613,8 +1613,8 @@ function readForwardedCall(from: FieldReader, outer: number): types.ForwardedCal
         $request = from.bytes();
         break;
       case 7:
-        rules.wireType(tag, 0, 'holdMs');
-        $holdMs = from.uint32();
+        rules.wireType(tag, 0, 'longPollMs');
+        $longPollMs = from.uint32();
         break;
       case 8:
         rules.wireType(tag, 0, 'term');
@@ -1634,7 +1634,7 @@ function readForwardedCall(from: FieldReader, outer: number): types.ForwardedCal
     timeoutMs: $timeoutMs,
     method: rules.label(ForwardedMethod, $method, 'method'),
     request: $request,
-    holdMs: $holdMs,
+    longPollMs: $longPollMs,
     term: $term,
   };
   return message;
@@ -1647,7 +1647,7 @@ function writeForwardedCall(to: FieldWriter, message: types.ForwardedCall): void
   to.uint32(4, message.timeoutMs, 'timeoutMs');
   to.label(5, message.method, ForwardedMethod);
   to.bytes(6, message.request);
-  to.uint32(7, message.holdMs, 'holdMs');
+  to.uint32(7, message.longPollMs, 'longPollMs');
   to.uint64(8, message.term, 'term');
 }
 
@@ -1892,7 +1892,7 @@ function readFormRequest(from: FieldReader, outer: number): types.FormRequest {
   let $genesis: types.FormRequest['genesis'] | undefined;
   let $listedDirectory = '';
   let $floor = 0;
-  let $holdMs = 0;
+  let $freezeMs = 0;
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
@@ -1925,8 +1925,8 @@ function readFormRequest(from: FieldReader, outer: number): types.FormRequest {
         $floor = from.safeInteger('floor');
         break;
       case 8:
-        rules.wireType(tag, 0, 'holdMs');
-        $holdMs = from.safeInteger('holdMs');
+        rules.wireType(tag, 0, 'freezeMs');
+        $freezeMs = from.safeInteger('freezeMs');
         break;
       case 0:
         throw new RangeError('a field has the number 0');
@@ -1944,7 +1944,7 @@ function readFormRequest(from: FieldReader, outer: number): types.FormRequest {
     listedDirectory: rules.directoryIdOrEmpty($listedDirectory, 'listedDirectory'),
   };
   if ($floor !== 0) message.floor = rules.revision($floor, 'floor');
-  if ($holdMs !== 0) message.holdMs = $holdMs;
+  if ($freezeMs !== 0) message.freezeMs = $freezeMs;
   return message;
 }
 
@@ -1964,7 +1964,7 @@ function writeFormRequest(to: FieldWriter, message: types.FormRequest): void {
   }
   to.cleanString(6, message.listedDirectory, 'listedDirectory');
   to.uint64(7, message.floor ?? 0, 'floor');
-  to.uint64(8, message.holdMs ?? 0, 'holdMs');
+  to.uint64(8, message.freezeMs ?? 0, 'freezeMs');
 }
 
 export const FormResponse: runtime.Codec<types.FormResponse> = { read: readFormResponse, write: writeFormResponse };
@@ -1978,7 +1978,7 @@ function readFormResponse(from: FieldReader, outer: number): types.FormResponse 
   let $bootstrapping = false;
   let $listedDirectory = '';
   let $floor = 0;
-  let $holdMs = 0;
+  let $freezeMs = 0;
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
@@ -2015,8 +2015,8 @@ function readFormResponse(from: FieldReader, outer: number): types.FormResponse 
         $floor = from.safeInteger('floor');
         break;
       case 9:
-        rules.wireType(tag, 0, 'holdMs');
-        $holdMs = from.safeInteger('holdMs');
+        rules.wireType(tag, 0, 'freezeMs');
+        $freezeMs = from.safeInteger('freezeMs');
         break;
       case 0:
         throw new RangeError('a field has the number 0');
@@ -2035,7 +2035,7 @@ function readFormResponse(from: FieldReader, outer: number): types.FormResponse 
     listedDirectory: rules.directoryIdOrEmpty($listedDirectory, 'listedDirectory'),
   };
   if ($floor !== 0) message.floor = rules.revision($floor, 'floor');
-  if ($holdMs !== 0) message.holdMs = $holdMs;
+  if ($freezeMs !== 0) message.freezeMs = $freezeMs;
   return message;
 }
 
@@ -2056,7 +2056,7 @@ function writeFormResponse(to: FieldWriter, message: types.FormResponse): void {
   to.bool(6, message.bootstrapping);
   to.cleanString(7, message.listedDirectory, 'listedDirectory');
   to.uint64(8, message.floor ?? 0, 'floor');
-  to.uint64(9, message.holdMs ?? 0, 'holdMs');
+  to.uint64(9, message.freezeMs ?? 0, 'freezeMs');
 }
 
 export const Member: runtime.Codec<types.Member> = { read: readMember, write: writeMember };
@@ -2321,8 +2321,8 @@ function readCommand(from: FieldReader, outer: number): types.Command {
         $command = readClearCheckpointCommand(from, from.enter());
         break;
       case 9:
-        rules.wireType(tag, 2, 'endHold');
-        $command = readEndHoldCommand(from, from.enter());
+        rules.wireType(tag, 2, 'endFreeze');
+        $command = readEndFreezeCommand(from, from.enter());
         break;
       case 10:
         rules.wireType(tag, 2, 'endWait');
@@ -2404,9 +2404,9 @@ function writeCommand(to: FieldWriter, message: types.Command): void {
     writeClearCheckpointCommand(to, message.command);
     to.end(begun);
   }
-  if (message.command.type === 'endHold') {
+  if (message.command.type === 'endFreeze') {
     const begun = to.begin(9);
-    writeEndHoldCommand(to, message.command);
+    writeEndFreezeCommand(to, message.command);
     to.end(begun);
   }
   if (message.command.type === 'endWait') {
@@ -2470,7 +2470,7 @@ function readChangeSemaphoreCommand(from: FieldReader, outer: number): types.Cha
   let $slots = 0;
   let $grow = false;
   let $by = '';
-  let $detached: types.ChangeSemaphoreCommand['detached'][number][] | undefined;
+  let $skippedWaiters: types.ChangeSemaphoreCommand['skippedWaiters'][number][] | undefined;
   let $atUnixMs = 0;
   while (from.pos < from.len) {
     const tag = from.uint32();
@@ -2492,8 +2492,8 @@ function readChangeSemaphoreCommand(from: FieldReader, outer: number): types.Cha
         $by = from.string();
         break;
       case 5:
-        rules.wireType(tag, 2, 'detached');
-        ($detached ??= []).push(rules.requestId(from.string(), 'detached'));
+        rules.wireType(tag, 2, 'skippedWaiters');
+        ($skippedWaiters ??= []).push(rules.requestId(from.string(), 'skippedWaiters'));
         break;
       case 6:
         rules.wireType(tag, 0, 'atUnixMs');
@@ -2512,7 +2512,7 @@ function readChangeSemaphoreCommand(from: FieldReader, outer: number): types.Cha
     slots: $slots,
     grow: $grow,
     by: rules.text($by, 'by'),
-    detached: $detached ?? runtime.EMPTY,
+    skippedWaiters: $skippedWaiters ?? runtime.EMPTY,
     atUnixMs: $atUnixMs,
   };
   return message;
@@ -2523,7 +2523,7 @@ function writeChangeSemaphoreCommand(to: FieldWriter, message: types.ChangeSemap
   to.uint32(2, message.slots, 'slots');
   to.bool(3, message.grow);
   to.cleanString(4, message.by, 'by');
-  for (const value of message.detached) to.cleanString(5, value, 'detached');
+  for (const value of message.skippedWaiters) to.cleanString(5, value, 'skippedWaiters');
   to.uint64(6, message.atUnixMs, 'atUnixMs');
 }
 
@@ -2733,7 +2733,7 @@ function readWithdrawCommand(from: FieldReader, outer: number): types.WithdrawCo
   let $domain = '';
   let $requestId = '';
   let $owner = '';
-  let $detached: types.WithdrawCommand['detached'][number][] | undefined;
+  let $skippedWaiters: types.WithdrawCommand['skippedWaiters'][number][] | undefined;
   let $atUnixMs = 0;
   while (from.pos < from.len) {
     const tag = from.uint32();
@@ -2751,8 +2751,8 @@ function readWithdrawCommand(from: FieldReader, outer: number): types.WithdrawCo
         $owner = from.string();
         break;
       case 4:
-        rules.wireType(tag, 2, 'detached');
-        ($detached ??= []).push(rules.requestId(from.string(), 'detached'));
+        rules.wireType(tag, 2, 'skippedWaiters');
+        ($skippedWaiters ??= []).push(rules.requestId(from.string(), 'skippedWaiters'));
         break;
       case 5:
         rules.wireType(tag, 0, 'atUnixMs');
@@ -2770,7 +2770,7 @@ function readWithdrawCommand(from: FieldReader, outer: number): types.WithdrawCo
     domain: rules.domain($domain, 'domain'),
     requestId: rules.requestId($requestId, 'requestId'),
     owner: rules.text($owner, 'owner'),
-    detached: $detached ?? runtime.EMPTY,
+    skippedWaiters: $skippedWaiters ?? runtime.EMPTY,
     atUnixMs: $atUnixMs,
   };
   return message;
@@ -2780,7 +2780,7 @@ function writeWithdrawCommand(to: FieldWriter, message: types.WithdrawCommand): 
   to.cleanString(1, message.domain, 'domain');
   to.cleanString(2, message.requestId, 'requestId');
   to.cleanString(3, message.owner, 'owner');
-  for (const value of message.detached) to.cleanString(4, value, 'detached');
+  for (const value of message.skippedWaiters) to.cleanString(4, value, 'skippedWaiters');
   to.uint64(5, message.atUnixMs, 'atUnixMs');
 }
 
@@ -2793,7 +2793,7 @@ function readReleaseCommand(from: FieldReader, outer: number): types.ReleaseComm
   let $domain = '';
   let $token = 0;
   let $owner = '';
-  let $detached: types.ReleaseCommand['detached'][number][] | undefined;
+  let $skippedWaiters: types.ReleaseCommand['skippedWaiters'][number][] | undefined;
   let $atUnixMs = 0;
   let $heldMs: number | undefined;
   while (from.pos < from.len) {
@@ -2812,8 +2812,8 @@ function readReleaseCommand(from: FieldReader, outer: number): types.ReleaseComm
         $owner = from.string();
         break;
       case 4:
-        rules.wireType(tag, 2, 'detached');
-        ($detached ??= []).push(rules.requestId(from.string(), 'detached'));
+        rules.wireType(tag, 2, 'skippedWaiters');
+        ($skippedWaiters ??= []).push(rules.requestId(from.string(), 'skippedWaiters'));
         break;
       case 5:
         rules.wireType(tag, 0, 'atUnixMs');
@@ -2835,7 +2835,7 @@ function readReleaseCommand(from: FieldReader, outer: number): types.ReleaseComm
     domain: rules.leasedDomain($domain, 'domain'),
     token: rules.token($token, 'token'),
     owner: rules.text($owner, 'owner'),
-    detached: $detached ?? runtime.EMPTY,
+    skippedWaiters: $skippedWaiters ?? runtime.EMPTY,
     atUnixMs: $atUnixMs,
   };
   if ($heldMs !== undefined) message.heldMs = $heldMs;
@@ -2846,7 +2846,7 @@ function writeReleaseCommand(to: FieldWriter, message: types.ReleaseCommand): vo
   to.cleanString(1, message.domain, 'domain');
   to.uint64(2, message.token, 'token');
   to.cleanString(3, message.owner, 'owner');
-  for (const value of message.detached) to.cleanString(4, value, 'detached');
+  for (const value of message.skippedWaiters) to.cleanString(4, value, 'skippedWaiters');
   to.uint64(5, message.atUnixMs, 'atUnixMs');
   if (message.heldMs !== undefined) to.uint32(6, message.heldMs, 'heldMs');
 }
@@ -2868,7 +2868,7 @@ function readForceReleaseCommand(from: FieldReader, outer: number): types.ForceR
   let $token = 0;
   let $note = '';
   let $by = '';
-  let $detached: types.ForceReleaseCommand['detached'][number][] | undefined;
+  let $skippedWaiters: types.ForceReleaseCommand['skippedWaiters'][number][] | undefined;
   let $atUnixMs = 0;
   let $coolDown: boolean | undefined;
   while (from.pos < from.len) {
@@ -2891,8 +2891,8 @@ function readForceReleaseCommand(from: FieldReader, outer: number): types.ForceR
         $by = from.string();
         break;
       case 5:
-        rules.wireType(tag, 2, 'detached');
-        ($detached ??= []).push(rules.requestId(from.string(), 'detached'));
+        rules.wireType(tag, 2, 'skippedWaiters');
+        ($skippedWaiters ??= []).push(rules.requestId(from.string(), 'skippedWaiters'));
         break;
       case 6:
         rules.wireType(tag, 0, 'atUnixMs');
@@ -2915,7 +2915,7 @@ function readForceReleaseCommand(from: FieldReader, outer: number): types.ForceR
     token: rules.token($token, 'token'),
     note: rules.text($note, 'note'),
     by: rules.text($by, 'by'),
-    detached: $detached ?? runtime.EMPTY,
+    skippedWaiters: $skippedWaiters ?? runtime.EMPTY,
     atUnixMs: $atUnixMs,
   };
   if ($coolDown !== undefined) message.coolDown = $coolDown;
@@ -2927,7 +2927,7 @@ function writeForceReleaseCommand(to: FieldWriter, message: types.ForceReleaseCo
   to.uint64(2, message.token, 'token');
   to.cleanString(3, message.note, 'note');
   to.cleanString(4, message.by, 'by');
-  for (const value of message.detached) to.cleanString(5, value, 'detached');
+  for (const value of message.skippedWaiters) to.cleanString(5, value, 'skippedWaiters');
   to.uint64(6, message.atUnixMs, 'atUnixMs');
   if (message.coolDown !== undefined) to.bool(7, message.coolDown);
 }
@@ -2985,7 +2985,7 @@ function readLeaseEnd(from: FieldReader, outer: number): types.LeaseEnd {
   let $domain = '';
   let $token = 0;
   let $version = 0;
-  let $detached: types.LeaseEnd['detached'][number][] | undefined;
+  let $skippedWaiters: types.LeaseEnd['skippedWaiters'][number][] | undefined;
   let $heldMs: number | undefined;
   while (from.pos < from.len) {
     const tag = from.uint32();
@@ -3003,8 +3003,8 @@ function readLeaseEnd(from: FieldReader, outer: number): types.LeaseEnd {
         $version = from.safeInteger('version');
         break;
       case 4:
-        rules.wireType(tag, 2, 'detached');
-        ($detached ??= []).push(rules.requestId(from.string(), 'detached'));
+        rules.wireType(tag, 2, 'skippedWaiters');
+        ($skippedWaiters ??= []).push(rules.requestId(from.string(), 'skippedWaiters'));
         break;
       case 5:
         rules.wireType(tag, 0, 'heldMs');
@@ -3021,7 +3021,7 @@ function readLeaseEnd(from: FieldReader, outer: number): types.LeaseEnd {
     domain: rules.leasedDomain($domain, 'domain'),
     token: rules.token($token, 'token'),
     version: $version,
-    detached: $detached ?? runtime.EMPTY,
+    skippedWaiters: $skippedWaiters ?? runtime.EMPTY,
   };
   if ($heldMs !== undefined) message.heldMs = $heldMs;
   return message;
@@ -3031,7 +3031,7 @@ function writeLeaseEnd(to: FieldWriter, message: types.LeaseEnd): void {
   to.cleanString(1, message.domain, 'domain');
   to.uint64(2, message.token, 'token');
   to.uint64(3, message.version, 'version');
-  for (const value of message.detached) to.cleanString(4, value, 'detached');
+  for (const value of message.skippedWaiters) to.cleanString(4, value, 'skippedWaiters');
   if (message.heldMs !== undefined) to.uint32(5, message.heldMs, 'heldMs');
 }
 
@@ -3100,7 +3100,7 @@ export const WaitEnd: runtime.Codec<types.WaitEnd> = { read: readWaitEnd, write:
 
 function readWaitEnd(from: FieldReader, outer: number): types.WaitEnd {
   let $requestId = '';
-  let $detached: types.WaitEnd['detached'][number][] | undefined;
+  let $skippedWaiters: types.WaitEnd['skippedWaiters'][number][] | undefined;
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
@@ -3109,8 +3109,8 @@ function readWaitEnd(from: FieldReader, outer: number): types.WaitEnd {
         $requestId = from.uniqueString();
         break;
       case 2:
-        rules.wireType(tag, 2, 'detached');
-        ($detached ??= []).push(rules.requestId(from.string(), 'detached'));
+        rules.wireType(tag, 2, 'skippedWaiters');
+        ($skippedWaiters ??= []).push(rules.requestId(from.string(), 'skippedWaiters'));
         break;
       case 0:
         throw new RangeError('a field has the number 0');
@@ -3121,14 +3121,14 @@ function readWaitEnd(from: FieldReader, outer: number): types.WaitEnd {
   from.leave(outer);
   const message: runtime.Mutable<types.WaitEnd> = {
     requestId: rules.requestId($requestId, 'requestId'),
-    detached: $detached ?? runtime.EMPTY,
+    skippedWaiters: $skippedWaiters ?? runtime.EMPTY,
   };
   return message;
 }
 
 function writeWaitEnd(to: FieldWriter, message: types.WaitEnd): void {
   to.cleanString(1, message.requestId, 'requestId');
-  for (const value of message.detached) to.cleanString(2, value, 'detached');
+  for (const value of message.skippedWaiters) to.cleanString(2, value, 'skippedWaiters');
 }
 
 export const EndWaitCommand: runtime.Codec<types.EndWaitCommand> = {
@@ -3186,7 +3186,7 @@ export const CoolDownEnd: runtime.Codec<types.CoolDownEnd> = { read: readCoolDow
 function readCoolDownEnd(from: FieldReader, outer: number): types.CoolDownEnd {
   let $domain = '';
   let $since = 0;
-  let $detached: types.CoolDownEnd['detached'][number][] | undefined;
+  let $skippedWaiters: types.CoolDownEnd['skippedWaiters'][number][] | undefined;
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
@@ -3199,8 +3199,8 @@ function readCoolDownEnd(from: FieldReader, outer: number): types.CoolDownEnd {
         $since = from.safeInteger('since');
         break;
       case 3:
-        rules.wireType(tag, 2, 'detached');
-        ($detached ??= []).push(rules.requestId(from.string(), 'detached'));
+        rules.wireType(tag, 2, 'skippedWaiters');
+        ($skippedWaiters ??= []).push(rules.requestId(from.string(), 'skippedWaiters'));
         break;
       case 0:
         throw new RangeError('a field has the number 0');
@@ -3212,7 +3212,7 @@ function readCoolDownEnd(from: FieldReader, outer: number): types.CoolDownEnd {
   const message: runtime.Mutable<types.CoolDownEnd> = {
     domain: rules.leasedDomain($domain, 'domain'),
     since: rules.token($since, 'since'),
-    detached: $detached ?? runtime.EMPTY,
+    skippedWaiters: $skippedWaiters ?? runtime.EMPTY,
   };
   return message;
 }
@@ -3220,7 +3220,7 @@ function readCoolDownEnd(from: FieldReader, outer: number): types.CoolDownEnd {
 function writeCoolDownEnd(to: FieldWriter, message: types.CoolDownEnd): void {
   to.cleanString(1, message.domain, 'domain');
   to.uint64(2, message.since, 'since');
-  for (const value of message.detached) to.cleanString(3, value, 'detached');
+  for (const value of message.skippedWaiters) to.cleanString(3, value, 'skippedWaiters');
 }
 
 export const EndCoolDownCommand: runtime.Codec<types.EndCoolDownCommand> = {
@@ -3500,12 +3500,12 @@ function writeClearCheckpointCommand(to: FieldWriter, message: types.ClearCheckp
   }
 }
 
-export const EndHoldCommand: runtime.Codec<types.EndHoldCommand> = {
-  read: readEndHoldCommand,
-  write: writeEndHoldCommand,
+export const EndFreezeCommand: runtime.Codec<types.EndFreezeCommand> = {
+  read: readEndFreezeCommand,
+  write: writeEndFreezeCommand,
 };
 
-function readEndHoldCommand(from: FieldReader, outer: number): types.EndHoldCommand {
+function readEndFreezeCommand(from: FieldReader, outer: number): types.EndFreezeCommand {
   let $term = 0;
   while (from.pos < from.len) {
     const tag = from.uint32();
@@ -3521,11 +3521,11 @@ function readEndHoldCommand(from: FieldReader, outer: number): types.EndHoldComm
     }
   }
   from.leave(outer);
-  const message: runtime.Mutable<types.EndHoldCommand> = { type: 'endHold', term: $term };
+  const message: runtime.Mutable<types.EndFreezeCommand> = { type: 'endFreeze', term: $term };
   return message;
 }
 
-function writeEndHoldCommand(to: FieldWriter, message: types.EndHoldCommand): void {
+function writeEndFreezeCommand(to: FieldWriter, message: types.EndFreezeCommand): void {
   to.uint64(1, message.term, 'term');
 }
 
@@ -4317,7 +4317,7 @@ export const StateSummary: runtime.Codec<types.StateSummary> = { read: readState
 function readStateSummary(from: FieldReader, outer: number): types.StateSummary {
   let $format = 0;
   let $forgotten = 0;
-  let $holding = false;
+  let $grantsFrozen = false;
   let $limits: types.StateSummary['limits'] | undefined;
   let $skipped: number | undefined;
   while (from.pos < from.len) {
@@ -4333,8 +4333,8 @@ function readStateSummary(from: FieldReader, outer: number): types.StateSummary 
         $forgotten = from.safeInteger('forgotten');
         break;
       case 3:
-        rules.wireType(tag, 0, 'holding');
-        $holding = from.bool();
+        rules.wireType(tag, 0, 'grantsFrozen');
+        $grantsFrozen = from.bool();
         break;
       case 4:
         rules.wireType(tag, 2, 'limits');
@@ -4355,7 +4355,7 @@ function readStateSummary(from: FieldReader, outer: number): types.StateSummary 
   const message: runtime.Mutable<types.StateSummary> = {
     format: $format,
     forgotten: rules.revision($forgotten, 'forgotten'),
-    holding: $holding,
+    grantsFrozen: $grantsFrozen,
     limits: $limits ?? rules.missing('limits'),
     skipped: $skipped,
   };
@@ -4365,7 +4365,7 @@ function readStateSummary(from: FieldReader, outer: number): types.StateSummary 
 function writeStateSummary(to: FieldWriter, message: types.StateSummary): void {
   to.uint32(1, message.format, 'format');
   to.uint64(2, message.forgotten, 'forgotten');
-  to.bool(3, message.holding);
+  to.bool(3, message.grantsFrozen);
   {
     const begun = to.begin(4);
     writeStateLimits(to, message.limits);
@@ -4383,7 +4383,7 @@ function readGenesis(from: FieldReader, outer: number): types.Genesis {
   let $base = 0;
   let $start = 0;
   let $startTerm = 0;
-  let $holdMs = 0;
+  let $freezeMs = 0;
   let $limits: types.Genesis['limits'] | undefined;
   let $members: types.Genesis['members'][number][] | undefined;
   let $stateDigest = '';
@@ -4416,8 +4416,8 @@ function readGenesis(from: FieldReader, outer: number): types.Genesis {
         $startTerm = from.safeInteger('startTerm');
         break;
       case 7:
-        rules.wireType(tag, 0, 'holdMs');
-        $holdMs = from.safeInteger('holdMs');
+        rules.wireType(tag, 0, 'freezeMs');
+        $freezeMs = from.safeInteger('freezeMs');
         break;
       case 8:
         rules.wireType(tag, 2, 'limits');
@@ -4445,7 +4445,7 @@ function readGenesis(from: FieldReader, outer: number): types.Genesis {
     base: rules.token($base, 'base'),
     start: $start,
     startTerm: $startTerm,
-    holdMs: $holdMs,
+    freezeMs: $freezeMs,
     limits: $limits ?? rules.missing('limits'),
     members: $members ?? runtime.EMPTY,
     stateDigest: rules.text($stateDigest, 'stateDigest'),
@@ -4460,7 +4460,7 @@ function writeGenesis(to: FieldWriter, message: types.Genesis): void {
   to.uint64(4, message.base, 'base');
   to.uint64(5, message.start, 'start');
   to.uint64(6, message.startTerm, 'startTerm');
-  to.uint64(7, message.holdMs, 'holdMs');
+  to.uint64(7, message.freezeMs, 'freezeMs');
   {
     const begun = to.begin(8);
     writeStateLimits(to, message.limits);

@@ -31,7 +31,7 @@ export interface ForwardedCall {
   /** The time until the client's deadline. It is rounded up to whole milliseconds. */
   readonly timeoutMs: number;
   /** The remaining long-poll time if the call is queued. It is rounded down to whole milliseconds. */
-  readonly holdMs: number;
+  readonly longPollMs: number;
   readonly call: ForwardableCall;
 }
 
@@ -42,14 +42,14 @@ export interface ForwardedResult {
 }
 
 /** Encodes a ForwardedCall. */
-export function encodeForwardedCall({ id, term, principal, timeoutMs, holdMs, call }: ForwardedCall): Uint8Array {
+export function encodeForwardedCall({ id, term, principal, timeoutMs, longPollMs, call }: ForwardedCall): Uint8Array {
   return encodeInternal(proto.ForwardedCall, {
     id,
     term,
     principal: principal.name,
     authenticated: principal.authenticated,
     timeoutMs: Math.max(0, Math.ceil(timeoutMs)),
-    holdMs: Math.max(0, Math.floor(holdMs)),
+    longPollMs: Math.max(0, Math.floor(longPollMs)),
     method: call.type,
     request: encodeCall(call),
   });
@@ -58,8 +58,8 @@ export function encodeForwardedCall({ id, term, principal, timeoutMs, holdMs, ca
 /** Throws {@link CorruptBytes}, even for a call that only exceeds a limit: the sender should have rejected it. */
 export function decodeForwardedCall(bytes: Uint8Array): ForwardedCall {
   const message = decodeInternal(proto.ForwardedCall, bytes, 'forwarded call');
-  const { id, term, principal: name, authenticated, timeoutMs, holdMs } = message;
-  return { id, term, principal: { name, authenticated }, timeoutMs, holdMs, call: readCall(message) };
+  const { id, term, principal: name, authenticated, timeoutMs, longPollMs } = message;
+  return { id, term, principal: { name, authenticated }, timeoutMs, longPollMs, call: readCall(message) };
 }
 
 /** Encodes a ForwardedResult. */

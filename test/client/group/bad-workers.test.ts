@@ -36,7 +36,7 @@ describe('failing work', () => {
     await fleet.run(30_000);
     isDown = false;
     await fleet.run(100_000);
-    expect([grants(fleet), fleet.shares]).toEqual([6, [2, 2, 2]]);
+    expect([grants(fleet), fleet.shardCounts]).toEqual([6, [2, 2, 2]]);
   });
 
   it('moves nothing for one bad shard among others', async () => {
@@ -50,7 +50,7 @@ describe('failing work', () => {
     let failures = 2;
     const { warnings } = fleet.join({}, (...all) => (failures-- > 0 ? fail() : untilStop(...all)));
     await fleet.run(20_000);
-    expect([warnings, fleet.shares]).toEqual([[], [2, 2]]);
+    expect([warnings, fleet.shardCounts]).toEqual([[], [2, 2]]);
   });
 
   it('moves a bad shard ever less often if a standby looks healthy', async () => {
@@ -64,10 +64,10 @@ describe('failing work', () => {
     const fleet = await Fleet.of(1, { shards: 4 });
     fleet.join({}, (_shard, _lease, stop) => pause(fleet.time.runtime.timers, 10_000, stop).then(fail));
     await fleet.run(35_000);
-    expect(fleet.shares).toEqual([4, 0]);
+    expect(fleet.shardCounts).toEqual([4, 0]);
     fleet.worker(0).quit.abort();
     await fleet.run(TTL_MS);
-    expect(fleet.shares).toEqual([4]);
+    expect(fleet.shardCounts).toEqual([4]);
   });
 });
 

@@ -55,7 +55,7 @@ export class Fleet {
   }
 
   /** How many shards each live worker runs, in the order of the calls of {@link join}. */
-  get shares(): number[] {
+  get shardCounts(): number[] {
     return this.workers.filter((one) => one.result === undefined && !one.offline).map(({ running }) => running.size);
   }
 

@@ -37,13 +37,13 @@ function denyWatches({ watches }: Fleet): void {
 }
 
 describe('the division', () => {
-  it("moves only the newcomer's share at a join", async () => {
+  it("moves only the newcomer's shards at a join", async () => {
     const fleet = await Fleet.of(1, { shards: 64 });
     for (const moves of [32, 21, 16, 12]) {
       fleet.join();
       expect(await fleet.run(1_000)).toHaveLength(moves);
     }
-    expect(fleet.shares).toEqual([13, 13, 13, 13, 12]);
+    expect(fleet.shardCounts).toEqual([13, 13, 13, 13, 12]);
     expect(ascending(fleet.workers.flatMap(({ running }) => [...running.keys()]))).toEqual([...Array(64).keys()]);
   });
 
@@ -53,15 +53,15 @@ describe('the division', () => {
     const own = ascending(running.keys());
     quit.abort();
     expect(await fleet.run(500)).toEqual(own);
-    expect(fleet.shares).toEqual([2, 2, 2, 1]);
+    expect(fleet.shardCounts).toEqual([2, 2, 2, 1]);
   });
 
   it.each([1, 2])('keeps standbys for %i shards, which take over from a dead worker after a TTL', async (shards) => {
     const fleet = await Fleet.of(4, { shards });
-    expect(fleet.shares).toEqual([1, shards - 1, 0, 0]);
+    expect(fleet.shardCounts).toEqual([1, shards - 1, 0, 0]);
     fleet.worker(0).offline = true;
     expect(await fleet.run(TTL_MS + 300)).toEqual([0]);
-    expect(fleet.shares).toEqual([1, shards - 1, 0]);
+    expect(fleet.shardCounts).toEqual([1, shards - 1, 0]);
   });
 
   it('keeps at most 16 acquires and 16 releases open', async () => {
@@ -116,7 +116,7 @@ describe('the rebalance delay', () => {
         moved.push(...(await fleet.run(step === 'wait' ? TTL_MS : 1_000)));
       }
       expect(ascending(moved)).toEqual(own);
-      expect(fleet.shares).toEqual([6, 6, 6, 5]);
+      expect(fleet.shardCounts).toEqual([6, 6, 6, 5]);
     }
     expect(await fleet.run(7_000)).toEqual([]);
   });
@@ -127,7 +127,7 @@ describe('the rebalance delay', () => {
     expect(await fleet.run(4_000)).toEqual([]);
     fleet.join();
     expect(await fleet.run(2_500)).toHaveLength(11);
-    expect(fleet.shares).toEqual([6, 6, 6, 5]);
+    expect(fleet.shardCounts).toEqual([6, 6, 6, 5]);
   });
 
   it('gives the shards to the others if no replacement comes', async () => {
@@ -187,7 +187,7 @@ describe('a worker', () => {
     const fleet = await Fleet.of(2, { shards: 5 });
     await forceRelease(fleet, 'g/members/');
     await fleet.run(2_000);
-    expect(fleet.shares).toEqual([2, 3]);
+    expect(fleet.shardCounts).toEqual([2, 3]);
   });
 
   it('stops its work during an outage, reports it, and comes back', async () => {
@@ -199,7 +199,7 @@ describe('a worker', () => {
     expect(worker.errors).toContainEqual([expect.stringContaining('UnreachableError'), undefined]);
     worker.offline = false;
     await fleet.run(3_000);
-    expect(fleet.shares).toEqual([2, 3]);
+    expect(fleet.shardCounts).toEqual([2, 3]);
   });
 
   it('keeps its shards and lists the members again after its watch has failed', async () => {
@@ -207,7 +207,7 @@ describe('a worker', () => {
     denyWatches(fleet);
     fleet.worker(1).quit.abort();
     expect(await fleet.run(1_500)).toHaveLength(2);
-    expect(fleet.shares).toEqual([4]);
+    expect(fleet.shardCounts).toEqual([4]);
   });
 
   it.each(['signal', 'close', 'signal and close', 'denial'])('leaves nothing behind after a %s', async (cause) => {

@@ -12,7 +12,7 @@ import { loadConfig } from '../../../src/node/config/load.js';
 import { checkNamedFiles } from '../../../src/node/config/named-files.js';
 import type { NodeConfig } from '../../../src/node/config/types.js';
 import { createLog, type LogFields } from '../../../src/node/log/log.js';
-import type { Denial } from '../../../src/server/access/gate.js';
+import type { Denial } from '../../../src/server/access/access-control.js';
 import type { Identity } from '../../../src/server/access/identity.js';
 import { temporaryFolder } from '../../support/cleanup.js';
 import { configOf } from '../config/kit.js';
@@ -39,10 +39,10 @@ function open(text: string | Buffer, more: Partial<NodeConfig> = {}, name = 'acc
     await file.poll();
     await file.poll();
   };
-  /** Asks the gate about a status call that seems to come from `peer`. No connection is made. */
+  /** Asks the access control about a status call that seems to come from `peer`. No connection is made. */
   const ask = (authorization = `Bearer ${token}`, peer = '127.0.0.1:5'): string => {
-    const identity = file.gate.identify({ peer, authorization, certificate: undefined }) as Identity;
-    return file.gate.check(identity, { type: 'getStatus' })?.message ?? 'allowed';
+    const identity = file.control.identify({ peer, authorization, certificate: undefined }) as Identity;
+    return file.control.check(identity, { type: 'getStatus' })?.message ?? 'allowed';
   };
   return { path, file, lines, reload, ask };
 }

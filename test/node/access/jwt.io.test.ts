@@ -1,4 +1,4 @@
-/** JSON Web Tokens at the gate of one node, with keys from a file and from an HTTPS server. */
+/** JSON Web Tokens at the access control of one node, with keys from a file and from an HTTPS server. */
 import { generateKeyPairSync, type KeyPairKeyObjectResult } from 'node:crypto';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
@@ -64,9 +64,9 @@ function open(issuers: object[], files: Record<string, string> = {}, folder = te
   const file = new AccessFile(config, { ...createLog('error', {}), warn: note, error: note, audit: note });
   file.issuers.start(folder);
   const identify = (token: string, peer = '127.0.0.1:5') =>
-    file.gate.identify({ peer, authorization: `Bearer ${token}`, certificate: undefined });
+    file.control.identify({ peer, authorization: `Bearer ${token}`, certificate: undefined });
   const verdictOf = (identity: Identity): string => {
-    const error = file.gate.check(identity, { type: 'getStatus' });
+    const error = file.control.check(identity, { type: 'getStatus' });
     return error === undefined ? 'allowed' : `${error.reason}: ${error.message}`;
   };
   const ask = async (token: string) => verdictOf(await identify(token));
@@ -75,7 +75,7 @@ function open(issuers: object[], files: Record<string, string> = {}, folder = te
     const identity = await identify(token);
     let verdict = verdictOf(identity);
     expect(verdict).toBe('allowed');
-    file.gate.onChange(() => (verdict = verdictOf(identity)));
+    file.control.onChange(() => (verdict = verdictOf(identity)));
     return async () => {
       await until('the end of the stream', () => {
         file.issuers.tick();
@@ -154,7 +154,7 @@ it('an edit keeps the proofs of an unchanged issuer, and a mistake in its source
   const identity = await identify(TOKEN);
   trust([FROM_FILE, { ...FROM_FILE, name: 'other', issuer: 'other' }]);
   await file.poll(true);
-  expect(file.gate.check(identity, { type: 'getStatus' })).toBeUndefined();
+  expect(file.control.check(identity, { type: 'getStatus' })).toBeUndefined();
   trust([{ ...FROM_FILE, jwksFile: 'typo' }]);
   await file.poll(true);
   expect([await ask(TOKEN), file.alarm]).toEqual(['allowed', expect.stringContaining('former keys remain in use')]);

@@ -17,7 +17,7 @@ import { grpcWatches } from '../../../src/client/watch/grpc.js';
 import { newBearerToken } from '../../../src/node/access/new-token.js';
 import { ForwardedMethod } from '../../../src/wire/generated/internal.js';
 import { PIPELINE_CALLS } from '../../../src/wire/public/pipeline.js';
-import { connectCall, type ConnectOptions, connectWatch, JSON_TYPE, post, STATUS } from '../../server/api/kit.js';
+import { connectCall, type ConnectOptions, connectWatch, JSON_TYPE, post, STATUS } from '../../server/http/kit.js';
 import { TEST_CA } from '../../support/certificates.js';
 import { CALLS } from '../../server/kit.js';
 import { type AccessCluster, startCluster } from './kit.js';

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { beforeAll, expect, it } from 'vitest';
 import { ZERO_REVISION } from '../../../src/base/revision.js';
 import type { ProcessNode } from '../../../src/testing/processes/nodes.js';
-import { ACQUIRE, connectWatch, JSON_TYPE, post, STATUS } from '../../server/api/kit.js';
+import { ACQUIRE, connectWatch, JSON_TYPE, post, STATUS } from '../../server/http/kit.js';
 import { execute } from '../harness/child.js';
 import { ProcessCluster } from '../harness/cluster.js';
 import { probe } from '../harness/http.js';

@@ -98,7 +98,7 @@ async function surplusOwner(stage: Stage): Promise<void> {
   await group.untilQueued('shards', 2);
   await Promise.all([...members.slice(0, 2), ...held.slice(0, 4)].map((lease) => lease.release()));
   await queued;
-  // With a size of 5, the share would be 1.
+  // With a size of 5, the target would be 1.
   await group.untilOwn('shards', 2);
 }
 

@@ -72,7 +72,7 @@ describe('a leader that is told to stop during a leadership transfer', () => {
       term: cluster.replica(leader).context.raft.hard.term,
       principal: { name: 'addr:test', authenticated: false },
       timeoutMs: 1_000,
-      holdMs: 0,
+      longPollMs: 0,
     } as const;
     // The target lacks an entry, so the transfer takes a while.
     cluster.dispatchTo(node, { ...forwarded, id: 1_001, call: acquireOf('d') });

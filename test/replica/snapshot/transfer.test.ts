@@ -200,7 +200,7 @@ describe('a snapshot that arrives while another is being installed', () => {
     expect(replica.step(time, [{ type: 'message', message: append }]).map(({ type }) => type)).toContain('persist');
     const configuration = { voters: genesis.members, outgoing: [], learners: [], addresses: [] };
     const meta = { index: 500, term, configuration, configurationIndex: 0 };
-    const summary = { forgotten: ZERO_REVISION, holding: false, limits: lease.limits };
+    const summary = { forgotten: ZERO_REVISION, grantsFrozen: false, limits: lease.limits };
     const chunk = {
       term,
       request: 7,
@@ -238,7 +238,7 @@ describe('a snapshot that is rejected', () => {
       request: 7,
       sequence: 0,
       meta: { index: 500, term, configuration, configurationIndex: 0 },
-      summary: { forgotten: ZERO_REVISION, holding: false, limits: lease.limits },
+      summary: { forgotten: ZERO_REVISION, grantsFrozen: false, limits: lease.limits },
       records: [],
       total: undefined,
     };

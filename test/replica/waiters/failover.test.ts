@@ -144,7 +144,7 @@ describe('a response with a grant', () => {
 
 describe('a leader with long polls for a free domain', () => {
   it('proposes them in order when the grant freeze ends', async () => {
-    const { cluster, leader, followers } = await scene({ holdMs: 4_000 });
+    const { cluster, leader, followers } = await scene({ freezeMs: 4_000 });
     const first = await wait(cluster, followers[0], 'w1');
     const gone = await wait(cluster, leader, 'gone', { domain: 'e' as never });
     const behind = await wait(cluster, leader, 'behind', { domain: 'e' as never });

@@ -96,7 +96,7 @@ describe("a waiter's call for a free domain", () => {
   });
 
   it('starts the TTL at the grant', async () => {
-    const { cluster, leader } = await scene({ holdMs: 4_000 });
+    const { cluster, leader } = await scene({ freezeMs: 4_000 });
     const { call } = await wait(cluster, leader, 'w', { ttlMs: 10_000 });
     await grantOf(cluster, call);
     const grantedAt = cluster.now;
@@ -195,11 +195,11 @@ describe('a free domain whose waiter calls during a leadership transfer', () => 
 });
 
 it('an acquire that arrives while the end of a grant freeze is in flight does not overtake the queue', async () => {
-  const { cluster, leader } = await scene({ holdMs: 4_000 });
+  const { cluster, leader } = await scene({ freezeMs: 4_000 });
   await wait(cluster, leader, 'first');
   const { pending } = cluster.replica(leader).context.leadership ?? {};
-  await cluster.until('the EndHold', () =>
-    [...(pending?.values() ?? [])].some(({ command }) => command.type === 'endHold'),
+  await cluster.until('the EndFreeze', () =>
+    [...(pending?.values() ?? [])].some(({ command }) => command.type === 'endFreeze'),
   );
   const late = cluster.call(leader, acquireOf('d', { holder: 'late' }));
   expect(await outcomeOf(cluster, late)).toMatchObject({ type: 'notGranted', current: { holder: 'first' } });

@@ -34,8 +34,8 @@ async function mixed(
 /** Returns the request ids that each entry in flight skips. */
 function passedOver({ cluster, leader }: Scene): RequestId[][] {
   return [...(cluster.replica(leader).context.leadership?.pending.values() ?? [])].map(({ command }) => {
-    if (!('detached' in command)) throw new Error(`a ${command.type} passes over nobody`);
-    return [...command.detached];
+    if (!('skippedWaiters' in command)) throw new Error(`a ${command.type} passes over nobody`);
+    return [...command.skippedWaiters];
   });
 }
 

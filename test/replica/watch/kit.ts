@@ -15,7 +15,7 @@ export function historyOf(cluster: MemoryCluster, node: string, prefix = '', fro
   const { genesis } = cluster;
   const { context } = cluster.replica(node);
   const state = createState(
-    { ...summaryOf(context.lease), forgotten: 0 as Revision, holding: genesis.holdMs > 0, skipped: 0 },
+    { ...summaryOf(context.lease), forgotten: 0 as Revision, grantsFrozen: genesis.freezeMs > 0, skipped: 0 },
     genesis.history,
     revisionAt(genesis.history, 0),
     [],

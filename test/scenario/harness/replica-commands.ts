@@ -99,7 +99,7 @@ function form(world: ReplicaWorld, words: readonly string[]): void {
   // A command takes no time, so the wall clocks do not move.
   bootstrap.unixMs = () => START_UNIX_MS + now;
   for (const self of members)
-    bootstrap.add(self.node, names, { self, floor, limits, holdMs: settings.holdMs }).wallAheadMs = wallOffset(
+    bootstrap.add(self.node, names, { self, floor, limits, freezeMs: settings.freezeMs }).wallAheadMs = wallOffset(
       self.node,
     );
   bootstrap.run(3_000);
@@ -112,7 +112,7 @@ function form(world: ReplicaWorld, words: readonly string[]): void {
 /** The commands by name. */
 export const REPLICA_COMMANDS: Readonly<Record<string, Command>> = {
   ...NETWORK_COMMANDS,
-  /** `set finishedRequests=3 holdMs=1000`, before the members start. */
+  /** `set finishedRequests=3 freezeMs=1000`, before the members start. */
   set: (world, words) => {
     for (const word of words) {
       const [name = '', value] = word.split('=');
@@ -194,7 +194,7 @@ export const REPLICA_COMMANDS: Readonly<Record<string, Command>> = {
     const payload = entryCodec.encode({
       type: 'expire',
       term: raft.hard.term - 1,
-      leases: [{ domain, token, version, detached: [] }],
+      leases: [{ domain, token, version, skippedWaiters: [] }],
       atUnixMs: START_UNIX_MS,
     });
     step(raft, { type: 'propose', payload, exempt: true });

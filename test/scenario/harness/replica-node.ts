@@ -30,14 +30,14 @@ type OwnOptions = Pick<ReplicaOptions, 'seed' | 'logKeepBytes' | 'maxUncommitted
 /** Returns the Genesis of a scenario that starts without a bootstrap. */
 export function genesisOf(
   members: readonly Member[],
-  settings: { readonly finishedRequests: number; readonly holdMs: number },
+  settings: { readonly finishedRequests: number; readonly freezeMs: number },
 ): Genesis {
   return {
     incarnation: 'f'.repeat(32) as Incarnation,
     cluster: 'scenario',
     history: { base: BASE as Revision, start: 0 },
     startTerm: 0,
-    holdMs: settings.holdMs,
+    freezeMs: settings.freezeMs,
     limits: { ...STATE_LIMITS, finishedRequests: settings.finishedRequests },
     members,
     stateDigest: '',

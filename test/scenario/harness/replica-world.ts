@@ -56,7 +56,7 @@ export class ReplicaWorld {
     chunkRecords: 1000,
     logKeepBytes: 1_000_000,
     maxUncommittedBytes: 100_000,
-    holdMs: 0,
+    freezeMs: 0,
     seed: 1,
   };
   readonly #carry: Carry;

@@ -10,7 +10,7 @@ import { WATCH_METHOD } from '../../../src/wire/public/watch.js';
 import { poolOf } from '../../support/pools.js';
 import { samplesOf } from '../../support/samples.js';
 import { until } from '../../support/until.js';
-import { ACQUIRE, JSON_TYPE, post } from '../api/kit.js';
+import { ACQUIRE, JSON_TYPE, post } from '../http/kit.js';
 import { ANSWERING, atEnd, CALLS, clientOf, contextOf, endAll, HEADER, REQUEST_ID, sendCall } from '../kit.js';
 import { acquireOf, releaseOf, renewOf, StockStream } from '../pipeline/kit.js';
 

@@ -40,14 +40,17 @@ describe('the holder checker', () => {
   it.each([
     [1_020, ['OVERLAP']],
     [1_019, []],
-  ])('checks a holder of an earlier incarnation only if the grant freeze covers its TTL: %i ms', (holdMs, expected) => {
-    const { codes, holds } = judging();
-    const incarnation = 'b'.repeat(32) as Incarnation;
-    grant(holds, 1, 10, 0, 5);
-    holds.incarnationStarted(incarnation, holdMs);
-    grant(holds, 2, 11, 930, 935, { client: 'c2', incarnation });
-    expect(codes).toEqual(expected);
-  });
+  ])(
+    'checks a holder of an earlier incarnation only if the grant freeze covers its TTL: %i ms',
+    (freezeMs, expected) => {
+      const { codes, holds } = judging();
+      const incarnation = 'b'.repeat(32) as Incarnation;
+      grant(holds, 1, 10, 0, 5);
+      holds.incarnationStarted(incarnation, freezeMs);
+      grant(holds, 2, 11, 930, 935, { client: 'c2', incarnation });
+      expect(codes).toEqual(expected);
+    },
+  );
 
   it("allows for the rate of the holder's clock", () => {
     const fast = judging();

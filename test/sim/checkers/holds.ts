@@ -85,14 +85,14 @@ export class HolderChecker implements AttemptObserver {
   }
 
   /**
-   * Records a new incarnation that freezes grants for `holdMs`. An earlier lease whose TTL the freeze covers must not
+   * Records a new incarnation that freezes grants for `freezeMs`. An earlier lease whose TTL the freeze covers must not
    * overlap any lease of the new incarnation.
    */
-  incarnationStarted(incarnation: string, holdMs: number): void {
+  incarnationStarted(incarnation: string, freezeMs: number): void {
     const earlier = [...this.#holds.values()].flat();
     this.#outlasted.set(
       incarnation,
-      earlier.filter(({ ttlMs }) => FREEZE_TTLS * ttlMs <= holdMs),
+      earlier.filter(({ ttlMs }) => FREEZE_TTLS * ttlMs <= freezeMs),
     );
   }
 

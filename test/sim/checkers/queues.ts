@@ -171,7 +171,7 @@ export class QueueChecker implements Observer {
     if (lease.queues.size === 0 && seen.free.size === 0) return;
     const { role, log, commit } = raft;
     const loaded = log.compactionPoint.index + log.entries.length > commit && leadership?.waiters.unoffered.size !== 0;
-    const busy = role.type !== 'leader' || mayNotPropose(context) || lease.holding || loaded;
+    const busy = role.type !== 'leader' || mayNotPropose(context) || lease.grantsFrozen || loaded;
     const limitMs = leadership?.waiters.found === undefined ? OFFER_MS : SCAN_MS + SCAN_TICKS * context.options.tickMs;
     const names = new Set<Domain>();
     for (const waiter of busy ? [] : waitersOf(lease)) {

@@ -11,7 +11,7 @@ import { ReplayChecker } from './replay.js';
 const FIRST = {
   genesis: { incarnation: INCARNATION, history: { base: 100, start: 0 } },
   snapshot: { index: 0 },
-  summary: { forgotten: 0, holding: false, limits: STATE_LIMITS },
+  summary: { forgotten: 0, grantsFrozen: false, limits: STATE_LIMITS },
   records: [],
 } as unknown as Loaded;
 
@@ -20,7 +20,7 @@ const LOG: readonly (Command | undefined)[] = [
   undefined,
   { ...acquireOf(1, 101), owner: '', principal: '', atUnixMs: 1 },
   undefined,
-  { type: 'release', ...ref(102), owner: '', detached: [], atUnixMs: 2 },
+  { type: 'release', ...ref(102), owner: '', skippedWaiters: [], atUnixMs: 2 },
 ];
 
 function faults(log: typeof LOG, ...attempts: readonly Attempt[]): string[] {

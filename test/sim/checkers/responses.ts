@@ -111,7 +111,7 @@ function checkAcquired(
         queue_full: model.queue(domain).length >= model.limits.queue,
         cool_down: blocker === undefined && model.coolsDown(domain),
         slots_differ: model.slotsDiffer(domain, slots),
-        recovering: model.holding,
+        recovering: model.grantsFrozen,
       };
       if (!holds[reason]) fail(`rejects the acquire of ${domain} with ${reason}, which does not apply`);
       return;

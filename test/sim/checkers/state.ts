@@ -6,7 +6,7 @@ import { contents, type Contents, inOrder } from '../../lease/kit.js';
 import { LeaseModel } from '../../lease/model.js';
 import type { Report, Step } from '../observation.js';
 
-const SUMMARY = ['revision', 'holding', 'limits', 'clusterVersion'] as const;
+const SUMMARY = ['revision', 'grantsFrozen', 'limits', 'clusterVersion'] as const;
 const LISTS = ['leases', 'waiters', 'coolDowns', 'semaphore'] as const;
 
 /**

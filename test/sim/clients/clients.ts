@@ -272,11 +272,11 @@ export class Clients {
 
   /**
    * Reports the start of an incarnation. `ahead` is true if its base revision is above every token issued before.
-   * `holdMs` is the length of its grant freeze, and `first` is what its first member loaded.
+   * `freezeMs` is the length of its grant freeze, and `first` is what its first member loaded.
    */
-  incarnationChanged(incarnation: Incarnation, ahead: boolean, holdMs = 0, first?: Loaded): void {
+  incarnationChanged(incarnation: Incarnation, ahead: boolean, freezeMs = 0, first?: Loaded): void {
     if (first !== undefined) this.#firstStates.set(incarnation, first);
-    this.#holds.incarnationStarted(incarnation, holdMs);
+    this.#holds.incarnationStarted(incarnation, freezeMs);
     this.#incarnations.push(incarnation);
     this.#tokens.incarnationStarted(incarnation, ahead);
     if (!ahead) for (const { client } of this.#watchers) client.incarnationBeganBehind(incarnation);

@@ -15,7 +15,7 @@ export function plantExpiry(leader: SimMember, seen: readonly Lease[], of: 'this
   if (leader.replica === undefined) return;
   const { raft, codec } = leader.replica.context;
   const term = of === 'this term' ? raft.hard.term : raft.hard.term - 1;
-  const leases = seen.map(({ domain, token, version }) => ({ domain, token, version, detached: [] }));
+  const leases = seen.map(({ domain, token, version }) => ({ domain, token, version, skippedWaiters: [] }));
   if (leases.length > 0 && term > 0) {
     const payload = codec.encode({ type: 'expire', term, leases, atUnixMs: Math.floor(leader.machine.wallMs) });
     step(raft, { type: 'propose', payload, exempt: true });

@@ -55,7 +55,7 @@ export async function saveBackup({ store, replica, machine, node }: SimMember): 
       origin: 'local',
       revision: revisionOfSnapshot(genesis, first),
       savedAtUnixMs: Math.floor(machine.wallMs),
-      holdMs: first.summary.holding ? genesis.holdMs : 0,
+      freezeMs: first.summary.grantsFrozen ? genesis.freezeMs : 0,
       members: options.addresses,
       summary: encodeSummary(first.summary),
     },
@@ -80,7 +80,7 @@ export class Restore {
   /** The revision of the backup. */
   readonly revision: Revision;
   /** The grant freeze that outlasts every lease in the backup. It does not depend on the product's choice. */
-  readonly neededHoldMs: number;
+  readonly neededFreezeMs: number;
   /** The live leases in the backup. */
   readonly leases: readonly Lease[];
   readonly #world: OperatedWorld;
@@ -92,7 +92,7 @@ export class Restore {
     this.#world = world;
     this.revision = backup.header.revision;
     this.leases = backup.records.flatMap((record) => (record.type === 'domain' ? [record.lease] : []));
-    this.neededHoldMs = FREEZE_TTLS * Math.max(0, ...this.leases.map(({ ttlMs }) => ttlMs));
+    this.neededFreezeMs = FREEZE_TTLS * Math.max(0, ...this.leases.map(({ ttlMs }) => ttlMs));
     this.#state = restoredStateOf(backup);
     if (wrong !== undefined && world.parameters.nodes > 1 && wrong.header.revision !== this.revision)
       this.#wrongState = restoredStateOf(wrong);
@@ -136,7 +136,7 @@ function restoredStateOf({ header, records }: Backup): RestoredState {
   return {
     ...carried,
     // The freeze for a backup that shows no TTL is longer than a whole run, so the operator gives `--hold-ms 0`.
-    holdMs: showsTtls || counts.leases > 0 ? carried.holdMs : 0,
+    freezeMs: showsTtls || counts.leases > 0 ? carried.freezeMs : 0,
     cluster,
     incarnation,
     formerMembers,

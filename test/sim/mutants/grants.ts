@@ -67,7 +67,7 @@ export const GRANT_MUTANTS: readonly Mutant[] = [
     name: 'hold-off',
     area: 'lease',
     file: 'src/lease/acquire.ts',
-    text: 'if (target === undefined || state.holding) return',
+    text: 'if (target === undefined || state.grantsFrozen) return',
     replacement: 'if (target === undefined) return',
     rule: 'Nothing is granted during the grant freeze of a new incarnation.',
     source: 'docs/internals/tokens.md',

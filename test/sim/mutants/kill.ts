@@ -25,10 +25,10 @@ export function patchedFunctions(each: Mutant): ReadonlySet<string> {
  * mistake would not have a contradicting assertion right beside it. Other exceptions do not count, because a checker
  * may have thrown them.
  */
-export function killedBy(result: RunResult, patched: ReadonlySet<string>, judges: CheckerSet): string | undefined {
+export function killedBy(result: RunResult, patched: ReadonlySet<string>, checkers: CheckerSet): string | undefined {
   const { failure } = result;
   if (failure === undefined || NOT_A_KILL.includes(failure.code)) return undefined;
-  if (judges === 'relation') return failure.by === 'relation' ? `relation ${failure.code}` : undefined;
+  if (checkers === 'relation') return failure.by === 'relation' ? `relation ${failure.code}` : undefined;
   if (failure.by === 'check' && failure.code === 'NOCRASH') return undefined;
   if (failure.by !== 'assertion') return failure.by === 'check' ? failure.code : `relation ${failure.code}`;
   const where = thrownIn(failure.text);

@@ -1,4 +1,4 @@
-/** `npm run sim:gate`: mutation testing. Removes each safety rule in turn and requires the simulator to detect it. */
+/** `npm run mutants`: mutation testing. Removes each safety rule in turn and requires the simulator to detect it. */
 import { bundle, removeBundles } from '../runner/bundle.js';
 import { mutationOptions, type MutationOptions, UsageError } from '../runner/options.js';
 import { inParallel, numbers, Worker } from '../runner/pool.js';
@@ -8,12 +8,12 @@ import { likelySeeds, recordKillingSeed } from './killing-seeds.js';
 import { needsOwnChecker, patchesOf, type Mutant } from './mutant.js';
 import { MUTANTS } from './mutants.js';
 
-/** With `--judges relation`, the refinement check alone must kill at least this many mutants. */
+/** With `--checkers relation`, the refinement check alone must kill at least this many mutants. */
 const MIN_REFINEMENT_KILLS = 15;
 /** A mutant that is killed within this many seeds is run with two more series of seeds, to get a median of three. */
 const REPEAT_WITHIN = 40;
-/** With `--witnesses`, the search begins with this many similar seeds for each one of `--max-seeds`. */
-const LIKELY_SHARE = 0.2;
+/** With `--known-seeds`, the search begins with this many similar seeds for each one of `--max-seeds`. */
+const LIKELY_FRACTION = 0.2;
 /** The first seeds of the three series, far apart. */
 const SERIES = [1, 1_000_001, 2_000_001] as const;
 
@@ -88,16 +88,16 @@ async function findBaselineFailure(seeds: Iterable<number>, jobs: number): Promi
 /** Runs seeds on the mutated code until one of them kills the mutant or `maxSeeds` is reached. */
 export async function testMutant(
   each: Mutant,
-  options: Pick<MutationOptions, 'judges' | 'maxSeeds' | 'quick' | 'witnesses'>,
+  options: Pick<MutationOptions, 'checkers' | 'maxSeeds' | 'quick' | 'knownSeeds'>,
 ): Promise<Verdict> {
-  const { maxSeeds, quick, witnesses } = options;
-  const judges = options.judges === 'harm' && needsOwnChecker(each) ? 'checks' : options.judges;
+  const { maxSeeds, quick, knownSeeds } = options;
+  const checkers = options.checkers === 'harm' && needsOwnChecker(each) ? 'checks' : options.checkers;
   const worker = new Worker(await bundle(ENTRY, patchesOf(each)));
   const patched = patchedFunctions(each);
   const otherFailures = new Map<string, number>();
   const seeds: number[] = [];
   function* candidates(budget: number): Iterable<number> {
-    if (witnesses) yield* likelySeeds(each.name, Math.floor(budget * LIKELY_SHARE));
+    if (knownSeeds) yield* likelySeeds(each.name, Math.floor(budget * LIKELY_FRACTION));
     yield* numbers(1, budget);
   }
   let by: string | undefined;
@@ -105,9 +105,9 @@ export async function testMutant(
     for (const first of SERIES) {
       const budget = first === SERIES[0] ? maxSeeds : REPEAT_WITHIN;
       for (const tried of candidates(budget)) {
-        const result = await worker.run(first + tried - 1, { judges });
-        const killed = killedBy(result, patched, judges);
-        if (killed !== undefined && (options.judges !== 'harm' || (each.code ?? killed) === killed)) {
+        const result = await worker.run(first + tried - 1, { checkers });
+        const killed = killedBy(result, patched, checkers);
+        if (killed !== undefined && (options.checkers !== 'harm' || (each.code ?? killed) === killed)) {
           by ??= killed;
           seeds.push(tried);
           break;
@@ -115,7 +115,7 @@ export async function testMutant(
         const { failure } = result;
         if (failure !== undefined) otherFailures.set(failure.code, (otherFailures.get(failure.code) ?? 0) + 1);
       }
-      if (quick || witnesses || (seeds[0] ?? Infinity) > REPEAT_WITHIN) break;
+      if (quick || knownSeeds || (seeds[0] ?? Infinity) > REPEAT_WITHIN) break;
     }
   } finally {
     worker.close();
@@ -131,18 +131,18 @@ function line({ mutant: { name, area, rule }, by, seeds, otherFailures }: Verdic
 
 function report(
   verdicts: readonly Verdict[],
-  { judges, witnesses }: MutationOptions,
+  { checkers, knownSeeds }: MutationOptions,
   print: (line: string) => void,
 ): number {
   print('');
   print(
-    `area    mutant                                 killed by, after ${witnesses ? 'which seed' : 'how many seeds (median)'}`,
+    `area    mutant                                 killed by, after ${knownSeeds ? 'which seed' : 'how many seeds (median)'}`,
   );
   const order = MUTANTS.map(({ name }) => name);
   const sorted = [...verdicts].sort((a, b) => order.indexOf(a.mutant.name) - order.indexOf(b.mutant.name));
   for (const verdict of sorted) print(line(verdict));
   const killed = verdicts.filter(({ by }) => by !== undefined);
-  if (judges === 'harm') {
+  if (checkers === 'harm') {
     const own = killed.filter((verdict) => needsOwnChecker(verdict.mutant)).length;
     const asserted = killed.filter(({ by }) => by?.startsWith('assertion')).length;
     print(
@@ -151,7 +151,7 @@ function report(
   }
   print(`median of the last column: ${median(killed.map(({ seeds }) => median(seeds)))}`);
   print(`${killed.length} of ${verdicts.length} mutants killed`);
-  if (judges === 'relation') return killed.length >= MIN_REFINEMENT_KILLS ? 0 : 1;
+  if (checkers === 'relation') return killed.length >= MIN_REFINEMENT_KILLS ? 0 : 1;
   return killed.length === verdicts.length ? 0 : 1;
 }
 

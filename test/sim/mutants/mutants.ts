@@ -15,7 +15,7 @@ import { STORAGE_MUTANTS } from './storage.js';
 import { WAITING_MUTANTS } from './waiting.js';
 import { WATCHING_MUTANTS } from './watching.js';
 
-/** All mutants that `npm run sim:gate` tests. */
+/** All mutants that `npm run mutants` tests. */
 export const MUTANTS: readonly Mutant[] = [
   ...RAFT_MUTANTS,
   ...MEMBERS_MUTANTS,

@@ -1,4 +1,4 @@
-/** A short version of `npm run sim:gate`. It tests a few mutants, starting with their recorded killing seeds. */
+/** A short version of `npm run mutants`. It tests a few mutants, starting with their recorded killing seeds. */
 import { afterEach, expect, it } from 'vitest';
 import { removeBundles } from '../runner/bundle.js';
 import { testMutant, main } from './main.js';
@@ -16,7 +16,7 @@ function named(name: string): Mutant {
 it('the quick mutants are killed', async () => {
   const lines: string[] = [];
   const code = await main(
-    ['--quick', '--witnesses', '--clean-seeds', '20', '--max-seeds', '2000', '--jobs', '2'],
+    ['--quick', '--known-seeds', '--clean-seeds', '20', '--max-seeds', '2000', '--jobs', '2'],
     (line) => {
       lines.push(line);
     },
@@ -29,15 +29,20 @@ it('the quick mutants are killed', async () => {
 
 it('a check that restates the rule is not a kill: a wrong deadline counts once there are two holders', async () => {
   const wrong = named('deadline-from-receipt');
-  const options = { maxSeeds: 2_000, quick: true, witnesses: true };
-  expect(await testMutant(wrong, { ...options, judges: 'checks' })).toMatchObject({ by: 'DEADLINE' });
-  expect(await testMutant(wrong, { ...options, judges: 'harm' })).toMatchObject({ by: 'OVERLAP' });
+  const options = { maxSeeds: 2_000, quick: true, knownSeeds: true };
+  expect(await testMutant(wrong, { ...options, checkers: 'checks' })).toMatchObject({ by: 'DEADLINE' });
+  expect(await testMutant(wrong, { ...options, checkers: 'harm' })).toMatchObject({ by: 'OVERLAP' });
 }, 240_000);
 
 it.each(['early-withdrawal-forgotten', 'release-of-another-token', 'last-come-first-served'])(
   'the refinement check alone kills %s',
   async (name) => {
-    const verdict = await testMutant(named(name), { judges: 'relation', maxSeeds: 40, quick: true, witnesses: false });
+    const verdict = await testMutant(named(name), {
+      checkers: 'relation',
+      maxSeeds: 40,
+      quick: true,
+      knownSeeds: false,
+    });
     expect(verdict.by).toBe('relation STATE');
   },
   240_000,

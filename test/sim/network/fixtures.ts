@@ -42,7 +42,7 @@ export function genesisOf(names: readonly string[]): Genesis {
     cluster: 'test',
     history: { base: 1_796_000_000_000_000 as Revision, start: 0 },
     startTerm: 0,
-    holdMs: 0,
+    freezeMs: 0,
     limits: { ...STATE_LIMITS, finishedRequests: 10 },
     members: names.map((name) => member(name)),
     stateDigest: '',

@@ -34,7 +34,7 @@ function forward(from: TestProcess, id: number, call: ForwardableCall, to = 'n2'
     term: 3,
     principal,
     timeoutMs: 1_500,
-    holdMs: 700,
+    longPollMs: 700,
     call,
   });
 }
@@ -61,7 +61,7 @@ describe.each([true, false])('with codecs: %s', (codecs) => {
       term: 3,
       principal,
       timeoutMs: 1_500,
-      holdMs: 700,
+      longPollMs: 700,
       call: acquire,
     });
     const answered: CallResult = {

@@ -130,10 +130,10 @@ export class SimPeers implements PeerPort {
     if (number !== undefined) link?.send({ type: 'cancel', packed: this.#network.codec.cancel(number) });
   }
 
-  #forward({ to, id, term, principal, timeoutMs, holdMs, call }: Of<'forward'>): void {
+  #forward({ to, id, term, principal, timeoutMs, longPollMs, call }: Of<'forward'>): void {
     const link = this.#links.get(to)?.forward;
     const number = link?.forwarded.issue(id) ?? 0;
-    const packed = this.#network.codec.call({ id: number, term, principal, timeoutMs, holdMs, call });
+    const packed = this.#network.codec.call({ id: number, term, principal, timeoutMs, longPollMs, call });
     if (link?.send({ type: 'call', packed }) === true) return;
     link?.forwarded.take(id);
     const error = !this.#listed.has(to)

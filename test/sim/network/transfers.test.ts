@@ -47,7 +47,7 @@ class Snapshot implements SnapshotReader {
     };
     return Promise.resolve({
       meta,
-      summary: { forgotten: 0 as Revision, holding: false, limits: STATE_LIMITS },
+      summary: { forgotten: 0 as Revision, grantsFrozen: false, limits: STATE_LIMITS },
       records: [encodeStateRecord({ type: 'domain', domain, lease })],
       total: this.read === this.#count && !this.#ragged ? { count: this.#count, digest: 'd'.repeat(16) } : undefined,
     });

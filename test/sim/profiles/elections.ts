@@ -29,7 +29,7 @@ export function elections(of: Streams, drawn: Parameters): Parameters {
     disk: { ...drawn.disk, syncMs: [0.5, 0.5], stepMs: [0.05, 0.05] },
     clients: { ...clients, workers: 3, rawSessions: 4, pauseMs: [1, 20], loss: 0 },
     turnMs: 0,
-    holdMs: 0,
+    freezeMs: 0,
     durationMs,
     waitForAllLeases: false,
     faultEveryMs: durationMs / 4,

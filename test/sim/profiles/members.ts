@@ -72,7 +72,7 @@ export function members(of: Streams, drawn: Parameters): Parameters {
       limitsEveryMs: 0,
       membersEveryMs: skewed(of('membersEveryMs'), 0.1, 1) * electionMaxMs,
     },
-    holdMs: 0,
+    freezeMs: 0,
     startsMs: 20,
     firstStartsLast: true,
     durationMs: between(of('durationMs'), 8, 20) * electionMaxMs,

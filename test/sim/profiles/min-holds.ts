@@ -33,7 +33,7 @@ export function minHolds(of: Streams, drawn: Parameters): Parameters {
       minHolds: 600,
       minHoldMs: [ttlMs, 4 * ttlMs],
     },
-    holdMs: 0,
+    freezeMs: 0,
     upgrades: 1_000,
     durationMs: 3 * ttlMs,
     safetyEvents: Infinity,

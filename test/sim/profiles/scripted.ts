@@ -42,7 +42,7 @@ export function scripted(of: Streams, drawn: Parameters, scenario: Scenario): Pa
       limitsEveryMs: 0,
     },
     limits: STATE_LIMITS,
-    holdMs: 0,
+    freezeMs: 0,
     turnMs: 0,
     durationMs: 3.5 * TTL_MS,
     safetyEvents: Infinity,

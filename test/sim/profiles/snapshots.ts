@@ -39,7 +39,7 @@ export function snapshots(of: Streams, drawn: Parameters): Parameters {
     disk: { ...drawn.disk, syncMs: [0.1, skewed(of('syncMs'), 0.3, 5)], stepMs: [0.01, 0.1] },
     clients: { ...clients, workers: 2, rawSessions: 3, pauseMs: [1, skewed(of('pauseMs'), 8, 80)], loss: 0 },
     turnMs: 0,
-    holdMs: 0,
+    freezeMs: 0,
     durationMs,
     waitForAllLeases: false,
     faultEveryMs: durationMs / 8,

@@ -10,10 +10,10 @@ const REDUCE_MS = 60_000;
 const LAST_EVENTS = 200;
 
 /** Returns the command that replays `seed` without the listed faults. */
-export function replayCommand(seed: number, without: readonly number[], judges: CheckerSet = 'all'): string {
+export function replayCommand(seed: number, without: readonly number[], checkers: CheckerSet = 'all'): string {
   const parts = [`npm run sim -- --seed ${seed}`];
   if (without.length > 0) parts.push(`--without ${without.join(',')}`);
-  if (judges !== 'all') parts.push(`--judges ${judges}`);
+  if (checkers !== 'all') parts.push(`--checkers ${checkers}`);
   return parts.join(' ');
 }
 
@@ -51,7 +51,7 @@ export async function reduceFaults(
 }
 
 /** Formats the report of a failure. */
-export function failureText({ result, without }: Reduced, judges: CheckerSet = 'all'): string {
+export function failureText({ result, without }: Reduced, checkers: CheckerSet = 'all'): string {
   const { seed, failure, faults, trace } = result;
   if (failure === undefined) throw new Error(`seed ${seed} has not failed`);
   const kept = faults.filter((line) => !without.includes(faultNumber(line)));
@@ -65,7 +65,7 @@ export function failureText({ result, without }: Reduced, judges: CheckerSet = '
     `seed ${seed} failed after ${Math.round(failure.at)} ms of virtual time: ${failure.code} (${failure.by})`,
     failure.text,
     '',
-    `Replay with:  ${replayCommand(seed, without, judges)}`,
+    `Replay with:  ${replayCommand(seed, without, checkers)}`,
   ].join('\n');
 }
 

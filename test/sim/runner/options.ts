@@ -1,9 +1,9 @@
-/** The command lines of `npm run sim` and `npm run sim:gate`. */
+/** The command lines of `npm run sim` and `npm run mutants`. */
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import type { CheckerSet } from './worker.js';
 
-/** The values of `--judges`, which selects the checkers of a run. */
+/** The values of `--checkers`, which selects the checkers of a run. */
 const CHECKER_SETS = ['all', 'checks', 'harm', 'relation'] as const;
 
 /** The options of `npm run sim`. */
@@ -16,22 +16,22 @@ export interface SimOptions {
   readonly jobs: number;
   readonly trace: boolean;
   readonly without: readonly number[];
-  readonly judges: CheckerSet;
+  readonly checkers: CheckerSet;
   /** Do not stop at the first failure. */
   readonly all: boolean;
 }
 
-/** The options of `npm run sim:gate`, which runs the mutation tests. */
+/** The options of `npm run mutants`, which runs the mutation tests. */
 export interface MutationOptions {
   readonly quick: boolean;
   /** Try each mutant's recorded killing seed first, and do not measure a median. */
-  readonly witnesses: boolean;
+  readonly knownSeeds: boolean;
   /** Save the killing seeds to killing-seeds.json. */
   readonly record: boolean;
   readonly only: string | undefined;
   readonly maxSeeds: number;
   readonly cleanSeeds: number;
-  readonly judges: CheckerSet;
+  readonly checkers: CheckerSet;
   readonly jobs: number;
 }
 
@@ -44,7 +44,7 @@ export class UsageError extends Error {
 export function simOptions(args: readonly string[]): SimOptions {
   const { values } = parsed(() =>
     parseArgs({
-      args: [...args],
+      args: args.map(currentSpelling),
       options: {
         seeds: { type: 'string', default: '200' },
         from: { type: 'string', default: '1' },
@@ -52,7 +52,7 @@ export function simOptions(args: readonly string[]): SimOptions {
         jobs: { type: 'string' },
         trace: { type: 'boolean', default: false },
         without: { type: 'string', default: '' },
-        judges: { type: 'string', default: 'all' },
+        checkers: { type: 'string', default: 'all' },
         all: { type: 'boolean', default: false },
       },
     }),
@@ -65,39 +65,44 @@ export function simOptions(args: readonly string[]): SimOptions {
     jobs: jobs(values.jobs),
     trace: values.trace,
     without: values.without === '' ? [] : values.without.split(',').map((number) => parseInteger('without', number)),
-    judges: judges(values.judges),
+    checkers: checkers(values.checkers),
     all: values.all,
   };
 }
 
-/** Parses the arguments of `npm run sim:gate`. Throws {@link UsageError}. */
+/** Parses the arguments of `npm run mutants`. Throws {@link UsageError}. */
 export function mutationOptions(args: readonly string[]): MutationOptions {
   const { values } = parsed(() =>
     parseArgs({
-      args: [...args],
+      args: args.map(currentSpelling),
       options: {
         quick: { type: 'boolean', default: false },
-        witnesses: { type: 'boolean', default: false },
+        'known-seeds': { type: 'boolean', default: false },
         record: { type: 'boolean', default: false },
         only: { type: 'string' },
         'max-seeds': { type: 'string', default: '5000' },
         'clean-seeds': { type: 'string', default: '300' },
         // The refinement check, like any check that restates a rule, would detect even a harmless change.
-        judges: { type: 'string', default: 'harm' },
+        checkers: { type: 'string', default: 'harm' },
         jobs: { type: 'string' },
       },
     }),
   );
   return {
     quick: values.quick,
-    witnesses: values.witnesses,
+    knownSeeds: values['known-seeds'],
     record: values.record,
     only: values.only,
     maxSeeds: parseInteger('max-seeds', values['max-seeds']),
     cleanSeeds: parseInteger('clean-seeds', values['clean-seeds']),
-    judges: judges(values.judges),
+    checkers: checkers(values.checkers),
     jobs: jobs(values.jobs),
   };
+}
+
+/** The flags of earlier releases keep working. */
+function currentSpelling(word: string): string {
+  return word.replace(/^--judges(?==|$)/, '--checkers').replace(/^--witnesses$/, '--known-seeds');
 }
 
 function parsed<T>(parse: () => T): T {
@@ -117,8 +122,8 @@ function jobs(text: string | undefined): number {
   return text === undefined ? availableParallelism() : Math.max(1, parseInteger('jobs', text));
 }
 
-function judges(text: string): CheckerSet {
+function checkers(text: string): CheckerSet {
   const found = CHECKER_SETS.find((each) => each === text);
-  if (found === undefined) throw new UsageError(`--judges takes ${CHECKER_SETS.join(', ')}, not "${text}"`);
+  if (found === undefined) throw new UsageError(`--checkers takes ${CHECKER_SETS.join(', ')}, not "${text}"`);
   return found;
 }

@@ -60,7 +60,7 @@ describe('npm run sim', () => {
 
   it.each([
     [['--seeds', 'many'], '--seeds takes a whole number, not "many"'],
-    [['--judges', 'none'], '--judges takes all, checks, harm, relation, not "none"'],
+    [['--checkers', 'none'], '--checkers takes all, checks, harm, relation, not "none"'],
     [['--sede', '1'], "Unknown option '--sede'"],
   ])('rejects %j', async (args, message) => {
     await expect(simulate(...args)).rejects.toThrow(message);

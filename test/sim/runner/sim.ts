@@ -26,10 +26,10 @@ export async function main(args: readonly string[], print: (line: string) => voi
 
 /** Runs one seed twice, to check that it is deterministic. */
 async function runOne(module: string, options: SimOptions, print: (line: string) => void): Promise<number> {
-  const { from: seed, without, judges, trace } = options;
+  const { from: seed, without, checkers, trace } = options;
   const workers = [new Worker(module), new Worker(module)] as const;
   try {
-    const wanted: WireOptions = { without, judges, trace: true };
+    const wanted: WireOptions = { without, checkers, trace: true };
     const [first, second] = await Promise.all([workers[0].run(seed, wanted), workers[1].run(seed, wanted)]);
     if (first.digest !== second.digest) {
       print(`seed ${seed} is not deterministic: two runs have the digests ${first.digest} and ${second.digest}`);
@@ -52,14 +52,14 @@ async function runOne(module: string, options: SimOptions, print: (line: string)
 }
 
 async function runMany(module: string, options: SimOptions, print: (line: string) => void): Promise<number> {
-  const { from, seeds, jobs, judges, without, all } = options;
+  const { from, seeds, jobs, checkers, without, all } = options;
   const workers = Array.from({ length: jobs }, () => new Worker(module));
   const totals = new Totals();
   const startedAt = performance.now();
   let printedAt = startedAt;
   try {
     await inParallel(numbers(from, seeds), jobs, async (seed, job) => {
-      const result = await run(workers, job, seed, { judges, without });
+      const result = await run(workers, job, seed, { checkers, without });
       totals.add(result);
       const { failure } = result;
       if (failure !== undefined) print(`seed ${seed} failed: ${failure.code} ${failure.text.split('\n', 1).join('')}`);
@@ -105,12 +105,12 @@ async function show(
   worker: Worker,
   print: (line: string) => void,
 ): Promise<void> {
-  const { judges } = options;
+  const { checkers } = options;
   print(`seed ${failed.seed}: reducing the list of faults …`);
   const reduced = await reduceFaults(failed, options.without, (without) =>
-    worker.run(failed.seed, { without, judges }),
+    worker.run(failed.seed, { without, checkers }),
   );
-  print(failureText(reduced, judges));
+  print(failureText(reduced, checkers));
 }
 
 function firstDifference(left: readonly string[], right: readonly string[]): string {

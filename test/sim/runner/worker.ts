@@ -2,7 +2,7 @@
 import type { RunOptions, RunResult } from '../result.js';
 
 /** Selects the checkers that can fail a run. */
-export type CheckerSet = NonNullable<RunOptions['judges']>;
+export type CheckerSet = NonNullable<RunOptions['checkers']>;
 
 /** {@link RunOptions} in a form that can be sent between processes. */
 export interface WireOptions extends Omit<RunOptions, 'without'> {

@@ -38,7 +38,7 @@ describe('reading a backup', () => {
       origin: 'local',
       revision: 100_000,
       savedAtUnixMs: 1_796_083_200_000,
-      holdMs: 7,
+      freezeMs: 7,
       members: [{ node: 'n2', peerAddress: 'n2.invalid:7201' }],
     });
     expect(counts).toEqual({ leases: 2, waiters: 1, coolDowns: 1, semaphores: 1, finishedRequests: 2 });

@@ -17,7 +17,7 @@ export const HEADER: BackupHeader = {
   origin: 'linearizable',
   revision: 100_000 as Revision,
   savedAtUnixMs: 1_796_083_200_000,
-  holdMs: 0,
+  freezeMs: 0,
   members: [],
   summary: encodeSummary(SUMMARY),
 };

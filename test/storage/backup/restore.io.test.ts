@@ -32,7 +32,7 @@ afterAll(removePaths);
 
 async function restored(file: string, options: Partial<RestoreOptions> = {}): Promise<string> {
   const dataDir = await freshPath();
-  await restoreBackup(file, { dataDir, floor: undefined, holdMs: undefined, ...options });
+  await restoreBackup(file, { dataDir, floor: undefined, freezeMs: undefined, ...options });
   return dataDir;
 }
 
@@ -41,7 +41,7 @@ async function bootstrap(path: string, more: Partial<Genesis> = {}, files = node
   const found = await inspectDirectory(path, EXPECTED, files);
   if (found.type !== 'member') {
     const directory: DirectoryId = await prepareDirectory(path, EXPECTED, { ...nodeStorage, files });
-    const genesis = { ...genesisFor(directory), holdMs: 9, stateDigest: found.restored?.digest ?? '', ...more };
+    const genesis = { ...genesisFor(directory), freezeMs: 9, stateDigest: found.restored?.digest ?? '', ...more };
     await storeGenesis(path, genesis, memberA(directory), { ...nodeStorage, files });
   }
   return await readMember(path, EXPECTED);
@@ -87,7 +87,7 @@ describe('a restored state', () => {
     ]);
     expect(state.slots.get('pool' as Domain)).toMatchObject({ semaphore: { slots: 2 }, count: 0 });
     expect(state.coolDowns.get('cooling' as Domain)).toMatchObject({ since: state.revision, ms: 5_000 });
-    expect(state).toMatchObject({ holding: true, limits: saved.limits, requests: { forgotten: 10 } });
+    expect(state).toMatchObject({ grantsFrozen: true, limits: saved.limits, requests: { forgotten: 10 } });
     expect((await readdir(path)).sort()).toEqual(['IDENTITY', 'MARK', 'database']);
   });
 
@@ -108,16 +108,16 @@ describe('a restored state', () => {
     ['the TTL of a finished request', [finishedRecord(10)], 0, 15_300],
     ['the default TTL if the backup has none', [], 0, 15_300],
     ['a freeze that had not ended', RECORDS, 90_000, 90_000],
-  ])('freezes grants for %s', async (_, records, holdMs, expected) => {
-    expect((await inspectBackup(await backupOf(records, { holdMs }))).state.holdMs).toBe(expected);
+  ])('freezes grants for %s', async (_, records, freezeMs, expected) => {
+    expect((await inspectBackup(await backupOf(records, { freezeMs }))).state.freezeMs).toBe(expected);
   });
 
   it("has a digest that depends on the backup and not on the operator's flags", async () => {
     const infoOf = async (path: string) => (await inspectDirectory(path, EXPECTED)).restored;
     const file = await backupOf();
     const plain = await infoOf(await restored(file));
-    const flagged = await infoOf(await restored(file, { floor: 200_000 as Revision, holdMs: 0 }));
-    expect(flagged).toEqual({ ...plain, floor: 200_000, holdMs: 0 });
+    const flagged = await infoOf(await restored(file, { floor: 200_000 as Revision, freezeMs: 0 }));
+    expect(flagged).toEqual({ ...plain, floor: 200_000, freezeMs: 0 });
     expect((await infoOf(await restored(await backupOf(RECORDS.slice(1)))))?.digest).not.toBe(plain?.digest);
   });
 

@@ -97,7 +97,7 @@ describe('the field writer', () => {
       domain: 'd',
       token: 5,
       owner: '',
-      detached: [],
+      skippedWaiters: [],
       atUnixMs: 1,
     } as unknown as Command;
     const bytes = encodeCommand(release);

@@ -24,15 +24,22 @@ describe('a forwarded call', () => {
   it('rounds its remaining timeout up and its remaining hold time down', () => {
     const base = { id: 1, term: 3, principal: { name: 'addr:::1', authenticated: false } };
     const get = { type: 'get', domain: 'a', freshness: 'local' } as ForwardableCall;
-    const carried = (timeoutMs: number, holdMs: number): object =>
-      decodeForwardedCall(encodeForwardedCall({ ...base, timeoutMs, holdMs, call: get }));
-    expect(carried(10.25, 7.75)).toMatchObject({ timeoutMs: 11, holdMs: 7 });
-    expect(carried(-3, -0.5)).toMatchObject({ timeoutMs: 0, holdMs: 0 });
+    const carried = (timeoutMs: number, longPollMs: number): object =>
+      decodeForwardedCall(encodeForwardedCall({ ...base, timeoutMs, longPollMs, call: get }));
+    expect(carried(10.25, 7.75)).toMatchObject({ timeoutMs: 11, longPollMs: 7 });
+    expect(carried(-3, -0.5)).toMatchObject({ timeoutMs: 0, longPollMs: 0 });
   });
 
   it('is rejected if the forwarding node should have rejected it', () => {
     const bytes = (fields: object): Uint8Array =>
-      made('ForwardedCall', { id: 1, principal: 'addr:x', authenticated: false, timeoutMs: 5, holdMs: 0, ...fields });
+      made('ForwardedCall', {
+        id: 1,
+        principal: 'addr:x',
+        authenticated: false,
+        timeoutMs: 5,
+        longPollMs: 0,
+        ...fields,
+      });
     const method = 'FORWARDED_METHOD_GET';
     const request = encodeCall({ type: 'get', domain: 'a//b', freshness: 'local' } as Call);
     expect(() => decodeForwardedCall(bytes({ method, request }))).toThrow(/forwarded get: domain must be segments/);

@@ -3,7 +3,7 @@ import { createServer, type IncomingMessage, request, type ServerResponse } from
 import type { Server } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { WebSocket, WebSocketServer } from 'ws';
-import { requestsThatUpgrade } from '../../../server/api/upgrade.js';
+import { requestsThatUpgrade } from '../../../server/http/upgrade.js';
 import { type Listener, type Message, tapOf } from './tap.js';
 
 const handshakes = new WebSocketServer({ noServer: true, clientTracking: false });

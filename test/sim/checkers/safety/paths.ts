@@ -71,7 +71,7 @@ export class PathCounter implements Observer {
       case 'checkpointHolds':
         this.#count('hold checkpointed');
         return;
-      case 'endHold':
+      case 'endFreeze':
         this.#count('hold ended');
         return;
       case 'raiseVersion':

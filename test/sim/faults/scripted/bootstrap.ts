@@ -15,7 +15,7 @@ const RESTARTED_MS = 400;
 export const BOOTSTRAP_SCENARIOS: readonly Scenario[] = [
   {
     name: 'formed again under a holder',
-    overrides: () => ({ holdMs: 1.02 * TTL_MS, durationMs: 5 * TTL_MS }),
+    overrides: () => ({ freezeMs: 1.02 * TTL_MS, durationMs: 5 * TTL_MS }),
     async run(stage, leader) {
       // The old incarnation has the longer log. By the first member's clock, it has not even begun yet.
       await stage.fillLog(leader, 60);

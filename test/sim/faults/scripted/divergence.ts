@@ -49,5 +49,5 @@ export const DIVERGENCE_SCENARIO: Scenario = {
 
 /** Only a copy of the state is damaged, so that all other checkers can stay on. */
 function hashOf({ lease }: Readonly<Context>, isDamaged: boolean): string {
-  return hashState(isDamaged ? { ...lease, holding: !lease.holding } : lease);
+  return hashState(isDamaged ? { ...lease, grantsFrozen: !lease.grantsFrozen } : lease);
 }

@@ -1,4 +1,4 @@
-"""Makes a worker whose work keeps failing give way, but only to a member that does better. It runs on the engine."""
+"""Makes a worker whose work keeps failing give way, but only to a worker that does better. It runs on the engine."""
 
 import asyncio
 import contextlib
@@ -44,7 +44,7 @@ class Health:
                     # The next check tries again, and the other calls of the worker report an outage.
                     with contextlib.suppress(FencepostError):
                         mark = await worker.engine.hold(request)
-                is_alone = mark and mark.remaining() and await self._has_healthy_member()
+                is_alone = mark and mark.remaining() and await self._has_healthy_worker()
                 alone_since = min(alone_since, _clock.now()) if is_alone else math.inf
                 # Only new failures count. After a common outage, this worker may merely be the last to try again.
                 self.must_rest = failed_at > max(alone_since + worker.period, self._rest_end)
@@ -52,7 +52,7 @@ class Health:
             worker.discard(mark)
 
     async def rest(self) -> None:
-        """Stays out of the group until the rest is over, or no healthy member is left."""
+        """Stays out of the group until the rest is over, or no healthy worker is left."""
         worker = self._worker
         is_relapse = _clock.now() < self._rest_end + worker.rebalance_delay + _MAX_REST * worker.period
         self._rest_periods = min(2 * self._rest_periods, _MAX_REST) if is_relapse else _MIN_REST
@@ -61,14 +61,14 @@ class Health:
         worker.warn(f"The work keeps failing on all shards of this worker, so it gives way for up to {rest:g} s.")
         while self.must_rest:
             await asyncio.sleep(worker.period / _CHECKS_PER_PERIOD)
-            self.must_rest = _clock.now() < self._rest_end and await self._has_healthy_member()
+            self.must_rest = _clock.now() < self._rest_end and await self._has_healthy_worker()
 
-    async def _has_healthy_member(self) -> bool:
+    async def _has_healthy_worker(self) -> bool:
         try:
             marks, _ = await list_leases(self._worker, self._prefix)
-            members, _ = await list_group(self._worker, self._worker.members_prefix)
+            workers, _ = await list_group(self._worker, self._worker.members_prefix)
         except FencepostError:
             # In doubt, a worker belongs in its group.
             return False
         failing = {mark.metadata.get("member") for mark in marks}
-        return any(member.metadata["member"] not in failing for member in members)
+        return any(member_lease.metadata["member"] not in failing for member_lease in workers)

@@ -27,8 +27,8 @@ async def list_group(worker: Worker, prefix: str) -> tuple[list[LeaseInfo], Posi
 
 def shard_count(worker: Worker, lease: LeaseInfo) -> int | None:
     """Returns the `shards` of the lease's worker, or None if the lease only shares a prefix with the group."""
-    member, label = lease.metadata.get("member"), lease.metadata.get("shards", "")
-    if member is None or not _SHARD_COUNT.fullmatch(label):
+    worker_id, label = lease.metadata.get("member"), lease.metadata.get("shards", "")
+    if worker_id is None or not _SHARD_COUNT.fullmatch(label):
         return None
     is_shard = lease.domain.partition("#")[0] == worker.shard_request.domain and shard_number(lease) < int(label)
-    return int(label) if is_shard or lease.domain == worker.members_prefix + member else None
+    return int(label) if is_shard or lease.domain == worker.members_prefix + worker_id else None

@@ -1,4 +1,4 @@
-"""Keeps a crash loop from filling a group with dead members. It runs on the engine.
+"""Keeps a crash loop from filling a group with dead workers. It runs on the engine.
 
 Newcomers share a lease, and release it whenever a worker asks for it. A dead newcomer cannot, so its next start waits.
 """
@@ -21,20 +21,20 @@ _CALL = 1.0
 _RESPONSE_GAP = 0.1
 
 
-async def call_roll(worker: Worker, members: int) -> None:
+async def call_roll(worker: Worker, workers: int) -> None:
     """Waits until all newcomers have proved to be alive, for at most one period."""
     request = lease_request(worker.newcomers_name, {**worker.terms, "wait": _CALL})
     # A deploy must not drain the group while its replacements wait.
-    too_few = max(1, members - 2)
+    too_few = max(1, workers - 2)
     # The roll call must never keep a worker out. The join reports an error that lasts.
     with contextlib.suppress(FencepostError):
         for _ in range(math.ceil(worker.period / _CALL)):
-            if members <= too_few:
+            if workers <= too_few:
                 return
             with contextlib.suppress(NotGrantedError):
                 worker.discard(await worker.engine.hold(request))
                 return
-            members = len((await list_group(worker, worker.members_prefix))[0])
+            workers = len((await list_group(worker, worker.members_prefix))[0])
 
 
 async def attend(worker: Worker) -> None:

@@ -15,7 +15,7 @@ from .._holding import Holding, Work
 from .._lease import AsyncLease, Lease
 from .._threads import Latch, under_gevent
 from .._work import run_for_effect, run_for_effect_async, start_task
-from .members import take_part
+from .lifecycle import take_part
 from .worker import Done, Worker
 
 Handle = TypeVar("Handle")

@@ -45,11 +45,11 @@ def this_task() -> asyncio.Task[Any]:
 
 
 class Shards:
-    """Keeps as many claims as the share. Only the close of the client cancels the task of a held shard."""
+    """Keeps as many claims as the target. Only the close of the client cancels the task of a held shard."""
 
     def __init__(self, worker: Worker) -> None:
         self._worker = worker
-        self._share = 0
+        self._target = 0
         # These dicts keep the oldest claim first. A held claim has its shard.
         self._waiting: dict[Claim, None] = {}
         self._held: dict[Claim, int] = {}
@@ -58,15 +58,15 @@ class Shards:
         self._latest: dict[int, asyncio.Task[None]] = {}
         """The last task that got each shard."""
 
-    def resize(self, share: int) -> None:
+    def resize(self, target: int) -> None:
         """Sets the number of shards to hold. Open acquires are given up first, and then the newest shards."""
-        self._share = share
-        for claim in [*self._held, *self._waiting][share:]:
+        self._target = target
+        for claim in [*self._held, *self._waiting][target:]:
             self._drop(claim)
         self._fill()
 
     async def ended(self) -> None:
-        """Waits until all shards are released. The share must be 0."""
+        """Waits until all shards are released. The target must be 0."""
         if self._unfinished:
             await asyncio.wait(self._unfinished)
 
@@ -82,7 +82,7 @@ class Shards:
         self._fill()
 
     def _fill(self) -> None:
-        while len(self._waiting) < min(MAX_WAITING, self._share - len(self._held)):
+        while len(self._waiting) < min(MAX_WAITING, self._target - len(self._held)):
             task = self._worker.engine.spawn(self._claim())
             self._waiting[task] = None
             self._unfinished.add(task)

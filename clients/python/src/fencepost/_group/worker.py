@@ -52,13 +52,13 @@ class Worker(abc.ABC):
         self.shards = integer("shards", shards, 1, MAX_SLOTS)
         self.rebalance_delay = seconds("rebalance_delay", options.get("rebalance_delay", 0), 0, _MAX_DELAY)
         self.stop_timeout = seconds("stop_timeout", options.get("stop_timeout", 4), 0.001, _MAX_DELAY)
-        self.id = member = str(uuid.uuid4())
+        self.id = worker_id = str(uuid.uuid4())
         self.terms = terms = {
             "ttl": options.get("ttl", DEFAULT_TTL),
-            "metadata": {"member": member, "shards": str(shards)},
+            "metadata": {"member": worker_id, "shards": str(shards)},
         }
         self.members_prefix = f"{name}/members/"
-        self.member_request = campaign_request(self.members_prefix + member, terms)
+        self.member_request = campaign_request(self.members_prefix + worker_id, terms)
         self.shard_request = campaign_request(f"{name}/shards", {**terms, "slots": shards})
         self.newcomers_name = f"{name}/newcomers"
         self.period = min(seconds("ttl", terms["ttl"], 0, math.inf), _MAX_PERIOD)

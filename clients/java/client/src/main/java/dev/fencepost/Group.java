@@ -18,7 +18,7 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
-/** One worker of a group: its membership and its view of the other members. See docs/group-protocol.md. */
+/** One worker of a group: its member lease and its view of the other workers. See docs/group-protocol.md. */
 final class Group implements Acquire.Listener {
   private static final int MAX_NAME_BYTES = 210;
   /** A long TTL must not keep a new worker waiting, or a failing one in place, for as long. */
@@ -95,8 +95,8 @@ final class Group implements Acquire.Listener {
     if (!message.equals(lastWarning.getAndSet(message))) Task.warn("Group " + name + ": " + message, null);
   }
 
-  List<LeaseInfo> listMembers() throws InterruptedException {
-    return members(list(membersPrefix)).toList();
+  List<LeaseInfo> listWorkers() throws InterruptedException {
+    return workers(list(membersPrefix)).toList();
   }
 
   static String idOf(LeaseInfo lease) {
@@ -120,10 +120,10 @@ final class Group implements Acquire.Listener {
   }
 
   private Void join() throws InterruptedException {
-    var members = listMembers();
-    requireAgreement(members.stream());
+    var workers = listWorkers();
+    requireAgreement(workers.stream());
     var rollCall = new RollCall(this);
-    rollCall.call(members.size());
+    rollCall.call(workers.size());
     // The group also works without this task, whose lease an old cluster or a quota may deny.
     var attending = inCallerContext(rollCall::attend);
     CompletableFuture.delayedExecutor(periodMs, MILLISECONDS, Task.POOL).execute(attending::interrupt);
@@ -138,11 +138,11 @@ final class Group implements Acquire.Listener {
 
   /** Joins, and leaves after an interrupt or the loss of the member lease. Returns true if it leaves to give way. */
   private boolean participate(Health health) throws InterruptedException {
-    var member = Elect.campaign(client, membersPrefix + id, leaseOptions, this);
+    var memberLease = Elect.campaign(client, membersPrefix + id, leaseOptions, this);
     var ended = new CountDownLatch(1);
-    member.onLost(loss -> ended.countDown());
+    memberLease.onLost(loss -> ended.countDown());
     var shards = new Shards(this);
-    var follower = spawn(() -> followMembers(member.token(), shards));
+    var follower = spawn(() -> followWorkers(memberLease.token(), shards));
     var watcher = spawn(() -> health.watch(shards));
     watcher.result.thenRun(ended::countDown);
     try {
@@ -152,29 +152,29 @@ final class Group implements Acquire.Listener {
       follower.interrupt();
       watcher.interrupt();
       var released = shards.close();
-      // The other members then already wait in the queue when each shard is released.
-      member.close();
+      // The other workers then already wait in the queue when each shard is released.
+      memberLease.close();
       released.join();
       Task.await(watcher.result, LeaseOptions.ENDLESS_MS);
     }
   }
 
-  private Void followMembers(long token, Shards shards) throws InterruptedException {
+  private Void followWorkers(long token, Shards shards) throws InterruptedException {
     var listing = list(membersPrefix);
     var held = labelled(list(shardsName)).filter(this::isShard).toList();
-    requireAgreement(Stream.concat(held.stream(), members(listing).filter(each -> each.token() < token)));
+    requireAgreement(Stream.concat(held.stream(), workers(listing).filter(each -> each.token() < token)));
     var counts = held.stream().collect(toMap(Group::idOf, each -> 1, Integer::sum)).values();
-    int older = (int) members(listing).filter(each -> each.token() < token).count();
-    int size = Share.estimateSize(options.shards, counts, older, options.rebalanceDelayMs == 0 ? 0 : queued());
-    var share = new Share(options, size, shards::resize);
+    int older = (int) workers(listing).filter(each -> each.token() < token).count();
+    int size = TargetShards.estimateSize(options.shards, counts, older, options.rebalanceDelayMs == 0 ? 0 : queued());
+    var target = new TargetShards(options, size, shards::resize);
     while (true) {
       var tokens = new HashMap<String, Long>();
-      members(listing).filter(this::agrees).forEach(each -> tokens.put(each.domain(), each.token()));
-      share.update(tokens.values(), token);
+      workers(listing).filter(this::agrees).forEach(each -> tokens.put(each.domain(), each.token()));
+      target.update(tokens.values(), token);
       try (var watch = client.observe(membersPrefix, listing.revision() + 1)) {
         while (true) {
           for (var change : watch.next().changes()) apply(change, tokens);
-          share.update(tokens.values(), token);
+          target.update(tokens.values(), token);
         }
       } catch (FencepostException error) {
         if (error.is(FencepostException.CLOSED)) throw error;
@@ -187,7 +187,7 @@ final class Group implements Acquire.Listener {
 
   private void apply(Change change, Map<String, Long> tokens) {
     if (change instanceof Change.Ended ended) tokens.remove(ended.domain(), ended.token());
-    if (change instanceof Change.Granted granted && isMember(granted.lease()) && agrees(granted.lease())) {
+    if (change instanceof Change.Granted granted && isMemberLease(granted.lease()) && agrees(granted.lease())) {
       tokens.put(granted.lease().domain(), granted.lease().token());
     }
   }
@@ -219,15 +219,15 @@ final class Group implements Acquire.Listener {
         name, options.shards, lease.holder(), shardsOf(lease)));
   }
 
-  private Stream<LeaseInfo> members(Listing listing) {
-    return labelled(listing).filter(this::isMember);
+  private Stream<LeaseInfo> workers(Listing listing) {
+    return labelled(listing).filter(this::isMemberLease);
   }
 
   static Stream<LeaseInfo> labelled(Listing listing) {
     return listing.domains().stream().flatMap(domain -> domain.lease().stream()).filter(lease -> shardsOf(lease) > 0);
   }
 
-  private boolean isMember(LeaseInfo lease) {
+  private boolean isMemberLease(LeaseInfo lease) {
     return lease.domain().equals(membersPrefix + lease.metadata().get("member"));
   }
 

@@ -4,7 +4,7 @@ import static java.util.stream.Collectors.toSet;
 
 import java.util.Optional;
 
-/** Makes a worker whose work keeps failing give way, but only to a member that does better. */
+/** Makes a worker whose work keeps failing give way, but only to a worker that does better. */
 final class Health {
   private static final int CHECKS_PER_PERIOD = 3;
   private static final int MIN_REST_PERIODS = 8;
@@ -33,7 +33,7 @@ final class Health {
           mark.ifPresent(Lease::close);
           mark = failedAt == Shards.NOT_FAILING ? Optional.empty() : acquireMark();
         }
-        boolean alone = mark.isPresent() && hasHealthyMember();
+        boolean alone = mark.isPresent() && hasHealthyWorker();
         patientUntil = alone ? Math.min(patientUntil, Clock.ms() + group.periodMs) : Long.MAX_VALUE;
         // Only new failures count. After a common outage, this worker may merely be the last to try again.
         if (failedAt > Math.max(patientUntil, restEnd)) return null;
@@ -43,7 +43,7 @@ final class Health {
     }
   }
 
-  /** Stays out of the group until the rest is over, or no healthy member is left. */
+  /** Stays out of the group until the rest is over, or no healthy worker is left. */
   void rest() throws InterruptedException {
     long delayMs = group.options.rebalanceDelayMs;
     boolean relapse = Clock.ms() < restEnd + delayMs + MAX_REST_PERIODS * group.periodMs;
@@ -53,7 +53,7 @@ final class Health {
     group.warn("The work keeps failing on all shards of this worker, so it gives way for up to " + restMs + " ms.");
     do {
       Thread.sleep(group.periodMs / CHECKS_PER_PERIOD);
-    } while (Clock.ms() < restEnd && hasHealthyMember());
+    } while (Clock.ms() < restEnd && hasHealthyWorker());
   }
 
   private Optional<Lease> acquireMark() throws InterruptedException {
@@ -65,10 +65,10 @@ final class Health {
     }
   }
 
-  private boolean hasHealthyMember() throws InterruptedException {
+  private boolean hasHealthyWorker() throws InterruptedException {
     try {
       var failing = Group.labelled(group.client.list(prefix)).map(Group::idOf).collect(toSet());
-      return group.listMembers().stream().anyMatch(member -> !failing.contains(Group.idOf(member)));
+      return group.listWorkers().stream().anyMatch(memberLease -> !failing.contains(Group.idOf(memberLease)));
     } catch (FencepostException error) {
       if (error.is(FencepostException.CLOSED)) throw error;
       // In doubt, a worker belongs in its group.

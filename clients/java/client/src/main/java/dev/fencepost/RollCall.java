@@ -3,7 +3,7 @@ package dev.fencepost;
 import java.time.Duration;
 
 /**
- * Keeps a crash loop from filling a group with dead members. Newcomers share a lease, and release it whenever a worker
+ * Keeps a crash loop from filling a group with dead workers. Newcomers share a lease, and release it whenever a worker
  * asks for it. A dead newcomer cannot, so its next start waits.
  */
 final class RollCall {
@@ -20,16 +20,16 @@ final class RollCall {
   }
 
   /** Waits until all newcomers have proved to be alive, for at most one period. */
-  void call(int members) throws InterruptedException {
+  void call(int workers) throws InterruptedException {
     // A deploy must not drain the group while its replacements wait.
-    int tooFew = Math.max(1, members - 2);
-    int left = members;
+    int tooFew = Math.max(1, workers - 2);
+    int left = workers;
     for (long waitedMs = 0; left > tooFew && waitedMs < group.periodMs; waitedMs += CALL_MS) {
       try {
         group.client.acquire(domain, group.leaseOptions.withWait(Duration.ofMillis(CALL_MS))).close();
         return;
       } catch (NotGrantedException silence) {
-        left = group.listMembers().size();
+        left = group.listWorkers().size();
       } catch (FencepostException error) {
         // The roll call must never keep a worker out. The join reports an error that lasts.
         return;

@@ -14,7 +14,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
 
-/** Keeps a worker's claims equal to its share, and runs the work on each shard. The user's code never has the lock. */
+/** Keeps a worker's claims equal to its target, and runs the work on each shard. The user's code never has the lock. */
 final class Shards {
   static final long NOT_FAILING = Long.MIN_VALUE;
   static final int MAX_OPEN = 16;
@@ -38,7 +38,7 @@ final class Shards {
   private final Map<Integer, CompletableFuture<?>> stopped = new HashMap<>();
   private final Set<CompletableFuture<?>> releases = new HashSet<>();
   private final Map<Integer, FailedRun> failures = new ConcurrentHashMap<>();
-  private int share;
+  private int target;
   private boolean closed;
 
   Shards(Group group) {
@@ -46,13 +46,13 @@ final class Shards {
   }
 
   synchronized void resize(int wanted) {
-    share = closed ? 0 : wanted;
+    target = closed ? 0 : wanted;
     releases.removeIf(CompletableFuture::isDone);
-    while (acquires.size() + held.size() > share) {
+    while (acquires.size() + held.size() > target) {
       if (acquires.isEmpty()) stop(held.getLast());
       else withdraw(acquires.removeLast());
     }
-    while (acquires.size() + held.size() < share && acquires.size() < MAX_OPEN) {
+    while (acquires.size() + held.size() < target && acquires.size() < MAX_OPEN) {
       var acquire = group.spawn(group::acquireShard);
       acquires.add(acquire);
       acquire.result.thenAcceptAsync(lease -> onGrant(acquire, lease), Task.POOL);
@@ -99,12 +99,12 @@ final class Shards {
     task.result.whenCompleteAsync((value, error) -> {
       if (isReleased(lease)) onEnded(shard);
     }, Task.POOL);
-    resize(share);
+    resize(target);
   }
 
   private synchronized void onEnded(Shard shard) {
     stop(shard);
-    resize(share);
+    resize(target);
   }
 
   private void stop(Shard shard) {

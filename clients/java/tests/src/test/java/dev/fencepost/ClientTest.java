@@ -114,21 +114,21 @@ final class ClientTest {
     var lease = client.acquire(domain, HOUR);
     var kept = client.acquire(domain + "/kept", HOUR);
     var reasons = new LinkedBlockingQueue<String>();
-    var gate = new CompletableFuture<Void>();
+    var barrier = new CompletableFuture<Void>();
     for (int count = 0; count < 2; count++) {
       lease.onLost(loss -> {
         throw new IllegalStateException("expected");
       });
       lease.onLost(loss -> {
         reasons.add(loss.reason());
-        gate.join();
+        barrier.join();
       });
     }
     supersede(domain);
     assertEquals(List.of("force_released", "force_released"), List.of(reasons.take(), reasons.take()));
     clock.pass(20);
     until(() -> kept.remaining().toMinutes() == 58);
-    gate.complete(null);
+    barrier.complete(null);
   }
 
   @Test
@@ -186,11 +186,11 @@ final class ClientTest {
     @Test
     void failedWorkRestartsAndStuckWorkIsAbandoned() throws Exception {
       var runs = new AtomicInteger();
-      var gate = new CompletableFuture<Void>();
+      var barrier = new CompletableFuture<Void>();
       var worker = join(options.withStopTimeout(Duration.ofMillis(50)), (shard, lease) -> {
         started.add(lease);
         if (runs.incrementAndGet() == 1) throw new IOException("expected");
-        gate.join();
+        barrier.join();
       });
       assertSame(started.take(), started.take());
       assertInstanceOf(IOException.class, errors.take());
@@ -198,7 +198,7 @@ final class ClientTest {
       assertInstanceOf(InterruptedException.class, failureOf(worker));
       assertInstanceOf(TimeoutException.class, errors.take());
       assertAllFree();
-      gate.complete(null);
+      barrier.complete(null);
     }
 
     @Test
@@ -322,11 +322,11 @@ final class ClientTest {
     @Test
     void aJobThatHangsGivesUpItsLock() throws Throwable {
       // A job that hangs in a parallel stream occupies the whole common pool.
-      var gate = new Semaphore(0);
+      var barrier = new Semaphore(0);
       int threads = ForkJoinPool.getCommonPoolParallelism();
-      for (int count = 0; count < threads; count++) ForkJoinPool.commonPool().execute(gate::acquireUninterruptibly);
+      for (int count = 0; count < threads; count++) ForkJoinPool.commonPool().execute(barrier::acquireUninterruptibly);
       try {
-        until(() -> gate.getQueueLength() == threads);
+        until(() -> barrier.getQueueLength() == threads);
         assertTrue(ran(lock("hung", 50, 0), () -> {
           other.acquire("shedlock/hung", HOUR.withEndlessWait());
           var lease = FencepostLockProvider.currentLease();
@@ -334,7 +334,7 @@ final class ClientTest {
           assertFails(LeaseLostException.class, "lockAtMostFor", lease::check);
         }));
       } finally {
-        gate.release(threads);
+        barrier.release(threads);
       }
     }
   }

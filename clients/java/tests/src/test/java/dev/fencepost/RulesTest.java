@@ -199,15 +199,15 @@ final class RulesTest {
   }
 
   @Test
-  void aShareGrowsOnlyAfterTheRebalanceDelay() throws Exception {
-    var shares = new LinkedBlockingQueue<Integer>();
+  void aTargetGrowsOnlyAfterTheRebalanceDelay() throws Exception {
+    var targets = new LinkedBlockingQueue<Integer>();
     var options = new GroupOptions(64).withRebalanceDelay(Duration.ofMillis(50));
-    var share = new Share(options, 5, shares::add);
-    share.update(List.of(1L, 2L, 3L, 4L, 5L), 2);
-    share.update(List.of(1L, 2L, 3L, 4L), 2);
-    assertEquals(List.of(13, 13, 16), List.of(shares.take(), shares.take(), shares.take()));
-    new Share(options, 5, shares::add).update(List.of(1L, 2L, 3L, 4L, 5L, 6L), 5);
-    assertEquals(List.of(12, 10), List.of(shares.take(), shares.take()));
+    var target = new TargetShards(options, 5, targets::add);
+    target.update(List.of(1L, 2L, 3L, 4L, 5L), 2);
+    target.update(List.of(1L, 2L, 3L, 4L), 2);
+    assertEquals(List.of(13, 13, 16), List.of(targets.take(), targets.take(), targets.take()));
+    new TargetShards(options, 5, targets::add).update(List.of(1L, 2L, 3L, 4L, 5L, 6L), 5);
+    assertEquals(List.of(12, 10), List.of(targets.take(), targets.take()));
   }
 
   private static WatchResponse queued(long complete, String domain) {

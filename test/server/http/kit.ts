@@ -16,7 +16,7 @@ import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt';
 import { compressionGzip, createConnectTransport } from '@connectrpc/connect-node';
 import type { Call } from '../../../src/base/api.js';
 import type { DecodedWatchMessage, WatchCall } from '../../../src/base/watch.js';
-import type { ApiOptions } from '../../../src/server/api/server.js';
+import type { ApiOptions } from '../../../src/server/http/server.js';
 import { encodeCall, METHOD_OF } from '../../../src/wire/public/methods.js';
 import type { PublicResponse } from '../../../src/wire/public/response-encode.js';
 import { WATCH_METHOD } from '../../../src/wire/public/watch.js';

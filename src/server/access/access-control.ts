@@ -1,4 +1,4 @@
-/** Enforces the access file. The admission layer asks the gate before a call reaches the replica. */
+/** Enforces the access file. The admission layer asks the access control before a call reaches the replica. */
 import type { Call, GetStatusAnswer } from '../../base/api.js';
 import { type DenialReason, failure, type Failure, isDenial } from '../../base/errors.js';
 import type { Principal } from '../../replica/types.js';
@@ -17,8 +17,8 @@ export interface Denial {
   readonly why: string;
 }
 
-/** The settings of a {@link Gate} on a node with an access file. */
-export interface GateOptions extends TokenRules {
+/** The settings of a {@link AccessControl} on a node with an access file. */
+export interface AccessControlOptions extends TokenRules {
   /** Called for each denial. It must not throw. */
   readonly denied: (denial: Denial) => void;
 }
@@ -29,13 +29,13 @@ export function isLongPoll(call: Call): boolean {
 }
 
 /** Decides who may do what on one node. */
-export class Gate {
-  #options: GateOptions | undefined;
+export class AccessControl {
+  #options: AccessControlOptions | undefined;
   readonly #spiffeIds: boolean;
   readonly #listeners = new Set<() => void>();
 
-  /** Without `options` the gate allows everything and ignores bearer tokens. */
-  constructor(options?: GateOptions, spiffeIds = false) {
+  /** Without `options` the access control allows everything and ignores bearer tokens. */
+  constructor(options?: AccessControlOptions, spiffeIds = false) {
     this.#spiffeIds = spiffeIds;
     this.#options = options;
   }

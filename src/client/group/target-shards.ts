@@ -1,13 +1,13 @@
 /**
- * Decides how many shards a worker holds. The oldest members keep the remainder. So a join never raises another
- * member's share and a leave never lowers one, and no shard moves between two workers that stay.
+ * Decides how many shards a worker holds. The oldest workers keep the remainder. So a join never raises another
+ * worker's target and a leave never lowers one, and no shard moves between two workers that stay.
  */
 import type { LeaseInfo } from '../views.js';
 import { roleIn } from './names.js';
 import { MAX_WAITING, type Shards } from './shards.js';
 import type { Worker } from './worker.js';
 
-/** Estimates the size that the `older` members use, from their shard leases and their `queued` acquires. */
+/** Estimates the size that the `older` workers use, from their shard leases and their `queued` acquires. */
 export function estimateSize(
   { name, shards }: Worker,
   held: readonly LeaseInfo[],
@@ -19,19 +19,19 @@ export function estimateSize(
   const counts = [...new Set(owners)].map((id) => owners.filter((each) => each === id).length);
   const size = Math.ceil((shards * counts.length) / owners.length);
   if (queued === 0 || older === 0) return size;
-  // The surplus workers of a deploy may own some shards already. Each adds about one share to the queue.
+  // The surplus workers of a deploy may own some shards already. Each adds about one target to the queue.
   const surplus = Math.ceil(queued / Math.min(MAX_WAITING, Math.max(1, Math.floor(shards / older))));
   return Math.min(size, Math.max(older - surplus, Math.ceil(shards / (Math.max(...counts) + 1))));
 }
 
-/** The share of one member. */
-export class Share {
+/** The target of one worker. */
+export class TargetShards {
   readonly #worker: Worker;
   readonly #shards: Shards;
-  /** The number of workers that the shards are divided by. It follows `#members` after the rebalance delay. */
+  /** The number of workers that the shards are divided by. It follows `#workers` after the rebalance delay. */
   #size: number;
   /** Their tokens. The list is empty before the first update. */
-  #members: readonly bigint[] = [];
+  #workers: readonly bigint[] = [];
   #rank = -1;
   #cancelDelay: (() => void) | undefined;
 
@@ -42,16 +42,16 @@ export class Share {
     this.#size = size;
   }
 
-  /** Applies a change of the members. `tokens` are in ascending order, and lack `own` if that lease has ended. */
+  /** Applies a change of the workers. `tokens` are in ascending order, and lack `own` if that lease has ended. */
   update(tokens: readonly bigint[], own: bigint): void {
     const { rebalanceDelayMs, runtime } = this.#worker;
-    if (this.#members.length === 0) this.#size = Math.min(this.#size, tokens.length);
+    if (this.#workers.length === 0) this.#size = Math.min(this.#size, tokens.length);
     const present = new Set(tokens);
-    const isReplaced = this.#members.slice(0, this.#size).some((token) => !present.has(token));
+    const isReplaced = this.#workers.slice(0, this.#size).some((token) => !present.has(token));
     // A deploy with a surge is making progress, so its surplus must not become the size.
     if (isReplaced && tokens.length > this.#size) this.close();
     this.#rank = tokens.indexOf(own);
-    this.#members = tokens;
+    this.#workers = tokens;
     if (rebalanceDelayMs === 0 || tokens.length === this.#size) {
       this.#rebalance();
       return;
@@ -69,13 +69,13 @@ export class Share {
 
   readonly #rebalance = (): void => {
     this.close();
-    this.#size = this.#members.length;
+    this.#size = this.#workers.length;
     this.#apply();
   };
 
   #apply(): void {
-    // An additional worker already waits for its later share, because the others' delay may end before its own.
-    const divisor = this.#rank < this.#size ? this.#size : this.#members.length;
+    // An additional worker already waits for its later target, because the others' delay may end before its own.
+    const divisor = this.#rank < this.#size ? this.#size : this.#workers.length;
     this.#shards.resize(this.#rank < 0 ? 0 : Math.max(0, Math.ceil((this.#worker.shards - this.#rank) / divisor)));
   }
 }

@@ -1,4 +1,4 @@
-"""A worker's life from the join to the leave, and its share of the shards. It runs on the engine."""
+"""A worker's life from the join to the leave, and its target number of shards. It runs on the engine."""
 
 import asyncio
 import math
@@ -20,7 +20,7 @@ from .worker import Worker
 
 
 async def take_part(worker: Worker) -> None:
-    """Returns after the leave. After a lost member lease or a rest, the worker joins again as the youngest member."""
+    """Returns after the leave. After a lost member lease or a rest, the worker joins again as the youngest worker."""
     await _run_step(worker, _prepare_join(worker))
     attending, health = worker.engine.spawn(attend(worker)), Health(worker)
     timer = asyncio.get_running_loop().call_later(worker.period, attending.cancel)
@@ -47,38 +47,38 @@ async def _run_step(worker: Worker, work: Coroutine[Any, Any, None]) -> None:
 
 async def _prepare_join(worker: Worker) -> None:
     """A misconfigured worker must not join even briefly, because a correct one that starts meanwhile would give way."""
-    members, _ = await list_group(worker, worker.members_prefix)
-    _check_agreement(worker, members)
-    await call_roll(worker, len(members))
+    workers, _ = await list_group(worker, worker.members_prefix)
+    _check_agreement(worker, workers)
+    await call_roll(worker, len(workers))
 
 
 async def _serve(worker: Worker, health: Health, shards: Shards) -> None:
-    """Holds a member lease and its share, until a leave, a rest or the loss of that lease cancels the task."""
-    member = await campaign(worker.engine, worker.member_request, worker.report)
-    member.listen(on_this_loop(this_task().cancel))
+    """Holds a member lease and its shards, until a leave, a rest or the loss of that lease cancels the task."""
+    member_lease = await campaign(worker.engine, worker.member_request, worker.report)
+    member_lease.listen(on_this_loop(this_task().cancel))
     serving, watching = this_task(), worker.engine.spawn(health.watch(shards))
     watching.add_done_callback(lambda _: serving.cancel())
-    share = Share(worker, member.info.token, shards)
+    target = TargetShards(worker, member_lease.info.token, shards)
     try:
-        members, position = await list_group(worker, worker.members_prefix)
+        workers, position = await list_group(worker, worker.members_prefix)
         held, _ = await list_group(worker, worker.shard_request.domain)
-        _check_agreement(worker, [*(each for each in members if each.token < member.info.token), *held])
+        _check_agreement(worker, [*(each for each in workers if each.token < member_lease.info.token), *held])
         read = worker.engine.get(worker.shard_request.domain).work
-        share.join(members, held, (await persist(read, worker.report)).queue_length if worker.rebalance_delay else 0)
+        target.join(workers, held, (await persist(read, worker.report)).queue_length if worker.rebalance_delay else 0)
         while True:
             try:
-                await Watch(worker.engine, worker.members_prefix, position, share.observe).run()
+                await Watch(worker.engine, worker.members_prefix, position, target.observe).run()
             except FencepostError as error:
                 # Even a denial is not final, because the watch may have outlived a rotated bearer token.
                 worker.report(error)
             await pause(RETRY_PAUSE)
-            members, position = await list_group(worker, worker.members_prefix)
-            share.replace(members)
+            workers, position = await list_group(worker, worker.members_prefix)
+            target.replace(workers)
     finally:
         watching.cancel()
-        share.close()
+        target.close()
         # The member lease ends while the work stops. The others then already wait when each shard is released.
-        worker.discard(member)
+        worker.discard(member_lease)
 
 
 def _check_agreement(worker: Worker, leases: Iterable[LeaseInfo]) -> None:
@@ -91,77 +91,77 @@ def _check_agreement(worker: Worker, leases: Iterable[LeaseInfo]) -> None:
             )
 
 
-class Share:
-    """Decides how many shards a member holds. The oldest keep the remainder, so none moves between two that stay."""
+class TargetShards:
+    """Decides how many shards a worker holds. The oldest keep the remainder, so none moves between two that stay."""
 
     def __init__(self, worker: Worker, token: int, shards: Shards) -> None:
         self._worker = worker
         self._token = token
         self._shards = shards
-        self._members: dict[str, int] = {}
+        self._workers: dict[str, int] = {}
         """The token of each member lease."""
         self._tokens: list[int] = []
-        """The members at the last update, oldest first."""
+        """The workers at the last update, oldest first."""
         self._size = 0
-        """The number of workers that the shards are divided by. It follows the members after the rebalance delay."""
+        """The number of workers that the shards are divided by. It follows the workers after the rebalance delay."""
         self._delay: asyncio.TimerHandle | None = None
 
-    def join(self, members: list[LeaseInfo], held: list[LeaseInfo], queued: int) -> None:
-        """The shard leases and the queued acquires show the size that the older members use."""
-        self._size = sum(map(self._counts, members))
+    def join(self, workers: list[LeaseInfo], held: list[LeaseInfo], queued: int) -> None:
+        """The shard leases and the queued acquires show the size that the older workers use."""
+        self._size = sum(map(self._counts, workers))
         if owners := Counter(lease.metadata["member"] for lease in held):
             self._size = min(self._size, math.ceil(self._worker.shards * len(owners) / len(held)))
-        shards, older = self._worker.shards, sum(each.token < self._token for each in members)
+        shards, older = self._worker.shards, sum(each.token < self._token for each in workers)
         if owners and queued and older:
-            # The surplus workers of a deploy may own some shards already. Each adds about one share to the queue.
+            # The surplus workers of a deploy may own some shards already. Each adds about one target to the queue.
             surplus = math.ceil(queued / min(MAX_WAITING, max(1, shards // older)))
             self._size = min(self._size, max(older - surplus, math.ceil(shards / (max(owners.values()) + 1))))
-        self.replace(members)
+        self.replace(workers)
 
-    def replace(self, members: list[LeaseInfo]) -> None:
-        self._members = {lease.domain: lease.token for lease in members if self._counts(lease)}
+    def replace(self, workers: list[LeaseInfo]) -> None:
+        self._workers = {lease.domain: lease.token for lease in workers if self._counts(lease)}
         self._update()
 
     def observe(self, seen: Observation) -> bool:
         for change in seen.changes:
             if isinstance(change, Granted) and self._counts(change.lease):
-                self._members[change.domain] = change.lease.token
+                self._workers[change.domain] = change.lease.token
             elif isinstance(change, Ended):
-                self._members.pop(change.domain, None)
+                self._workers.pop(change.domain, None)
         self._update()
         return True
 
     def close(self) -> None:
-        self._members = {}
+        self._workers = {}
         self._rebalance()
 
     def _counts(self, lease: LeaseInfo) -> bool:
         return shard_count(self._worker, lease) == self._worker.shards
 
     def _update(self) -> None:
-        before, self._tokens = self._tokens, sorted(self._members.values())
+        before, self._tokens = self._tokens, sorted(self._workers.values())
         # A deploy with a surge is making progress, so its surplus must not become the size.
         if self._delay and len(self._tokens) > self._size and set(before[: self._size]) - set(self._tokens):
             self._delay.cancel()
             self._delay = None
-        if self._worker.rebalance_delay == 0 or len(self._members) == self._size:
+        if self._worker.rebalance_delay == 0 or len(self._workers) == self._size:
             self._rebalance()
             return
         # No other change restarts the delay. A worker in a crash loop would otherwise postpone it for ever.
         if self._delay is None:
             self._delay = asyncio.get_running_loop().call_later(self._worker.rebalance_delay, self._rebalance)
-        self._shards.resize(self._share())
+        self._shards.resize(self._target())
 
     def _rebalance(self) -> None:
         if self._delay is not None:
             self._delay.cancel()
-        self._delay, self._size = None, len(self._members)
-        self._shards.resize(self._share())
+        self._delay, self._size = None, len(self._workers)
+        self._shards.resize(self._target())
 
-    def _share(self) -> int:
-        if self._token not in self._members.values():
+    def _target(self) -> int:
+        if self._token not in self._workers.values():
             return 0
-        rank = sum(token < self._token for token in self._members.values())
-        # An additional worker already waits for its later share, because the others' delay may end before its own.
-        divisor = self._size if rank < self._size else len(self._members)
+        rank = sum(token < self._token for token in self._workers.values())
+        # An additional worker already waits for its later target, because the others' delay may end before its own.
+        divisor = self._size if rank < self._size else len(self._workers)
         return max(0, math.ceil((self._worker.shards - rank) / divisor))

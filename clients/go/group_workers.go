@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// This file follows the members of a group, and decides how many shards the worker holds.
+// This file follows the workers of a group, and decides how many shards the worker holds.
 
 func (w *worker) membersPrefix() string { return w.name + "/members/" }
 
@@ -30,13 +30,13 @@ func (w *worker) shardsOf(lease *LeaseInfo) int {
 	if lease == nil {
 		return 0
 	}
-	member, hasMember := lease.Metadata["member"]
+	id, hasID := lease.Metadata["member"]
 	shards, _ := strconv.Atoi(lease.Metadata["shards"])
-	if !hasMember || shards < 1 || shards > maxSlots || strconv.Itoa(shards) != lease.Metadata["shards"] {
+	if !hasID || shards < 1 || shards > maxSlots || strconv.Itoa(shards) != lease.Metadata["shards"] {
 		return 0
 	}
 	name, shard := splitSlot(lease.Domain)
-	if lease.Domain == w.membersPrefix()+member || name == w.shardsName() && shard < shards {
+	if lease.Domain == w.membersPrefix()+id || name == w.shardsName() && shard < shards {
 		return shards
 	}
 	return 0
@@ -69,14 +69,14 @@ func (w *worker) checkAgreement(leases []*LeaseInfo) error {
 	return nil
 }
 
-// followMembers calls resize with the share of the member that has this token, until ctx ends or a list fails.
-func (w *worker) followMembers(ctx context.Context, token int64, resize func(int)) error {
-	members, revision, err := w.list(ctx, w.membersPrefix())
+// followWorkers calls resize with the target of the worker that has this token, until ctx ends or a list fails.
+func (w *worker) followWorkers(ctx context.Context, token int64, resize func(int)) error {
+	workers, revision, err := w.list(ctx, w.membersPrefix())
 	if err != nil {
 		return err
 	}
 	held, _, err := w.list(ctx, w.shardsName())
-	older := slices.DeleteFunc(slices.Clone(members), func(member *LeaseInfo) bool { return member.Token >= token })
+	older := slices.DeleteFunc(slices.Clone(workers), func(lease *LeaseInfo) bool { return lease.Token >= token })
 	if err = cmp.Or(err, w.checkAgreement(older), w.checkAgreement(held)); err != nil {
 		return err
 	}
@@ -85,23 +85,23 @@ func (w *worker) followMembers(ctx context.Context, token int64, resize func(int
 		queued = w.queued(ctx, w.shardsName())
 	}
 	size := sizeAtJoin(w.Shards, held, len(older), queued)
-	share := &share{shards: w.Shards, delay: w.RebalanceDelay, resize: resize, size: size}
-	defer share.close()
+	target := &targetShards{shards: w.Shards, delay: w.RebalanceDelay, resize: resize, size: size}
+	defer target.close()
 	for err == nil {
-		w.watchMembers(ctx, members, revision, func(tokens []int64) { share.update(tokens, token) })
+		w.watchWorkers(ctx, workers, revision, func(tokens []int64) { target.update(tokens, token) })
 		pause(ctx, groupPause)
-		members, revision, err = w.list(ctx, w.membersPrefix())
+		workers, revision, err = w.list(ctx, w.membersPrefix())
 	}
 	return err
 }
 
-// watchMembers calls update with the members' tokens in ascending order, at first and after each change. It returns when
+// watchWorkers calls update with the workers' sorted tokens, at first and after each change. It returns when
 // the watch fails. Even a denial is not final, because the watch may have outlived a rotated bearer token.
-func (w *worker) watchMembers(ctx context.Context, listed []*LeaseInfo, revision int64, update func([]int64)) {
+func (w *worker) watchWorkers(ctx context.Context, listed []*LeaseInfo, revision int64, update func([]int64)) {
 	tokens := map[string]int64{}
-	for _, member := range listed {
-		if w.shardsOf(member) == w.Shards {
-			tokens[member.Domain] = member.Token
+	for _, lease := range listed {
+		if w.shardsOf(lease) == w.Shards {
+			tokens[lease.Domain] = lease.Token
 		}
 	}
 	update(slices.Sorted(maps.Values(tokens)))
@@ -120,22 +120,22 @@ func (w *worker) watchMembers(ctx context.Context, listed []*LeaseInfo, revision
 	}
 }
 
-// share computes the number of shards of one member. The oldest members keep the remainder. So a join never raises
-// another member's share and a leave never lowers one, and no shard moves between two workers that stay.
-type share struct {
+// targetShards computes one worker's number of shards. The oldest workers keep the remainder. So a join never raises
+// another worker's target and a leave never lowers one, and no shard moves between two workers that stay.
+type targetShards struct {
 	shards int
 	delay  time.Duration
 	resize func(int)
 
 	mu sync.Mutex
-	// size is the number of workers that the shards are divided by. It follows members after the delay.
+	// size is the number of workers that the shards are divided by. It follows workers after the delay.
 	size    int
 	rank    int
-	members []int64
+	workers []int64
 	timer   *time.Timer
 }
 
-// sizeAtJoin estimates the size that the older members use from their shard leases and their queued acquires. It is 0
+// sizeAtJoin estimates the size that the older workers use from their shard leases and their queued acquires. It is 0
 // if they have no leases.
 func sizeAtJoin(shards int, held []*LeaseInfo, older, queued int) int {
 	if len(held) == 0 {
@@ -149,29 +149,29 @@ func sizeAtJoin(shards int, held []*LeaseInfo, older, queued int) int {
 	if queued == 0 || older == 0 {
 		return size
 	}
-	// The surplus workers of a deploy may own some shards already. Each adds about one share to the queue.
+	// The surplus workers of a deploy may own some shards already. Each adds about one target to the queue.
 	surplus := divideUp(queued, min(maxOpenClaims, max(1, shards/older)))
 	largest := slices.Max(slices.Collect(maps.Values(owners)))
 	return min(size, max(older-surplus, divideUp(shards, largest+1)))
 }
 
-// update applies a change of the members. The tokens are in ascending order, and lack own if that lease has ended.
-func (s *share) update(tokens []int64, own int64) {
+// update applies a change of the workers. The tokens are in ascending order, and lack own if that lease has ended.
+func (s *targetShards) update(tokens []int64, own int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	members := len(tokens)
-	if isFirst := len(s.members) == 0; isFirst {
-		s.size = min(cmp.Or(s.size, members), members)
+	workers := len(tokens)
+	if isFirst := len(s.workers) == 0; isFirst {
+		s.size = min(cmp.Or(s.size, workers), workers)
 	}
 	hasLeft := func(token int64) bool { return !slices.Contains(tokens, token) }
-	if members > s.size && slices.ContainsFunc(s.members[:min(s.size, len(s.members))], hasLeft) {
+	if workers > s.size && slices.ContainsFunc(s.workers[:min(s.size, len(s.workers))], hasLeft) {
 		// A deploy with a surge is making progress, so its surplus must not become the size.
 		s.stopTimer()
 	}
-	s.rank, s.members = slices.Index(tokens, own), tokens
-	if s.delay == 0 || members == s.size {
+	s.rank, s.workers = slices.Index(tokens, own), tokens
+	if s.delay == 0 || workers == s.size {
 		s.stopTimer()
-		s.size = members
+		s.size = workers
 	} else if s.timer == nil {
 		// No other change restarts the delay. A worker in a crash loop would otherwise postpone it for ever.
 		s.startTimer()
@@ -180,42 +180,42 @@ func (s *share) update(tokens []int64, own int64) {
 }
 
 // close ends the calls of resize. The methods below it need the mutex.
-func (s *share) close() {
+func (s *targetShards) close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.stopTimer()
 }
 
-func (s *share) startTimer() {
+func (s *targetShards) startTimer() {
 	var timer *time.Timer
 	timer = time.AfterFunc(s.delay, func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		// The timer may have been stopped while this function waited for the mutex.
 		if s.timer == timer {
-			s.timer, s.size = nil, len(s.members)
+			s.timer, s.size = nil, len(s.workers)
 			s.apply()
 		}
 	})
 	s.timer = timer
 }
 
-func (s *share) stopTimer() {
+func (s *targetShards) stopTimer() {
 	if s.timer != nil {
 		s.timer.Stop()
 		s.timer = nil
 	}
 }
 
-func (s *share) apply() {
+func (s *targetShards) apply() {
 	switch {
 	case s.rank < 0 || s.rank >= s.shards:
 		s.resize(0)
 	case s.rank < s.size:
 		s.resize(divideUp(s.shards-s.rank, s.size))
 	default:
-		// An additional worker already waits for its later share, because the others' delay may end before its own.
-		s.resize(divideUp(s.shards-s.rank, len(s.members)))
+		// An additional worker already waits for its later target, because the others' delay may end before its own.
+		s.resize(divideUp(s.shards-s.rank, len(s.workers)))
 	}
 }
 

@@ -5,7 +5,7 @@ import { Code, ConnectError } from '@connectrpc/connect';
 import { afterEach, describe, expect, it } from 'vitest';
 import type { Call } from '../../../src/base/api.js';
 import { ERRORS, failure, type Reason } from '../../../src/base/errors.js';
-import { mediaTypeOf } from '../../../src/server/api/rpc.js';
+import { mediaTypeOf } from '../../../src/server/http/rpc.js';
 import { until } from '../../support/until.js';
 import { ANSWERING, ANSWERS, CALLS, clientOf, endAll, HEADER, sendCall, serve, SILENT, TOKEN } from '../kit.js';
 import { buf } from '../stock-client.js';

@@ -1,4 +1,4 @@
-/** Reads a group's leases from the cluster, and follows its members. */
+/** Reads a group's leases from the cluster, and follows its workers. */
 import { MAX_PAGE_SIZE } from '../../base/limits.js';
 import { follow } from '../abort.js';
 import { AbortedError, FencepostError, InvalidOptionsError, UnexpectedAnswerError } from '../errors.js';
@@ -71,20 +71,20 @@ export function checkAgreement({ name, shards }: Worker, leases: readonly LeaseI
 }
 
 /**
- * Yields the tokens of the members in ascending order: first those of `listing`, and again after each change. Returns
+ * Yields the tokens of the workers in ascending order: first those of `listing`, and again after each change. Returns
  * when the watch fails. Even a denial is not final, because the watch may have outlived a rotated bearer token.
  */
-export async function* followMembers(worker: Worker, listing: Listing, signal: AbortSignal): AsyncGenerator<bigint[]> {
+export async function* followWorkers(worker: Worker, listing: Listing, signal: AbortSignal): AsyncGenerator<bigint[]> {
   const { name, shards, client } = worker;
   const counts = (lease: LeaseInfo): boolean => roleIn(name, lease)?.shards === shards;
-  const members = new Map(listing.leases.filter(counts).map(({ domain, token }) => [domain, token]));
-  const tokens = (): bigint[] => [...members.values()].sort((a, b) => Number(a - b));
+  const workers = new Map(listing.leases.filter(counts).map(({ domain, token }) => [domain, token]));
+  const tokens = (): bigint[] => [...workers.values()].sort((a, b) => Number(a - b));
   yield tokens();
   try {
     for await (const { changes } of client.observe(membersPrefix(name), { from: listing.revision + 1n, signal })) {
       for (const change of changes) {
-        if (change.type === 'granted' && counts(change.lease)) members.set(change.lease.domain, change.lease.token);
-        else if (change.type === 'ended') members.delete(change.domain);
+        if (change.type === 'granted' && counts(change.lease)) workers.set(change.lease.domain, change.lease.token);
+        else if (change.type === 'ended') workers.delete(change.domain);
       }
       if (changes.length > 0) yield tokens();
     }

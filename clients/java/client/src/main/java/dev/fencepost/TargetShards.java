@@ -9,44 +9,44 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 
 /** Computes how many shards a worker claims. docs/group-protocol.md explains the size and the formula. */
-final class Share {
+final class TargetShards {
   private final GroupOptions options;
   private final Consumer<Integer> resize;
   private int size;
-  private int members = -1;
+  private int workers = -1;
   private List<Long> oldestFirst = List.of();
   private int rank;
   private CompletableFuture<Void> timer;
 
-  Share(GroupOptions options, int size, Consumer<Integer> resize) {
+  TargetShards(GroupOptions options, int size, Consumer<Integer> resize) {
     this.options = options;
     this.size = size;
     this.resize = resize;
   }
 
-  /** Estimates the size that the older members use, from each owner's number of shards and the queued acquires. */
+  /** Estimates the size that the older workers use, from each owner's number of shards and the queued acquires. */
   static int estimateSize(int shards, Collection<Integer> counts, int older, int queued) {
     if (counts.isEmpty()) return Integer.MAX_VALUE;
     int size = ceilDiv(shards * counts.size(), counts.stream().reduce(0, Integer::sum));
     if (queued == 0 || older == 0) return size;
-    // The surplus workers of a deploy may own some shards already. Each adds about one share to the queue.
+    // The surplus workers of a deploy may own some shards already. Each adds about one target to the queue.
     int surplus = ceilDiv(queued, Math.min(Shards.MAX_OPEN, Math.max(1, shards / older)));
     return Math.min(size, Math.max(older - surplus, ceilDiv(shards, Collections.max(counts) + 1)));
   }
 
   synchronized void update(Collection<Long> tokens, long own) {
-    if (members < 0) size = Math.min(size, tokens.size());
-    members = tokens.size();
+    if (workers < 0) size = Math.min(size, tokens.size());
+    workers = tokens.size();
     rank = tokens.contains(own) ? (int) tokens.stream().filter(token -> token < own).count() : Integer.MAX_VALUE;
-    if (options.rebalanceDelayMs == 0) size = members;
+    if (options.rebalanceDelayMs == 0) size = workers;
     // A deploy with a surge is making progress, so its surplus must not become the size.
-    boolean replaced = members > size && !oldestFirst.stream().limit(size).allMatch(tokens::contains);
+    boolean replaced = workers > size && !oldestFirst.stream().limit(size).allMatch(tokens::contains);
     oldestFirst = tokens.stream().sorted().toList();
-    if ((size == members || replaced) && timer != null) {
+    if ((size == workers || replaced) && timer != null) {
       timer.cancel(false);
       timer = null;
     }
-    if (size != members && timer == null) {
+    if (size != workers && timer == null) {
       var started = new CompletableFuture<Void>().completeOnTimeout(null, options.rebalanceDelayMs, MILLISECONDS);
       started.thenRunAsync(() -> onTimer(started), Task.POOL);
       timer = started;
@@ -57,12 +57,12 @@ final class Share {
   private synchronized void onTimer(CompletableFuture<Void> fired) {
     if (fired != timer) return;
     timer = null;
-    size = members;
+    size = workers;
     publish();
   }
 
   private void publish() {
-    resize.accept(rank >= options.shards ? 0 : ceilDiv(options.shards - rank, rank < size ? size : members));
+    resize.accept(rank >= options.shards ? 0 : ceilDiv(options.shards - rank, rank < size ? size : workers));
   }
 
   private static int ceilDiv(int dividend, int divisor) {

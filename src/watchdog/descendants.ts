@@ -19,14 +19,14 @@ interface TreeScope {
   readonly type: 'tree';
   /** The id of this run in {@link MARK_VARIABLE}. */
   readonly mark: string;
-  /** The processes that were found so far. They remain members when their parent exits. */
+  /** The processes that were found so far. They remain descendants when their parent exits. */
   readonly known: readonly Pick<ProcessEntry, 'pid' | 'started'>[];
-  /** The process groups that contain only members. */
+  /** The process groups that contain only descendants. */
   readonly groups?: readonly number[];
-  /** If set, a process outside this session is not a member, so a daemon that calls setsid leaves the command. */
+  /** If set, a process outside this session is not a descendant, so a daemon that calls setsid leaves the command. */
   readonly session?: number | undefined;
   /**
-   * The process group that `run` leads. Its orphans are members even without a mark, unless they started before the
+   * The process group that `run` leads. Its orphans are descendants even without a mark, unless they started before the
    * command: the rest of a pipeline is orphaned when its shell exits, and waits for `run` to end.
    */
   readonly ownGroup?: { readonly id: number; readonly since: number } | undefined;
@@ -45,8 +45,8 @@ export type Scope = GroupScope | TreeScope | ListScope;
 const FIRST_POLL_MS = 20;
 const MAX_POLL_MS = 500;
 
-/** The processes in a {@link Scope}. */
-export class Members {
+/** The processes in a {@link Scope}. The command itself counts as one of them. */
+export class Descendants {
   /** Undefined once all processes have exited. No signal is sent after that, because their ids may be reused. */
   #scope: Scope | undefined;
 
@@ -60,7 +60,7 @@ export class Members {
     return this.#scope;
   }
 
-  /** Sends `signal` to every member. */
+  /** Sends `signal` to every descendant. */
   signal(signal: NodeJS.Signals): void {
     if (this.#scope?.type === 'group') send(-this.#scope.id, signal);
     if (this.#scope?.type === 'list') for (const pid of this.#scope.pids) send(pid, signal);
@@ -75,14 +75,14 @@ export class Members {
     for (const id of groups) send(-id, signal);
   }
 
-  /** Signals the groups of a tree, and the members that the last scan has found. It takes microseconds, unlike a scan. */
+  /** Signals the groups of a tree, and the descendants from the last scan. It takes microseconds, unlike a scan. */
   signalKnown(signal: 'SIGSTOP' | 'SIGCONT'): void {
     if (this.#scope?.type !== 'tree') return;
     for (const id of this.#scope.groups ?? []) send(-id, signal);
     for (const { pid } of this.#scope.known) send(pid, signal);
   }
 
-  /** Whether all members have exited. */
+  /** Whether all descendants have exited. */
   isGone(): boolean {
     const scope = this.#scope;
     if (scope === undefined) return true;
@@ -107,7 +107,7 @@ export class Members {
       await pause(ms);
   }
 
-  /** Suspends all members, so that none can start a process between the last scan and SIGKILL. */
+  /** Suspends all descendants, so that none can start a process between the last scan and SIGKILL. */
   #freeze(): void {
     const frozen = new Set<number>();
     for (let before = -1; frozen.size > before && this.#scope?.type === 'tree';) {
@@ -116,11 +116,11 @@ export class Members {
     }
   }
 
-  /** Returns the running members, and remembers them. */
+  /** Returns the running descendants, and remembers them. */
   #scan(scope: TreeScope): ProcessEntry[] {
-    const members = findTree(scope);
-    this.#scope = { ...scope, known: members.map(({ pid, started }) => ({ pid, started })) };
-    return members;
+    const descendants = findTree(scope);
+    this.#scope = { ...scope, known: descendants.map(({ pid, started }) => ({ pid, started })) };
+    return descendants;
   }
 }
 
@@ -135,10 +135,10 @@ function findTree({ mark, known, groups = [], session, ownGroup }: TreeScope): P
     // As PID 1 of a container, `run` adopts the orphans itself.
     return parent === ownGroup.id || !candidates.some((one) => one.pid === parent);
   };
-  const members = new Set(candidates.filter(isRoot));
-  // The iteration also visits the members that it adds.
-  for (const { pid } of members) for (const one of candidates) if (one.parent === pid) members.add(one);
-  return [...members];
+  const descendants = new Set(candidates.filter(isRoot));
+  // The iteration also visits the descendants that it adds.
+  for (const { pid } of descendants) for (const one of candidates) if (one.parent === pid) descendants.add(one);
+  return [...descendants];
 }
 
 /**
@@ -151,8 +151,8 @@ function groupRuns(id: number): boolean {
   } catch (error) {
     return codeOf(error) !== 'ESRCH';
   }
-  const members = readProcesses().filter(({ group }) => group === id);
-  return members.length === 0 || members.some(({ zombie }) => !zombie);
+  const descendants = readProcesses().filter(({ group }) => group === id);
+  return descendants.length === 0 || descendants.some(({ zombie }) => !zombie);
 }
 
 /** Returns false if the target is gone or belongs to another user. */

@@ -1,5 +1,5 @@
 /**
- * `npm run sim:gate [-- --quick --only NAME --max-seeds N --judges relation]`: runs the mutation tests, which check
+ * `npm run mutants [-- --quick --only NAME --max-seeds N --checkers relation]`: runs the mutation tests, which check
  * that the simulator detects deliberately injected bugs.
  */
 import { runTypeScript } from './sim/typescript.js';

@@ -6,7 +6,7 @@ import type { Reply } from '../../../src/client/rpc/channel.js';
 import { openPipelineChannel } from '../../../src/client/rpc/pipeline-channel.js';
 import { PLAIN } from '../../../src/client/rpc/tls.js';
 import { newBearerToken } from '../../../src/node/access/new-token.js';
-import { Gate } from '../../../src/server/access/gate.js';
+import { AccessControl } from '../../../src/server/access/access-control.js';
 import type { Policy } from '../../../src/server/access/policy.js';
 import { METHODS } from '../../../src/wire/public/messages.js';
 import { until } from '../../support/until.js';
@@ -39,9 +39,9 @@ function policyOf(holder: readonly string[], name = 'token:app'): Policy {
   };
 }
 
-async function serveWithGate(script: Script | undefined, holder: readonly string[]) {
+async function serveWithAccessControl(script: Script | undefined, holder: readonly string[]) {
   const denials: unknown[] = [];
-  const access = new Gate({
+  const access = new AccessControl({
     policy: policyOf(holder),
     jwts: { verify: () => expect.unreachable() },
     encrypted: false,
@@ -60,7 +60,7 @@ function clientWithToken(address: string): Client {
 }
 
 it('a denial has its gRPC code, and the call does not reach the replica', async () => {
-  const { address, events } = await serveWithGate(ANSWERING, ['a/']);
+  const { address, events } = await serveWithAccessControl(ANSWERING, ['a/']);
   expect(await sendCall(clientOf(address), CALLS.get)).toMatchObject({ error: { code: status.UNAUTHENTICATED } });
   expect(await new StockStream(address).ended()).toMatchObject({ code: status.UNAUTHENTICATED });
   expect(await sendCall(clientWithToken(address), CALLS.get)).toMatchObject({
@@ -70,7 +70,7 @@ it('a denial has its gRPC code, and the call does not reach the replica', async 
 });
 
 it('a stranger learns nothing from a malformed request or from a node that is starting', async () => {
-  const { address } = await serveWithGate(undefined, ['a/']);
+  const { address } = await serveWithAccessControl(undefined, ['a/']);
   const malformed = (client: Client) => sendBytes(client, METHODS.acquire.path, Uint8Array.of(0xff));
   expect(await malformed(clientOf(address))).toMatchObject({ error: { code: status.UNAUTHENTICATED } });
   expect(await malformed(clientWithToken(address))).toMatchObject({ error: { code: status.INVALID_ARGUMENT } });
@@ -78,7 +78,7 @@ it('a stranger learns nothing from a malformed request or from a node that is st
 });
 
 it('health checks and reflection need no credentials', async () => {
-  const { address } = await serveWithGate(ANSWERING, []);
+  const { address } = await serveWithAccessControl(ANSWERING, []);
   expect(await checkHealth(clientOf(address), 'fencepost.v1.ClusterService')).toBe('SERVING');
   expect((await curl(address, '', '--list-services')).stdout).toContain('fencepost.v1.LeaseService');
 });
@@ -90,7 +90,7 @@ it('a node without an access file ignores the token', async () => {
 });
 
 it('a new policy fails the denied operations of a stream that wait, and lets the others go on', async () => {
-  const { address, access, events, calls } = await serveWithGate(SILENT, ['a/', 'b/']);
+  const { address, access, events, calls } = await serveWithAccessControl(SILENT, ['a/', 'b/']);
   const channel = openPipelineChannel(address, SECURITY);
   atEnd(() => {
     channel.close();
@@ -119,7 +119,7 @@ it('a new policy fails the denied operations of a stream that wait, and lets the
 });
 
 it('a new policy ends a unary long poll, and does not check one that has ended', async () => {
-  const { address, access, calls, denials } = await serveWithGate(
+  const { address, access, calls, denials } = await serveWithAccessControl(
     (event, table) => {
       (event.id === 1 ? ANSWERING : SILENT)(event, table);
     },
