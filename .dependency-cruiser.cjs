@@ -9,6 +9,7 @@ const only = (name, from, may, comment) => ({
 });
 
 const PURE = '^src/(base|raft|lease|replica|bootstrap)/';
+const BROWSER = '^src/(dashboard/|base/(group|domain)[.]ts)';
 
 /** @type {import('dependency-cruiser').IConfiguration} */
 module.exports = {
@@ -90,17 +91,23 @@ module.exports = {
       },
     },
     {
-      name: 'dashboard-imports-only-dashboard',
-      comment: 'A browser can load only the files of this folder. It may share types with the node.',
+      name: 'dashboard-imports-only-served-files',
+      comment: 'A browser can load only the files that node/dashboard/pages.ts serves. Types may come from anywhere.',
       severity: 'error',
-      from: { path: '^src/dashboard/' },
-      to: { pathNot: '^src/dashboard/', dependencyTypesNot: ['type-only'] },
+      from: { path: BROWSER },
+      to: { pathNot: BROWSER, dependencyTypesNot: ['type-only'] },
     },
     only(
       'fence-file',
       '^src/guard/fence-file/',
       '^src/(guard/|base/|storage/files[.]ts)',
       'A fence file is replaced in the same way as the files of a node.',
+    ),
+    only(
+      'files-is-a-leaf',
+      '^src/storage/files[.]ts',
+      '^src/base/',
+      'A guard imports it, and must not load the store.',
     ),
     only(
       'guard',

@@ -1,5 +1,5 @@
 /** What the drill has learned about the workers' use of their leases. */
-import { shardsName } from '../../client/group/names.js';
+import { shardsName } from '../../base/group.js';
 import type { Lease } from './relay/tap.js';
 
 /** Old samples are dropped, because a worker's first jobs are slower than its later ones. */

@@ -1,12 +1,23 @@
+/**
+ * The command sends the client's requests, but not through `Client.acquire`. Its lease outlives the process, so it
+ * reports a request that has ended or has an unknown outcome, which the client would replace or withdraw.
+ */
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { AcquireAnswer, LeaseView } from '../../base/api.js';
 import type { Domain, RequestId } from '../../base/ids.js';
-import { DEFAULT_TTL_MS, MAX_WAIT_MS } from '../../base/limits.js';
+import { DEFAULT_TTL_MS } from '../../base/limits.js';
 import { type Revision, ZERO_REVISION } from '../../base/revision.js';
 import type { ErrorCode } from '../../client/error-codes.js';
-import { FencepostError, rewrapError, UnexpectedAnswerError } from '../../client/errors.js';
-import { ignoredOption, ignoredOptionError } from '../../client/lease/acquire.js';
+import { FencepostError, UnexpectedAnswerError } from '../../client/errors.js';
+import {
+  acquireCall,
+  ignoredOption,
+  ignoredOptionError,
+  needsNewId,
+  PAUSE_MS,
+  unsentError,
+} from '../../client/lease/request.js';
 import { dieBy, onStopSignals } from '../../node/process/signals.js';
 import type { CommandSpec } from '../arguments/command.js';
 import type { Input } from '../arguments/input.js';
@@ -85,14 +96,13 @@ async function request(
   });
   try {
     let { waitMs } = args;
-    const waitForever = waitMs === Infinity;
     const ask = async (): Promise<AcquireAnswer['outcome']> => {
-      const call = cluster.call({ ...args, type: 'acquire', waitMs, waitForever, requestId, seenRevision });
+      const call = cluster.call(acquireCall(args.holder, args, { requestId, seenRevision, waitMs }));
       // A grant that is being withdrawn must not be printed. The withdrawal ends the process.
       return (await call.finally(() => withdrawal)).answer.outcome;
     };
     let outcome = await wait.repeat(() => {
-      waitMs = Math.min(wait.leftMs(), MAX_WAIT_MS);
+      waitMs = wait.leftMs();
       return ask();
     });
     // The server ends each long poll after a bounded time. Calling again keeps the queue position.
@@ -108,7 +118,7 @@ async function request(
         throw ignoredOptionError(ignored, outcome.lease);
       }
     }
-    if (waitForever && outcome.type === 'notGranted' && outcome.reason === 'wait_over') return undefined;
+    if (outcome.type === 'notGranted' && needsNewId(args, outcome)) return undefined;
     if (format !== 'token') return show(requestId, outcome, seenRevision, format === 'json', io);
     if (outcome.type !== 'granted') {
       // A script that captures the token must not capture an explanation.
@@ -162,10 +172,7 @@ async function readSeenRevision(cluster: Cluster, domain: Domain): Promise<Revis
     const { header } = await cluster.call({ type: 'get', domain, freshness: 'local' });
     return header?.revision ?? ZERO_REVISION;
   } catch (error) {
-    // No acquire has been sent yet, so the outcome is `not-done` however this read failed.
-    throw error instanceof FencepostError
-      ? rewrapError(error, error.message, { outcome: 'not-done', cause: error })
-      : error;
+    throw error instanceof FencepostError ? unsentError(error) : error;
   }
 }
 
@@ -228,7 +235,6 @@ const NOT_UP: ReadonlySet<ErrorCode> = new Set([
   'TIMED_OUT',
   'TOO_MANY_HELD_CALLS',
 ]);
-const PAUSE_MS = 200;
 
 /** Spends `--wait-ms` on a cluster that is not up yet. The wait begins with the constructor. */
 class StartupWait {

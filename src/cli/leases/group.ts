@@ -1,29 +1,12 @@
 import type { LeaseView } from '../../base/api.js';
+import { type Assignment, assignmentOf, groupNameProblem, membersPrefix, shardsName } from '../../base/group.js';
 import { MAX_PAGE_SIZE } from '../../base/limits.js';
-import { groupNameProblem, membersPrefix, roleIn, shardsName } from '../../client/group/names.js';
 import { leaseInfo } from '../../client/views.js';
 import type { CommandSpec } from '../arguments/command.js';
 import { CLUSTER_OPTIONS, LOCAL_OPTION, readFreshness, runOnCluster } from '../connection/options.js';
 import { EXIT } from '../io.js';
 import { printableJson } from '../output/printable.js';
 import { type Cell, type Column, table } from '../output/table.js';
-
-/** Who has which shard. This is also the output of `--json`. */
-interface Assignment {
-  readonly group: string;
-  /** 0 if the group has no workers. */
-  readonly shards: number;
-  /** The members by rank, and then the former members that still hold shards. */
-  readonly workers: readonly Worker[];
-  readonly unowned: readonly number[];
-}
-
-interface Worker {
-  readonly id: string;
-  readonly holder: string;
-  readonly state: 'member' | 'leaving';
-  readonly shards: { readonly shard: number; readonly token: string }[];
-}
 
 const COLUMNS: readonly Column[] = [
   { title: 'worker' },
@@ -54,34 +37,24 @@ export const spec: CommandSpec = {
           after = answer.next;
         } while (after !== '');
       }
-      const assignment = assignmentOf(name, leases);
+      const assignment = asJson(name, assignmentOf(name, leases.map(leaseInfo)));
       io.out(input.has('json') ? printableJson(assignment) : asText(assignment, io.colour));
       return EXIT.ok;
     });
   },
 };
 
-function assignmentOf(group: string, leases: readonly LeaseView[]): Assignment {
-  const roles = leases
-    .flatMap((lease) => {
-      const role = roleIn(group, leaseInfo(lease));
-      return role === undefined ? [] : [{ ...lease, ...role }];
-    })
-    .sort((a, b) => (a.shard ?? -1) - (b.shard ?? -1) || a.token - b.token);
-  const shards = roles[0]?.shards ?? 0;
-  const unowned = new Set(Array.from({ length: shards }, (_, shard) => shard));
-  const workers = new Map<string, Worker>();
-  for (const { member: id, holder, shard, token } of roles) {
-    if (!workers.has(id))
-      workers.set(id, { id, holder, state: shard === undefined ? 'member' : 'leaving', shards: [] });
-    if (shard === undefined) continue;
-    workers.get(id)?.shards.push({ shard, token: String(token) });
-    unowned.delete(shard);
-  }
-  return { group, shards, workers: [...workers.values()], unowned: [...unowned] };
+function asJson(group: string, assignment: Assignment) {
+  const workers = assignment.workers.map(({ id, holder, isLeaving, shards }) => ({
+    id,
+    holder,
+    state: isLeaving ? 'leaving' : 'member',
+    shards: shards.map(({ shard, lease }) => ({ shard, token: String(lease.token) })),
+  }));
+  return { group, ...assignment, workers };
 }
 
-function asText({ group, workers, unowned }: Assignment, colour: boolean): string {
+function asText({ group, workers, unowned }: ReturnType<typeof asJson>, colour: boolean): string {
   if (workers.length === 0) return `The group ${group} has no workers.`;
   const cells = (shards: readonly number[]): Cell[] => [String(shards.length), ranges(shards)];
   const rows = workers.map(({ holder, state, shards }) => [holder, state, ...cells(shards.map(({ shard }) => shard))]);

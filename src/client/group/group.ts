@@ -1,11 +1,11 @@
 /** A worker's life in a group, from the join to the leave. docs/group-protocol.md specifies the steps. */
 import { errorMessage } from '../../base/error-message.js';
+import { membersPrefix, shardsName } from '../../base/group.js';
 import { follow, onAbort } from '../abort.js';
 import { ClosedError } from '../errors.js';
 import { type Lease, markSelfReporting } from '../lease/lease.js';
 import { Health } from './health.js';
 import { checkAgreement, followWorkers, listLeases, pauseBeforeRetry, retry } from './listing.js';
-import { membersPrefix, shardsName } from './names.js';
 import type { GroupSettings } from './options.js';
 import { attend, callRoll } from './roll-call.js';
 import { Shards } from './shards.js';

@@ -1,8 +1,8 @@
 /** Makes a worker whose work keeps failing give way, but only to a worker that does better. */
+import { failingPrefix, membersPrefix, roleIn } from '../../base/group.js';
 import type { Lease } from '../lease/lease.js';
 import { pause } from '../pause.js';
 import { listLeases } from './listing.js';
-import { failingPrefix, membersPrefix, roleIn } from './names.js';
 import type { Shards } from './shards.js';
 import type { Worker } from './worker.js';
 

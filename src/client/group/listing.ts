@@ -1,10 +1,10 @@
 /** Reads a group's leases from the cluster, and follows its workers. */
+import { membersPrefix, roleIn } from '../../base/group.js';
 import { MAX_PAGE_SIZE } from '../../base/limits.js';
 import { follow } from '../abort.js';
 import { AbortedError, FencepostError, InvalidOptionsError, UnexpectedAnswerError } from '../errors.js';
 import { pause } from '../pause.js';
 import { leaseInfo, type LeaseInfo } from '../views.js';
-import { membersPrefix, roleIn } from './names.js';
 import type { Worker } from './worker.js';
 
 /** The pause before a retry, in milliseconds. Jitter shortens it by up to half. */

@@ -1,5 +1,6 @@
 /** The arguments of `Client.group` and their validation. */
 import { MAX_SLOTS } from '../../base/domain.js';
+import { groupNameProblem } from '../../base/group.js';
 import { DEFAULT_TTL_MS, MAX_TTL_MS } from '../../base/limits.js';
 import type { Lease } from '../lease/lease.js';
 import {
@@ -11,7 +12,6 @@ import {
   throwIfInvalid,
   unknownOptionProblems,
 } from '../options.js';
-import { groupNameProblem } from './names.js';
 
 /** The options of {@link Client.group}. */
 export interface GroupOptions {

@@ -2,11 +2,11 @@
  * Keeps a crash loop from filling a group with dead workers. Newcomers share a lease, and release it whenever a worker
  * asks for it. A dead newcomer cannot, so its next start waits. No rule depends on holder names.
  */
+import { membersPrefix, newcomersName } from '../../base/group.js';
 import { follow } from '../abort.js';
 import { NotGrantedError } from '../errors.js';
 import { pause } from '../pause.js';
 import { listLeases } from './listing.js';
-import { membersPrefix, newcomersName } from './names.js';
 import type { Worker } from './worker.js';
 
 const CALL_MS = 1_000;

@@ -1,9 +1,9 @@
 /** Takes and gives up shards until a worker has its target. */
+import { shardNumber, shardsName } from '../../base/group.js';
 import { follow, onAbort } from '../abort.js';
 import { InvalidOptionsError, NotGrantedError } from '../errors.js';
 import { type Lease, markSelfReporting } from '../lease/lease.js';
 import { pauseBeforeRetry } from './listing.js';
-import { shardNumber, shardsName } from './names.js';
 import { type Failures, runWork } from './work.js';
 import type { Worker } from './worker.js';
 

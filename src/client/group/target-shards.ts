@@ -2,8 +2,8 @@
  * Decides how many shards a worker holds. The oldest workers keep the remainder. So a join never raises another
  * worker's target and a leave never lowers one, and no shard moves between two workers that stay.
  */
+import { roleIn } from '../../base/group.js';
 import type { LeaseInfo } from '../views.js';
-import { roleIn } from './names.js';
 import { MAX_WAITING, type Shards } from './shards.js';
 import type { Worker } from './worker.js';
 
@@ -14,7 +14,7 @@ export function estimateSize(
   older: number,
   queued: number,
 ): number {
-  const owners = held.flatMap((lease) => roleIn(name, lease)?.member ?? []);
+  const owners = held.flatMap((lease) => roleIn(name, lease)?.worker ?? []);
   if (owners.length === 0) return Infinity;
   const counts = [...new Set(owners)].map((id) => owners.filter((each) => each === id).length);
   const size = Math.ceil((shards * counts.length) / owners.length);

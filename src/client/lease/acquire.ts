@@ -2,21 +2,12 @@
  * Acquires a lease. The client repeats the Acquire call with one request id until it is granted or the wait ends. A
  * grant is either returned to the caller or withdrawn, never both.
  */
-import type { AcquireCall, Call, EndReason, Header, LeaseView, NotGranted } from '../../base/api.js';
+import type { Call, EndReason, Header, LeaseView, NotGranted } from '../../base/api.js';
 import { nameOf } from '../../base/domain.js';
 import type { Domain, RequestId } from '../../base/ids.js';
-import { MAX_WAIT_MS } from '../../base/limits.js';
-import { type LeaseOptions, withOptions } from '../../base/lease-options.js';
 import { type Revision, ZERO_REVISION } from '../../base/revision.js';
 import { elapsedMs, type Moment, type Timeline } from '../clock.js';
-import {
-  AbortedError,
-  ClosedError,
-  ClusterError,
-  type FencepostError,
-  rewrapError,
-  UnexpectedAnswerError,
-} from '../errors.js';
+import { AbortedError, ClosedError, ClusterError, type FencepostError, UnexpectedAnswerError } from '../errors.js';
 import type { LazyAbort } from '../lazy-abort.js';
 import type { AcquireSettings } from '../options.js';
 import { pause } from '../pause.js';
@@ -25,6 +16,15 @@ import type { Transport } from '../rpc/retry.js';
 import type { Runtime } from '../runtime.js';
 import { leftMs } from './deadline.js';
 import type { FirstHeader } from './first-header.js';
+import {
+  acquireCall,
+  ignoredOption,
+  ignoredOptionError,
+  needsNewId,
+  PAUSE_MS,
+  type RequestIdentity,
+  unsentError,
+} from './request.js';
 
 /** A granted lease. The call that last confirmed it was sent at `sentAt`. */
 export interface Granted {
@@ -59,16 +59,6 @@ export interface Acquisition {
 type Attempt =
   Granted | NotGranted | { readonly type: 'again'; readonly error: FencepostError; readonly seen: Revision };
 
-/** The fields of an Acquire call that are fixed when its request id is created. */
-interface RequestIdentity {
-  readonly requestId: RequestId;
-  readonly seenRevision: Revision;
-  /** The remaining wait when the id was created, in milliseconds. */
-  readonly waitMs: number;
-}
-
-/** The pause before a retry or a new request id, in milliseconds. Jitter shortens it by up to half. */
-const PAUSE_MS = 200;
 /**
  * The timeout of the long poll that follows a `queued` response, in milliseconds. It is long so that a handoff usually
  * finds an open call. It is shorter than the 5 s for which a disconnected waiter keeps its queue position, so there is
@@ -93,11 +83,10 @@ export async function acquire(ports: AcquirePorts, acquisition: Acquisition): Pr
     const attempt = await acquireWithId(ports, acquisition, endsAtMs, {
       requestId: ports.runtime.newRequestId(),
       seenRevision: seen > seenRevision ? seen : seenRevision,
-      waitMs: Math.min(MAX_WAIT_MS, Math.ceil(Math.max(0, settings.waitMs - waitedMs()))),
+      waitMs: Math.ceil(Math.max(0, settings.waitMs - waitedMs())),
     });
-    // A node of an older release limits the wait of one request id. A campaign reports that, and retries by itself.
-    const waitsOn = settings.waitMs === Infinity && acquisition.retrying === undefined;
-    if (attempt.type === 'notGranted' && attempt.reason === 'wait_over' && waitsOn) continue;
+    // A campaign reports the end of a wait, and retries by itself.
+    if (attempt.type === 'notGranted' && needsNewId(settings, attempt) && acquisition.retrying === undefined) continue;
     if (attempt.type === 'notGranted') return withWaitOverReason(attempt, settings.waitMs, waitedMs());
     if (attempt.type !== 'again') return attempt;
     if (ports.timeline.monotonicMs() >= endsAtMs) throw attempt.error;
@@ -125,7 +114,7 @@ async function acquireWithId(
   endsAtMs: number,
   request: RequestIdentity,
 ): Promise<Attempt> {
-  const call = callOf(ports, settings, request);
+  const call = acquireCall(ports.holder, settings, request);
   /** Whether the cluster may have recorded this request id. */
   let known = false;
   /** Whether the last response was `queued`. */
@@ -211,16 +200,6 @@ async function acquireWithId(
   }
 }
 
-function callOf({ holder }: AcquirePorts, settings: Acquisition['settings'], request: RequestIdentity): AcquireCall {
-  const { domain, ttlMs, metadata, coolDownMs, slots } = settings;
-  const { requestId, seenRevision, waitMs } = request;
-  const call: AcquireCall = withOptions(
-    { type: 'acquire', domain, holder, ttlMs, metadata, coolDownMs, slots, requestId, seenRevision, waitMs },
-    settings,
-  );
-  return settings.waitMs === Infinity ? { ...call, waitForever: true } : call;
-}
-
 /** The result when the request is still queued at the client's own deadline. */
 function queuedTooLong({ position, current }: { position: number; current: LeaseView | undefined }): NotGranted {
   return { type: 'notGranted', reason: 'wait_over', current, queueLength: position, coolDownLeftMs: 0 };
@@ -231,18 +210,6 @@ function endedBeforeGrantError(domain: Domain, reason: EndReason): FencepostErro
   return new ClusterError('TIMED_OUT', `${domain}: the request ended (${reason}) before the client received a grant.`, {
     outcome: 'not-done',
   });
-}
-
-/** Returns the error for a grant that was withdrawn because of its {@link ignoredOption}. */
-export function ignoredOptionError(option: string, lease: LeaseView): FencepostError {
-  const text = `${nameOf(lease.domain)}: a node ignored the ${option}, so the grant was withdrawn. Upgrade all members first.`;
-  return new UnexpectedAnswerError(text, { outcome: 'not-done' });
-}
-
-/** Names the requested option that a grant lacks, if a node of an older release has dropped one. */
-export function ignoredOption(asked: LeaseOptions, lease: LeaseView): string | undefined {
-  if (asked.shared === true && lease.share === undefined) return 'shared mode';
-  return (asked.minHoldMs ?? 0) > 0 && (lease.minHoldMs ?? 0) === 0 ? 'minimum hold' : undefined;
 }
 
 function isRecentlyConfirmed({ ttlMs }: LeaseView, sentAt: Moment, now: Moment): boolean {
@@ -306,7 +273,7 @@ async function readHeader(
       throwIfAborted(abort);
       continue;
     }
-    throw rewrapError(outcome.error, outcome.error.message, { outcome: 'not-done', cause: outcome.error });
+    throw unsentError(outcome.error);
   }
 }
 

@@ -1,14 +1,14 @@
 /** The panel of a group: its workers and their shards. */
 import { count } from '../model/format.js';
-import { shardNumber } from '../model/group.js';
 import type { Session } from '../model/session.js';
 import { byId, type Child, h, render } from './dom.js';
 import { badge, domainLink, staleBadge, userText } from './parts.js';
 
 export function renderGroup({ group, cluster, route }: Session): void {
-  byId('group').hidden = group === undefined || group.workers.size === 0;
-  if (group === undefined) return;
-  const { name, shards, workers, unowned, problem } = group;
+  byId('group').hidden = (group?.assignment?.workers.length ?? 0) === 0;
+  if (group?.assignment === undefined) return;
+  const { name, problem } = group;
+  const { shards, workers, unowned } = group.assignment;
   const owned = `${count(shards - unowned.length)} of ${count(shards)} shards owned`;
   render('group-name', `Group ${name}`);
   render(
@@ -16,9 +16,15 @@ export function renderGroup({ group, cluster, route }: Session): void {
     badge({ text: owned, tone: unowned.length === 0 ? 'good' : 'warn' }),
     staleBadge(cluster.stale || problem !== undefined),
   );
-  const rows = [...workers].map(([id, worker]) => {
-    const links = worker.shards.map((lease) => domainLink(route, lease.domain, String(shardNumber(lease))));
-    return row(id, links, !worker.isMember && badge({ text: 'leaving', tone: 'plain' }), ' ', userText(worker.holder));
+  const rows = workers.map((worker) => {
+    const links = worker.shards.map(({ shard, lease }) => domainLink(route, lease.domain, String(shard)));
+    return row(
+      worker.id,
+      links,
+      worker.isLeaving && badge({ text: 'leaving', tone: 'plain' }),
+      ' ',
+      userText(worker.holder),
+    );
   });
   if (unowned.length > 0) rows.unshift(row('', unowned.map(String), badge({ text: 'unowned', tone: 'warn' })));
   render('group-rows', ...rows);

@@ -14,6 +14,9 @@ const CONTENT_TYPES = new Map([
   ['.svg', 'image/svg+xml'],
 ]);
 
+/** The modules that the page imports from outside its folder. The import rules have the same list. */
+const BASE_MODULES = ['../base/group.js', '../base/domain.js'];
+
 /** Starts recording the node's activity and returns the pages by path. Adds the function that stops it to `timers`. */
 export function startDashboard(
   { registry, changes }: Pick<Monitor, 'registry' | 'changes'>,
@@ -47,11 +50,11 @@ function builtFiles(): Map<string, ApiPage> {
   // The path holds for the built file and for its source, which tests import.
   const folder = fileURLToPath(new URL('../../../dist/dashboard', import.meta.url));
   const pages = new Map<string, ApiPage>();
-  for (const name of readdirSync(folder, { recursive: true, encoding: 'utf8' })) {
+  for (const name of [...readdirSync(folder, { recursive: true, encoding: 'utf8' }), ...BASE_MODULES]) {
     const contentType = CONTENT_TYPES.get(extname(name));
     if (contentType === undefined) continue;
     const bytes = readFileSync(join(folder, name));
-    const path = name === 'index.html' ? '/' : `/dashboard/${name.replaceAll(sep, '/')}`;
+    const path = name === 'index.html' ? '/' : join('/dashboard', name).replaceAll(sep, '/');
     pages.set(path, { contentType, restricted: false, body: () => bytes });
   }
   return pages;
