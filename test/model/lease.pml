@@ -1,6 +1,6 @@
 /*
  * A Spin model of grant, renewal, checkpoint, expiry, leader change, crash, pause, a second bootstrap and a rollback. It has three
- * members, two clients and one domain. docs/testing/model.md says what is left out and why that is sound.
+ * members, two clients and one domain. test/model/README.md says what is left out and why that is sound.
  *
  * The model is one process, and each of its alternatives is one step of one participant. No step is forced: a paused
  * member takes no step, and a lost message is a step that is never taken. Timers count down, so time is unbounded.

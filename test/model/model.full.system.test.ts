@@ -1,6 +1,6 @@
 /**
  * Checks that the complete model holds, that each mutant violates the property that its rule protects, and that the
- * relevant events are reachable. FENCEPOST_MODEL=full selects the larger bounds (docs/testing/model.md).
+ * relevant events are reachable. FENCEPOST_MODEL=full selects the larger bounds (test/model/README.md).
  */
 import { describe, expect, it, type TestContext } from 'vitest';
 import { type Defines, missingTool, search } from './spin.js';

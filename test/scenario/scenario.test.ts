@@ -1,5 +1,5 @@
 /**
- * Runs the golden scenarios (docs/testing/scenarios.md). The `expect` lines must hold on their own. The recorded trace
+ * Runs the golden scenarios (test/scenario/README.md). The `expect` lines must hold on their own. The recorded trace
  * shows in a diff how a change affects the protocol.
  * `UPDATE_GOLDEN=1` records the traces again. `SCENARIO_EXPECT_ONLY=1` skips their comparison.
  */

@@ -34,7 +34,7 @@ export interface Observer {
   ended(process: Process): void;
 }
 
-/** A broken rule. docs/testing/simulator.md and docs/testing/scenarios.md list the values of `code`. */
+/** A broken rule. test/sim/README.md and test/scenario/README.md list the values of `code`. */
 export interface Violation {
   readonly code: string;
   readonly text: string;

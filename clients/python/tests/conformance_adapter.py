@@ -1,4 +1,4 @@
-"""The adapter of docs/testing/client-conformance.md. It uses the synchronous API, or asyncio with that argument."""
+"""The adapter of test/process/conformance/README.md. It uses the synchronous API, or asyncio with that argument."""
 
 import asyncio
 import contextlib

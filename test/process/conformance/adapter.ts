@@ -1,4 +1,4 @@
-/** Drives an adapter program. `docs/testing/client-conformance.md` specifies the protocol. */
+/** Drives an adapter program. `test/process/conformance/README.md` specifies the protocol. */
 import { expect } from 'vitest';
 import { until } from '../../support/until.js';
 import { Child } from '../harness/child.js';

@@ -1,4 +1,4 @@
-/** The features of a complete client. `docs/testing/client-conformance.md` describes their commands. */
+/** The features of a complete client. `test/process/conformance/README.md` describes their commands. */
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';

@@ -1,4 +1,4 @@
-/** The scenarios that every client must pass. `docs/testing/client-conformance.md` describes them. */
+/** The scenarios that every client must pass. `test/process/conformance/README.md` describes them. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';
 import { until } from '../../support/until.js';

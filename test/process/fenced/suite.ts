@@ -1,4 +1,4 @@
-/** Runs the libraries of one language through the suite. `docs/testing/guard-conformance.md` specifies the adapter. */
+/** Runs the libraries of one language through the suite. `test/process/fenced/README.md` specifies the adapter. */
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { IOREDIS, REDIS, RedisServer } from '../../servers/redis.js';
 import { FULL_TAG } from '../../support/gate.js';

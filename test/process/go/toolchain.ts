@@ -83,12 +83,12 @@ async function built(build: (folder: string) => Promise<unknown>): Promise<Tempo
 // Every build uses the race detector, so that an empty cache compiles the standard library only once.
 const BUILD = ['go', 'build', '-race', '-o'];
 
-/** Builds the adapter of docs/testing/client-conformance.md. `path` is the executable. */
+/** Builds the adapter of test/process/conformance/README.md. `path` is the executable. */
 export async function buildAdapter(): Promise<Temporary> {
   return built((folder) => run([...BUILD, join(folder, 'program'), './internal/conformance']));
 }
 
-/** Builds the adapter of docs/testing/guard-conformance.md. `path` is the executable. */
+/** Builds the adapter of test/process/fenced/README.md. `path` is the executable. */
 export async function buildGuardAdapter(): Promise<Temporary> {
   return built((folder) => run([...BUILD, join(folder, 'program'), './adapter'], DRIVER_TESTS));
 }

@@ -76,12 +76,12 @@ export async function javaArtefacts(): Promise<{ jar: string; pom: string }> {
   return { jar: join(target, jar), pom: join(target, 'published-pom.xml') };
 }
 
-/** Returns the command of the adapter of docs/testing/client-conformance.md. */
+/** Returns the command of the adapter of test/process/conformance/README.md. */
 export async function javaAdapter(): Promise<string[]> {
   return [...(await javaCommand()), 'dev.fencepost.conformance.Adapter'];
 }
 
-/** Returns the command of the adapter of docs/testing/guard-conformance.md. */
+/** Returns the command of the adapter of test/process/fenced/README.md. */
 export async function javaGuardAdapter(): Promise<string[]> {
   return [...(await javaCommand()), 'dev.fencepost.fenced.GuardAdapter'];
 }

@@ -1,5 +1,5 @@
 /**
- * The commands of a Raft scenario; docs/testing/scenarios.md describes the language. After each command, the world
+ * The commands of a Raft scenario; test/scenario/README.md describes the language. After each command, the world
  * runs every event that the scenario does not hold back.
  */
 import type { Message } from '../../../src/raft/types.js';

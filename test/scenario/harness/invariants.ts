@@ -1,4 +1,4 @@
-/** The Raft invariants, shared by the scenarios and the simulator. docs/testing/scenarios.md explains their codes. */
+/** The Raft invariants, shared by the scenarios and the simulator. test/scenario/README.md explains their codes. */
 import { isDeepStrictEqual } from 'node:util';
 import type {
   Configuration,

@@ -1,4 +1,4 @@
-// Command conformance is the Go client's adapter for the suite in docs/testing/client-conformance.md.
+// Command conformance is the Go client's adapter for the suite in test/process/conformance/README.md.
 package main
 
 import (

@@ -1,4 +1,4 @@
-// Command adapter runs the Go guards for the suite in docs/testing/guard-conformance.md.
+// Command adapter runs the Go guards for the suite in test/process/fenced/README.md.
 package main
 
 import (

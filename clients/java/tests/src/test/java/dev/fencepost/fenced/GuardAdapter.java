@@ -42,7 +42,7 @@ import redis.clients.jedis.HostAndPort;
 import redis.clients.jedis.JedisCluster;
 import redis.clients.jedis.JedisPool;
 
-/** The adapter of docs/testing/guard-conformance.md. */
+/** The adapter of test/process/fenced/README.md. */
 final class GuardAdapter {
   private record Acquire(String domain, long ttlMs, boolean shared) {}
 
