@@ -26,7 +26,7 @@ _IDLE_WAIT = 3600.0
 
 @dataclass(frozen=True)
 class LeaseEvent:
-    """The end of a wait, the end of a lease, or a rejection at a fence. docs/guides/telemetry.md describes the types."""
+    """The end of a wait, the end of a lease, or a rejection at a fence. docs/guides/telemetry.md has the types."""
 
     type: EventType
     domain: str

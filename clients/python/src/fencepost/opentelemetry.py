@@ -1,4 +1,4 @@
-"""Turns the events of a client into the spans and metrics of docs/guides/telemetry.md. It needs the extra `opentelemetry`."""
+"""Turns events into the spans and metrics of docs/guides/telemetry.md. It needs the extra `opentelemetry`."""
 
 import contextlib
 import threading
