@@ -58,6 +58,8 @@ export function observeConfig(root: string): Promise<string[]> {
         }
       }
     }
+    const aliases = 'config check --json node.yaml --grant-freeze-ms 1000 --metrics-address none';
+    await transcript.step('config check with aliases', words(aliases));
     await transcript.step('config check with a usage error', words('config check --json'));
     return transcript.facts;
   });
