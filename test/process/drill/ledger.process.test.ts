@@ -11,7 +11,7 @@ import { scratchDatabase } from './database.js';
 const PAGE = readFileSync('docs/start/typescript.md', 'utf8');
 const TABLE = /psql -c '(create .*)'/.exec(PAGE)?.[1] ?? '';
 const TYPESCRIPT = blocksIn(PAGE, 'js').join('').replace('turn < 10', '');
-const CHECK = /--check '(.*)'/.exec(PAGE)?.[1] ?? '';
+const CHECK = /--check '(.*)'/.exec(PAGE)?.[1]?.replace(' -d drill', '') ?? '';
 const NODE = [process.execPath, '--input-type=module', '--eval'];
 
 /** A check of the lease takes the place of the guard. Only a forced release shows that it protects nothing. */
