@@ -28,7 +28,8 @@ const USE = `async function use(assert, one, other) {
       assert.ok(Object.create(exported[name].prototype) instanceof other[path][name], path + ' ' + name);
   }
   const server = await one['fencepost/testing'].startTestServer();
-  const client = one.fencepost.connect({ endpoints: server.endpoints });
+  // The logger takes the warning about the superseded lease, so that any other warning fails a test.
+  const client = one.fencepost.connect({ endpoints: server.endpoints, logger: { debug() {}, warn() {} } });
   try {
     const old = await client.acquire('orders');
     const error = await client.acquire('orders').catch((error) => error);

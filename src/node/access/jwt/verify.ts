@@ -3,6 +3,7 @@
  * file leads to, and `jku`, `jwk`, `x5u` and `x5c` are ignored. No problem quotes a library's error, which could quote
  * the token.
  */
+import type * as Jose from 'jose';
 import type { JWK, JWTVerifyResult } from 'jose';
 import { isJwtSubject, type Issuer } from '../../../server/access/policy.js';
 import type { PublicKey } from './key-set.js';
@@ -35,10 +36,15 @@ export interface Claims {
 
 const MALFORMED: Invalid = { problem: 'is not a well-formed JSON Web Token' };
 
+/**
+ * Most nodes have no issuer, and so never load the library. The name is a parameter to hide it from bundlers, which would
+ * split a program that imports `fencepost/testing` into several files. The test server has no issuer.
+ */
+const loadJose = (name = 'jose'): Promise<typeof Jose> => import(name) as Promise<typeof Jose>;
+
 /** Returns the unverified issuer and key id of a token whose header is acceptable. */
 export async function inspect(token: string): Promise<{ iss: unknown; kid: unknown } | Invalid> {
-  // Most nodes have no issuer, and so never load the library.
-  const { decodeJwt, decodeProtectedHeader } = await import('jose');
+  const { decodeJwt, decodeProtectedHeader } = await loadJose();
   try {
     const { alg = '', typ = 'JWT', kid } = decodeProtectedHeader(token);
     if (!ALGORITHMS.includes(alg)) return { problem: `has an algorithm other than ${ALGORITHMS.join(', ')}` };
@@ -55,7 +61,7 @@ export async function verify(
   { issuer, audience }: Issuer,
   keys: readonly PublicKey[],
 ): Promise<Claims | Invalid | undefined> {
-  const { createLocalJWKSet, errors, jwtVerify } = await import('jose');
+  const { createLocalJWKSet, errors, jwtVerify } = await loadJose();
   const rules = { issuer, audience, algorithms: ALGORITHMS, requiredClaims: ['exp'], clockTolerance: SKEW_SECONDS };
   for (const key of keys) {
     try {
