@@ -64,7 +64,7 @@ test('with only Node, the benchmark measures the TypeScript client and names all
 test('the benchmark measures each change of a group, and its idle load', async () => {
   const output = await bench('group', {});
 
-  expect(countRows(output, 'fencepost'), output).toBe(7);
+  expect(countRows(output, 'fencepost'), output).toBe(8);
 });
 
 test('the benchmark measures an outage for each fault', async () => {
