@@ -15,7 +15,8 @@ if (domain === undefined || !/^\d+$/.test(steps) || rest.length > 0) {
   process.exit(2);
 }
 
-const client = connect({ endpoints: ENDPOINTS });
+// This worker reports a loss itself, so it drops the client's warning.
+const client = connect({ endpoints: ENDPOINTS, logger: { debug: () => undefined, warn: () => undefined } });
 const pool = new pg.Pool();
 const guard = postgresFence(pool);
 
