@@ -17,6 +17,9 @@ const CONTENT_TYPES = new Map([
 /** The modules that the page imports from outside its folder. The import rules have the same list. */
 const BASE_MODULES = ['../base/group.js', '../base/domain.js'];
 
+/** Moves those modules and their imports below `/dashboard/`, because a proxy may forward no other folder. */
+const relocate = (text: string): string => text.replaceAll('../base/', './base/');
+
 /** Starts recording the node's activity and returns the pages by path. Adds the function that stops it to `timers`. */
 export function startDashboard(
   { registry, changes }: Pick<Monitor, 'registry' | 'changes'>,
@@ -53,8 +56,8 @@ function builtFiles(): Map<string, ApiPage> {
   for (const name of [...readdirSync(folder, { recursive: true, encoding: 'utf8' }), ...BASE_MODULES]) {
     const contentType = CONTENT_TYPES.get(extname(name));
     if (contentType === undefined) continue;
-    const bytes = readFileSync(join(folder, name));
-    const path = name === 'index.html' ? '/' : join('/dashboard', name).replaceAll(sep, '/');
+    const bytes = Buffer.from(relocate(readFileSync(join(folder, name), 'utf8')));
+    const path = name === 'index.html' ? '/' : join('/dashboard', relocate(name)).replaceAll(sep, '/');
     pages.set(path, { contentType, restricted: false, body: () => bytes });
   }
   return pages;

@@ -15,6 +15,7 @@ const env = { PATH: `${process.env['PATH'] ?? ''}:/usr/sbin` };
 /** Chromium sends no Sec-Fetch-Site over plain HTTP, except to loopback. `/plain/` stands for another address. */
 const LOCATIONS = {
   default: '',
+  listed: 'if ($uri !~ "^/listed/(dashboard/|fencepost[.]v1[.]|$)") { return 403; }',
   host: 'proxy_set_header Host $host;',
   plain: 'proxy_set_header Sec-Fetch-Site "";',
   advised: 'proxy_set_header Sec-Fetch-Site ""; proxy_set_header Host $http_host;',
@@ -48,7 +49,7 @@ it('works behind nginx, or names the setting to change', { tags: ['full'] }, asy
   const url = `http://locks.localhost:${port}`;
   await using tab = await openTab(`${url}/plain/`);
   await tab.untilText('#banner', /proxy_set_header Host \$http_host/);
-  for (const path of ['default', 'host', 'advised']) {
+  for (const path of ['default', 'listed', 'host', 'advised']) {
     await tab.page.goto(`${url}/${path}/`);
     await tab.untilText('#lease-rows, .event', /^orders\/eu ann .*\norders\/eu .* granted/);
   }
