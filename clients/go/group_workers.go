@@ -95,6 +95,15 @@ func (w *worker) followWorkers(ctx context.Context, token int64, resize func(int
 	return err
 }
 
+// queued returns the length of a queue, or 0 if the call fails.
+func (w *worker) queued(ctx context.Context, domain string) int {
+	info, err := w.client.Get(ctx, domain)
+	if err != nil {
+		return 0
+	}
+	return info.QueueLength
+}
+
 // watchWorkers calls update with the workers' sorted tokens, at first and after each change. It returns when
 // the watch fails. Even a denial is not final, because the watch may have outlived a rotated bearer token.
 func (w *worker) watchWorkers(ctx context.Context, listed []*LeaseInfo, revision int64, update func([]int64)) {

@@ -53,9 +53,14 @@ export function shardsName(group: string): string {
   return `${group}/shards`;
 }
 
-/** Returns the domain that a group's newcomers share. */
-export function newcomersName(group: string): string {
-  return `${group}/newcomers`;
+/** Returns the prefix of the leases whose grant calls a group's roll. */
+export function callingPrefix(group: string): string {
+  return `${group}/calling/`;
+}
+
+/** Returns the prefix of the presence marks of a group's newcomers. */
+export function presentPrefix(group: string): string {
+  return `${group}/present/`;
 }
 
 /** Returns the prefix of the leases that mark a group's failing workers. */

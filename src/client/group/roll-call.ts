@@ -1,32 +1,35 @@
 /**
- * Keeps a crash loop from filling a group with dead workers. Newcomers share a lease, and release it whenever a worker
- * asks for it. A dead newcomer cannot, so its next start waits. No rule depends on holder names.
+ * Keeps a crash loop from filling a group with dead workers. A newcomer holds a presence mark, and replaces it whenever a
+ * worker calls the roll. A dead newcomer cannot, so its next start waits. No rule depends on holder names.
  */
-import { membersPrefix, newcomersName } from '../../base/group.js';
+import { callingPrefix, membersPrefix, presentPrefix } from '../../base/group.js';
 import { follow } from '../abort.js';
-import { NotGrantedError } from '../errors.js';
+import type { Lease } from '../lease/lease.js';
 import { pause } from '../pause.js';
 import { listLeases } from './listing.js';
 import type { Worker } from './worker.js';
 
-const CALL_MS = 1_000;
-/** The shortest time between two responses. A dead waiter stays in the queue for a while, and would cause a spin. */
+const MIN_POLL_MS = 50;
+const MAX_POLL_MS = 1_000;
+/** The shortest time between two responses, so that one response serves many workers that start together. */
 const RESPONSE_GAP_MS = 100;
 
 /** Waits until all newcomers have proved to be alive, for at most one period. `workers` counts the group's workers. */
 export async function callRoll(worker: Worker, workers: number, signal: AbortSignal): Promise<void> {
-  const { client, name, terms, periodMs } = worker;
+  const { client, name, id, terms, periodMs, runtime } = worker;
   // A deploy must not drain the group while its replacements wait.
   const tooFew = Math.max(1, workers - 2);
+  if (workers <= tooFew) return;
   try {
-    for (let waitedMs = 0, left = workers; left > tooFew && waitedMs < periodMs; waitedMs += CALL_MS) {
-      try {
-        await (await client.acquire(newcomersName(name), { ...terms, waitMs: CALL_MS, signal })).release();
-        return;
-      } catch (error) {
-        if (!(error instanceof NotGrantedError)) throw error;
-      }
-      left = (await listLeases(worker, membersPrefix(name), signal)).leases.length;
+    const call = await client.acquire(callingPrefix(name) + id, { ...terms, waitMs: 0, signal });
+    await call.release();
+    for (let waitedMs = 0; waitedMs < periodMs;) {
+      const marks = await listLeases(worker, presentPrefix(name), signal);
+      if (!marks.leases.some(({ token, metadata }) => token < call.token && 'member' in metadata)) return;
+      if ((await listLeases(worker, membersPrefix(name), signal)).leases.length <= tooFew) return;
+      const pollMs = Math.min(waitedMs + MIN_POLL_MS, MAX_POLL_MS, periodMs - waitedMs);
+      await pause(runtime.timers, pollMs, signal);
+      waitedMs += pollMs;
     }
   } catch {
     // The roll call must never keep a worker out. The join reports an error that lasts.
@@ -42,23 +45,24 @@ export async function attend(worker: Worker, quit: AbortSignal): Promise<void> {
     done.abort();
   };
   const cleanups = [follow(quit, done), runtime.timers.set(periodMs, end)];
+  let mark: Lease | undefined;
   try {
     while (!signal.aborted) {
-      const lease = await client.acquire(newcomersName(name), { ...terms, shared: true, waitMs: periodMs, signal });
-      await untilCalled(worker, signal).finally(() => lease.release());
+      // The marks overlap, so a crash at any moment leaves one behind.
+      const previous = mark;
+      mark = await client.acquire(presentPrefix(name) + runtime.newRequestId(), { ...terms, waitMs: 0, signal });
+      await previous?.release();
+      await untilCalled(worker, mark, signal);
     }
   } catch {
-    // The group also works without this lease, which an old cluster or a quota may deny.
+    // The group also works without a mark, which a quota may deny.
   }
   for (const cleanUp of cleanups) cleanUp();
+  await mark?.release();
 }
 
-async function untilCalled({ client, name, runtime }: Worker, signal: AbortSignal): Promise<void> {
+async function untilCalled({ client, name, runtime }: Worker, mark: Lease, signal: AbortSignal): Promise<void> {
   await pause(runtime.timers, RESPONSE_GAP_MS, signal);
-  let isFirst = true;
-  for await (const { changes } of client.observe(newcomersName(name), { signal })) {
-    if (changes.some((change) => change.type === 'queueChanged' && change.domain === newcomersName(name))) return;
-    if (isFirst && (await client.get(newcomersName(name))).queueLength > 0) return;
-    isFirst = false;
-  }
+  for await (const { changes } of client.observe(callingPrefix(name), { from: mark.token + 1n, signal }))
+    if (changes.some(({ type }) => type === 'granted')) return;
 }

@@ -19,6 +19,8 @@ describe.each(Object.entries(histories))('%s', (_, history) => {
   it('seed 1', () => history(1));
 });
 
+it('a crash in the middle of a response leaves no second dead member', () => histories.crashLoops(108));
+
 it('a dead newcomer does not keep replacements out of a group that a deploy drains', async () => {
   const fleet = await Fleet.of(3, { shards: 6, ttlMs: 30_000 });
   fleet.worker(2).crash();

@@ -37,8 +37,6 @@ const served = (workers: readonly TestWorker[]) => workers.reduce((sum, { runnin
 export async function crashLoops(seed: number, other = createClient): Promise<void> {
   const { int, size, shards, workers, join, run, expectSettled } = await start(seed, other);
   const loops = Array.from({ length: int(1, 2) }, () => ({ worker: join(), steps: int(2, 9) }));
-  // Two loops can each pass a roll call just before the other dies.
-  const bad = 2 * loops.length - 1;
   const counts: number[] = [];
   for (let step = 0; step < (4 * TTL_MS) / STEP_MS; step++) {
     await run(STEP_MS);
@@ -48,7 +46,7 @@ export async function crashLoops(seed: number, other = createClient): Promise<vo
       Object.assign(loop, { worker: join(), steps: int(2, 9) });
     }
   }
-  expect(Math.min(...counts)).toBeGreaterThanOrEqual((shards * size) / (size + bad));
+  expect(Math.min(...counts)).toBeGreaterThanOrEqual((shards * size) / (size + loops.length));
   await expectSettled([...workers, ...loops.map(({ worker }) => worker)]);
 }
 

@@ -3,12 +3,14 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';
 import type { AcquireOptions, LeaseInfo } from '../../../src/client/index.js';
-import { until } from '../../support/until.js';
+import { type Polling, until } from '../../support/until.js';
 import type { Pending } from './adapter.js';
 import type { Stage } from './stage.js';
 
 const HOUR_MS = 3_600_000;
 const SHARDS = 8;
+/** A worker that misses the end of its roll call still joins after the period of 30 s, so a wait must fail before. */
+const WITHIN_PERIOD = { limitMs: 25_000 };
 
 function groupOn({ adapter, observer }: Stage) {
   const name = `conformance/${randomUUID()}`;
@@ -28,8 +30,8 @@ function groupOn({ adapter, observer }: Stage) {
     own,
     member: (id: string) => hold(`members/${id}`, id),
     join: (fields = {}) => (worker = adapter.send('group', { name, shards: SHARDS, ttlMs: HOUR_MS, ...fields })),
-    untilOwn: (part: string, count: number) =>
-      until(`${count} leases under ${part}`, async () => (await own(part)).length === count),
+    untilOwn: (part: string, count: number, polling?: Polling) =>
+      until(`${count} leases under ${part}`, async () => (await own(part)).length === count, polling),
     untilQueued: (part: string, count: number) =>
       until(`${count} waiters`, async () => (await observer.get(`${name}/${part}`)).queueLength === count),
     async [Symbol.asyncDispose]() {
@@ -40,36 +42,41 @@ function groupOn({ adapter, observer }: Stage) {
   };
 }
 
+/** Starts the worker beside a newcomer that does not respond, and checks that it waits. Returns that newcomer's mark. */
+async function joinBesideSilence({ observer }: Stage, group: ReturnType<typeof groupOn>) {
+  const mark = await group.hold('present/old', 'b');
+  group.join();
+  for await (const { changes } of observer.observe(`${group.name}/calling/`, { from: mark.token }))
+    if (changes.some(({ type }) => type === 'ended')) break;
+  await sleep(300);
+  expect(await group.own('members/')).toEqual([]);
+  return mark;
+}
+
 async function rollCall(stage: Stage): Promise<void> {
   await using group = groupOn(stage);
   await Promise.all(['a', 'b'].map(group.member));
-  const dead = await group.hold('newcomers', 'b', { shared: true });
-  group.join();
-  await group.untilQueued('newcomers', 1);
-  expect(await group.own('members/')).toEqual([]);
-  await dead.release();
-  await group.untilOwn('shards', 2);
-  await group.untilOwn('newcomers#', 1);
-  await (await group.hold('newcomers', 'c', { waitMs: HOUR_MS })).release();
-  // A release at the end of the period would be final.
-  await group.untilOwn('newcomers#', 1);
+  await stage.observer.acquire(`${group.name}/present/unrelated`, { ttlMs: HOUR_MS });
+  const old = await joinBesideSilence(stage, group);
+  await group.hold('present/new', 'b');
+  await old.release();
+  await group.untilOwn('shards', 2, WITHIN_PERIOD);
+  await group.untilOwn('present/', 1);
+  const call = await group.hold('calling/c', 'c');
+  const response: string[] = [];
+  for await (const { changes } of stage.observer.observe(`${group.name}/present/`, { from: call.token })) {
+    response.push(...changes.map(({ type }) => type));
+    if (response.includes('ended')) break;
+  }
+  expect(response, 'a newcomer must never be without a mark').toEqual(['granted', 'ended']);
 }
 
 async function drainedGroup(stage: Stage): Promise<void> {
   await using group = groupOn(stage);
   const members = await Promise.all(['a', 'b', 'c', 'd'].map(group.member));
-  await group.hold('newcomers', 'd', { shared: true });
-  const watch = stage.observer.observe(group.name);
-  await watch.next();
-  group.join();
-  let calls = 0;
-  for await (const { changes } of watch) {
-    if (changes.some((change) => change.type === 'granted' && change.lease.domain.includes('/members/'))) break;
-    calls += changes.filter((change) => change.type === 'queueChanged' && change.queueLength > 0).length;
-    if (calls >= 2) for (const member of members.slice(0, 2)) await member.release();
-  }
-  expect(calls).toBeGreaterThanOrEqual(2);
-  expect(calls, 'the worker must not make all 30 calls of a period').toBeLessThan(20);
+  await joinBesideSilence(stage, group);
+  for (const member of members.slice(2)) await member.release();
+  await group.untilOwn('members/', 1, WITHIN_PERIOD);
 }
 
 async function givingWay(stage: Stage): Promise<void> {

@@ -1,58 +1,66 @@
 """Keeps a crash loop from filling a group with dead workers. It runs on the engine.
 
-Newcomers share a lease, and release it whenever a worker asks for it. A dead newcomer cannot, so its next start waits.
+A newcomer holds a presence mark, and replaces it whenever a worker calls the roll. A dead newcomer cannot, so its next
+start waits.
 """
 
 import asyncio
 import contextlib
-import math
+import uuid
 
-from .._errors import FencepostError, NotGrantedError
+from .._errors import FencepostError
+from .._holding import Holding
 from .._observe import Position, Watch
 from .._options import lease_request
-from .._views import Observation, QueueChanged
-from ..v1 import lease_pb2 as pb
-from .listing import list_group
+from .._views import Granted, Observation
+from .listing import list_group, list_leases
 from .worker import Worker
 
 # All times are in seconds.
-_CALL = 1.0
-# The shortest time between two responses. A dead waiter stays in the queue for a while, and would cause a spin.
+_MIN_POLL = 0.05
+_MAX_POLL = 1.0
+# The shortest time between two responses, so that one response serves many workers that start together.
 _RESPONSE_GAP = 0.1
 
 
 async def call_roll(worker: Worker, workers: int) -> None:
     """Waits until all newcomers have proved to be alive, for at most one period."""
-    request = lease_request(worker.newcomers_name, {**worker.terms, "wait": _CALL})
     # A deploy must not drain the group while its replacements wait.
     too_few = max(1, workers - 2)
+    if workers <= too_few:
+        return
     # The roll call must never keep a worker out. The join reports an error that lasts.
     with contextlib.suppress(FencepostError):
-        for _ in range(math.ceil(worker.period / _CALL)):
-            if workers <= too_few:
+        call = await worker.engine.hold(lease_request(worker.calling_prefix + worker.id, worker.terms))
+        worker.discard(call)
+        waited = 0.0
+        while waited < worker.period:
+            marks, _ = await list_leases(worker, worker.present_prefix)
+            if not any(mark.token < call.info.token and "member" in mark.metadata for mark in marks):
                 return
-            with contextlib.suppress(NotGrantedError):
-                worker.discard(await worker.engine.hold(request))
+            if len((await list_group(worker, worker.members_prefix))[0]) <= too_few:
                 return
-            workers = len((await list_group(worker, worker.members_prefix))[0])
+            poll = min(waited + _MIN_POLL, _MAX_POLL, worker.period - waited)
+            await asyncio.sleep(poll)
+            waited += poll
 
 
 async def attend(worker: Worker) -> None:
     """Responds to roll calls until the task is cancelled."""
-    engine, name = worker.engine, worker.newcomers_name
-    request = lease_request(name, {**worker.terms, "shared": True, "wait": worker.period})
-
-    def is_quiet(seen: Observation) -> bool:
-        return not any(isinstance(change, QueueChanged) and change.domain == name for change in seen.changes)
-
-    # The group also works without this lease, which an old cluster or a quota may deny.
+    mark: Holding | None = None
+    # The group also works without a mark, which a quota may deny.
     with contextlib.suppress(FencepostError):
-        while True:
-            holding = await engine.hold(request)
-            try:
+        try:
+            while True:
+                # The marks overlap, so a crash at any moment leaves one behind.
+                previous = mark
+                mark = await worker.engine.hold(lease_request(f"{worker.present_prefix}{uuid.uuid4()}", worker.terms))
+                worker.discard(previous)
                 await asyncio.sleep(_RESPONSE_GAP)
-                reply = await engine.transport.call(pb.GetRequest(domain=name), pb.GetResponse, engine.call_timeout)
-                if reply.response.domain.queue_length == 0:
-                    await Watch(engine, name, Position.after(reply.response.header), is_quiet).run()
-            finally:
-                worker.discard(holding)
+                await Watch(worker.engine, worker.calling_prefix, Position(mark.info.token + 1), _has_no_call).run()
+        finally:
+            worker.discard(mark)
+
+
+def _has_no_call(seen: Observation) -> bool:
+    return not any(isinstance(change, Granted) for change in seen.changes)

@@ -60,7 +60,8 @@ class Worker(abc.ABC):
         self.members_prefix = f"{name}/members/"
         self.member_request = campaign_request(self.members_prefix + worker_id, terms)
         self.shard_request = campaign_request(f"{name}/shards", {**terms, "slots": shards})
-        self.newcomers_name = f"{name}/newcomers"
+        self.calling_prefix = f"{name}/calling/"
+        self.present_prefix = f"{name}/present/"
         self.period = min(seconds("ttl", terms["ttl"], 0, math.inf), _MAX_PERIOD)
         """The unit of time for roll calls and rests."""
         self._last_warning = ""

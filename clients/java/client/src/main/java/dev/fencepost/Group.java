@@ -124,7 +124,7 @@ final class Group implements Acquire.Listener {
     requireAgreement(workers.stream());
     var rollCall = new RollCall(this);
     rollCall.call(workers.size());
-    // The group also works without this task, whose lease an old cluster or a quota may deny.
+    // The group also works without this task, whose lease a quota may deny.
     var attending = inCallerContext(rollCall::attend);
     CompletableFuture.delayedExecutor(periodMs, MILLISECONDS, Task.POOL).execute(attending::interrupt);
     var health = new Health(this);

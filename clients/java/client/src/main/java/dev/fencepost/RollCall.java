@@ -1,62 +1,75 @@
 package dev.fencepost;
 
-import java.time.Duration;
+import java.util.UUID;
 
 /**
- * Keeps a crash loop from filling a group with dead workers. Newcomers share a lease, and release it whenever a worker
- * asks for it. A dead newcomer cannot, so its next start waits.
+ * Keeps a crash loop from filling a group with dead workers. A newcomer holds a presence mark, and replaces it whenever
+ * a worker calls the roll. A dead newcomer cannot, so its next start waits.
  */
 final class RollCall {
-  private static final long CALL_MS = 1_000;
-  /** Separates two responses. A dead waiter stays in the queue for a while, and would cause a spin. */
+  private static final long MIN_POLL_MS = 50;
+  private static final long MAX_POLL_MS = 1_000;
+  /** Separates two responses, so that one response serves many workers that start together. */
   private static final long RESPONSE_GAP_MS = 100;
 
   private final Group group;
-  private final String domain;
+  private final String callingPrefix;
+  private final String presentPrefix;
 
   RollCall(Group group) {
     this.group = group;
-    domain = group.name + "/newcomers";
+    callingPrefix = group.name + "/calling/";
+    presentPrefix = group.name + "/present/";
   }
 
   /** Waits until all newcomers have proved to be alive, for at most one period. */
   void call(int workers) throws InterruptedException {
     // A deploy must not drain the group while its replacements wait.
     int tooFew = Math.max(1, workers - 2);
-    int left = workers;
-    for (long waitedMs = 0; left > tooFew && waitedMs < group.periodMs; waitedMs += CALL_MS) {
-      try {
-        group.client.acquire(domain, group.leaseOptions.withWait(Duration.ofMillis(CALL_MS))).close();
-        return;
-      } catch (NotGrantedException silence) {
-        left = group.listWorkers().size();
-      } catch (FencepostException error) {
-        // The roll call must never keep a worker out. The join reports an error that lasts.
-        return;
+    if (workers <= tooFew) return;
+    try {
+      var call = group.client.acquire(callingPrefix + group.id, group.leaseOptions);
+      call.close();
+      long waitedMs = 0;
+      while (waitedMs < group.periodMs && hasMarkBefore(call.token()) && group.listWorkers().size() > tooFew) {
+        long pollMs = Math.min(Math.min(waitedMs + MIN_POLL_MS, MAX_POLL_MS), group.periodMs - waitedMs);
+        Thread.sleep(pollMs);
+        waitedMs += pollMs;
       }
+    } catch (FencepostException ignored) {
+      // The roll call must never keep a worker out. The join reports an error that lasts.
     }
   }
 
   /** Responds to roll calls until an interrupt or an error. */
   Void attend() throws InterruptedException {
-    while (true) {
-      var lease = group.client.acquire(domain, group.leaseOptions.withShared(true).withEndlessWait());
-      try {
+    var mark = acquireMark();
+    try {
+      while (true) {
         Thread.sleep(RESPONSE_GAP_MS);
-        awaitCall();
-      } finally {
-        lease.close();
+        awaitCallAfter(mark.token());
+        // The marks overlap, so a crash at any moment leaves one behind.
+        var previous = mark;
+        mark = acquireMark();
+        previous.close();
       }
+    } finally {
+      mark.close();
     }
   }
 
-  private void awaitCall() throws InterruptedException {
-    try (var watch = group.client.observe(domain)) {
-      boolean called = group.client.get(domain).queueLength() > 0;
-      while (!called) {
-        called = watch.next().changes().stream()
-            .anyMatch(change -> change instanceof Change.QueueChanged queue && queue.domain().equals(domain));
-      }
+  private boolean hasMarkBefore(long revision) throws InterruptedException {
+    return Group.labelled(group.client.list(presentPrefix)).anyMatch(mark -> mark.token() < revision);
+  }
+
+  private Lease acquireMark() throws InterruptedException {
+    return group.client.acquire(presentPrefix + UUID.randomUUID(), group.leaseOptions);
+  }
+
+  private void awaitCallAfter(long revision) throws InterruptedException {
+    try (var watch = group.client.observe(callingPrefix, revision + 1)) {
+      boolean called = false;
+      while (!called) called = watch.next().changes().stream().anyMatch(Change.Granted.class::isInstance);
     }
   }
 }
