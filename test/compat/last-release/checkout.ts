@@ -3,6 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { cp, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { TestContext } from 'vitest';
+import { execute } from '../../process/harness/child.js';
 import { ROOT } from '../../process/harness/package.js';
 import { temporaryFolder } from '../../support/cleanup.js';
 import { CURRENT } from '../build.js';
@@ -30,6 +31,7 @@ export async function checkOutLastRelease(context: TestContext): Promise<Checkou
   await requireRelease(LAST_RELEASE, context);
   const root = temporaryFolder();
   await extractCommit(LAST_RELEASE.commit, root);
+  await execute('git', ['apply', '--allow-empty', join(import.meta.dirname, 'races.patch')], { cwd: root });
   const { exports } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as Manifest;
   const entryPoints = [];
   for (const [path, target] of Object.entries(exports)) {

@@ -93,8 +93,11 @@ describe.runIf(process.platform === 'linux')('without a terminal, fencepost run'
     await until('another watchdog', () => (watchdog() ?? first) !== first);
     // `run` handles this signal only after it has instructed the new watchdog.
     process.kill(pid, 'SIGSTOP');
+    // SIGUSR1 would overtake a pending SIGSTOP, and end the command.
+    await until('the stop', () => isSuspended(pid));
     process.kill(wrapper, 'SIGUSR1');
-    await until('SIGUSR1', () => !/ShdPnd:\s*0+\n/.test(readFileSync(`/proc/${pid}/status`, 'latin1')));
+    // SIGUSR1 is the bit 0x200. A SIGCHLD may be pending too.
+    await until('SIGUSR1', () => /ShdPnd:\s*\w+200\n/.test(readFileSync(`/proc/${pid}/status`, 'latin1')));
     process.kill(wrapper, 'SIGKILL');
     await ends(pid);
   });
