@@ -49,6 +49,8 @@ const MAX_POLL_MS = 500;
 export class Descendants {
   /** Undefined once all processes have exited. No signal is sent after that, because their ids may be reused. */
   #scope: Scope | undefined;
+  /** The process groups that a descendant led in the last scan. */
+  #ledGroups: readonly number[] = [];
 
   constructor(scope: Scope | undefined) {
     this.#scope = scope;
@@ -75,10 +77,13 @@ export class Descendants {
     for (const id of groups) send(-id, signal);
   }
 
-  /** Signals the groups of a tree, and the descendants from the last scan. It takes microseconds, unlike a scan. */
+  /**
+   * Signals the groups of a tree, and the descendants from the last scan. It takes microseconds, unlike a scan. A process
+   * that has started since, such as the next command of a script, is reached through its group.
+   */
   signalKnown(signal: 'SIGSTOP' | 'SIGCONT'): void {
     if (this.#scope?.type !== 'tree') return;
-    for (const id of this.#scope.groups ?? []) send(-id, signal);
+    for (const id of new Set([...(this.#scope.groups ?? []), ...this.#ledGroups])) send(-id, signal);
     for (const { pid } of this.#scope.known) send(pid, signal);
   }
 
@@ -120,6 +125,7 @@ export class Descendants {
   #scan(scope: TreeScope): ProcessEntry[] {
     const descendants = findTree(scope);
     this.#scope = { ...scope, known: descendants.map(({ pid, started }) => ({ pid, started })) };
+    this.#ledGroups = descendants.filter(({ pid, group }) => pid === group).map(({ pid }) => pid);
     return descendants;
   }
 }
