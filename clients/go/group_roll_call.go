@@ -2,8 +2,11 @@ package fencepost
 
 import (
 	"context"
+	"regexp"
 	"slices"
 	"time"
+
+	pb "fencepost.invalid/fencepost/internal/generated"
 )
 
 // This file keeps a crash loop from filling a group with dead workers. A newcomer holds a presence mark, and replaces it
@@ -14,7 +17,18 @@ const (
 	maxRollPoll = time.Second
 	// responseGap separates two responses, so that one response serves many workers that start together.
 	responseGap = 100 * time.Millisecond
+	// Under a full quota no worker can call, so only a replacement of its own tells a newcomer to make room.
+	marksPerPeriod = 3
 )
+
+var rollCallDomain = regexp.MustCompile(`/(calling|present)/[\da-f-]{36}$`)
+
+// yieldsToQuota reports whether a full quota has rejected a call or a presence mark. They are optional, so no retry may
+// compete with members and shards.
+func yieldsToQuota(request any, failure *Error) bool {
+	wanted, isAcquire := request.(*pb.AcquireRequest)
+	return isAcquire && failure.Code == "QUOTA_EXCEEDED" && wanted.Metadata["shards"] != "" && rollCallDomain.MatchString(wanted.Domain)
+}
 
 func (w *worker) callingPrefix() string { return w.name + "/calling/" }
 func (w *worker) presentPrefix() string { return w.name + "/present/" }
@@ -59,25 +73,28 @@ func (w *worker) attend(ctx context.Context) {
 	options := w.terms(1)
 	options.OnRetry = nil
 	var mark *Lease
-	for called := true; called; {
+	for due := true; due; {
 		// The marks overlap, so a crash at any moment leaves one behind.
 		next, err := w.client.Acquire(ctx, w.presentPrefix()+newRequestID(), options)
 		discard(mark)
 		mark = next
-		called = err == nil && w.untilCalledAfter(ctx, mark.Token)
+		due = err == nil && w.untilDue(ctx, mark.Token)
 	}
 	discard(mark)
 }
 
-func (w *worker) untilCalledAfter(ctx context.Context, revision int64) bool {
+// untilDue waits for a roll call after the revision of a mark, or until that mark is old.
+func (w *worker) untilDue(ctx context.Context, revision int64) bool {
 	sleep(ctx, responseGap)
+	fresh, cancel := context.WithTimeout(ctx, w.period()/marksPerPeriod)
+	defer cancel()
 	isCall := func(change Change) bool { return change.Kind == Granted }
-	for seen, err := range w.client.Observe(ctx, w.callingPrefix(), revision+1) {
+	for seen, err := range w.client.Observe(fresh, w.callingPrefix(), revision+1) {
 		if err != nil || slices.ContainsFunc(seen.Changes, isCall) {
 			return err == nil
 		}
 	}
-	return false
+	return ctx.Err() == nil
 }
 
 // discard releases a lease that may be nil. The lease protects no work, so its loss does not matter.

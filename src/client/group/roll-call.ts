@@ -6,6 +6,7 @@ import { callingPrefix, membersPrefix, presentPrefix } from '../../base/group.js
 import { follow } from '../abort.js';
 import type { Lease } from '../lease/lease.js';
 import { pause } from '../pause.js';
+import type { Timers } from '../runtime.js';
 import { listLeases } from './listing.js';
 import type { Worker } from './worker.js';
 
@@ -13,6 +14,8 @@ const MIN_POLL_MS = 50;
 const MAX_POLL_MS = 1_000;
 /** The shortest time between two responses, so that one response serves many workers that start together. */
 const RESPONSE_GAP_MS = 100;
+/** Under a full quota no worker can call, so only a replacement of its own tells a newcomer to make room. */
+const MARKS_PER_PERIOD = 3;
 
 /** Waits until all newcomers have proved to be alive, for at most one period. `workers` counts the group's workers. */
 export async function callRoll(worker: Worker, workers: number, signal: AbortSignal): Promise<void> {
@@ -39,30 +42,45 @@ export async function callRoll(worker: Worker, workers: number, signal: AbortSig
 /** Responds to roll calls for one period, or until `quit` aborts. Never rejects. */
 export async function attend(worker: Worker, quit: AbortSignal): Promise<void> {
   const { client, name, terms, periodMs, runtime } = worker;
-  const done = new AbortController();
-  const { signal } = done;
-  const end = (): void => {
-    done.abort();
-  };
-  const cleanups = [follow(quit, done), runtime.timers.set(periodMs, end)];
   let mark: Lease | undefined;
-  try {
+  await forAtMost(runtime.timers, periodMs, quit, async (signal) => {
     while (!signal.aborted) {
       // The marks overlap, so a crash at any moment leaves one behind.
       const previous = mark;
       mark = await client.acquire(presentPrefix(name) + runtime.newRequestId(), { ...terms, waitMs: 0, signal });
       await previous?.release();
-      await untilCalled(worker, mark, signal);
+      await untilDue(worker, mark, signal);
     }
-  } catch {
+  }).catch(() => {
     // The group also works without a mark, which a quota may deny.
-  }
-  for (const cleanUp of cleanups) cleanUp();
+  });
   await mark?.release();
 }
 
-async function untilCalled({ client, name, runtime }: Worker, mark: Lease, signal: AbortSignal): Promise<void> {
-  await pause(runtime.timers, RESPONSE_GAP_MS, signal);
-  for await (const { changes } of client.observe(callingPrefix(name), { from: mark.token + 1n, signal }))
-    if (changes.some(({ type }) => type === 'granted')) return;
+/** Waits for a roll call, or until the mark is old. */
+async function untilDue({ client, name, periodMs, runtime }: Worker, mark: Lease, stop: AbortSignal): Promise<void> {
+  await pause(runtime.timers, RESPONSE_GAP_MS, stop);
+  await forAtMost(runtime.timers, periodMs / MARKS_PER_PERIOD, stop, async (signal) => {
+    for await (const { changes } of client.observe(callingPrefix(name), { from: mark.token + 1n, signal }))
+      if (changes.some(({ type }) => type === 'granted')) return;
+  });
+}
+
+/** Runs `task` with a signal that aborts with `stop`, or after `ms`. */
+async function forAtMost(
+  timers: Timers,
+  ms: number,
+  stop: AbortSignal,
+  task: (signal: AbortSignal) => Promise<void>,
+): Promise<void> {
+  const done = new AbortController();
+  const end = (): void => {
+    done.abort();
+  };
+  const cleanups = [follow(stop, done), timers.set(ms, end)];
+  try {
+    await task(done.signal);
+  } finally {
+    for (const cleanUp of cleanups) cleanUp();
+  }
 }

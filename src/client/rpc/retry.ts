@@ -5,6 +5,7 @@
 import type { Answer, Call, Header } from '../../base/api.js';
 import { LinkedList } from '../../base/collections/linked-list.js';
 import { ERRORS } from '../../base/errors.js';
+import { isOfRollCall } from '../../base/group.js';
 import type { Domain } from '../../base/ids.js';
 import { type Revision, ZERO_REVISION } from '../../base/revision.js';
 import type { Moment, Timeline } from '../clock.js';
@@ -230,7 +231,10 @@ export class Transport {
         const revision = (failure.revision ?? 0) as Revision;
         this.#endpoints.markFailed(endpoint, failure.reason, nowMs);
         const repeat = ERRORS[failure.reason].retryable && (failure.outcome === 'not-done' || isSafeToRetry(call));
-        if (!repeat) return { type: 'stop', error, revision };
+        // A group's roll call is optional, so it must not compete with members and shards for a full quota.
+        const yields =
+          failure.reason === 'QUOTA_EXCEEDED' && call.type === 'acquire' && isOfRollCall(call.domain, call.metadata);
+        if (!repeat || yields) return { type: 'stop', error, revision };
         return { type: 'retry', error, revision, delayMs: reply.retryDelayMs };
       }
       case 'noResponse': {

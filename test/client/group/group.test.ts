@@ -71,7 +71,7 @@ describe('the division', () => {
     net.respond = (one) => (one.call.type === 'release' ? undefined : respond(one));
     const newcomer = fleet.join();
     await fleet.run(500);
-    expect(net.of('release')).toHaveLength(16);
+    expect(net.of('release').filter(({ call }) => call.lease.domain.startsWith('g/shards'))).toHaveLength(16);
     expect(newcomer.net.of('acquire').filter(({ call }) => call.domain === 'g/shards')).toHaveLength(16);
   });
 

@@ -13,7 +13,7 @@ import { patchedPackage, ROOT } from '../harness/package.js';
 import { javaAdapter, javaMissing } from '../java/toolchain.js';
 import { installedWheel, pythonMissing } from '../python/environment.js';
 import * as features from './features.js';
-import { GROUP_RULES } from './groups.js';
+import { fullQuota, GROUP_RULES } from './groups.js';
 import * as scenarios from './scenarios.js';
 import { serviceAccounts } from './service-accounts.js';
 import { Stage, type Subject } from './stage.js';
@@ -168,6 +168,13 @@ for (const tls of [true, false])
       await oneGroup([...stages.values(), ...stages.values()]);
     });
   });
+
+describe('groups: the roll call yields to a full quota', { tags: [FULL_TAG] }, () => {
+  it.concurrent.for(CANDIDATES)('$name', async ({ name, missing }, context) => {
+    context.skip(OTHERS.length > 0, 'the scenario needs groups');
+    await fullQuota(subjects.get(name) ?? context.skip(missing));
+  });
+});
 
 for (const { rule, scenario, full } of STOPPING)
   describe.concurrent(`stopping: ${rule}`, { tags: full ? [FULL_TAG] : [] }, () => {

@@ -4,8 +4,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';
 import type { AcquireOptions, LeaseInfo } from '../../../src/client/index.js';
 import { type Polling, until } from '../../support/until.js';
+import { ProcessCluster } from '../harness/cluster.js';
+import { probe } from '../harness/http.js';
+import { fencepost } from '../harness/package.js';
 import type { Pending } from './adapter.js';
-import type { Stage } from './stage.js';
+import { Stage, type Subject } from './stage.js';
 
 const HOUR_MS = 3_600_000;
 const SHARDS = 8;
@@ -58,17 +61,55 @@ async function rollCall(stage: Stage): Promise<void> {
   await Promise.all(['a', 'b'].map(group.member));
   await stage.observer.acquire(`${group.name}/present/unrelated`, { ttlMs: HOUR_MS });
   const old = await joinBesideSilence(stage, group);
-  await group.hold('present/new', 'b');
+  const { token: from } = await group.hold('present/new', 'b');
   await old.release();
   await group.untilOwn('shards', 2, WITHIN_PERIOD);
   await group.untilOwn('present/', 1);
-  const call = await group.hold('calling/c', 'c');
-  const response: string[] = [];
-  for await (const { changes } of stage.observer.observe(`${group.name}/present/`, { from: call.token })) {
-    response.push(...changes.map(({ type }) => type));
-    if (response.includes('ended')) break;
+  // Without a call, a newcomer replaces its mark only twice.
+  for (const id of ['c', 'd', 'e']) {
+    const call = await group.hold(`calling/${id}`, id);
+    await until('a response', async () => (await group.own('present/')).some(({ token }) => token > call.token));
   }
-  expect(response, 'a newcomer must never be without a mark').toEqual(['granted', 'ended']);
+  const marks: string[] = [];
+  for await (const { changes } of stage.observer.observe(`${group.name}/present/`, { from })) {
+    marks.push(...changes.map(({ type }) => type));
+    if (marks.length >= 5) break;
+  }
+  // The first two changes are those of the played newcomer.
+  expect(marks.slice(2, 5), 'a newcomer must never be without a mark').toEqual(['granted', 'granted', 'ended']);
+}
+
+/** The scenario has a node of its own, whose metrics count the attempts of one client. */
+export async function fullQuota(subject: Subject): Promise<void> {
+  await using cluster = await ProcessCluster.started({ nodes: 1 });
+  await using stage = await Stage.start(cluster, subject);
+  const allow = ({ name }: { name: string }, leases: number) =>
+    fencepost([
+      'limits',
+      'set',
+      '--set-quota',
+      `${name}/=${leases}/100`,
+      '--endpoints',
+      cluster.endpoints.join(),
+    ]).success();
+  const rejections = async () =>
+    Number(/result="QUOTA_EXCEEDED"} (\d+)/.exec(await probe(cluster.node(), '/metrics'))?.[1]);
+
+  await using filled = groupOn(stage);
+  await allow(filled, SHARDS + 2);
+  filled.join();
+  await filled.untilOwn('', SHARDS + 2);
+  await filled.untilOwn('present/', 0, WITHIN_PERIOD);
+  expect(await rejections(), 'a rejected mark must not be retried').toBe(1);
+
+  await using full = groupOn(stage);
+  await Promise.all([full.member('a'), full.member('b'), full.hold('present/old', 'b')]);
+  await allow(full, 3);
+  full.join();
+  await until('a rejected call', async () => (await rejections()) > 1);
+  await allow(full, 100);
+  // A retry of the call would succeed now, and wait for the old mark.
+  await full.untilOwn('members/', 1, WITHIN_PERIOD);
 }
 
 async function drainedGroup(stage: Stage): Promise<void> {

@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import random
+import re
 from collections import defaultdict
 from dataclasses import dataclass
 from typing import Generic, TypeVar
@@ -59,6 +60,17 @@ class Reply(Generic[Response]):
 async def pause(duration: float) -> None:
     """Sleeps for half to all of `duration`, so that clients do not retry in step."""
     await asyncio.sleep(duration * random.uniform(0.5, 1))
+
+
+def _yields_to_quota(request: Message, error: FencepostError) -> bool:
+    """A group's roll call is optional, so it must not compete with members and shards for a full quota."""
+    return (
+        isinstance(error, ClusterError)
+        and error.code == "QUOTA_EXCEEDED"
+        and isinstance(request, pb.AcquireRequest)
+        and "shards" in request.metadata
+        and re.search(r"/(calling|present)/[\da-f-]{36}$", request.domain) is not None
+    )
 
 
 class Transport:
@@ -138,7 +150,7 @@ class Transport:
                 if timer:
                     timer.cancel()
             unknown = unknown or error.outcome == "unknown"
-            hopeless = not error.retryable
+            hopeless = not error.retryable or _yields_to_quota(request, error)
             if isinstance(error, UnexpectedResponseError):
                 wrong.add(endpoint)
                 hopeless = len(wrong) == len(self._endpoints)

@@ -21,6 +21,8 @@ _MIN_POLL = 0.05
 _MAX_POLL = 1.0
 # The shortest time between two responses, so that one response serves many workers that start together.
 _RESPONSE_GAP = 0.1
+# Under a full quota no worker can call, so only a replacement of its own tells a newcomer to make room.
+_MARKS_PER_PERIOD = 3
 
 
 async def call_roll(worker: Worker, workers: int) -> None:
@@ -57,9 +59,22 @@ async def attend(worker: Worker) -> None:
                 mark = await worker.engine.hold(lease_request(f"{worker.present_prefix}{uuid.uuid4()}", worker.terms))
                 worker.discard(previous)
                 await asyncio.sleep(_RESPONSE_GAP)
-                await Watch(worker.engine, worker.calling_prefix, Position(mark.info.token + 1), _has_no_call).run()
+                await _until_due(worker, mark)
         finally:
             worker.discard(mark)
+
+
+async def _until_due(worker: Worker, mark: Holding) -> None:
+    """Waits for a roll call, or until the mark is old."""
+    watch = Watch(worker.engine, worker.calling_prefix, Position(mark.info.token + 1), _has_no_call)
+    called = worker.engine.spawn(watch.run())
+    try:
+        # Before Python 3.12, `wait_for` can swallow a cancellation.
+        await asyncio.wait([called], timeout=worker.period / _MARKS_PER_PERIOD)
+    finally:
+        called.cancel()
+    if called.done():
+        called.result()
 
 
 def _has_no_call(seen: Observation) -> bool:

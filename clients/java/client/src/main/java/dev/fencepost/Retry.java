@@ -54,6 +54,7 @@ final class Retry {
         boolean isWrong = error.is(FencepostException.UNEXPECTED);
         if (isWrong) wrong.add(endpoint);
         if (isWrong ? wrong.size() == endpoints.all.size() : !error.isRetryable()) throw error.withOutcome(unknown);
+        if (RollCall.yieldsToQuota(request, error)) throw error.withOutcome(unknown);
         // A node's own explanation says more than another node's silence.
         if (reported == null || isFromNode(error) || !isFromNode(reported)) reported = error;
         // The timeout doubles after a slow failure, so that retries do not load a slow cluster.

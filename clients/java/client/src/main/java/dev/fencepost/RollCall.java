@@ -1,6 +1,10 @@
 package dev.fencepost;
 
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
+
+import dev.fencepost.v1.AcquireRequest;
 import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
 
 /**
  * Keeps a crash loop from filling a group with dead workers. A newcomer holds a presence mark, and replaces it whenever
@@ -11,6 +15,8 @@ final class RollCall {
   private static final long MAX_POLL_MS = 1_000;
   /** Separates two responses, so that one response serves many workers that start together. */
   private static final long RESPONSE_GAP_MS = 100;
+  /** Under a full quota no worker can call, so only a replacement of its own tells a newcomer to make room. */
+  private static final long MARKS_PER_PERIOD = 3;
 
   private final Group group;
   private final String callingPrefix;
@@ -20,6 +26,12 @@ final class RollCall {
     this.group = group;
     callingPrefix = group.name + "/calling/";
     presentPrefix = group.name + "/present/";
+  }
+
+  /** Calls and presence marks are optional, so no retry may compete with members and shards for a full quota. */
+  static boolean yieldsToQuota(Object request, FencepostException error) {
+    return error.is("QUOTA_EXCEEDED") && request instanceof AcquireRequest wanted && wanted.containsMetadata("shards")
+        && wanted.getDomain().matches(".*/(calling|present)/[\\da-f-]{36}");
   }
 
   /** Waits until all newcomers have proved to be alive, for at most one period. */
@@ -47,7 +59,7 @@ final class RollCall {
     try {
       while (true) {
         Thread.sleep(RESPONSE_GAP_MS);
-        awaitCallAfter(mark.token());
+        awaitDue(mark);
         // The marks overlap, so a crash at any moment leaves one behind.
         var previous = mark;
         mark = acquireMark();
@@ -66,10 +78,16 @@ final class RollCall {
     return group.client.acquire(presentPrefix + UUID.randomUUID(), group.leaseOptions);
   }
 
-  private void awaitCallAfter(long revision) throws InterruptedException {
-    try (var watch = group.client.observe(callingPrefix, revision + 1)) {
+  /** Waits for a roll call, or until the mark is old. */
+  private void awaitDue(Lease mark) throws InterruptedException {
+    try (var watch = group.client.observe(callingPrefix, mark.token() + 1)) {
+      var whenOld = CompletableFuture.delayedExecutor(group.periodMs / MARKS_PER_PERIOD, MILLISECONDS, Task.POOL);
+      whenOld.execute(watch::close);
       boolean called = false;
       while (!called) called = watch.next().changes().stream().anyMatch(Change.Granted.class::isInstance);
+    } catch (FencepostException error) {
+      // If the whole client is closed, the next acquire fails too.
+      if (!error.is(FencepostException.CLOSED)) throw error;
     }
   }
 }
