@@ -4,6 +4,12 @@ import { createRandom, nextInt, type Random } from '../../base/random.js';
 import { HolderFaults, type Interleaving } from './holder-faults.js';
 import type { Stage } from './stage.js';
 
+/**
+ * The plain stale write has the widest window, so every drill opens with it. Slow work leaves time for only a few faults,
+ * and each miss of a narrow window costs a whole job.
+ */
+const OPENING: Interleaving = ['middle', 'after'];
+
 /** One series of forced releases. A mistake with a narrow window needs more tries than one with a wide window. */
 const SERIES: readonly Interleaving[] = [
   // The old holder writes between the successor's first steps, such as a read and a late fence.
@@ -62,7 +68,7 @@ export class Faults {
     this.#stage = stage;
     this.#schedule = schedule;
     this.#random = createRandom(seed);
-    this.#series = this.#shuffled(SERIES);
+    this.#series = [OPENING, ...this.#shuffled(SERIES)];
     this.holders = new HolderFaults(stage, seed, Math.max(MIN_PATIENCE_MS, durationMs / 3));
   }
 
@@ -112,7 +118,7 @@ export class Faults {
     while (this.#schedule.forceRelease && performance.now() < endMs && needsMore()) {
       const next = this.#series.shift();
       assert(next !== undefined, 'the series is never empty');
-      this.#series.push(next);
+      if (next !== OPENING) this.#series.push(next);
       await this.holders.forceRelease(next, endMs);
     }
   }
