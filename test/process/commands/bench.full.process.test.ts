@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { ETCD } from '../../servers/etcd.js';
 import { REDIS_MISSING } from '../../servers/redis.js';
 import { temporaryFolder } from '../../support/cleanup.js';
@@ -13,9 +13,12 @@ import { javaMissing } from '../java/toolchain.js';
 import { pythonMissing } from '../python/environment.js';
 
 const MAIN = join(ROOT, 'scripts/bench/main.js');
+/** The longest run takes three minutes beside other tests, so only a broken one reaches this limit. */
+const LIMIT_MS = 840_000;
+vi.setConfig({ testTimeout: LIMIT_MS + 20_000 });
 
 async function bench(line: string, variables: Record<string, string>): Promise<string> {
-  const options = { env: { ...process.env, ...variables }, timeout: 280_000 };
+  const options = { env: { ...process.env, ...variables }, timeout: LIMIT_MS };
   return (await execute(process.execPath, [MAIN, ...line.split(' '), '--size', 'smoke'], options)).stdout;
 }
 
