@@ -79,7 +79,8 @@ export class Faults {
     const startMs = performance.now();
     this.#endMs = startMs + durationMs;
     while (performance.now() < this.#endMs) await this.#round();
-    const needsMore = (): boolean => this.holders.overtaken > 0 && this.holders.overtaken < MIN_OVERTAKEN;
+    // The opening must not take the place of a fault of the series.
+    const needsMore = (): boolean => this.holders.overtaken > 0 && this.holders.overtaken < 1 + SERIES.length;
     await this.#forceReleases(performance.now() + OVERTIME_MS, needsMore);
     const { pauses, overtaken, trusting } = this.holders;
     const elapsedMs = performance.now() - startMs;
