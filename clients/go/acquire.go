@@ -32,18 +32,8 @@ func (c *Client) Acquire(ctx context.Context, domain string, options Options) (*
 	if err := options.validate(domain); err != nil {
 		return nil, err
 	}
-	ctx, finish, err := c.begin(ctx)
-	if err != nil {
-		return nil, err
-	}
-	defer finish()
 	options.Metadata = maps.Clone(options.Metadata)
-	a := &acquisition{Client: c, domain: domain, options: options, started: time.Now()}
-	lease, err := a.run(ctx)
-	if c.transport.listener != nil {
-		a.report(ctx, lease, err)
-	}
-	return lease, err
+	return (&acquisition{Client: c, domain: domain, options: options}).acquire(ctx)
 }
 
 // acquisition is one call of [Client.Acquire].
@@ -54,6 +44,23 @@ type acquisition struct {
 	started time.Time
 	// seen is the revision that REQUEST_TOO_OLD gave for the next request id.
 	seen int64
+	// yieldsToQuota makes a full quota end the retries of a call.
+	yieldsToQuota bool
+}
+
+// acquire runs the acquisition as work that [Client.Close] ends, and reports its result to the listener.
+func (a *acquisition) acquire(ctx context.Context) (*Lease, error) {
+	ctx, finish, err := a.begin(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer finish()
+	a.started = time.Now()
+	lease, err := a.run(ctx)
+	if a.transport.listener != nil {
+		a.report(ctx, lease, err)
+	}
+	return lease, err
 }
 
 // waitLeft is negative once the wait has ended.
@@ -137,7 +144,7 @@ func (a *acquisition) request(ctx context.Context) (lease *Lease, again bool, er
 			a.withdraw(request)
 		}
 	}()
-	r := rpc{method: "Acquire", request: request, lane: changes}
+	r := rpc{method: "Acquire", request: request, lane: changes, yieldsToQuota: a.yieldsToQuota}
 	if request.WaitMs > 0 {
 		r.lane = joins
 	}

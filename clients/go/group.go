@@ -135,6 +135,11 @@ func (w *worker) terms(slots int) Options {
 	return Options{TTL: w.TTL, Slots: slots, Metadata: labels, OnRetry: w.report}
 }
 
+// acquireOptional acquires a lease that the group can do without, so no retry competes with others for a full quota.
+func (w *worker) acquireOptional(ctx context.Context, domain string) (*Lease, error) {
+	return (&acquisition{Client: w.client, domain: domain, options: w.terms(1), yieldsToQuota: true}).acquire(ctx)
+}
+
 // join holds a member lease until ctx ends. After a loss or a rest, the worker joins again as the youngest worker.
 func (w *worker) join(ctx context.Context) error {
 	// A misconfigured worker must not join even briefly, because a correct one that starts meanwhile would give way to it.

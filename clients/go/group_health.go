@@ -30,12 +30,13 @@ func (h *workHealth) watch(ctx context.Context, shards *shards) {
 	var aloneSince time.Time
 	for h.nextCheck(ctx) {
 		failedAt := shards.failedAt()
-		if failedAt.IsZero() {
+		isMarked := mark != nil && mark.Err() == nil
+		if failedAt.IsZero() || (isMarked && !h.hasRoom(ctx)) {
 			discard(mark)
 			mark = nil
-		} else if mark == nil || mark.Err() != nil {
+		} else if !isMarked {
 			// The next check tries again, and the other calls of the worker report an outage.
-			mark, _ = h.client.Acquire(ctx, h.failingPrefix()+h.id, h.terms(1))
+			mark, _ = h.acquireOptional(ctx, h.failingPrefix()+h.id)
 		}
 		switch {
 		case mark == nil || !h.hasHealthyWorker(ctx):
@@ -64,6 +65,13 @@ func (h *workHealth) rest(ctx context.Context) {
 			return
 		}
 	}
+}
+
+// hasRoom tests the quota. A mark that fills the quota would keep a healthy replacement out.
+func (h *workHealth) hasRoom(ctx context.Context) bool {
+	probe, err := h.acquireOptional(ctx, h.name+"/probe/"+h.id)
+	discard(probe)
+	return err == nil
 }
 
 // hasHealthyWorker is false after an error. In doubt, a worker belongs in its group.

@@ -2,11 +2,8 @@ package fencepost
 
 import (
 	"context"
-	"regexp"
 	"slices"
 	"time"
-
-	pb "fencepost.invalid/fencepost/internal/generated"
 )
 
 // This file keeps a crash loop from filling a group with dead workers. A newcomer holds a presence mark, and replaces it
@@ -21,15 +18,6 @@ const (
 	marksPerPeriod = 3
 )
 
-var rollCallDomain = regexp.MustCompile(`/(calling|present)/[\da-f-]{36}$`)
-
-// yieldsToQuota reports whether a full quota has rejected a call or a presence mark. They are optional, so no retry may
-// compete with members and shards.
-func yieldsToQuota(request any, failure *Error) bool {
-	wanted, isAcquire := request.(*pb.AcquireRequest)
-	return isAcquire && failure.Code == "QUOTA_EXCEEDED" && wanted.Metadata["shards"] != "" && rollCallDomain.MatchString(wanted.Domain)
-}
-
 func (w *worker) callingPrefix() string { return w.name + "/calling/" }
 func (w *worker) presentPrefix() string { return w.name + "/present/" }
 
@@ -41,7 +29,7 @@ func (w *worker) callRoll(ctx context.Context, workers []*LeaseInfo) {
 	if len(workers) <= tooFew {
 		return
 	}
-	call, err := w.client.Acquire(ctx, w.callingPrefix()+w.id, w.terms(1))
+	call, err := w.acquireOptional(ctx, w.callingPrefix()+w.id)
 	if err != nil {
 		return
 	}
@@ -70,12 +58,10 @@ func (w *worker) hasMarkBefore(ctx context.Context, revision int64) bool {
 func (w *worker) attend(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, w.period())
 	defer cancel()
-	options := w.terms(1)
-	options.OnRetry = nil
 	var mark *Lease
 	for due := true; due; {
 		// The marks overlap, so a crash at any moment leaves one behind.
-		next, err := w.client.Acquire(ctx, w.presentPrefix()+newRequestID(), options)
+		next, err := w.acquireOptional(ctx, w.presentPrefix()+newRequestID())
 		discard(mark)
 		mark = next
 		due = err == nil && w.untilDue(ctx, mark.Token)

@@ -49,7 +49,7 @@ func call[R response](ctx context.Context, t *transport, r rpc, limits timing) (
 			break
 		}
 		failures.add(to, failure)
-		if (!failure.Retryable && !isWrongEndpoint(failure)) || yieldsToQuota(r.request, failure) {
+		if (!failure.Retryable && !isWrongEndpoint(failure)) || (r.yieldsToQuota && failure.Code == "QUOTA_EXCEEDED") {
 			return result, failures.withOutcome(failure)
 		}
 		// Longer timeouts keep the retries from adding load to a cluster that is already slow.

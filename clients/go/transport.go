@@ -66,6 +66,8 @@ type rpc struct {
 	deadline time.Time
 	// wasHurried is true once an attempt of the call has had a shortened long poll.
 	wasHurried bool
+	// yieldsToQuota makes a full quota end the call.
+	yieldsToQuota bool
 }
 
 // timeLeft returns the timeout of an attempt that is sent now.

@@ -63,14 +63,14 @@ export function presentPrefix(group: string): string {
   return `${group}/present/`;
 }
 
-/** Whether a lease with this domain and these labels is a call or a presence mark of any group. */
-export function isOfRollCall(domain: string, labels: readonly (readonly [string, string])[]): boolean {
-  return /\/(calling|present)\/[\da-f-]{36}$/.test(domain) && labels.some(([key]) => key === 'shards');
-}
-
 /** Returns the prefix of the leases that mark a group's failing workers. */
 export function failingPrefix(group: string): string {
   return `${group}/failing/`;
+}
+
+/** Returns the prefix of the leases that test whether a group's quota has room. */
+export function probePrefix(group: string): string {
+  return `${group}/probe/`;
 }
 
 /** Validates the name of a group. Returns the problem, or undefined if the name is valid. */

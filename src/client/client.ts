@@ -198,7 +198,13 @@ export class Client implements AsyncDisposable {
    */
   async group(name: string, options: GroupOptions, work: ShardWork): Promise<void> {
     const { callTimeoutMs, logger, listener } = this.#settings;
-    const client = listener === undefined ? this : inCallerContext(this);
+    const calls = {
+      acquireOptional: this.#holdings.acquireOptional.bind(this.#holdings),
+      elect: this.elect.bind(this),
+      get: this.get.bind(this),
+      observe: this.observe.bind(this),
+    };
+    const client = listener === undefined ? calls : inCallerContext(calls);
     const ports = { client, runtime: this.#runtime, transport: this.#transport, closed: this.#closed.signal };
     await group({ ...ports, callTimeoutMs, logger }, groupSettings(name, options, work));
   }

@@ -1,5 +1,5 @@
 /** Makes a worker whose work keeps failing give way, but only to a worker that does better. */
-import { failingPrefix, membersPrefix, roleIn } from '../../base/group.js';
+import { failingPrefix, membersPrefix, probePrefix, roleIn } from '../../base/group.js';
 import type { Lease } from '../lease/lease.js';
 import { pause } from '../pause.js';
 import { listLeases } from './listing.js';
@@ -24,7 +24,7 @@ export class Health {
 
   /** Resolves with true when the worker must give way, or with false when `stop` aborts. */
   async watch(shards: Shards, stop: AbortSignal): Promise<boolean> {
-    const { client, name, id, terms, periodMs } = this.#worker;
+    const { name, periodMs } = this.#worker;
     let mark: Lease | undefined;
     let aloneSinceMs = Infinity;
     try {
@@ -33,9 +33,11 @@ export class Health {
         if (failedAtMs === -Infinity) await mark?.release();
         else if (mark?.isHeld() !== true) {
           await mark?.release();
-          // The next check tries again, and the other calls of the worker report an outage.
-          const options = { ...terms, waitMs: 0, signal: stop };
-          mark = await client.acquire(failingPrefix(name) + id, options).catch(() => undefined);
+          mark = await this.#tryAcquire(failingPrefix(name), stop);
+        } else {
+          // A mark that fills the quota would keep a healthy replacement out.
+          const probe = await this.#tryAcquire(probePrefix(name), stop);
+          await (probe ?? mark).release();
         }
         const isAlone = mark?.isHeld() === true && (await this.#hasHealthyWorker(stop));
         aloneSinceMs = isAlone ? Math.min(aloneSinceMs, this.#now()) : Infinity;
@@ -58,6 +60,12 @@ export class Health {
     warn(`The work keeps failing on all shards of this worker, so it gives way to the others for up to ${restMs} ms.`);
     while (await this.#nextCheck(quit))
       if (this.#now() >= this.#restEndMs || !(await this.#hasHealthyWorker(quit))) return;
+  }
+
+  #tryAcquire(prefix: string, signal: AbortSignal): Promise<Lease | undefined> {
+    const { client, id, terms } = this.#worker;
+    // The next check tries again, and the other calls of the worker report an outage.
+    return client.acquireOptional(prefix + id, { ...terms, signal }).catch(() => undefined);
   }
 
   async #hasHealthyWorker(stop: AbortSignal): Promise<boolean> {

@@ -24,7 +24,7 @@ export async function callRoll(worker: Worker, workers: number, signal: AbortSig
   const tooFew = Math.max(1, workers - 2);
   if (workers <= tooFew) return;
   try {
-    const call = await client.acquire(callingPrefix(name) + id, { ...terms, waitMs: 0, signal });
+    const call = await client.acquireOptional(callingPrefix(name) + id, { ...terms, signal });
     await call.release();
     for (let waitedMs = 0; waitedMs < periodMs;) {
       const marks = await listLeases(worker, presentPrefix(name), signal);
@@ -47,7 +47,7 @@ export async function attend(worker: Worker, quit: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       // The marks overlap, so a crash at any moment leaves one behind.
       const previous = mark;
-      mark = await client.acquire(presentPrefix(name) + runtime.newRequestId(), { ...terms, waitMs: 0, signal });
+      mark = await client.acquireOptional(presentPrefix(name) + runtime.newRequestId(), { ...terms, signal });
       await previous?.release();
       await untilDue(worker, mark, signal);
     }

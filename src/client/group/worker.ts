@@ -19,7 +19,7 @@ export interface GroupPorts {
   /** Aborts when the client is closed. */
   readonly closed: AbortSignal;
   readonly client: {
-    acquire(domain: string, options: AcquireOptions): Promise<Lease>;
+    acquireOptional(domain: string, options: Omit<AcquireOptions, 'waitMs'>): Promise<Lease>;
     get(domain: string): Promise<DomainInfo>;
     elect<T>(
       name: string,
@@ -34,10 +34,9 @@ export interface GroupPorts {
 export function inCallerContext(client: GroupPorts['client']): GroupPorts['client'] {
   const caller = new AsyncResource('FencepostGroup');
   return {
-    acquire: (domain, options) => caller.runInAsyncScope(() => client.acquire(domain, options)),
+    ...client,
+    acquireOptional: (domain, options) => caller.runInAsyncScope(() => client.acquireOptional(domain, options)),
     elect: (name, options, lead) => caller.runInAsyncScope(() => client.elect(name, options, lead)),
-    get: (domain) => client.get(domain),
-    observe: (prefix, options) => client.observe(prefix, options),
   };
 }
 

@@ -53,6 +53,8 @@ export interface Acquisition {
   readonly abort: LazyAbort;
   /** Called with each error after which a waiting acquire retries. */
   readonly retrying: ((error: FencepostError) => void) | undefined;
+  /** Whether a full quota ends the retries of a call. */
+  readonly yieldsToQuota: boolean;
 }
 
 /** The result of one request id. `again` means that this id can no longer be granted, so a new id is needed. */
@@ -110,7 +112,7 @@ function withWaitOverReason(rejection: NotGranted, waitMs: number, waitedMs: num
  */
 async function acquireWithId(
   ports: AcquirePorts,
-  { settings, abort, retrying }: Acquisition,
+  { settings, abort, retrying, yieldsToQuota }: Acquisition,
   endsAtMs: number,
   request: RequestIdentity,
 ): Promise<Attempt> {
@@ -125,7 +127,7 @@ async function acquireWithId(
   for (;;) {
     const leftMs = endsAtMs - ports.timeline.monotonicMs();
     const limitMs = Math.max(1, Math.min(ports.callTimeoutMs, leftMs));
-    const open = ports.transport.call(call, limitMs, queuedNow ? LONG_POLL_MS : undefined);
+    const open = ports.transport.call(call, limitMs, queuedNow ? LONG_POLL_MS : undefined, yieldsToQuota);
     const outcome = await abortable(open, abort);
     queuedNow = false;
     if (outcome.type === 'failed') {

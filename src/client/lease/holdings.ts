@@ -118,11 +118,20 @@ export class Holdings {
     });
   }
 
+  /** Acquires a lease that its caller can do without, so no retry competes with others for a full quota. */
+  acquireOptional(domain: string, options: Omit<AcquireOptions, 'waitMs'>): Promise<Lease> {
+    const rejected = (rejection: NotGranted): never => {
+      throw this.#notGranted(domain, rejection, options);
+    };
+    return this.#acquire(domain, options, undefined, rejected, true);
+  }
+
   async #acquire<T>(
     domain: string,
     options: AcquireOptions,
     retrying: Retrying | undefined,
     rejected: (rejection: NotGranted) => T,
+    yieldsToQuota = false,
   ): Promise<Lease | T> {
     const settings = acquireSettings(domain, options);
     if (this.#closing) throw new ClosedError('The client was closed.', { outcome: 'not-done' });
@@ -130,7 +139,7 @@ export class Holdings {
     const unfollow = follow(settings.signal, abort);
     const { listener } = this.#settings;
     const reporter = listener && new Reporter({ listener, clocks: this.#runtime.clocks, warn: this.warn }, domain);
-    const work = acquire(this.#acquirePorts, { settings, abort, retrying });
+    const work = acquire(this.#acquirePorts, { settings, abort, retrying, yieldsToQuota });
     const entry = this.#acquiring.add({ abort, work });
     let outcome: Awaited<typeof work> | undefined;
     try {

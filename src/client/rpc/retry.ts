@@ -5,7 +5,6 @@
 import type { Answer, Call, Header } from '../../base/api.js';
 import { LinkedList } from '../../base/collections/linked-list.js';
 import { ERRORS } from '../../base/errors.js';
-import { isOfRollCall } from '../../base/group.js';
 import type { Domain } from '../../base/ids.js';
 import { type Revision, ZERO_REVISION } from '../../base/revision.js';
 import type { Moment, Timeline } from '../clock.js';
@@ -38,6 +37,7 @@ interface Run<C extends Call> {
   readonly pending: PendingCall<C>;
   /** The call's deadline on the monotonic clock. */
   readonly endsAtMs: number;
+  readonly yieldsToQuota: boolean;
   attempts: number;
   /** The timeout of the next retry, in milliseconds. */
   attemptMs: number;
@@ -80,13 +80,29 @@ export class Transport {
     return this.#endpoints.seenRevision;
   }
 
-  /** Makes a call, with retries for up to `timeoutMs`. `firstAttemptMs` gives a long poll a longer first attempt. */
-  call<C extends Call>(call: C, timeoutMs: number, firstAttemptMs = FIRST_ATTEMPT_MS): OpenCall<C> {
+  /**
+   * Makes a call, with retries for up to `timeoutMs`. `firstAttemptMs` gives a long poll a longer first attempt. With
+   * `yieldsToQuota`, a full quota ends the call.
+   */
+  call<C extends Call>(
+    call: C,
+    timeoutMs: number,
+    firstAttemptMs = FIRST_ATTEMPT_MS,
+    yieldsToQuota = false,
+  ): OpenCall<C> {
     if (this.#closed) return closedCall();
     const pending = new PendingCall<C>(this.#open);
     const nowMs = this.#nowMs();
     const endsAtMs = nowMs + timeoutMs;
-    const run = { call, pending, endsAtMs, attempts: 0, attemptMs: FIRST_ATTEMPT_MS, failures: undefined };
+    const run = {
+      call,
+      pending,
+      endsAtMs,
+      yieldsToQuota,
+      attempts: 0,
+      attemptMs: FIRST_ATTEMPT_MS,
+      failures: undefined,
+    };
     this.#attempt(run, firstAttemptMs, nowMs);
     return pending;
   }
@@ -128,7 +144,7 @@ export class Transport {
         reply.type === 'noResponse'
           ? failures.addNoResponse(endpoint, verdict.error, limitMs === leftMs)
           : failures.addResponse(endpoint, verdict.error);
-      if (verdict.type === 'stop' || failures.allWrong) {
+      if (verdict.type === 'stop' || failures.allWrong || (run.yieldsToQuota && error.code === 'QUOTA_EXCEEDED')) {
         run.pending.end(failed(failures.withOutcome(error), verdict.revision));
         return;
       }
@@ -231,10 +247,7 @@ export class Transport {
         const revision = (failure.revision ?? 0) as Revision;
         this.#endpoints.markFailed(endpoint, failure.reason, nowMs);
         const repeat = ERRORS[failure.reason].retryable && (failure.outcome === 'not-done' || isSafeToRetry(call));
-        // A group's roll call is optional, so it must not compete with members and shards for a full quota.
-        const yields =
-          failure.reason === 'QUOTA_EXCEEDED' && call.type === 'acquire' && isOfRollCall(call.domain, call.metadata);
-        if (!repeat || yields) return { type: 'stop', error, revision };
+        if (!repeat) return { type: 'stop', error, revision };
         return { type: 'retry', error, revision, delayMs: reply.retryDelayMs };
       }
       case 'noResponse': {

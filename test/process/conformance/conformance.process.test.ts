@@ -169,7 +169,7 @@ for (const tls of [true, false])
     });
   });
 
-describe('groups: the roll call yields to a full quota', { tags: [FULL_TAG] }, () => {
+describe('groups: optional leases yield to a full quota', { tags: [FULL_TAG] }, () => {
   it.concurrent.for(CANDIDATES)('$name', async ({ name, missing }, context) => {
     context.skip(OTHERS.length > 0, 'the scenario needs groups');
     await fullQuota(subjects.get(name) ?? context.skip(missing));

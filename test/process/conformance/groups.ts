@@ -7,7 +7,7 @@ import { type Polling, until } from '../../support/until.js';
 import { ProcessCluster } from '../harness/cluster.js';
 import { probe } from '../harness/http.js';
 import { fencepost } from '../harness/package.js';
-import type { Pending } from './adapter.js';
+import { granted, type Pending } from './adapter.js';
 import { Stage, type Subject } from './stage.js';
 
 const HOUR_MS = 3_600_000;
@@ -92,8 +92,10 @@ export async function fullQuota(subject: Subject): Promise<void> {
       '--endpoints',
       cluster.endpoints.join(),
     ]).success();
-  const rejections = async () =>
-    Number(/result="QUOTA_EXCEEDED"} (\d+)/.exec(await probe(cluster.node(), '/metrics'))?.[1]);
+  const rejections = async () => {
+    const series = (await probe(cluster.node(), '/metrics')).matchAll(/result="QUOTA_EXCEEDED"} (\d+)/g);
+    return [...series].reduce((sum, [, count]) => sum + Number(count), 0);
+  };
 
   await using filled = groupOn(stage);
   await allow(filled, SHARDS + 2);
@@ -110,6 +112,24 @@ export async function fullQuota(subject: Subject): Promise<void> {
   await allow(full, 100);
   // A retry of the call would succeed now, and wait for the old mark.
   await full.untilOwn('members/', 1, WITHIN_PERIOD);
+
+  const plain = groupOn(stage);
+  const obstacle = await plain.member('a');
+  await allow(plain, 1);
+  const before = await rejections();
+  const lookalike = { domain: `${plain.name}/present/${randomUUID()}`, ttlMs: HOUR_MS, waitMs: 0 };
+  const acquire = stage.adapter.send('acquire', lookalike);
+  await until("a retry of the program's own acquire", async () => (await rejections()) > before + 1);
+  await obstacle.release();
+  await granted(acquire);
+
+  await using failing = groupOn(stage);
+  await allow(failing, SHARDS + 2);
+  failing.join({ ttlMs: 6_000, work: 'fails' });
+  await failing.untilOwn('failing/', 1);
+  await failing.untilOwn('shards', SHARDS);
+  // The failure mark has taken the room of this replacement.
+  await failing.hold('members/a', 'a', { waitMs: WITHIN_PERIOD.limitMs });
 }
 
 async function drainedGroup(stage: Stage): Promise<void> {

@@ -123,9 +123,10 @@ class Acquisition:
         while True:
             earlier, self._recorded = self._recorded, True
             first_attempt = _LONG_POLL if queued else _clock.attempt_timeout(self._wanted.ttl)
+            timeout = self._time_for_call()
             try:
                 reply = await self._transport.call(
-                    request, pb.AcquireResponse, self._time_for_call(), first_attempt, queued
+                    request, pb.AcquireResponse, timeout, first_attempt, queued, self._wanted.yields_to_quota
                 )
             except FencepostError as error:
                 self._recorded = earlier or error.outcome == "unknown"

@@ -79,6 +79,8 @@ class LeaseRequest:
     slots: int
     shared: bool
     metadata: Mapping[str, str]
+    yields_to_quota: bool = False
+    """Whether a full quota ends the retries of a call."""
 
 
 def lease_request(domain: str, options: Mapping[str, Any]) -> LeaseRequest:

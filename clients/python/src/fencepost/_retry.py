@@ -3,7 +3,6 @@
 import asyncio
 import contextlib
 import random
-import re
 from collections import defaultdict
 from dataclasses import dataclass
 from typing import Generic, TypeVar
@@ -62,17 +61,6 @@ async def pause(duration: float) -> None:
     await asyncio.sleep(duration * random.uniform(0.5, 1))
 
 
-def _yields_to_quota(request: Message, error: FencepostError) -> bool:
-    """A group's roll call is optional, so it must not compete with members and shards for a full quota."""
-    return (
-        isinstance(error, ClusterError)
-        and error.code == "QUOTA_EXCEEDED"
-        and isinstance(request, pb.AcquireRequest)
-        and "shards" in request.metadata
-        and re.search(r"/(calling|present)/[\da-f-]{36}$", request.domain) is not None
-    )
-
-
 class Transport:
     """Every call that it sends is safe to repeat (rule 3 in lease.proto)."""
 
@@ -122,6 +110,7 @@ class Transport:
         timeout: float,
         first_attempt: float = _FIRST_ATTEMPT,
         queued: bool = False,
+        yields_to_quota: bool = False,
     ) -> Reply[Response]:
         """Retries for up to `timeout` seconds, unless an error shows that a retry cannot help.
 
@@ -150,7 +139,8 @@ class Transport:
                 if timer:
                     timer.cancel()
             unknown = unknown or error.outcome == "unknown"
-            hopeless = not error.retryable or _yields_to_quota(request, error)
+            over_quota = isinstance(error, ClusterError) and error.code == "QUOTA_EXCEEDED"
+            hopeless = not error.retryable or (yields_to_quota and over_quota)
             if isinstance(error, UnexpectedResponseError):
                 wrong.add(endpoint)
                 hopeless = len(wrong) == len(self._endpoints)

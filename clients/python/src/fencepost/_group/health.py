@@ -1,13 +1,11 @@
 """Makes a worker whose work keeps failing give way, but only to a worker that does better. It runs on the engine."""
 
 import asyncio
-import contextlib
 import math
 
 from .. import _clock
 from .._errors import FencepostError
 from .._holding import Holding
-from .._options import lease_request
 from .listing import list_group, list_leases
 from .shards import Shards
 from .worker import Worker
@@ -32,7 +30,6 @@ class Health:
     async def watch(self, shards: Shards) -> None:
         """Returns when the worker must give way."""
         worker, alone_since = self._worker, math.inf
-        request = lease_request(self._prefix + worker.id, {**worker.terms, "wait": 0})
         mark: Holding | None = None
         try:
             while not self.must_rest:
@@ -41,9 +38,11 @@ class Health:
                 if failed_at == -math.inf:
                     worker.discard(mark)
                 elif not (mark and mark.remaining()):
-                    # The next check tries again, and the other calls of the worker report an outage.
-                    with contextlib.suppress(FencepostError):
-                        mark = await worker.engine.hold(request)
+                    mark = await self._try_hold(self._prefix)
+                else:
+                    # A mark that fills the quota would keep a healthy replacement out.
+                    probe = await self._try_hold(f"{worker.name}/probe/")
+                    worker.discard(probe or mark)
                 is_alone = mark and mark.remaining() and await self._has_healthy_worker()
                 alone_since = min(alone_since, _clock.now()) if is_alone else math.inf
                 # Only new failures count. After a common outage, this worker may merely be the last to try again.
@@ -62,6 +61,13 @@ class Health:
         while self.must_rest:
             await asyncio.sleep(worker.period / _CHECKS_PER_PERIOD)
             self.must_rest = _clock.now() < self._rest_end and await self._has_healthy_worker()
+
+    async def _try_hold(self, prefix: str) -> Holding | None:
+        try:
+            return await self._worker.hold_optional(prefix + self._worker.id)
+        except FencepostError:
+            # The next check tries again, and the other calls of the worker report an outage.
+            return None
 
     async def _has_healthy_worker(self) -> bool:
         try:

@@ -11,7 +11,6 @@ import uuid
 from .._errors import FencepostError
 from .._holding import Holding
 from .._observe import Position, Watch
-from .._options import lease_request
 from .._views import Granted, Observation
 from .listing import list_group, list_leases
 from .worker import Worker
@@ -33,7 +32,7 @@ async def call_roll(worker: Worker, workers: int) -> None:
         return
     # The roll call must never keep a worker out. The join reports an error that lasts.
     with contextlib.suppress(FencepostError):
-        call = await worker.engine.hold(lease_request(worker.calling_prefix + worker.id, worker.terms))
+        call = await worker.hold_optional(worker.calling_prefix + worker.id)
         worker.discard(call)
         waited = 0.0
         while waited < worker.period:
@@ -56,7 +55,7 @@ async def attend(worker: Worker) -> None:
             while True:
                 # The marks overlap, so a crash at any moment leaves one behind.
                 previous = mark
-                mark = await worker.engine.hold(lease_request(f"{worker.present_prefix}{uuid.uuid4()}", worker.terms))
+                mark = await worker.hold_optional(f"{worker.present_prefix}{uuid.uuid4()}")
                 worker.discard(previous)
                 await asyncio.sleep(_RESPONSE_GAP)
                 await _until_due(worker, mark)

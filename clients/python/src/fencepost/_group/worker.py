@@ -13,6 +13,7 @@ import threading
 import uuid
 from collections import deque
 from collections.abc import Callable, Mapping
+from dataclasses import replace
 from typing import Any
 
 from .._engine import Engine
@@ -53,7 +54,7 @@ class Worker(abc.ABC):
         self.rebalance_delay = seconds("rebalance_delay", options.get("rebalance_delay", 0), 0, _MAX_DELAY)
         self.stop_timeout = seconds("stop_timeout", options.get("stop_timeout", 4), 0.001, _MAX_DELAY)
         self.id = worker_id = str(uuid.uuid4())
-        self.terms = terms = {
+        terms = {
             "ttl": options.get("ttl", DEFAULT_TTL),
             "metadata": {"member": worker_id, "shards": str(shards)},
         }
@@ -100,6 +101,10 @@ class Worker(abc.ABC):
         if message != self._last_warning:
             log(logging.WARNING, "Group %s: %s", self.name, message)
         self._last_warning = message
+
+    async def hold_optional(self, domain: str) -> Holding:
+        """Runs on the engine. The group can do without this lease, so no retry competes for a full quota."""
+        return await self.engine.hold(replace(self.member_request, domain=domain, wait=0, yields_to_quota=True))
 
     def discard(self, holding: Holding | None) -> None:
         """Runs on the engine, and starts the release of a lease that is still held."""

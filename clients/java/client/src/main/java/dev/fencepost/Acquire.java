@@ -21,6 +21,11 @@ final class Acquire {
   interface Listener {
     default void beforeCall() {}
 
+    /** Whether a full quota ends the retries of a call. */
+    default boolean yieldsToQuota() {
+      return false;
+    }
+
     default void onRetry(FencepostException error) {
       Task.warn("An acquire keeps waiting: " + error.getMessage(), null);
     }
@@ -107,7 +112,8 @@ final class Acquire {
       recorded = true;
       Retry.Reply<AcquireResponse> reply;
       try {
-        reply = retry.call(Rpc.ACQUIRE, request, callMs(), queued ? LONG_POLL_MS : Clock.attemptMs(request.getTtlMs()));
+        long firstAttemptMs = queued ? LONG_POLL_MS : Clock.attemptMs(request.getTtlMs());
+        reply = retry.call(Rpc.ACQUIRE, request, callMs(), firstAttemptMs, listener.yieldsToQuota());
       } catch (FencepostException error) {
         recorded = earlier || error.isOutcomeUnknown();
         queued = false;

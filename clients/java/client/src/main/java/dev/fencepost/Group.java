@@ -67,6 +67,16 @@ final class Group implements Acquire.Listener {
     }
   }
 
+  /** Acquires a lease that the group can do without, so no retry competes with others for a full quota. */
+  Lease acquireOptional(String domain) throws InterruptedException {
+    return client.acquire(domain, leaseOptions, new Acquire.Listener() {
+      @Override
+      public boolean yieldsToQuota() {
+        return true;
+      }
+    });
+  }
+
   private <T> Task<T> inCallerContext(Callable<T> job) {
     return new Task<>(callerContext == null ? job : Reporter.within(callerContext, job));
   }

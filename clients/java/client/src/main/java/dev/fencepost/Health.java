@@ -31,7 +31,10 @@ final class Health {
         long failedAt = shards.failedAt();
         if (failedAt == Shards.NOT_FAILING || mark.filter(Lease::isHeld).isEmpty()) {
           mark.ifPresent(Lease::close);
-          mark = failedAt == Shards.NOT_FAILING ? Optional.empty() : acquireMark();
+          mark = failedAt == Shards.NOT_FAILING ? Optional.empty() : tryAcquire(prefix);
+        } else if (!hasRoom()) {
+          mark.ifPresent(Lease::close);
+          mark = Optional.empty();
         }
         boolean alone = mark.isPresent() && hasHealthyWorker();
         patientUntil = alone ? Math.min(patientUntil, Clock.ms() + group.periodMs) : Long.MAX_VALUE;
@@ -56,9 +59,16 @@ final class Health {
     } while (Clock.ms() < restEnd && hasHealthyWorker());
   }
 
-  private Optional<Lease> acquireMark() throws InterruptedException {
+  /** A mark that fills the quota would keep a healthy replacement out. */
+  private boolean hasRoom() throws InterruptedException {
+    var probe = tryAcquire(group.name + "/probe/");
+    probe.ifPresent(Lease::close);
+    return probe.isPresent();
+  }
+
+  private Optional<Lease> tryAcquire(String domainPrefix) throws InterruptedException {
     try {
-      return group.client.tryAcquire(prefix + group.id, group.leaseOptions);
+      return Optional.of(group.acquireOptional(domainPrefix + group.id));
     } catch (FencepostException error) {
       // The next check tries again, and the other calls of the worker report an outage.
       return Optional.empty();

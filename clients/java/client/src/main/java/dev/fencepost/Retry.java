@@ -38,6 +38,11 @@ final class Retry {
   }
 
   <Q, R> Reply<R> call(Rpc<Q, R> rpc, Q request, long timeoutMs, long firstAttemptMs) throws InterruptedException {
+    return call(rpc, request, timeoutMs, firstAttemptMs, false);
+  }
+
+  <Q, R> Reply<R> call(Rpc<Q, R> rpc, Q request, long timeoutMs, long firstAttemptMs, boolean yieldsToQuota)
+      throws InterruptedException {
     long endsAt = Clock.ms() + timeoutMs;
     long limitMs = firstAttemptMs;
     boolean unknown = false;
@@ -54,7 +59,7 @@ final class Retry {
         boolean isWrong = error.is(FencepostException.UNEXPECTED);
         if (isWrong) wrong.add(endpoint);
         if (isWrong ? wrong.size() == endpoints.all.size() : !error.isRetryable()) throw error.withOutcome(unknown);
-        if (RollCall.yieldsToQuota(request, error)) throw error.withOutcome(unknown);
+        if (yieldsToQuota && error.is("QUOTA_EXCEEDED")) throw error.withOutcome(unknown);
         // A node's own explanation says more than another node's silence.
         if (reported == null || isFromNode(error) || !isFromNode(reported)) reported = error;
         // The timeout doubles after a slow failure, so that retries do not load a slow cluster.

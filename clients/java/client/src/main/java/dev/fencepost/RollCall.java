@@ -2,7 +2,6 @@ package dev.fencepost;
 
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 
-import dev.fencepost.v1.AcquireRequest;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 
@@ -28,19 +27,13 @@ final class RollCall {
     presentPrefix = group.name + "/present/";
   }
 
-  /** Calls and presence marks are optional, so no retry may compete with members and shards for a full quota. */
-  static boolean yieldsToQuota(Object request, FencepostException error) {
-    return error.is("QUOTA_EXCEEDED") && request instanceof AcquireRequest wanted && wanted.containsMetadata("shards")
-        && wanted.getDomain().matches(".*/(calling|present)/[\\da-f-]{36}");
-  }
-
   /** Waits until all newcomers have proved to be alive, for at most one period. */
   void call(int workers) throws InterruptedException {
     // A deploy must not drain the group while its replacements wait.
     int tooFew = Math.max(1, workers - 2);
     if (workers <= tooFew) return;
     try {
-      var call = group.client.acquire(callingPrefix + group.id, group.leaseOptions);
+      var call = group.acquireOptional(callingPrefix + group.id);
       call.close();
       long waitedMs = 0;
       while (waitedMs < group.periodMs && hasMarkBefore(call.token()) && group.listWorkers().size() > tooFew) {
@@ -75,7 +68,7 @@ final class RollCall {
   }
 
   private Lease acquireMark() throws InterruptedException {
-    return group.client.acquire(presentPrefix + UUID.randomUUID(), group.leaseOptions);
+    return group.acquireOptional(presentPrefix + UUID.randomUUID());
   }
 
   /** Waits for a roll call, or until the mark is old. */
