@@ -12,10 +12,11 @@ import { until } from '../support/until.js';
 
 const PODS = '/api/v1/namespaces/default/pods';
 const SET = '/apis/apps/v1/namespaces/default/statefulsets/locks';
+const BUDGET = '/apis/policy/v1/namespaces/default/poddisruptionbudgets/locks';
 const PATIENT = { limitMs: 90_000, everyMs: 100 };
 
 interface Pod {
-  metadata: { name: string };
+  metadata: { name: string; deletionTimestamp?: string };
   spec: { containers: [{ image: string }] };
 }
 
@@ -33,11 +34,23 @@ interface Deployment {
 test('an update never takes a second member down', { timeout: 600_000 }, async (context) => {
   context.skip(NO_KUBERNETES !== undefined, NO_KUBERNETES);
   await using plane = await ControlPlane.start();
-  const images = async () =>
-    (await plane.call<{ items: Pod[] }>('GET', PODS)).items.map(({ spec }) => spec.containers[0].image);
+  // Without a kubelet, an evicted pod would be replaced at once. The budget knows pods only by name, so it could miss
+  // that, and count the successor as evicted for two minutes. A finalizer keeps the pod until the budget has noticed.
+  const finishStopping = async ({ metadata: { name, deletionTimestamp } }: Pod) => {
+    if (deletionTimestamp === undefined) return;
+    const { status } = await plane.call<{ status: { disruptedPods?: Record<string, string> } }>('GET', BUDGET);
+    if (status.disruptedPods?.[name] === undefined)
+      await plane.call('PATCH', `${PODS}/${name}`, { metadata: { finalizers: [] } });
+  };
+  const images = async () => {
+    const { items } = await plane.call<{ items: Pod[] }>('GET', PODS);
+    await Promise.all(items.map(finishStopping));
+    return items.map(({ spec }) => spec.containers[0].image);
+  };
   const untilImages = (...wanted: string[]) =>
     until(`the images ${wanted.join(' ')}`, async () => (await images()).join() === wanted.join(), PATIENT);
-  const setReady = (at: number, ready: boolean) => {
+  const setReady = async (at: number, ready: boolean) => {
+    await plane.call('PATCH', `${PODS}/locks-${at}`, { metadata: { finalizers: ['fencepost.test/kubelet'] } });
     // The pod has been ready for longer than minReadySeconds.
     const lastTransitionTime = new Date(Date.now() - 60_000).toISOString();
     const conditions = [{ type: 'Ready', status: ready ? 'True' : 'False', lastTransitionTime }];
