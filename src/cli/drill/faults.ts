@@ -30,6 +30,8 @@ const SERIES: readonly Interleaving[] = [
 export const MIN_OVERTAKEN = SERIES.length;
 /** A short drill continues for up to this time to reach that number. */
 const OVERTIME_MS = 30_000;
+/** A drill that is at least halfway by then gets this much more, because a second drill would take longer. */
+const EXTENSION_MS = 60_000;
 /** Each round has every kind of fault. Forced releases fill its first two thirds, and the time that the others leave. */
 const ROUND_MS = 60_000;
 /** The drill waits for a successor for a third of its duration, and for the first release for a sixth, but at least this long. */
@@ -82,6 +84,8 @@ export class Faults {
     // The opening must not take the place of a fault of the series.
     const needsMore = (): boolean => this.holders.overtaken > 0 && this.holders.overtaken < 1 + SERIES.length;
     await this.#forceReleases(performance.now() + OVERTIME_MS, needsMore);
+    if (this.holders.overtaken >= MIN_OVERTAKEN / 2)
+      await this.#forceReleases(performance.now() + EXTENSION_MS, needsMore);
     const { pauses, overtaken, trusting } = this.holders;
     const elapsedMs = performance.now() - startMs;
     return { pauses, overtaken, trusting, elapsedMs, omitted: [...this.#omitted], unreleasedMs };
