@@ -66,7 +66,23 @@ export function evaluatorOf(client: RedisClient): Evaluate {
 
 type Call = (script: string, keys: string[], args: RedisArgument[]) => Promise<unknown>;
 
+/** The cluster client of node-redis 4. Later versions have `destroy`. */
+interface NodeRedis4Cluster extends NodeRedisClient {
+  sendCommand(firstKey: string | undefined, isReadonly: boolean, args: RedisArgument[]): Promise<unknown>;
+}
+
+function isNodeRedis4Cluster(client: RedisClient): client is NodeRedis4Cluster {
+  return 'evalSha' in client && isClusterClient(client) && 'sendCommand' in client && !('destroy' in client);
+}
+
 function callsOf(client: RedisClient): readonly [Call, Call] {
+  if (isNodeRedis4Cluster(client)) {
+    // Its `evalSha` and `eval` overlook the keys and pick a random node, again after each redirection.
+    return [
+      (sha1, keys, args) => client.sendCommand(keys[0], false, ['EVALSHA', sha1, `${keys.length}`, ...keys, ...args]),
+      (lua, keys, args) => client.sendCommand(keys[0], false, ['EVAL', lua, `${keys.length}`, ...keys, ...args]),
+    ];
+  }
   if ('evalSha' in client) {
     return [
       (sha1, keys, args) => client.evalSha(sha1, { keys, arguments: args }),

@@ -87,10 +87,10 @@ for (const [kind, drivers] of [
       await unfinished?.finish();
     };
     afterEach(finishMove);
-    /** The number of requests that the nodes have rejected because their slot was moving. */
-    const heldBack = async (): Promise<number> => {
+    /** The number of requests that the nodes have rejected with this error code. */
+    const errorCount = async (code: string): Promise<number> => {
       const stats = await Promise.all(cluster.nodes.map(({ admin }) => admin.info('errorstats')));
-      return stats.reduce((sum, text) => sum + Number(/TRYAGAIN:count=(\d+)/.exec(text)?.[1] ?? 0), 0);
+      return stats.reduce((sum, text) => sum + Number(new RegExp(`${code}:count=(\\d+)`).exec(text)?.[1] ?? 0), 0);
     };
 
     describe.each(drivers)('through $name', (driver) => {
@@ -111,6 +111,14 @@ for (const [kind, drivers] of [
         expect(await fence.run(lease(6), TAKE)).toEqual({ status: 'stale', fence: 7n });
         expect((await fence.fence(D))?.token).toBe(7n);
         expect((await fence.run(lease(3, 'gpu#0'), [['SET', '{gpu#0}:job', 1]])).status).toBe('applied');
+      });
+
+      it('sends a script straight to the node that has its fence', async () => {
+        // The first run lets the driver learn of earlier moves.
+        await fence.run(lease(6), TAKE);
+        const before = await errorCount('MOVED');
+        for (let runs = 0; runs < 10; runs++) await fence.run(lease(6), TAKE);
+        expect(await errorCount('MOVED')).toBe(before);
       });
 
       it('throws for a key in another slot: up front if it is declared, otherwise at its command', async () => {
@@ -232,9 +240,9 @@ for (const [kind, drivers] of [
         expect(outcome).toMatchObject({ status: 'applied', value: counters.map(() => applied) });
       };
 
-      const before = await heldBack();
+      const before = await errorCount('TRYAGAIN');
       // The test proves nothing unless a write has met a move.
-      for (let moves = 0; moves < 2 || (await heldBack()) === before; moves++) {
+      for (let moves = 0; moves < 2 || (await errorCount('TRYAGAIN')) === before; moves++) {
         const resharding = { ended: false };
         const reshard = cluster.reshardWithCli(await cluster.ownerOf(D)).finally(() => (resharding.ended = true));
         const writer = async (): Promise<void> => {
