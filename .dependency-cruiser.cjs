@@ -52,7 +52,7 @@ module.exports = {
       from: { path: '^src/server/(grpc|http|pipeline)/' },
       to: {
         path: '^src/(server/[^/]+/|wire/public/request-parse)',
-        pathNot: '^src/server/($1/|admission/(account|admission|call|meter|scheduler|session)[.]ts)',
+        pathNot: '^src/server/($1/|admission/(account|admission|call|clock|meter|scheduler|session)[.]ts)',
       },
     },
     {

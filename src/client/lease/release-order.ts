@@ -1,6 +1,7 @@
 import type { Call } from '../../base/api.js';
 import { nameOf } from '../../base/domain.js';
 import type { Reply, Send } from '../rpc/channel.js';
+import type { EventLoop } from '../rpc/event-loop.js';
 
 /** A call that waits for releases. */
 interface Deferred {
@@ -23,10 +24,12 @@ interface Release {
  */
 export class ReleaseOrder {
   readonly #send: Send;
+  readonly #loop: EventLoop;
   /** The open releases of each name, oldest first. */
   readonly #releases = new Map<string, readonly Release[]>();
 
-  constructor(send: Send) {
+  constructor(loop: EventLoop, send: Send) {
+    this.#loop = loop;
     this.#send = send;
   }
 
@@ -67,26 +70,26 @@ export class ReleaseOrder {
   }
 
   #defer(earlier: readonly Release[], call: Call, timeoutMs: number, done: (reply: Reply) => void): () => boolean {
-    const deadline = performance.now() + timeoutMs;
+    const deadline = this.#loop.nowMs() + timeoutMs;
     let cancel: (() => boolean) | undefined;
     const leave = (): void => {
-      clearTimeout(timer);
+      cancelTimer();
       for (const { waiting } of earlier) waiting?.delete(deferred);
     };
     const deferred: Deferred = {
       releases: earlier.length,
       start: () => {
         leave();
-        cancel = this.#send(call, Math.max(1, deadline - performance.now()), done);
+        cancel = this.#send(call, Math.max(1, deadline - this.#loop.nowMs()), done);
       },
       fail: (why) => {
         leave();
         done({ type: 'noResponse', reached: false, why });
       },
     };
-    const timer = setTimeout(() => {
+    const cancelTimer = this.#loop.after(timeoutMs, () => {
       deferred.fail(`no response to an earlier release within ${Math.ceil(timeoutMs)} ms`);
-    }, timeoutMs).unref();
+    });
     for (const release of earlier) (release.waiting ??= new Set()).add(deferred);
     return () => {
       leave();

@@ -6,7 +6,8 @@
 import type { ChannelOptions, ClientOptions } from '@grpc/grpc-js';
 import { timeoutReason } from './channel.js';
 import { furthest, type Phase } from './connect-phase.js';
-import { GrpcLink } from './link.js';
+import { type EventLoop, SYSTEM_LOOP } from './event-loop.js';
+import { GrpcLink, type Link } from './link.js';
 import loadGrpc from './load-grpc.cjs';
 import type { Security } from './tls.js';
 
@@ -36,32 +37,29 @@ const CHANNEL_OPTIONS: ChannelOptions = {
 };
 
 /** The connection to one endpoint: a series of links, of which calls use one at a time. */
-export class GrpcConnection {
+export class Connection<L extends Link = Link> {
+  readonly loop: EventLoop;
   readonly #endpoint: string;
-  readonly #security: Security;
-  readonly #options: ClientOptions;
-  #link: GrpcLink | undefined;
+  readonly #newLink: () => L;
+  #link: L | undefined;
   /**
-   * The attempts that no call waits for any more, with their timers. A slow attempt looks the same as a hung one, so
-   * each call makes a new attempt until one of these succeeds.
+   * The attempts that no call waits for any more, with the functions that cancel their timers. A slow attempt looks the
+   * same as a hung one, so each call makes a new attempt until one of these succeeds.
    */
-  readonly #slow = new Map<GrpcLink, NodeJS.Timeout>();
+  readonly #slow = new Map<L, () => void>();
   #closed = false;
 
-  /** `endpoint` is `host:port`. Connects with the first call. `options` override the defaults. */
-  constructor(endpoint: string, security: Security, options: ChannelOptions = {}) {
-    // Load grpc-js now, so that the loading does not count towards the timeout of the first call.
-    loadGrpc();
-    this.#security = security;
+  /** `endpoint` is `host:port`. Connects with the first call. */
+  constructor(endpoint: string, loop: EventLoop, newLink: () => L) {
     this.#endpoint = endpoint;
-    this.#options = { ...CHANNEL_OPTIONS, ...options, interceptors: security.interceptors ?? [] };
+    this.loop = loop;
+    this.#newLink = newLink;
   }
 
   /** Returns the link for the next call. Throws if the connection is closed. */
-  link(): GrpcLink {
+  link(): L {
     if (this.#closed) throw new Error(`the channel to ${this.#endpoint} is closed`);
-    this.#link ??=
-      this.#takeFinishedAttempt() ?? new GrpcLink(this.#endpoint, this.#security(this.#endpoint), this.#options);
+    this.#link ??= this.#takeFinishedAttempt() ?? this.#newLink();
     return this.#link;
   }
 
@@ -73,25 +71,21 @@ export class GrpcConnection {
   }
 
   /** Drops `link` and calls `hung` if it is not connected after a second. The returned function stops the watchdog. */
-  watch(link: GrpcLink, hung: (why: string) => void): () => void {
-    const watchdog = setTimeout(() => {
+  watch(link: L, hung: (why: string) => void): () => void {
+    return this.loop.after(CONNECT_MS, () => {
       if (link.isReady()) return;
       const why = timeoutReason(CONNECT_MS, this.connectingPhase() ?? link.phase);
       // Drop the link first, because `hung` may send the next call.
       this.#drop(link);
       hung(why);
-    }, CONNECT_MS);
-    watchdog.unref();
-    return () => {
-      clearTimeout(watchdog);
-    };
+    });
   }
 
   /**
    * Drops `link` if it is not connected, and returns true if it did. Call this after cancelling a call, so that the
    * next call does not wait for the same connection attempt.
    */
-  dropUnlessReady(link: GrpcLink): boolean {
+  dropUnlessReady(link: L): boolean {
     if (this.#closed || link.isReady()) return false;
     this.#drop(link);
     return true;
@@ -100,37 +94,48 @@ export class GrpcConnection {
   /** Closes the connection and all background attempts. */
   close(): void {
     this.#closed = true;
-    this.#link?.client.close();
+    this.#link?.close();
     this.#link = undefined;
     for (const link of this.#slow.keys()) this.#endAttempt(link);
   }
 
   /** Stops using a link that has not connected. The caller cancels its call, which is therefore never sent. */
-  #drop(link: GrpcLink): void {
+  #drop(link: L): void {
     if (this.#link !== link) return;
     this.#link = undefined;
     if (this.#slow.size >= MAX_SLOW_ATTEMPTS) {
-      link.client.close();
+      link.close();
       return;
     }
-    const timer = setTimeout(() => {
+    const cancelTimer = this.loop.after(SLOW_CONNECT_MS, () => {
       this.#endAttempt(link);
-    }, SLOW_CONNECT_MS);
-    this.#slow.set(link, timer.unref());
+    });
+    this.#slow.set(link, cancelTimer);
   }
 
-  #takeFinishedAttempt(): GrpcLink | undefined {
+  #takeFinishedAttempt(): L | undefined {
     const finished = [...this.#slow.keys()].find((link) => link.isReady());
     if (finished === undefined) return undefined;
-    clearTimeout(this.#slow.get(finished));
+    this.#slow.get(finished)?.();
     this.#slow.delete(finished);
     for (const link of this.#slow.keys()) this.#endAttempt(link);
     return finished;
   }
 
-  #endAttempt(link: GrpcLink): void {
-    clearTimeout(this.#slow.get(link));
+  #endAttempt(link: L): void {
+    this.#slow.get(link)?.();
     this.#slow.delete(link);
-    link.client.close();
+    link.close();
+  }
+}
+
+/** A {@link Connection} over grpc-js. */
+export class GrpcConnection extends Connection<GrpcLink> {
+  /** `options` override the defaults. */
+  constructor(endpoint: string, security: Security, options: ChannelOptions = {}) {
+    // Load grpc-js now, so that the loading does not count towards the timeout of the first call.
+    loadGrpc();
+    const all: ClientOptions = { ...CHANNEL_OPTIONS, ...options, interceptors: security.interceptors ?? [] };
+    super(endpoint, SYSTEM_LOOP, () => new GrpcLink(endpoint, security(endpoint), all));
   }
 }

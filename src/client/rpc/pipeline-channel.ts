@@ -9,10 +9,10 @@ import { PIPELINE_CALLS, type PipelineCall } from '../../wire/public/pipeline.js
 import { ReleaseOrder } from '../lease/release-order.js';
 import type { Channel, Reply } from './channel.js';
 import type { Phase } from './connect-phase.js';
-import { GrpcConnection } from './connection.js';
+import { type Connection, GrpcConnection } from './connection.js';
 import loadGrpc from './load-grpc.cjs';
 import { type OpenOperation, PipelineStream } from './pipeline-stream.js';
-import { PLAIN, type Security } from './tls.js';
+import { PLAIN } from './tls.js';
 import { replyFor, sendUnary } from './unary-channel.js';
 
 /** How long to use unary calls before trying Pipeline again, in milliseconds. The node may have been upgraded. */
@@ -20,21 +20,23 @@ const UNARY_MS = 60_000;
 
 /** Opens the channel to `endpoint`, `host:port`. Connects with the first call. */
 export function openPipelineChannel(endpoint: string, security = PLAIN): Channel {
-  return new PipelineChannel(endpoint, security);
+  return new PipelineChannel(new GrpcConnection(endpoint, security));
 }
 
-class PipelineChannel implements Channel {
-  readonly #connection: GrpcConnection;
+/** The channel over one connection, which it owns. */
+export class PipelineChannel implements Channel {
+  readonly #connection: Connection;
   /**
    * A node runs the operations of one stream in order for each domain, and limits their concurrency. Renewals and
    * releases have their own stream, so that a holder never queues behind the acquires of its own process.
    */
   readonly #streams = new Map<'holders' | 'contenders', PipelineStream>();
-  readonly #order = new ReleaseOrder((call, timeoutMs, done) => this.#sendNow(call, timeoutMs, done));
+  readonly #order: ReleaseOrder;
   #unaryUntil = -Infinity;
 
-  constructor(endpoint: string, security: Security) {
-    this.#connection = new GrpcConnection(endpoint, security);
+  constructor(connection: Connection) {
+    this.#connection = connection;
+    this.#order = new ReleaseOrder(connection.loop, (call, timeoutMs, done) => this.#sendNow(call, timeoutMs, done));
   }
 
   send(call: Call, timeoutMs: number, done: (reply: Reply) => void): () => boolean {
@@ -55,7 +57,7 @@ class PipelineChannel implements Channel {
   }
 
   #sendNow(call: Call, timeoutMs: number, done: (reply: Reply) => void): () => boolean {
-    if (!isPipelined(call) || performance.now() < this.#unaryUntil) {
+    if (!isPipelined(call) || this.#connection.loop.nowMs() < this.#unaryUntil) {
       return sendUnary(this.#connection, call, timeoutMs, done);
     }
     const kind = call.type === 'renew' || call.type === 'release' ? 'holders' : 'contenders';
@@ -70,7 +72,7 @@ class PipelineChannel implements Channel {
   #openStream(): PipelineStream {
     const link = this.#connection.link();
     const mayHaveSent = link.mayHaveSent();
-    const stream = new PipelineStream(link.client, {
+    const stream = new PipelineStream(link.pipeline(), this.#connection.loop, {
       ended: (end, open) => {
         unwatch();
         unsubscribe();
@@ -96,9 +98,11 @@ class PipelineChannel implements Channel {
 
   /** Resends the open operations as unary calls. The node does not implement Pipeline, so none of them took effect. */
   #fallBackToUnary(open: readonly OpenOperation[]): void {
-    this.#unaryUntil = performance.now() + UNARY_MS;
+    this.#unaryUntil = this.#connection.loop.nowMs() + UNARY_MS;
     for (const operation of open) {
-      operation.resend((call, timeoutMs, done) => sendUnary(this.#connection, call, timeoutMs, done));
+      operation.resend(this.#connection.loop.nowMs(), (call, timeoutMs, done) =>
+        sendUnary(this.#connection, call, timeoutMs, done),
+      );
     }
   }
 

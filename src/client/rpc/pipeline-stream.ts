@@ -1,16 +1,12 @@
 /** The client side of the Pipeline RPC. */
-import type { Client, ClientDuplexStream, StatusObject } from '@grpc/grpc-js';
+import type { StatusObject } from '@grpc/grpc-js';
 import { IntegerMap } from '../../base/collections/integer-map.js';
 import { errorMessage } from '../../base/error-message.js';
-import {
-  MAX_OPERATION_ID,
-  PIPELINE_METHOD,
-  type PipelineCall,
-  readResults,
-  RequestBatch,
-} from '../../wire/public/pipeline.js';
+import { MAX_OPERATION_ID, type PipelineCall, readResults, RequestBatch } from '../../wire/public/pipeline.js';
 import { type Reply, type Send, timeoutReason } from './channel.js';
 import type { Phase } from './connect-phase.js';
+import type { EventLoop } from './event-loop.js';
+import type { RawStream } from './link.js';
 
 /** A stream ends after being idle for this long, in milliseconds. */
 const IDLE_MS = 100;
@@ -21,7 +17,7 @@ export interface OpenOperation {
   /** Whether the call has been written to the stream. */
   readonly sent: boolean;
   /** Sends the call through `send` instead, with its remaining time. Cancelling the call then cancels that attempt. */
-  resend(send: Send): void;
+  resend(nowMs: number, send: Send): void;
 }
 
 /** The stream's interface to its channel. */
@@ -40,7 +36,8 @@ export interface PipelineOwner {
  * and an idle connection does not.
  */
 export class PipelineStream {
-  readonly #raw: ClientDuplexStream<Buffer, Buffer>;
+  readonly #raw: RawStream;
+  readonly #loop: EventLoop;
   readonly #owner: PipelineOwner;
   readonly #batch = new RequestBatch();
   readonly #open = new IntegerMap<Operation>();
@@ -52,15 +49,15 @@ export class PipelineStream {
   #backpressured = false;
   #awaitsConnection = false;
   #usedAt = 0;
-  #idle: NodeJS.Timeout | undefined;
-  #deadline: NodeJS.Timeout | undefined;
-  /** When `#deadline` fires. */
+  #cancelIdle: (() => void) | undefined;
+  #cancelDeadline: (() => void) | undefined;
+  /** When the deadline timer fires. */
   #deadlineAt = Infinity;
 
-  constructor(client: Client, owner: PipelineOwner) {
+  constructor(raw: RawStream, loop: EventLoop, owner: PipelineOwner) {
     this.#owner = owner;
-    const { path, requestSerialize, responseDeserialize } = PIPELINE_METHOD;
-    this.#raw = client.makeBidiStreamRequest(path, requestSerialize, responseDeserialize);
+    this.#raw = raw;
+    this.#loop = loop;
     this.#raw.on('data', (bytes: Buffer) => {
       this.#received(bytes);
     });
@@ -83,7 +80,7 @@ export class PipelineStream {
 
   /** Works like `Channel.send`. */
   send(call: PipelineCall, timeoutMs: number, done: (reply: Reply) => void): () => boolean {
-    const now = performance.now();
+    const now = this.#loop.nowMs();
     this.#usedAt = now;
     const operation = new Operation(this.#nextId(), call, timeoutMs, now + timeoutMs, done);
     this.#open.set(operation.id, operation);
@@ -116,7 +113,7 @@ export class PipelineStream {
   #schedule(): void {
     if (this.#scheduled || this.#backpressured) return;
     this.#scheduled = true;
-    setImmediate(() => {
+    this.#loop.afterIo(() => {
       this.#scheduled = false;
       this.#flush();
     });
@@ -175,39 +172,39 @@ export class PipelineStream {
 
   /** Ends the stream if it stays idle for `IDLE_MS`. */
   #endWhenIdle(): void {
-    if (this.#open.size > 0 || this.#idle !== undefined || !this.#usable) return;
+    if (this.#open.size > 0 || this.#cancelIdle !== undefined || !this.#usable) return;
     const checkIdleAfter = (afterMs: number): void => {
-      this.#idle = setTimeout(() => {
-        this.#idle = undefined;
+      this.#cancelIdle = this.#loop.after(afterMs, () => {
+        this.#cancelIdle = undefined;
         if (this.#open.size > 0 || !this.#usable) return;
-        const leftMs = this.#usedAt + IDLE_MS - performance.now();
+        const leftMs = this.#usedAt + IDLE_MS - this.#loop.nowMs();
         if (leftMs > 1) {
           checkIdleAfter(leftMs);
           return;
         }
         this.#usable = false;
         this.#raw.end();
-      }, afterMs).unref();
+      });
     };
     checkIdleAfter(IDLE_MS);
   }
 
   #setDeadline(at: number): void {
-    clearTimeout(this.#deadline);
+    this.#cancelDeadline?.();
     this.#deadlineAt = at;
     // Round up, so that the timer does not fire before the deadline.
-    const afterMs = Math.min(2 ** 31 - 1, Math.ceil(at - performance.now()) + 1);
-    this.#deadline = setTimeout(() => {
+    const afterMs = Math.min(2 ** 31 - 1, Math.ceil(at - this.#loop.nowMs()) + 1);
+    this.#cancelDeadline = this.#loop.after(afterMs, () => {
       // Process pending I/O first. After a process pause, a response may already have arrived.
-      setImmediate(() => {
+      this.#loop.afterIo(() => {
         this.#timeOutOverdue();
       });
-    }, afterMs).unref();
+    });
   }
 
   /** Times out the overdue operations, and sets the one shared timer to the next deadline. */
   #timeOutOverdue(): void {
-    const now = performance.now();
+    const now = this.#loop.nowMs();
     this.#deadlineAt = Infinity;
     let next = Infinity;
     for (const operation of this.#open.values()) {
@@ -224,8 +221,8 @@ export class PipelineStream {
   /** Marks the stream as ended, and returns the operations that were open. */
   #finish(): Operation[] {
     this.#usable = false;
-    clearTimeout(this.#idle);
-    clearTimeout(this.#deadline);
+    this.#cancelIdle?.();
+    this.#cancelDeadline?.();
     const open = [...this.#open.values()];
     this.#open.clear();
     this.#waiting = [];
@@ -252,8 +249,8 @@ class Operation implements OpenOperation {
     this.done = done;
   }
 
-  resend(send: Send): void {
-    this.cancelResend = send(this.call, Math.max(1, this.deadline - performance.now()), this.done);
+  resend(nowMs: number, send: Send): void {
+    this.cancelResend = send(this.call, Math.max(1, this.deadline - nowMs), this.done);
   }
 }
 

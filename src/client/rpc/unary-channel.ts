@@ -1,5 +1,5 @@
 /** A {@link Channel} that makes one unary gRPC call for each send. */
-import type { ServiceError, StatusObject } from '@grpc/grpc-js';
+import type { StatusObject } from '@grpc/grpc-js';
 import type { Call } from '../../base/api.js';
 import { errorMessage } from '../../base/error-message.js';
 import { HANDSHAKE_FAILED, handshakeProblemIn } from '../../base/handshake.js';
@@ -7,7 +7,7 @@ import { METHOD_OF, encodeCall } from '../../wire/public/methods.js';
 import { failureFromTrailers } from '../../wire/public/status.js';
 import { type Channel, NOT_A_NODE, type Reply, timeoutReason } from './channel.js';
 import type { Phase } from './connect-phase.js';
-import { GrpcConnection } from './connection.js';
+import { type Connection, GrpcConnection } from './connection.js';
 import loadGrpc from './load-grpc.cjs';
 import { PLAIN } from './tls.js';
 
@@ -25,12 +25,11 @@ export function openGrpcChannel(endpoint: string, security = PLAIN): Channel {
 
 /** Makes one unary call on `connection`, with the contract of {@link Channel.send}. */
 export function sendUnary(
-  connection: GrpcConnection,
+  connection: Connection,
   call: Call,
   timeoutMs: number,
   done: (reply: Reply) => void,
 ): () => boolean {
-  const { Metadata, status } = loadGrpc();
   const link = connection.link();
   const mayHaveSent = link.mayHaveSent();
   let open = true;
@@ -40,24 +39,16 @@ export function sendUnary(
     unwatch();
     done(reply);
   };
-  const unary = link.client.makeUnaryRequest(
-    METHOD_OF[call.type].path,
-    asIs,
-    asIs,
-    encodeCall(call),
-    new Metadata(),
-    { deadline: Date.now() + timeoutMs },
-    (error: ServiceError | null, bytes?: Buffer) => {
-      if (!open) return;
-      if (error === null) finish(decodeReply(call.type, bytes));
-      else if (error.code === status.DEADLINE_EXCEEDED && !mayHaveSent()) {
-        const why = timeoutReason(timeoutMs, connection.connectingPhase());
-        // The watchdog ends with the call, so calls of less than a second would share a hung attempt for ever.
-        connection.dropUnlessReady(link);
-        finish({ type: 'noResponse', reached: false, why });
-      } else finish(replyFor(error, mayHaveSent(), timeoutMs));
-    },
-  );
+  const unary = link.unary(METHOD_OF[call.type].path, encodeCall(call), timeoutMs, (error, bytes) => {
+    if (!open) return;
+    if (error === null) finish(decodeReply(call.type, bytes));
+    else if (error.code === loadGrpc().status.DEADLINE_EXCEEDED && !mayHaveSent()) {
+      const why = timeoutReason(timeoutMs, connection.connectingPhase());
+      // The watchdog ends with the call, so calls of less than a second would share a hung attempt for ever.
+      connection.dropUnlessReady(link);
+      finish({ type: 'noResponse', reached: false, why });
+    } else finish(replyFor(error, mayHaveSent(), timeoutMs));
+  });
   const unwatch = connection.watch(link, (why) => {
     finish({ type: 'noResponse', reached: mayHaveSent(), why });
     unary.cancel();
@@ -71,10 +62,6 @@ export function sendUnary(
     connection.dropUnlessReady(link);
     return reached;
   };
-}
-
-function asIs(bytes: Buffer): Buffer {
-  return bytes;
 }
 
 function decodeReply(type: keyof typeof METHOD_OF, bytes: Buffer | undefined): Reply {

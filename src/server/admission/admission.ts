@@ -5,6 +5,7 @@ import type { Caller } from '../access/identity.js';
 import { type Connection, openConnection } from './account.js';
 import type { Backlog } from './backlog.js';
 import { type IncomingCall, type StreamingCall, UNEXPECTED } from './call.js';
+import { type Clock, SYSTEM_CLOCK } from './clock.js';
 import { Intake } from './intake.js';
 import type { CallMeter } from './meter.js';
 import { StreamScheduler } from './scheduler.js';
@@ -27,14 +28,18 @@ export interface AdmissionOptions {
 
 /** Admits the connections and calls of a node's clients. All ports share it, so each limit applies to their sum. */
 export class Admission {
-  readonly intake = new Intake();
-  readonly scheduler = new StreamScheduler();
+  readonly clock: Clock;
+  readonly intake: Intake;
+  readonly scheduler: StreamScheduler;
   readonly meter: CallMeter | undefined;
   readonly report: AdmissionOptions['report'];
   readonly #context: HandlerContext;
   readonly #options: AdmissionOptions;
 
-  constructor(context: HandlerContext, options: AdmissionOptions) {
+  constructor(context: HandlerContext, options: AdmissionOptions, clock = SYSTEM_CLOCK) {
+    this.clock = clock;
+    this.intake = new Intake(() => clock.nowMs());
+    this.scheduler = new StreamScheduler(clock);
     this.#context = context;
     this.#options = options;
     this.meter = context.meter;

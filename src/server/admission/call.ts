@@ -1,5 +1,4 @@
 /** The interface between a port and the admission layer. A port implements the calls, and serves a list of methods. */
-import type { Readable, Writable } from 'node:stream';
 import type { Header } from '../../base/api.js';
 import { failure, type Failure } from '../../base/errors.js';
 import type { CallResult } from '../../replica/types.js';
@@ -85,7 +84,15 @@ export interface StreamMethod<Request = unknown, Response = unknown> {
 }
 
 /** The encoded messages of a bidirectional call, as an object stream. */
-export type Messages = Readable & Writable;
+export interface Messages {
+  on(event: 'data', listener: (bytes: Buffer) => void): unknown;
+  on(event: 'drain' | 'end' | 'close' | 'error', listener: () => void): unknown;
+  /** Calls `sent` once the message has left this process. Returns false to signal backpressure until `drain`. */
+  write(bytes: Buffer, sent: () => void): boolean;
+  pause(): unknown;
+  resume(): unknown;
+  end(): unknown;
+}
 
 /** A method that reads and writes encoded messages at its own pace. */
 export interface DuplexMethod {

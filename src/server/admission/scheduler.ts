@@ -1,5 +1,5 @@
-import { performance } from 'node:perf_hooks';
 import { getHeapStatistics } from 'node:v8';
+import { type Clock, SYSTEM_CLOCK } from './clock.js';
 
 /** The limit on operations in flight across all streams of a node. */
 export const MAX_NODE_RUNNING = 4_096;
@@ -21,10 +21,15 @@ export interface ScheduledStream {
  * in flight. A stream with a long backlog therefore delays the other streams only briefly.
  */
 export class StreamScheduler {
+  readonly #clock: Clock;
   #footprint = 0;
   readonly #queue = new Set<ScheduledStream>();
   #running = 0;
   #scheduled = false;
+
+  constructor(clock = SYSTEM_CLOCK) {
+    this.#clock = clock;
+  }
 
   /** Reserves heap for an open operation, in bytes. Returns false when there is no room, unless `always` is set. */
   reserve(bytes: number, always: boolean): boolean {
@@ -75,7 +80,7 @@ export class StreamScheduler {
       if (this.#running >= MAX_NODE_RUNNING) return;
       // Re-adding moves the stream to the back. A Set iterates in insertion order and visits entries added meanwhile.
       this.#queue.delete(stream);
-      const now = performance.now();
+      const now = this.#clock.nowMs();
       for (let n = 0; n < OPERATIONS_PER_TURN && this.#running < MAX_NODE_RUNNING && stream.startable; n++) {
         this.#running++;
         stream.startOne(now);

@@ -1,5 +1,4 @@
 /** Serves the unary methods. It has no lease logic. */
-import { performance } from 'node:perf_hooks';
 import type { Answer, Call, Header } from '../../base/api.js';
 import type { Failure } from '../../base/errors.js';
 import { DEFAULT_CALL_MS, MAX_CALL_MS } from '../../base/limits.js';
@@ -44,19 +43,20 @@ export function unaryMethod(
 class OpenCall {
   readonly #admission: Admission;
   readonly #incoming: UnaryCall<PublicResponse>;
-  readonly #startedAt = performance.now();
+  readonly #startedAt: number;
   /** Undefined once the call has been counted. */
   #meter: MethodMeter | undefined;
   #mayWait = false;
   #session: Session | undefined;
   #id: CallId | undefined;
-  #nextPoll: NodeJS.Timeout | undefined;
+  #cancelNextPoll: (() => void) | undefined;
   #unsubscribe: (() => void) | undefined;
 
   constructor(admission: Admission, incoming: UnaryCall<PublicResponse>, meter: MethodMeter | undefined) {
     this.#admission = admission;
     this.#incoming = incoming;
     this.#meter = meter;
+    this.#startedAt = admission.clock.nowMs();
     incoming.onClose(() => {
       this.#ended(CANCELLED);
       this.#cancel();
@@ -95,7 +95,7 @@ class OpenCall {
   }
 
   #dispatch(session: Session, call: Call): void {
-    const openedAt = performance.now();
+    const openedAt = this.#admission.clock.nowMs();
     const onResult = (header: Header, result: CallResult): void => {
       if (this.#incoming.repeatsPolls && isQueued(result) && this.#timeLeftMs() > LAST_POLL_MS) {
         this.#pollAgain(session, call, openedAt);
@@ -106,7 +106,7 @@ class OpenCall {
       this.#guarded(() => {
         if (shown.type === 'answer') this.#respond(session, header, shown.answer);
         // An earlier poll has queued the request, so no error may claim that the call had no effect.
-        else this.fail(this.#nextPoll === undefined ? shown.failure : { ...shown.failure, outcome: 'unknown' });
+        else this.fail(this.#cancelNextPoll === undefined ? shown.failure : { ...shown.failure, outcome: 'unknown' });
       });
     };
     const opened = session.open(call, this.#timeLeftMs(), { onResult });
@@ -117,12 +117,12 @@ class OpenCall {
   }
 
   #pollAgain(session: Session, call: Call, lastPollAt: number): void {
-    const pauseMs = Math.max(0, lastPollAt + MIN_POLL_MS - performance.now());
-    this.#nextPoll = setTimeout(() => {
+    const pauseMs = Math.max(0, lastPollAt + MIN_POLL_MS - this.#admission.clock.nowMs());
+    this.#cancelNextPoll = this.#admission.clock.after(pauseMs, () => {
       this.#guarded(() => {
         this.#dispatch(session, call);
       });
-    }, pauseMs);
+    });
   }
 
   #respond(session: Session, header: Header, answer: Answer): void {
@@ -134,12 +134,12 @@ class OpenCall {
   #ended(error: CallError | undefined): void {
     this.#unsubscribe?.();
     this.#meter?.ended(error);
-    if (error !== CANCELLED) this.#meter?.took(performance.now() - this.#startedAt, this.#mayWait);
+    if (error !== CANCELLED) this.#meter?.took(this.#admission.clock.nowMs() - this.#startedAt, this.#mayWait);
     this.#meter = undefined;
   }
 
   #cancel(): void {
-    clearTimeout(this.#nextPoll);
+    this.#cancelNextPoll?.();
     if (this.#id !== undefined) this.#session?.cancel(this.#id);
   }
 
@@ -154,7 +154,8 @@ class OpenCall {
 
   #timeLeftMs(): number {
     const { deadline } = this.#incoming;
-    return Number.isFinite(deadline) ? Math.min(MAX_CALL_MS, Math.max(1, deadline - Date.now())) : DEFAULT_CALL_MS;
+    if (!Number.isFinite(deadline)) return DEFAULT_CALL_MS;
+    return Math.min(MAX_CALL_MS, Math.max(1, deadline - this.#admission.clock.unixMs()));
   }
 }
 

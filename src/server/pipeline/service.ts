@@ -31,7 +31,7 @@ export class Pipelines {
   readonly #streams = new Set<PipelineStream>();
   /** The header of the latest response. It is reused for results that do not come from the replica. */
   #header: Header | undefined;
-  #timer: NodeJS.Timeout | undefined;
+  #pollScheduled = false;
   #closing = false;
 
   constructor(admission: Admission) {
@@ -128,6 +128,7 @@ export class Pipelines {
 
   #portsFor(session: Session, expired: (error: Failure) => void): StreamPorts {
     return {
+      clock: this.#admission.clock,
       scheduler: this.#admission.scheduler,
       meter: this.#admission.meter,
       isWaiting: (request) => session.isWaiting(request),
@@ -151,11 +152,18 @@ export class Pipelines {
       },
       header: () => this.#header ?? session.defaultHeader(),
       requestPoll: () => {
-        this.#timer ??= setInterval(() => {
-          this.#poll();
-        }, POLL_MS).unref();
+        this.#requestPoll();
       },
     };
+  }
+
+  #requestPoll(): void {
+    if (this.#pollScheduled) return;
+    this.#pollScheduled = true;
+    this.#admission.clock.after(POLL_MS, () => {
+      this.#pollScheduled = false;
+      this.#poll();
+    });
   }
 
   #poll(): void {
@@ -165,9 +173,7 @@ export class Pipelines {
       stream.poll();
       idle &&= stream.idle;
     }
-    if (!idle) return;
-    clearInterval(this.#timer);
-    this.#timer = undefined;
+    if (!idle) this.#requestPoll();
   }
 }
 

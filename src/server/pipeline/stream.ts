@@ -1,4 +1,3 @@
-import { performance } from 'node:perf_hooks';
 import type { Call, Header } from '../../base/api.js';
 import { IntegerMap } from '../../base/collections/integer-map.js';
 import { failure, type Failure } from '../../base/errors.js';
@@ -13,6 +12,7 @@ import {
   readOperations,
 } from '../../wire/public/pipeline.js';
 import type { ResultReceiver } from '../admission/call.js';
+import type { Clock } from '../admission/clock.js';
 import { type CallMeter, CANCELLED } from '../admission/meter.js';
 import type { ScheduledStream, StreamScheduler } from '../admission/scheduler.js';
 import { Operation, type ResultHandler } from './operation.js';
@@ -32,6 +32,7 @@ const DEADLINE_CHECK_MS = 20;
 
 /** The dependencies of a {@link PipelineStream}. */
 export interface StreamPorts {
+  readonly clock: Clock;
   readonly scheduler: StreamScheduler;
   readonly meter?: CallMeter | undefined;
   /** Returns the call of an operation, or the failure if it is invalid or denied. */
@@ -114,7 +115,7 @@ export class PipelineStream implements ScheduledStream {
     const operations = readOperations(bytes);
     const problem = this.#problemOf(operations);
     if (problem !== undefined) return failure('INVALID_REQUEST', problem);
-    const now = performance.now();
+    const now = this.#ports.clock.nowMs();
     for (const operation of operations) this.#take(operation, now);
     this.#ports.scheduler.enqueue(this);
     if (this.#pressure >= STREAM_WINDOW && !this.#paused) {
@@ -153,7 +154,7 @@ export class PipelineStream implements ScheduledStream {
 
   /** Times out the operations that could not start in time, and unblocks those behind an acquire that is now queued. */
   poll(): void {
-    const now = performance.now();
+    const now = this.#ports.clock.nowMs();
     if (now - this.#deadlinesCheckedAt >= DEADLINE_CHECK_MS) {
       this.#deadlinesCheckedAt = now;
       for (const operation of this.#blocked) this.#timeOutIfDue(operation, now);
@@ -295,7 +296,7 @@ export class PipelineStream implements ScheduledStream {
     else this.#weight -= operation.weight;
     const meter = this.#ports.meter?.operation(operation.call.type);
     meter?.ended(outcome.type === 'failure' ? outcome.failure : undefined);
-    meter?.took(performance.now() - operation.receivedAt, operation.waitable);
+    meter?.took(this.#ports.clock.nowMs() - operation.receivedAt, operation.waitable);
     this.#results.add(operation.id, header, outcome);
     this.#ports.scheduler.enqueue(this);
   }

@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { Call } from '../../../src/base/api.js';
 import type { ResultReceiver } from '../../../src/server/admission/call.js';
 import { MAX_NODE_FOOTPRINT, MAX_NODE_RUNNING, StreamScheduler } from '../../../src/server/admission/scheduler.js';
+import { SYSTEM_CLOCK } from '../../../src/server/admission/clock.js';
 import { MAX_STREAM_RUNNING, PipelineStream, STREAM_WINDOW } from '../../../src/server/pipeline/stream.js';
 import {
   type OperationOutcome,
@@ -41,6 +42,7 @@ class Bench {
       end: () => (this.ended = true),
     };
     this.stream = new PipelineStream(inlet, {
+      clock: SYSTEM_CLOCK,
       scheduler: shares,
       parse: ({ request }) => {
         if (request === undefined) throw new Error('a request was expected');
