@@ -80,7 +80,7 @@ func (a *acquisition) waitsAfter(ctx context.Context, err error) bool {
 	if !callError(err).Retryable || a.waitLeft() <= 0 {
 		return false
 	}
-	a.options.retrying(err)
+	a.retrying(a.domain, a.options, err)
 	pause(ctx, acquirePause)
 	return true
 }
@@ -105,8 +105,12 @@ func (a *acquisition) run(ctx context.Context) (*Lease, error) {
 // readRevision makes sure that even the client's first request has a seen revision. The cluster needs it to reject a
 // delayed copy of a request that it has forgotten, which it would otherwise grant a second time.
 func (a *acquisition) readRevision(ctx context.Context) error {
-	for a.transport.endpoints.seenRevision() == 0 {
-		_, err := call[pb.GetResponse](ctx, a.transport, probe(a.domain), a.timing())
+	for first := true; a.transport.endpoints.seenRevision() == 0; first = false {
+		limits := a.timing()
+		if first && a.options.OnRetry == nil && a.options.Wait > a.transport.callTimeout+firstWarning {
+			limits.total = min(limits.total, firstWarning)
+		}
+		_, err := call[pb.GetResponse](ctx, a.transport, probe(a.domain), limits)
 		if err == nil {
 			break
 		}

@@ -21,6 +21,7 @@ type Client struct {
 	refuseCalls     context.CancelCauseFunc
 	disconnect      context.CancelCauseFunc
 	closeOnce       sync.Once
+	waitWarnings    waitWarnings
 
 	// mu orders the start of calls and Close, so that pending never rises from 0 while Close waits for it.
 	mu sync.Mutex

@@ -42,7 +42,10 @@ func (c *Client) elect(ctx context.Context, domain string, options Options, lead
 		if !errors.Is(interruption, ErrLost) {
 			return interrupted(interruption, err)
 		}
-		options.retrying(interrupted(interruption, err))
+		// Without the callback, the lease has warned of its loss.
+		if options.OnRetry != nil {
+			options.OnRetry(interrupted(interruption, err))
+		}
 	}
 }
 
@@ -61,7 +64,7 @@ func (c *Client) campaign(ctx context.Context, domain string, options Options) (
 		if !callError(err).Retryable && (!rejected || rejection.Reason == "slots_differ") {
 			return nil, err
 		}
-		options.retrying(err)
+		c.retrying(domain, options, err)
 		waiting, cancel := c.untilClosed(ctx)
 		pause(waiting, campaignPause)
 		cancel()

@@ -31,7 +31,7 @@ type Options struct {
 	// Metadata holds labels for operators. Keys and values may total 4096 bytes.
 	Metadata map[string]string
 	// OnRetry is called with each error after which a wait or an election continues, such as an unreachable cluster.
-	// It runs in the caller's goroutine.
+	// It runs in the caller's goroutine. Without it, the client logs a warning with package slog, at most once a minute.
 	OnRetry func(error)
 }
 
@@ -82,10 +82,4 @@ func ttlProblems(ttl time.Duration) []string {
 		return []string{durationProblem("TTL", ttl, "from the cluster's minimum (3 s by default) to 24h")}
 	}
 	return nil
-}
-
-func (o Options) retrying(err error) {
-	if o.OnRetry != nil {
-		o.OnRetry(err)
-	}
 }

@@ -170,10 +170,11 @@ export class Client implements AsyncDisposable {
     this.#elections.add(close);
     if (this.#closing !== undefined) close.abort(new ClosedError('The client was closed.', { outcome: 'not-done' }));
     try {
-      const acquireLease = (settings: AcquireOptions, retrying: (error: FencepostError) => void): Promise<Lease> =>
+      const acquireLease = (settings: AcquireOptions, retrying?: (error: FencepostError) => void): Promise<Lease> =>
         this.#holdings.acquire(domain, settings, retrying);
+      const warnOfWait = this.#holdings.warnOfWait.bind(undefined, domain);
       return await elect(
-        { runtime: this.#runtime, close: close.signal, acquire: acquireLease, warn: this.#holdings.warn },
+        { runtime: this.#runtime, close: close.signal, acquire: acquireLease, warn: this.#holdings.warn, warnOfWait },
         options,
         lead,
       );

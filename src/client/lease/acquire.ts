@@ -25,6 +25,7 @@ import {
   type RequestIdentity,
   unsentError,
 } from './request.js';
+import { FIRST_WARNING_MS, type WarnOfWait } from './wait-warnings.js';
 
 /** A granted lease. The call that last confirmed it was sent at `sentAt`. */
 export interface Granted {
@@ -42,6 +43,7 @@ export interface AcquirePorts {
   readonly runtime: Runtime;
   readonly holder: string;
   readonly callTimeoutMs: number;
+  readonly warnOfWait: WarnOfWait;
   /** Registers work that continues after the caller has its result. `close` waits briefly for such work. */
   readonly background: (work: Promise<unknown>) => void;
 }
@@ -51,7 +53,7 @@ export interface Acquisition {
   readonly settings: Omit<AcquireSettings, 'signal'>;
   /** Aborts when the caller's signal does, or when the client is closed. */
   readonly abort: LazyAbort;
-  /** Called with each error after which a waiting acquire retries. */
+  /** Called with each error after which a waiting acquire retries. It replaces the warning. */
   readonly retrying: ((error: FencepostError) => void) | undefined;
   /** Whether a full quota ends the retries of a call. */
   readonly yieldsToQuota: boolean;
@@ -87,7 +89,7 @@ export async function acquire(ports: AcquirePorts, acquisition: Acquisition): Pr
       seenRevision: seen > seenRevision ? seen : seenRevision,
       waitMs: Math.ceil(Math.max(0, settings.waitMs - waitedMs())),
     });
-    // A campaign reports the end of a wait, and retries by itself.
+    // A campaign with `onRetry` reports the end of a wait, and retries by itself.
     if (attempt.type === 'notGranted' && needsNewId(settings, attempt) && acquisition.retrying === undefined) continue;
     if (attempt.type === 'notGranted') return withWaitOverReason(attempt, settings.waitMs, waitedMs());
     if (attempt.type !== 'again') return attempt;
@@ -135,7 +137,8 @@ async function acquireWithId(
       // A queue position survives a failover, so the same id is retried until the wait ends.
       if (error.retryable && settings.waitMs > 0 && leftMs > limitMs && !abort.aborted) {
         known ||= error.outcome === 'unknown';
-        retrying?.(error);
+        if (retrying === undefined) ports.warnOfWait(settings.domain, error);
+        else retrying(error);
         await pauseBriefly(ports, abort);
         continue;
       }
@@ -262,15 +265,18 @@ async function readHeader(
 ): Promise<void> {
   const { domain, waitMs } = settings;
   const limitMs = Math.max(ports.callTimeoutMs, waitMs);
+  let warnAfterMs = retrying === undefined && waitMs > ports.callTimeoutMs ? FIRST_WARNING_MS : Infinity;
   for (;;) {
-    const read = ports.firstHeader.read(domain, Math.min(ports.callTimeoutMs, limitMs - waitedMs()));
+    const read = ports.firstHeader.read(domain, Math.min(warnAfterMs, ports.callTimeoutMs, limitMs - waitedMs()));
+    warnAfterMs = Infinity;
     const outcome = await abortable(read, abort);
     if (outcome.type === 'answer') return;
     // A shared read has the timeout of the acquire that started it, which may end before ours.
     if (read.joined && !abort.aborted && waitedMs() < ports.callTimeoutMs) continue;
     // `waitMs` also covers a cluster that has not started yet.
     if (outcome.error.retryable && waitMs > ports.callTimeoutMs && waitedMs() + PAUSE_MS < waitMs) {
-      retrying?.(outcome.error);
+      if (retrying === undefined) ports.warnOfWait(domain, outcome.error);
+      else retrying(outcome.error);
       await pauseBriefly(ports, abort);
       throwIfAborted(abort);
       continue;

@@ -17,7 +17,7 @@ export interface ElectOptions extends Omit<AcquireOptions, 'waitMs' | 'signal' |
   /**
    * Called with each error after which the campaign continues, such as an unreachable cluster or a full queue. While
    * the whole cluster is unreachable, it is called at least once per `callTimeoutMs`. If it throws, `elect` rejects
-   * with that error. Default: none.
+   * with that error. Default: a warning, at most once a minute for the whole client.
    */
   readonly onRetry?: (error: FencepostError) => void;
 }
@@ -26,10 +26,11 @@ export interface ElectOptions extends Omit<AcquireOptions, 'waitMs' | 'signal' |
 export interface ElectPorts {
   readonly runtime: Pick<Runtime, 'timers' | 'random'>;
   readonly warn: (text: string) => void;
+  readonly warnOfWait: (error: FencepostError) => void;
   /** Aborts when the client is closed. The election rejects with its reason. */
   readonly close: AbortSignal;
   /** Acquires the lease, and calls `retrying` with each error after which it retries. */
-  readonly acquire: (options: AcquireOptions, retrying: (error: FencepostError) => void) => Promise<Lease>;
+  readonly acquire: (options: AcquireOptions, retrying?: (error: FencepostError) => void) => Promise<Lease>;
 }
 
 type Lead<T> = (lease: Lease, stop: AbortSignal) => Promise<T> | T;
@@ -59,7 +60,7 @@ export async function elect<T>(ports: ElectPorts, options: ElectOptions, lead: L
 
 /** Waits for the lease. Returns undefined after a retryable error, or if `quit` aborted. */
 async function campaign(
-  { runtime, acquire }: ElectPorts,
+  { runtime, acquire, warnOfWait }: ElectPorts,
   options: AcquireOptions,
   quit: AbortController,
   onRetry: ElectOptions['onRetry'],
@@ -75,12 +76,12 @@ async function campaign(
     }
   };
   try {
-    return await acquire({ ...options, signal: quit.signal }, retrying);
+    return await acquire({ ...options, signal: quit.signal }, onRetry && retrying);
   } catch (error) {
     if (thrown !== undefined) throw thrown.error;
     if (quit.signal.aborted) return undefined;
     if (!(error instanceof FencepostError) || !error.retryable) throw error;
-    onRetry?.(error);
+    (onRetry ?? warnOfWait)(error);
     await pause(runtime.timers, PAUSE_MS * (0.5 + runtime.random() / 2), quit.signal);
     return undefined;
   }

@@ -15,6 +15,7 @@ import { FirstHeader } from './first-header.js';
 import { holdLease, type Lease, type LeasePorts, noteEndBeforeRelease } from './lease.js';
 import { type TrackedLease, Renewer, type RenewReply } from './renewer.js';
 import { Reporter } from './reporter.js';
+import { waitWarnings, type WarnOfWait } from './wait-warnings.js';
 
 type Retrying = (error: FencepostError) => void;
 
@@ -25,6 +26,7 @@ const STOP_MS = 2_000;
 
 /** The leases of one client, from the acquire through the renewals to the release. */
 export class Holdings {
+  readonly warnOfWait: WarnOfWait;
   readonly #settings: ClientSettings;
   readonly #runtime: Runtime;
   readonly #transport: Transport;
@@ -50,6 +52,7 @@ export class Holdings {
         throwIfRejected(this.#renewOnce(leases, timeoutMs).then(done));
       },
     });
+    this.warnOfWait = waitWarnings(runtime.clocks, this.warn);
     this.#acquirePorts = {
       transport,
       firstHeader: new FirstHeader(transport),
@@ -57,6 +60,7 @@ export class Holdings {
       runtime,
       holder: settings.holder,
       callTimeoutMs: settings.callTimeoutMs,
+      warnOfWait: this.warnOfWait,
       background: (work) => {
         this.#background.add(work);
         throwIfRejected(work.finally(() => this.#background.delete(work)));

@@ -1,4 +1,4 @@
-/** No loss is silent, and a close stops the work before it releases. */
+/** No loss or outage is silent, and a close stops the work before it releases. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';
 import type { Stage } from './stage.js';
@@ -94,6 +94,20 @@ async function slowLeaderIsReported(stage: Stage): Promise<void> {
   await untilEvent('started', 1);
 }
 
+/** Returns the scenario in which a command waits for closed ports, which must not look like a healthy standby. */
+function outageIsReported(op: string, fields: object) {
+  return async ({ adapter, links, domain }: Stage): Promise<void> => {
+    const addresses = links.map(({ address }) => address);
+    await Promise.all(links.map((link) => link.refuse()));
+    const wait = adapter.send(op, { domain, ttlMs: HOUR_MS, ...fields });
+    await adapter.until(
+      'a warning that names an endpoint',
+      () => adapter.stderr.includes('waiting') && addresses.some((address) => adapter.stderr.includes(address)),
+    );
+    expect(wait.response()).toBeUndefined();
+  };
+}
+
 /** The rules. Those that wait for a time limit of the client belong to the full run. */
 export const STOPPING = [
   { rule: 'a loss causes one warning', scenario: lossIsReported, full: false },
@@ -101,4 +115,6 @@ export const STOPPING = [
   { rule: 'a close in a signal handler warns of work that still runs', scenario: closeInSignalHandler, full: true },
   ...KINDS.map((kind) => ({ rule: `a close in the work of ${kind} returns`, scenario: closeInWork(kind), full: true })),
   { rule: 'a leader that ignores its loss causes a warning', scenario: slowLeaderIsReported, full: true },
+  { rule: 'a waiter without a cluster warns', scenario: outageIsReported('acquire', { waitMs: HOUR_MS }), full: true },
+  { rule: 'a candidate without a cluster warns', scenario: outageIsReported('elect', {}), full: true },
 ];

@@ -16,6 +16,8 @@ final class Acquire {
   private static final long LONG_POLL_MS = 4_000;
   /** The caller may exit or acquire again at once, so it waits this long for a withdrawal. */
   private static final long WITHDRAW_WAIT_MS = 1_000;
+  /** The limit of a long wait's first call. A wrong endpoint is then reported before the call timeout has passed. */
+  private static final long FIRST_WARNING_MS = 3_000;
 
   /** Hears of a wait. Each method may throw, which ends the acquire. */
   interface Listener {
@@ -82,11 +84,14 @@ final class Acquire {
   }
 
   private void requireOneCluster() throws InterruptedException {
+    boolean warnsEarly = retry.endpoints.seenRevision() == 0 && options.waitMs > settings.callTimeoutMs;
     while (true) {
       try {
+        if (warnsEarly) retry.call(Rpc.GET, Retry.probe(domain), Math.min(FIRST_WARNING_MS, callMs()));
         retry.requireOneCluster(domain, callMs());
         return;
       } catch (FencepostException error) {
+        warnsEarly = false;
         pauseOrThrow(error);
       }
     }

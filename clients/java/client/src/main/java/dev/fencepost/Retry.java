@@ -117,7 +117,7 @@ final class Retry {
     return !error.is(FencepostException.UNREACHABLE, FencepostException.UNEXPECTED);
   }
 
-  private static GetRequest probe(String domain) {
+  static GetRequest probe(String domain) {
     return GetRequest.newBuilder().setDomain(domain).setFreshness(Freshness.FRESHNESS_LOCAL).build();
   }
 }
