@@ -1,12 +1,15 @@
-/** The current build still offers what each release offered. These checks need only Node. */
+/** The current build still offers what each release offered. These checks need Node and git history. */
 import { describe, expect, it } from 'vitest';
 import { ROOT } from '../../process/harness/package.js';
-import { breaksOf, DECLARATIONS_FILE, readBaseline, releases, TEST_LIMIT_MS } from './baselines.js';
-import { declarationBreaks } from './types/program.js';
+import { buildRelease } from '../history.js';
+import { RELEASES } from '../releases.js';
+import { breaksOf, TEST_LIMIT_MS } from './baselines.js';
+import { declarationBreaks, freezeDeclarations } from './types/program.js';
 
 describe('the current build keeps', { timeout: TEST_LIMIT_MS }, () => {
-  it.each(releases())('the type signatures of release %s', (release) => {
-    expect(declarationBreaks(ROOT, readBaseline(release, DECLARATIONS_FILE))).toEqual([]);
+  it.for(RELEASES)('the type signatures of release $version', async (release, context) => {
+    const { root } = await buildRelease(release, context);
+    expect(declarationBreaks(ROOT, freezeDeclarations(root))).toEqual([]);
   });
 
   it.each([

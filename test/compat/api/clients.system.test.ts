@@ -1,13 +1,12 @@
 /** The other clients still declare what each release and the main branch declared. These checks need their toolchains. */
-import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { goMissing, run } from '../../process/go/toolchain.js';
 import { ROOT } from '../../process/harness/package.js';
 import { javaMissing } from '../../process/java/toolchain.js';
 import { output, PACKAGE, pythonMissing, pythonWith } from '../../process/python/environment.js';
-import { LAST_RELEASE } from '../releases.js';
-import { BASELINES, breaksOf, readBaseline, TEST_LIMIT_MS } from './baselines.js';
+import { RELEASES } from '../releases.js';
+import { breaksOf, newFacts, readFacts, TEST_LIMIT_MS, writeFacts } from './baselines.js';
 import { lostFacts } from './facts.js';
 import { READERS } from './surfaces/clients.js';
 import { SURFACES } from './surfaces/index.js';
@@ -22,12 +21,11 @@ describe('the current build keeps', { timeout: TEST_LIMIT_MS }, () => {
     const current = await SURFACES[name].observe(ROOT);
     expect(await breaksOf(name, current)).toEqual([]);
 
-    const file = join(BASELINES, `unreleased-${name}.txt`);
-    const linesOf = (text: string): string[] => text.match(/.+/g) ?? [];
-    const recorded = linesOf(readFileSync(file, 'utf8'));
-    const added = lostFacts([...new Set(current)], linesOf(readBaseline(LAST_RELEASE.version, `${name}.txt`))).sort();
+    const file = `unreleased-${name}.txt`;
+    const recorded = readFacts(file);
+    const added = newFacts(name, current, RELEASES);
     expect(lostFacts(recorded, current), 'programs may use these declarations').toEqual([]);
-    if (process.env['UPDATE_GOLDEN'] === '1') writeFileSync(file, added.map((fact) => `${fact}\n`).join(''));
+    if (process.env['UPDATE_GOLDEN'] === '1') writeFacts(file, added);
     else expect(lostFacts(added, recorded), 'record intended additions with UPDATE_GOLDEN=1').toEqual([]);
   });
 });

@@ -3,9 +3,9 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ROOT } from '../../process/harness/package.js';
-import { BASELINES, DECLARATIONS_FILE } from './baselines.js';
+import { RELEASES } from '../releases.js';
+import { BASELINES, newFacts, type SurfaceName, writeFacts } from './baselines.js';
 import { SURFACES } from './surfaces/index.js';
-import { freezeDeclarations } from './types/program.js';
 
 const USAGE = 'usage: npm run compat:record-api -- RELEASE BUILT_CHECKOUT';
 const PROTO_IMAGES = join(ROOT, 'proto/baseline');
@@ -25,12 +25,14 @@ export async function main(args: readonly string[], say: (line: string) => void)
   }
 
   const root = realpathSync(checkout);
-  const files = new Map([[DECLARATIONS_FILE, freezeDeclarations(root)]]);
+  const earlier = RELEASES.filter(({ version }) => version !== release);
+  const files = new Map<string, string[]>();
   const shown = new Set<string>();
-  for (const [name, { observe }] of Object.entries(SURFACES)) {
-    const facts = [...new Set(await observe(root))].sort();
-    say(`${name}: ${facts.length} facts`);
-    files.set(`${name}.txt`, `${facts.join('\n')}\n`);
+  for (const name of Object.keys(SURFACES) as SurfaceName[]) {
+    const facts = await SURFACES[name].observe(root);
+    const added = newFacts(name, facts, earlier);
+    say(`${name}: ${added.length} new facts`);
+    files.set(`${release}/${name}.txt`, added);
     for (const fact of facts) shown.add(fact);
   }
   const untried = untriedFlags(shown);
@@ -43,7 +45,7 @@ export async function main(args: readonly string[], say: (line: string) => void)
   const image = protoImage(root);
 
   mkdirSync(folder, { recursive: true });
-  for (const [name, text] of files) writeFileSync(join(folder, name), text);
+  for (const [path, facts] of files) writeFacts(path, facts);
   if (!readdirSync(PROTO_IMAGES).some((name) => readFileSync(join(PROTO_IMAGES, name)).equals(image)))
     writeFileSync(imageFile, image);
   say(`Recorded ${folder}`);
