@@ -13,6 +13,7 @@ import { catchUp } from './workloads/catch-up.js';
 import { cold } from './workloads/cold.js';
 import { expiry } from './workloads/expiry.js';
 import { failover } from './workloads/failover.js';
+import { fleet, fleetWatch } from './workloads/fleet.js';
 import { follower } from './workloads/follower.js';
 import { outage } from './workloads/outage.js';
 import { group } from './workloads/group.js';
@@ -47,6 +48,8 @@ const WORKLOADS = {
   'million-memory': million,
   watchers,
   growth,
+  fleet,
+  'fleet-watch': fleetWatch,
   async guards() {
     guardRows = await (await import('./guards.js')).benchGuards();
     printRows('guards', guardRows);

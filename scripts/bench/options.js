@@ -21,7 +21,7 @@ const DEFAULT_WORKLOADS = [
   'watchers',
   'growth',
 ];
-const WORKLOADS = [...DEFAULT_WORKLOADS, 'million-memory', 'guards', 'heap'];
+const WORKLOADS = [...DEFAULT_WORKLOADS, 'million-memory', 'fleet', 'fleet-watch', 'guards', 'heap'];
 
 /** Earlier names, each with the nearest workload. */
 const ALIASES = new Map([
@@ -49,15 +49,19 @@ const SETTINGS = /** @type {const} */ (['local', 'network']);
 const USAGE = `Usage: npm run bench -- [WORKLOAD …] [FLAG …]
 
 Workloads: ${DEFAULT_WORKLOADS.join(', ')}.
-All of these run by default. million-memory, guards and heap run only when they are named. growth includes watchers.
+All of these run by default, and growth includes watchers. These run only when they are named: million-memory, guards,
+heap, and the two fleets of idle clients, fleet (holders and waiters) and fleet-watch (watchers).
 
   --systems NAME,…       some of ${DEFAULT_SYSTEMS.join(', ')} (default: all);
-                         fencepost is the TypeScript client; go, python and java run in cycles, contended and outage,
-                         and unary (stock gRPC) only in cycles
+                         fencepost is the TypeScript client; go, python and java run in cycles, contended, outage
+                         and the fleets, and unary (stock gRPC) only in cycles
   --settings NAME,…      for cycles, open-loop and contended: local, which is plain loopback, and network, which has
-                         mutual TLS and a round trip of 2 ms (default: both); follower needs network
+                         mutual TLS and a round trip of 2 ms (default: both); follower needs network;
+                         in the fleets, network has TLS but no delay
   --against REF|DIR      also measure the nodes and clients of a release, a commit or a built directory;
-                         --systems may limit that to some of ${[...TWINS.values()].join(', ')}
+                         --systems may limit that to some of ${[...TWINS.values()].join(', ')};
+                         in the fleets, its clients call the nodes of this build
+  --clients N            the size of the fleets (default: ${SIZES.full.fleet.clients} at the full size)
   --runs N               runs of every workload (default: 5, and fewer for the expensive ones)
   --loads CxN,…          the loads of cycles: C clients with N cycles in flight each (default: ${DEFAULT_LOADS})
   --in-flight N,…        the same as --loads 1xN,…
@@ -75,6 +79,7 @@ ETCD_BIN names the etcd program (default: etcd on the path). The peers, go, unar
  * @property {string | undefined} chart
  * @property {string | undefined} against
  * @property {number | undefined} runs undefined leaves the number to each workload
+ * @property {number | undefined} clients undefined leaves the size of a fleet to `size`
  * @property {{ clients: number, inFlight: number }[]} loads
  * @property {import('./sizes.js').Size} size
  */
@@ -94,6 +99,7 @@ export function parseOptions(args) {
       settings: { type: 'string' },
       chart: { type: 'string' },
       runs: { type: 'string' },
+      clients: { type: 'string' },
       loads: { type: 'string' },
       'in-flight': { type: 'string' },
       size: { type: 'string', default: 'full' },
@@ -112,6 +118,7 @@ export function parseOptions(args) {
     chart: values.chart,
     against,
     runs: values.runs === undefined ? undefined : positiveInteger('--runs', values.runs),
+    clients: values.clients === undefined ? undefined : positiveInteger('--clients', values.clients),
     loads: parseLoads(values.loads, values['in-flight']),
     size: SIZES[/** @type {keyof typeof SIZES} */ (values.size)],
   };

@@ -46,6 +46,15 @@ export async function killProcess(child) {
 }
 
 /**
+ * Asks a process to stop, and waits for its exit.
+ * @param {ChildProcess} child
+ */
+export async function stopProcess(child) {
+  child.kill('SIGTERM');
+  await until('a process to stop', async () => !running.has(child));
+}
+
+/**
  * Returns the first version number that a command prints.
  * @param {readonly string[]} command
  * @param {string} missing the message of the error if the command fails

@@ -29,6 +29,14 @@ export function portOf(address) {
 
 /** @returns {Promise<Setting>} */
 async function openNetwork() {
+  return { ...(await openTls()), route: async (address) => `127.0.0.1:${await delayed(portOf(address))}` };
+}
+
+/**
+ * Mutual TLS without a delay.
+ * @returns {Promise<Setting>}
+ */
+export async function openTls() {
   const home = makeDirectory();
   const authority = await createAuthority('bench');
   const nodes = [1, 2, 3].map((n) => /** @type {const} */ ({ type: 'url', value: `fencepost://node/n${n}` }));
@@ -41,5 +49,5 @@ async function openNetwork() {
   writeFileSync(tls.caFile, authority.cert);
   writeFileSync(tls.certFile, cert);
   writeFileSync(tls.keyFile, key + cert, { mode: 0o600 });
-  return { tls, route: async (address) => `127.0.0.1:${await delayed(portOf(address))}` };
+  return { ...LOCAL, tls };
 }

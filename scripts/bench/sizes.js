@@ -17,6 +17,8 @@ const FULL = {
   renewals: { leases: 100_000, ttlMs: 15_000 },
   /** `shards` is a multiple of `workers` and of 2, so the fewest moves do not depend on ranks. */
   group: { shards: 1_000, workers: 50, ttlMs: 15_000 },
+  /** The recovery after a fault exceeds the TTL, so a lost lease counts for the fault that caused it. */
+  fleet: { clients: 3_000, ttlMs: 15_000, idleMs: 15_000, recoveryMs: 17_000 },
   catchUpLeases: 200_000,
   /** A larger storm has a longer TTL, because its holder must renew the leases until all are granted. */
   storms: [
@@ -43,6 +45,7 @@ export const SIZES = {
     windowMs: 1_500,
     renewals: { leases: 20_000, ttlMs: 6_000 },
     group: { ...FULL.group, ttlMs: 3_000 },
+    fleet: { ...FULL.fleet, clients: 300, idleMs: 5_000 },
     catchUpLeases: 50_000,
     storms: [{ leases: 50_000, ttlMs: 15_000 }],
     liveLeases: { few: 1_000, many: 100_000 },
@@ -58,6 +61,7 @@ export const SIZES = {
     coldCycles: 5,
     renewals: { leases: 200, ttlMs: 3_000 },
     group: { shards: 12, workers: 3, ttlMs: 3_000 },
+    fleet: { clients: 12, ttlMs: 12_000, idleMs: 500, recoveryMs: 1_000 },
     catchUpLeases: 200,
     storms: [{ leases: 500, ttlMs: 3_000 }],
     liveLeases: { few: 10, many: 500 },

@@ -50,6 +50,7 @@ test.each([
   ['--systems against', 'needs --against'],
   ['--size constructor', 'unknown size "constructor"'],
   ['--runs 0', '--runs takes positive integers, not "0"'],
+  ['--clients 3k', '--clients takes positive integers, not "3k"'],
   ['--in-flight 1,,2', '--in-flight takes positive integers, not ""'],
   ['--loads 64', '--loads takes loads such as 64x1, not "64"'],
   ['--fast', '--fast'],

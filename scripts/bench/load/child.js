@@ -4,6 +4,7 @@
  */
 import { createInterface } from 'node:readline';
 import { importClient } from '../builds.js';
+import { runMember, tally } from './fleet.js';
 import { settleGroup } from './group.js';
 import { closedLoop, failover, openLoop } from './loops.js';
 
@@ -22,11 +23,13 @@ function firstClient() {
   return clients[0];
 }
 
+/**
+ * A target has one list of endpoints for each client.
+ * @typedef {{ recipe: string | undefined, endpoints: string[][], tls: import('../setting.js').Tls | undefined }} Target
+ */
+
 const COMMANDS = {
-  /**
-   * The target has one list of endpoints for each client.
-   * @param {{ recipe: string | undefined, endpoints: string[][], tls: import('../setting.js').Tls | undefined }} target
-   */
+  /** @param {Target} target */
   async connect(target) {
     clients = target.endpoints.map((endpoints) => connect({ endpoints, ...(target.tls && { tls: target.tls }) }));
     // A client connects on its first call. The peers' clients also connect before the measurement starts.
@@ -64,6 +67,13 @@ const COMMANDS = {
 
   /** @param {Parameters<typeof settleGroup>[1]} target */
   settleGroup: (target) => settleGroup(clients, target),
+
+  /** @param {Target & import('./fleet.js').Member} member */
+  async join({ endpoints: [endpoints], tls, bearerToken, ...member }) {
+    void runMember(connect({ endpoints, ...(tls && { tls }), ...(bearerToken && { bearerToken }) }), member);
+  },
+
+  tally: async () => tally,
 
   countLost: async () => held.filter(({ state }) => state === 'lost').length,
 };

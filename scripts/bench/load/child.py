@@ -1,4 +1,4 @@
-"""The load process for the asyncio client. It runs the commands of `child.js` that a closed loop needs."""
+"""The load process for the asyncio client. It runs the commands of `child.js` that a closed loop and a fleet need."""
 
 import asyncio
 import json
@@ -9,7 +9,11 @@ from typing import Any
 
 import fencepost
 
+RETRY_SECONDS = 1
+
 clients: list[fencepost.AsyncClient] = []
+members: list[asyncio.Task[None]] = []
+tally: dict[str, float] = {"started": 0, "lost": 0, "failed": 0, "seen": 0}
 
 
 def now_ms() -> float:
@@ -39,18 +43,61 @@ async def closed_loop(in_flight: int, count: float, ms: float, contended: bool) 
     return outcome
 
 
+async def hold(client: fencepost.AsyncClient, domain: str, ttl: float) -> None:
+    lease = await client.acquire(domain, ttl=ttl, wait=math.inf)
+    tally["started"] += 1
+    lost = asyncio.Event()
+    lease.on_lost(lambda _: lost.set())
+    await lost.wait()
+    tally["lost"] += 1
+
+
+async def watch(client: fencepost.AsyncClient, prefix: str, seen: set[str]) -> None:
+    is_confirmed = False
+    async for item in client.observe(prefix):
+        if not is_confirmed:
+            tally["started"] += 1
+        is_confirmed = True
+        granted = {change.domain for change in item.changes if isinstance(change, fencepost.Granted)}
+        tally["seen"] += len(granted - seen)
+        seen |= granted
+
+
+async def run_member(client: fencepost.AsyncClient, name: str, watches: bool, ttl: float) -> None:
+    """Works like `runMember` in `fleet.js`, which explains the counts."""
+    seen: set[str] = set()
+    while True:
+        try:
+            await (watch(client, name, seen) if watches else hold(client, name, ttl))
+        except fencepost.FencepostError as error:
+            if not tally["failed"]:
+                print(f"The first error of a member: {error!r}", file=sys.stderr)
+            tally["failed"] += 1
+        await asyncio.sleep(RETRY_SECONDS)
+
+
+def connect(target: dict[str, Any]) -> list[fencepost.AsyncClient]:
+    tls = None
+    if pem := target.get("tls"):
+        tls = fencepost.Tls(ca_file=pem["caFile"], cert_file=pem["certFile"], key_file=pem["keyFile"])
+    token = target.get("bearerToken")
+    return [fencepost.AsyncClient(endpoints, tls=tls, bearer_token=token) for endpoints in target["endpoints"]]
+
+
 async def run(command: str, argument: dict[str, Any]) -> dict[str, float] | None:
     match command:
         case "connect":
-            tls = None
-            if pem := argument.get("tls"):
-                tls = fencepost.Tls(ca_file=pem["caFile"], cert_file=pem["certFile"], key_file=pem["keyFile"])
-            clients[:] = [fencepost.AsyncClient(endpoints, tls=tls) for endpoints in argument["endpoints"]]
+            clients[:] = connect(argument)
         case "disconnect":
             await asyncio.gather(*(client.close() for client in clients))
         case "closedLoop":
             count, ms = argument.get("count", math.inf), argument.get("ms", math.inf)
             return await closed_loop(argument["inFlight"], count, ms, argument.get("contended", False))
+        case "join":
+            member = run_member(connect(argument)[0], argument["name"], argument["watches"], argument["ttlMs"] / 1000)
+            members.append(asyncio.create_task(member))
+        case "tally":
+            return tally
         case _:
             raise ValueError(f"unknown command {command}")
     return None

@@ -1,7 +1,7 @@
 /** A driver is the program of a load process. There is one for each language. */
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { copyFileSync, existsSync, mkdirSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from '../../prepare.js';
 import { importTestModule } from '../builds.js';
@@ -52,8 +52,15 @@ export function buildGo(name, build = root) {
   mkdirSync(home, { recursive: true });
   for (const file of ['go.mod', 'go.sum']) copyFileSync(join(cwd, file), join(home, file));
   go('mod', 'edit', `-replace=fencepost.invalid/fencepost=${client}`, modfile);
-  go('build', '-buildvcs=false', '-modfile', modfile, '-o', program, name === 'load' ? '.' : `./${name}`);
+  const tags = canObserve(client) ? [] : ['-tags=without_observe'];
+  go('build', '-buildvcs=false', ...tags, '-modfile', modfile, '-o', program, name === 'load' ? '.' : `./${name}`);
   return { program, version: go('env', 'GOVERSION') };
+}
+
+/** @param {string} client the folder of a Go client */
+function canObserve(client) {
+  const files = readdirSync(client).filter((name) => name.endsWith('.go'));
+  return files.some((name) => readFileSync(join(client, name), 'utf8').includes('*Client) Observe('));
 }
 
 /**
@@ -81,8 +88,8 @@ export async function javaDriver(build) {
   clientFolder(build, 'clients/java');
   const { javaCommand, javaMissing } = await importTestModule('process/java/toolchain.ts');
   if (javaMissing !== undefined) throw new Error(javaMissing);
-  // Only this build has the program, in the first folder of its class path.
-  const classPath = `${(await javaCommand(build)).at(-1)}:${(await javaCommand()).at(-1).split(':')[0]}`;
+  // The program is in the first folder of this build's class path. It must hide the other build's older program.
+  const classPath = `${(await javaCommand()).at(-1).split(':')[0]}:${(await javaCommand(build)).at(-1)}`;
   return {
     command: ['java', '-XX:-UsePerfData', '-cp', classPath, 'dev.fencepost.bench.Load'],
     version: `Java ${versionOf(['java', '--version'], 'java is missing')}`,

@@ -45,15 +45,33 @@ export class Load {
    * @param {Server | readonly Server[]} servers
    */
   connect(servers, clients = 1) {
-    const all = [servers].flat();
+    return this.run('connect', this.#target([servers].flat(), 0, clients));
+  }
+
+  /**
+   * Starts a member of a fleet with a client of its own.
+   * @param {readonly Server[]} servers
+   * @param {number} at its number in the fleet
+   * @param {import('./fleet.js').Member} member
+   */
+  join(servers, at, member) {
+    return this.run('join', { ...this.#target(servers, at, 1), ...member });
+  }
+
+  /**
+   * @param {readonly Server[]} all
+   * @param {number} from the number of the first client
+   * @param {number} clients
+   */
+  #target(all, from, clients) {
     const addresses = all.map(({ endpoint, apiEndpoint = endpoint }) =>
       this.#recipe === 'go' ? apiEndpoint : endpoint,
     );
     const endpoints = Array.from({ length: clients }, (_, at) => {
-      const first = at % addresses.length;
+      const first = (from + at) % addresses.length;
       return [...addresses.slice(first), ...addresses.slice(0, first)];
     });
-    return this.run('connect', { recipe: this.#recipe, endpoints, tls: all[0]?.tls });
+    return { recipe: this.#recipe, endpoints, tls: all[0]?.tls };
   }
 
   /**

@@ -10,7 +10,8 @@ import { killProcess, removeDirectory, startProcess, until } from '../processes.
  * @typedef {object} System
  * @property {string} name
  * @property {import('../load/drivers.js').Driver} driver
- * @property {(setup?: { setting?: Setting }) => Promise<Cluster>} start starts a cluster and waits for its leader
+ * @property {(setup?: { setting?: Setting, bearerTokens?: readonly string[] }) => Promise<Cluster>} start starts a
+ *   cluster and waits for its leader; only Fencepost uses the tokens
  * @property {import('../load/drivers.js').Driver} [primer] a faster client of the same cluster, for the long warm-up
  */
 

@@ -1,4 +1,5 @@
 /** Runs a build of Fencepost through its command and its public client only, so that any commit can be measured. */
+import { createHash } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -18,6 +19,7 @@ import { Cluster, Server } from './cluster.js';
  * @property {readonly string[]} [nodeFlags]
  * @property {boolean} [api]
  * @property {import('../setting.js').Setting} [setting]
+ * @property {readonly string[]} [bearerTokens] each is a principal that may do everything, and other callers are denied
  */
 
 /** Release 0.1.0 has no `apiAddress`. */
@@ -38,24 +40,28 @@ export class Fencepost {
   }
 
   /** @param {Setup} setup */
-  async start({ members = 3, settings = {}, nodeFlags = [], api = false, setting = LOCAL } = {}) {
+  async start({ members = 3, settings = {}, nodeFlags = [], api = false, setting = LOCAL, bearerTokens } = {}) {
     const home = makeDirectory();
     const nodes = await placeNodes(home, members);
     const { connect } = await importClient(this.root);
     const routed = await Promise.all(
       nodes.map(async (node) => ({ ...node, peerAddress: await setting.route(node.peerAddress) })),
     );
+    const security = { ...tlsSettings(setting), ...(bearerTokens && { accessFile: writeAccess(home, bearerTokens) }) };
     const servers = [];
     for (const node of nodes) {
       const apiAddress = api ? node.apiAddress : undefined;
-      const config = configText(node, routed, { ...SETTINGS, ...tlsSettings(setting), ...settings, apiAddress });
+      const config = configText(node, routed, { ...SETTINGS, ...security, ...settings, apiAddress });
       const server = await this.#startNode(node, config, nodeFlags).expose(setting);
       server.apiEndpoint = apiAddress && (await setting.route(apiAddress));
       server.peerAddress = node.peerAddress;
       servers.push(server);
     }
     await Promise.all(servers.map((server) => server.untilListening()));
-    const cluster = new FencepostCluster(home, servers, connect);
+    const bearerToken = bearerTokens?.[0];
+    const cluster = new FencepostCluster(home, servers, (options) =>
+      connect({ ...options, ...(bearerToken && { bearerToken }) }),
+    );
     await cluster.leader();
     return cluster;
   }
@@ -93,6 +99,22 @@ function tlsSettings({ tls }) {
   if (tls === undefined) return {};
   const client = { clientCaFile: tls.caFile, clientCertFile: tls.certFile, clientKeyFile: tls.keyFile };
   return { ...client, peerCaFile: tls.caFile, peerCertFile: tls.certFile, peerKeyFile: tls.keyFile };
+}
+
+/**
+ * Returns the path of a new access file.
+ * @param {string} home
+ * @param {readonly string[]} bearerTokens
+ */
+function writeAccess(home, bearerTokens) {
+  const file = join(home, 'access.json');
+  const principals = bearerTokens.map((token, at) => ({
+    name: `team-${at}`,
+    tokenHashes: [`sha256:${createHash('sha256').update(token).digest('hex')}`],
+    operator: true,
+  }));
+  writeFileSync(file, JSON.stringify({ principals }));
+  return file;
 }
 
 export class FencepostCluster extends Cluster {

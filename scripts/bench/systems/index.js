@@ -13,11 +13,13 @@ import { zookeeper } from './zookeeper.js';
  * @typedef {object} Systems
  * @property {Fencepost[]} builds this build and the one to compare with, through their TypeScript clients
  * @property {System[]} clients the same builds through their other clients
+ * @property {System[]} fleets the client libraries of both builds, each with the nodes of this build
  * @property {System[]} peers the installed ones of etcd, ZooKeeper and Redis
  * @property {import('../options.js').Options['settings']} settings those that this machine can provide
  */
 
-const WORKLOADS_WITH_PEERS = ['cycles', 'open-loop', 'contended', 'failover', 'outage', 'cold', 'idle'];
+const FLEETS = ['fleet', 'fleet-watch'];
+const WORKLOADS_WITH_PEERS = ['cycles', 'open-loop', 'contended', 'failover', 'outage', 'cold', 'idle', ...FLEETS];
 
 const DRIVERS = {
   go: (/** @type {string} */ build) => goDriver('go', build),
@@ -32,17 +34,26 @@ const DRIVERS = {
  * @returns {Promise<Systems>}
  */
 export async function findSystems({ systems, against, workloads, settings }) {
-  const builds = [new Fencepost('fencepost', root)];
+  const current = new Fencepost('fencepost', root);
+  const builds = [current];
   if (against !== undefined) builds.push(new Fencepost('against', await findBuild(against)));
   /** @type {Systems} */
-  const found = { builds: builds.filter(({ name }) => systems.includes(name)), clients: [], peers: [], settings };
+  const found = {
+    builds: builds.filter(({ name }) => systems.includes(name)),
+    clients: [],
+    fleets: [],
+    peers: [],
+    settings,
+  };
   const runs = (/** @type {readonly string[]} */ names) => workloads.some((name) => names.includes(name));
 
   if (settings.includes('network') && runs(['cycles', 'open-loop', 'contended', 'follower'])) {
     if (!(await orSkip('network', () => buildGo('delay')))) found.settings = settings.filter((it) => it !== 'network');
   }
 
-  for (const [client, driverOf] of runs(['cycles', 'contended']) ? Object.entries(DRIVERS) : []) {
+  for (const { name, driver } of found.builds)
+    found.fleets.push({ name, driver, start: (setup) => current.start(setup) });
+  for (const [client, driverOf] of runs(['cycles', 'contended', ...FLEETS]) ? Object.entries(DRIVERS) : []) {
     for (const build of builds) {
       const name = build.name === 'against' ? `${client}-against` : client;
       if (!systems.includes(name)) continue;
@@ -56,6 +67,8 @@ export async function findSystems({ systems, against, workloads, settings }) {
         ...(client !== 'java' && { primer: build.driver }),
         start: (setup) => build.start({ ...setup, api: client === 'go' }),
       });
+      if (client === 'unary') continue;
+      found.fleets.push({ name, driver, start: (setup) => current.start({ ...setup, api: client === 'go' }) });
     }
   }
 

@@ -1,4 +1,4 @@
-/** Runs the benchmark with tiny counts. The figures mean nothing at this size, so only their presence is checked. */
+/** Runs the benchmark with tiny counts. Times and rates mean nothing at this size, so only their presence is checked. */
 import { existsSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -74,4 +74,24 @@ test('the benchmark measures an outage for each fault', async () => {
   const output = await bench('outage --systems fencepost', {});
 
   expect(countRows(output, 'fencepost'), output).toBe(3);
+});
+
+test.for([
+  {
+    line: 'fleet --settings network',
+    harmless: ['idle', 'leader paused', 'leader killed', 'rolling restart', 'idle again'],
+  },
+  // A change may still be on its way at the end of a short phase.
+  { line: 'fleet-watch --settings local', harmless: ['idle again'] },
+])('no client loses a lease or a change in $line', async ({ line, harmless }, context) => {
+  const missing = goMissing ?? pythonMissing ?? javaMissing;
+  if (missing !== undefined) context.skip(missing);
+  const clients = ['fencepost', 'go', 'python', 'java'];
+
+  const output = await bench(`${line} --systems ${clients.join()},etcd`, {});
+
+  for (const client of clients)
+    for (const phase of harmless) expect(output).toMatch(new RegExp(`\\| ${phase} +\\| ${client} +\\| 1 +\\| 0 `));
+  expect(countRows(output, 'etcd'), output).toBe(ETCD.isHere ? 5 : 0);
+  expect(output.includes('nodes ÷ etcd'), output).toBe(ETCD.isHere);
 });

@@ -3,6 +3,7 @@ package main
 import (
 	"crypto/tls"
 	"errors"
+	"path"
 	"time"
 
 	etcd "go.etcd.io/etcd/client/v3"
@@ -54,4 +55,41 @@ func lockEtcd(endpoints []string) error {
 		time.Sleep(10 * time.Millisecond)
 	}
 	return nil
+}
+
+// etcdMember holds a concurrency.Mutex, which is lost with its session.
+func etcdMember(c memberConfig) (member, error) {
+	client, err := etcd.New(etcd.Config{Endpoints: c.endpoints, TLS: c.secure, Logger: zap.NewNop()})
+	return member{
+		hold: func(name string, started func()) error {
+			session, err := concurrency.NewSession(client, concurrency.WithTTL(int(c.ttl.Seconds())))
+			if err != nil {
+				return err
+			}
+			defer session.Close()
+			if err := concurrency.NewMutex(session, name).Lock(ctx); err != nil {
+				return err
+			}
+			started()
+			<-session.Done()
+			return nil
+		},
+		watch: func(prefix string, started func(), granted func(string)) error {
+			for response := range client.Watch(ctx, prefix, etcd.WithPrefix(), etcd.WithCreatedNotify()) {
+				if err := response.Err(); err != nil {
+					return err
+				}
+				if response.Created {
+					started()
+				}
+				for _, event := range response.Events {
+					// The key of a mutex is its name and the id of a session.
+					if event.IsCreate() {
+						granted(path.Dir(string(event.Kv.Key)))
+					}
+				}
+			}
+			return errors.New("the watch ended")
+		},
+	}, err
 }

@@ -60,6 +60,12 @@ type argument struct {
 	Address   string
 	Watchers  int
 	Events    int64
+
+	// These describe a member of a fleet.
+	Name        string
+	Watches     bool
+	TTLMs       int64
+	BearerToken string
 }
 
 type tlsFiles struct{ CAFile, CertFile, KeyFile string }
@@ -79,6 +85,7 @@ func (files *tlsFiles) config() (*tls.Config, error) {
 type process struct {
 	clients  []recipe
 	watchers []*watcher
+	fleet    fleet
 }
 
 func (p *process) run(command string, arg argument) (result any, err error) {
@@ -101,6 +108,10 @@ func (p *process) run(command string, arg argument) (result any, err error) {
 		return openLoop(p.clients[0], arg)
 	case "failover":
 		return failover(p.clients[0], arg.LeaderPid)
+	case "join":
+		return nil, p.fleet.join(arg)
+	case "tally":
+		return p.fleet.tally(), nil
 	case "lockEtcd":
 		return nil, lockEtcd(arg.Endpoints[0])
 	case "watch":

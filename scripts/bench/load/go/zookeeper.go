@@ -11,26 +11,20 @@ import (
 	"github.com/go-zookeeper/zk"
 )
 
+var everyone = zk.WorldACL(zk.PermAll)
+
+func pathOf(name string) string { return "/" + strings.ReplaceAll(name, "/", "-") }
+
 // openZooKeeper uses go-zookeeper, which stays with one random endpoint. A lock is one ephemeral node, and its token is
 // the zxid of the create. The response carries that zxid. This library does not expose it, but others do, so the recipe
 // adds no read for it.
 func openZooKeeper(endpoints []string, secure *tls.Config) (recipe, error) {
-	hosts := eagerHosts{zk.NewDNSHostProvider()}
-	dial := net.DialTimeout
-	if secure != nil {
-		dial = func(network, address string, timeout time.Duration) (net.Conn, error) {
-			return tls.DialWithDialer(&net.Dialer{Timeout: timeout}, network, address, secure)
-		}
-	}
-	quiet := zk.WithLogger(log.New(io.Discard, "", 0))
-	conn, _, err := zk.Connect(endpoints, ttl, zk.WithHostProvider(hosts), zk.WithDialer(dial), quiet)
+	conn, _, err := connectZooKeeper(endpoints, secure, ttl, eagerHosts{zk.NewDNSHostProvider()})
 	if err != nil {
 		return recipe{}, err
 	}
 	// This call waits for the session.
 	_, _, err = conn.Exists("/")
-	everyone := zk.WorldACL(zk.PermAll)
-	pathOf := func(name string) string { return "/" + strings.ReplaceAll(name, "/", "-") }
 	return recipe{
 		acquire: func(name string) (releaseFunc, error) {
 			path, err := conn.Create(pathOf(name), []byte(holder), zk.FlagEphemeral, everyone)
@@ -46,6 +40,40 @@ func openZooKeeper(endpoints []string, secure *tls.Config) (recipe, error) {
 			return nil
 		},
 	}, err
+}
+
+// zooKeeperMember holds the lock of ZooKeeper's recipes, which is lost with its session.
+func zooKeeperMember(c memberConfig) (member, error) {
+	return member{hold: func(name string, started func()) error {
+		conn, events, err := connectZooKeeper(c.endpoints, c.secure, c.ttl, zk.NewDNSHostProvider())
+		if err != nil {
+			return err
+		}
+		defer conn.Close()
+		if err := zk.NewLock(conn, pathOf(name), everyone).Lock(); err != nil {
+			return err
+		}
+		started()
+		for event := range events {
+			if event.State == zk.StateExpired {
+				break
+			}
+		}
+		return nil
+	}}, nil
+}
+
+func connectZooKeeper(
+	endpoints []string, secure *tls.Config, ttl time.Duration, hosts zk.HostProvider,
+) (*zk.Conn, <-chan zk.Event, error) {
+	dial := net.DialTimeout
+	if secure != nil {
+		dial = func(network, address string, timeout time.Duration) (net.Conn, error) {
+			return tls.DialWithDialer(&net.Dialer{Timeout: timeout}, network, address, secure)
+		}
+	}
+	quiet := zk.WithLogger(log.New(io.Discard, "", 0))
+	return zk.Connect(endpoints, ttl, zk.WithHostProvider(hosts), zk.WithDialer(dial), quiet)
 }
 
 // eagerHosts shortens the delay between two connection attempts, which would add up to a second to a failover.

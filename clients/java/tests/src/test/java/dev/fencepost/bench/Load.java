@@ -23,7 +23,8 @@ final class Load {
   private record Tls(String caFile, String certFile, String keyFile) {}
 
   private record Argument(
-      List<List<String>> endpoints, Tls tls, int inFlight, Double count, Double ms, boolean contended) {}
+      List<List<String>> endpoints, Tls tls, int inFlight, Double count, Double ms, boolean contended,
+      String name, boolean watches, long ttlMs, String bearerToken) {}
 
   private record Request(int id, String command, Argument argument) {}
 
@@ -48,19 +49,28 @@ final class Load {
 
   private static Map<String, ?> run(String command, Argument argument) throws ExecutionException, InterruptedException {
     switch (command) {
-      case "connect" -> clients = argument.endpoints().stream().map(each -> connect(each, argument.tls())).toList();
+      case "connect" -> clients = argument.endpoints().stream().map(each -> connect(each, argument)).toList();
       case "disconnect" -> clients.forEach(FencepostClient::close);
       case "closedLoop" -> {
         return closedLoop(argument);
+      }
+      case "join" -> {
+        var client = connect(argument.endpoints().get(0), argument);
+        new Member(client, argument.name(), argument.watches(), Duration.ofMillis(argument.ttlMs())).start();
+      }
+      case "tally" -> {
+        return Member.tally();
       }
       default -> throw new IllegalArgumentException("unknown command " + command);
     }
     return Map.of();
   }
 
-  private static FencepostClient connect(List<String> endpoints, Tls tls) {
+  private static FencepostClient connect(List<String> endpoints, Argument argument) {
+    var tls = argument.tls();
     var builder = FencepostClient.builder().endpoints(String.join(",", endpoints));
     if (tls != null) builder.caFile(Path.of(tls.caFile())).certificate(Path.of(tls.certFile()), Path.of(tls.keyFile()));
+    if (argument.bearerToken() != null) builder.bearerToken(argument.bearerToken());
     return builder.connect();
   }
 

@@ -1,0 +1,192 @@
+/**
+ * The workloads `fleet` and `fleet-watch`: what many idle clients cost the nodes, and what they lose through a series of
+ * faults. In `fleet`, every three clients compete for one domain. In `fleet-watch`, all clients watch one prefix.
+ */
+import { randomBytes } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Fleet } from '../fleet.js';
+import { cleanUp, killProcess, stopProcess } from '../processes.js';
+import { format } from '../results.js';
+import { LOCAL, openTls } from '../setting.js';
+import { cpuMeter, residentMB } from '../usage.js';
+
+/** @typedef {import('../results.js').Figures} Figures */
+/** @typedef {import('../session.js').Session} Session */
+/** @typedef {import('../systems/cluster.js').Cluster} Cluster */
+/** @typedef {import('../systems/cluster.js').Server} Server */
+/** @typedef {import('../systems/cluster.js').System} System */
+/** @typedef {import('../sizes.js').Size['fleet']} Plan */
+
+/**
+ * A fleet whose members have all started.
+ * @typedef {object} Subject
+ * @property {Cluster} cluster
+ * @property {Fleet} members
+ * @property {() => Promise<Figures>} harm counts what has gone wrong since the last call
+ * @property {() => Promise<void>} [change] starts a change that every watcher must see
+ */
+
+/** @typedef {(system: System, setting: import('../setting.js').Setting, plan: Plan) => Promise<Subject>} Start */
+
+const CLIENTS_PER_DOMAIN = 3;
+/** A node limits the watches of one principal, and without a token all clients on loopback are one principal. */
+const WATCHERS_PER_PRINCIPAL = 250;
+const DOWN_MS = 2_000;
+const NODES_CPU = 'nodes, % of a core';
+
+/** The process that delays the bytes would need two sockets for each connection, so `network` has only its TLS here. */
+const SETTINGS = { local: { suffix: '', open: async () => LOCAL }, network: { suffix: ', TLS', open: openTls } };
+
+/** @type {Readonly<Record<string, (leader: Server, cluster: Cluster) => Promise<void>>>} */
+const FAULTS = {
+  async 'leader paused'({ child }) {
+    child.kill('SIGSTOP');
+    await sleep(DOWN_MS);
+    child.kill('SIGCONT');
+  },
+  async 'leader killed'(leader) {
+    await killProcess(leader.child);
+    await sleep(DOWN_MS);
+    await leader.restart();
+  },
+  async 'rolling restart'(leader, cluster) {
+    // The leader goes first, which is the worst order: the leadership moves at least twice.
+    for (const server of new Set([leader, ...cluster.servers])) {
+      await stopProcess(server.child);
+      await server.restart();
+      await server.untilListening();
+      await cluster.leader();
+    }
+  },
+};
+
+/** @param {Session} session */
+export function fleet(session) {
+  return compare(session, 'fleet', startHolders, ['etcd', 'zookeeper']);
+}
+
+/** @param {Session} session */
+export function fleetWatch(session) {
+  return compare(session, 'fleet-watch', startWatchers, ['etcd']);
+}
+
+/**
+ * @param {Session} session
+ * @param {string} workload
+ * @param {Start} start
+ * @param {readonly string[]} peers
+ */
+async function compare(session, workload, start, peers) {
+  const { options, size, results } = session;
+  const plan = { ...size.fleet, clients: options.clients ?? size.fleet.clients };
+  const systems = [...session.systems.fleets, ...session.systems.peers.filter(({ name }) => peers.includes(name))];
+  for (const { suffix, open } of options.settings.map((name) => SETTINGS[name])) {
+    /** @type {{ load: string, system: string, run: number, figures: Figures }[]} */
+    const samples = [];
+    const turn = async (/** @type {System} */ system, /** @type {number} */ run) => {
+      for await (const { load, figures } of phases(await start(system, await open(), plan), plan)) {
+        const progress = Object.entries(figures).map(([title, value]) => `${title}: ${format(value)}`);
+        console.error(`  ${load}${suffix}; ${progress.join('; ')}`);
+        samples.push({ load, system: system.name, run, figures });
+      }
+    };
+    await session.alternate(systems, (system, run) => turn(system, run).finally(cleanUp), 1);
+
+    const table = `${workload}, ${format(plan.clients)} clients${suffix}`;
+    for (const { load, system, run, figures } of samples) {
+      const etcd = samples.find((it) => it.system === 'etcd' && it.load === load && it.run === run);
+      const ratio = Number(figures[NODES_CPU]) / Number(etcd?.figures[NODES_CPU]);
+      results.add({ table, load, system }, run, { ...figures, 'nodes ÷ etcd': ratio });
+    }
+  }
+}
+
+/**
+ * Yields each phase as it ends, so a cluster that collapses keeps its earlier figures.
+ * @param {Subject} subject
+ * @param {Plan} plan
+ */
+async function* phases(subject, { ttlMs, idleMs, recoveryMs }) {
+  const { cluster, change } = subject;
+  await sleep(idleMs / 2);
+  yield { load: 'idle', figures: await measure(subject, idleMs) };
+  for (const [load, inject] of Object.entries(FAULTS)) {
+    await Promise.all([inject(await cluster.leader(), cluster), change?.()]);
+    await change?.();
+    yield { load, figures: await measure(subject, recoveryMs) };
+  }
+  // A lease whose renewals have stopped lasts for up to one more TTL.
+  await sleep(Math.max(0, ttlMs - recoveryMs));
+  yield { load: 'idle again', figures: await measure(subject, idleMs) };
+}
+
+/**
+ * @param {Subject} subject
+ * @param {number} ms
+ * @returns {Promise<Figures>}
+ */
+async function measure({ cluster, members, harm }, ms) {
+  const pids = cluster.servers.map(({ child }) => child.pid);
+  const [nodes, clients, start] = [pids.map(cpuMeter), members.pids.map(cpuMeter), performance.now()];
+  await sleep(ms);
+  const percent = (/** @type {(() => number)[]} */ meters) =>
+    (100 * meters.reduce((sum, usedUs) => sum + usedUs(), 0)) / ((performance.now() - start) * 1_000);
+  const usage = {
+    'largest RSS MB': Math.max(...pids.map(residentMB)),
+    'clients, % of a core': percent(clients),
+    [NODES_CPU]: percent(nodes),
+  };
+  return { ...(await harm()), ...usage };
+}
+
+/** @type {Start} */
+async function startHolders(system, setting, { clients, ttlMs }) {
+  const cluster = await system.start({ setting });
+  const members = new Fleet(system.driver, cluster);
+  const domains = Math.ceil(clients / CLIENTS_PER_DOMAIN);
+  for (let at = 0; at < clients; at++) await members.join({ name: `fleet/${at % domains}`, watches: false, ttlMs });
+  await members.untilStarted(domains);
+  const [newlyLost, newlyFailed] = [increase(), increase()];
+  const harm = async () => {
+    const { started, lost, failed } = await members.tally();
+    // Nobody releases, so a further grant reveals a loss even if the holder has not noticed it.
+    return { 'leases lost': newlyLost(Math.max(lost, started - domains)), 'waits failed': newlyFailed(failed) };
+  };
+  return { cluster, members, harm };
+}
+
+/** @type {Start} */
+async function startWatchers(system, setting, { clients, ttlMs }) {
+  const bearerTokens = Array.from({ length: Math.ceil(clients / WATCHERS_PER_PRINCIPAL) }, newBearerToken);
+  const cluster = await system.start({ setting, bearerTokens });
+  const [members, writers] = [new Fleet(system.driver, cluster), new Fleet(system.driver, cluster)];
+  for (let at = 0; at < clients; at++) {
+    await members.join({ name: 'fleet/', watches: true, ttlMs, bearerToken: bearerTokens[at % bearerTokens.length] });
+  }
+  await members.untilStarted(clients);
+  const change = () =>
+    writers.join({ name: `fleet/${writers.size}`, watches: false, ttlMs, bearerToken: bearerTokens[0] });
+  await change();
+  await writers.untilStarted(1);
+  const newlyFailed = increase();
+  const harm = async () => {
+    const { seen, failed } = await members.tally();
+    // A change may yet arrive in a later phase, so this figure is a balance.
+    return { 'changes missing': clients * writers.size - seen, 'watches ended': newlyFailed(failed) };
+  };
+  return { cluster, members, harm, change };
+}
+
+function newBearerToken() {
+  return `fpbt_${randomBytes(32).toString('base64url')}`;
+}
+
+/** Returns a function that turns a running total into its increase since the last call. */
+function increase() {
+  let last = 0;
+  return (/** @type {number} */ total) => {
+    const added = total - last;
+    last = total;
+    return added;
+  };
+}
