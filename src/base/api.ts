@@ -211,7 +211,13 @@ export interface AcquireAnswer {
   readonly outcome:
     | { readonly type: 'granted'; readonly lease: LeaseView }
     /** `position` 1 is the head of the queue. `current` is undefined during a cool-down. */
-    | { readonly type: 'queued'; readonly position: number; readonly current: LeaseView | undefined }
+    | {
+        readonly type: 'queued';
+        readonly position: number;
+        readonly current: LeaseView | undefined;
+        /** The extra time for the next poll and for a reconnection, in milliseconds. Absent among few waiters. */
+        readonly slackMs?: number;
+      }
     | NotGranted
     | { readonly type: 'ended'; readonly ended: EndedView };
 }
@@ -411,4 +417,6 @@ export interface Header {
   readonly node: NodeId;
   /** The leader, as far as the responding node knows. */
   readonly leader: NodeId | undefined;
+  /** The shortest interval between a client's liveness checks, in milliseconds. Absent while the node has few clients. */
+  readonly paceMs?: number;
 }

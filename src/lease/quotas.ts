@@ -21,6 +21,7 @@ interface Owned {
 /** Returns counts of zero. */
 export function createCounts({ prefixes }: StateLimits): Counts {
   return {
+    waiters: 0,
     names: new Map(),
     principals: new Map(),
     prefixes: new Map(prefixes.map(({ prefix }) => [prefix, { leases: 0, waiters: 0, coolDowns: 0 }])),
@@ -35,6 +36,7 @@ export function count({ counts }: State, what: keyof Usage, { domain, principal 
     counts.principals.set(principal, usage);
   }
   usage[what] += by;
+  if (what === 'waiters') counts.waiters += by;
   if (usage[what] < 0) throw violation`${principal} has ${usage[what]} ${what}`;
   if (usage.leases === 0 && usage.waiters === 0 && usage.coolDowns === 0) counts.principals.delete(principal);
   for (const [prefix, below] of counts.prefixes) if (domain.startsWith(prefix)) below[what] += by;

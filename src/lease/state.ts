@@ -84,6 +84,8 @@ export interface Usage {
 
 /** The quota usage by principal and by prefix. */
 export interface Counts {
+  /** The waiters of all queues. */
+  waiters: number;
   /** The number of semaphores that each principal created. */
   readonly names: Map<string, number>;
   readonly principals: Map<string, Usage>;

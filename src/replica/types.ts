@@ -310,6 +310,7 @@ export interface ReplicaOptions {
   readonly logKeepTransferBytes: number;
   readonly maxHeldCalls: number;
   readonly waiterGraceMs: number;
+  readonly pollsPerSecond: number;
   /** The configured limits. They are only compared with the replicated limits, which take precedence. */
   readonly limits: StateLimits;
   /** Whether to audit grants, and releases and withdrawals. Expiries and force-releases are always audited. */

@@ -5,6 +5,9 @@ import type { ConnectionPool } from '../base/connection-pool.js';
 import type { Connection } from './admission/account.js';
 import type { Admission } from './admission/admission.js';
 
+/** A fleet reconnects in a burst, and a full backlog delays a connection by seconds. Linux caps this at `somaxconn`. */
+const ACCEPT_BACKLOG = 65_535;
+
 type SocketHandler = (socket: Socket) => void;
 
 /** The protocol server behind a {@link Listener}. */
@@ -74,7 +77,7 @@ export class Listener {
     try {
       const hostPort = parseAddress(this.#address, 0);
       if (hostPort === undefined) throw new Error('it is not host:port');
-      this.#bound = once(this.#listener.listen(hostPort), 'listening');
+      this.#bound = once(this.#listener.listen({ ...hostPort, backlog: ACCEPT_BACKLOG }), 'listening');
       await this.#bound;
     } catch (cause) {
       const { code, message } = cause as NodeJS.ErrnoException;

@@ -6,7 +6,7 @@
  * A pair of numbers is a minimum and a maximum. Probabilities are in thousandths.
  */
 import type { Domain } from '../../src/base/ids.js';
-import { MAX_PAGE_BYTES, STATE_LIMITS, STEP_BUDGET, WATCH_LIMITS } from '../../src/base/limits.js';
+import { MAX_PAGE_BYTES, STATE_LIMITS, STEP_BUDGET, WATCH_LIMITS, POLLS_PER_SECOND } from '../../src/base/limits.js';
 import { nextInt, type Random } from '../../src/base/random.js';
 import type { StateLimits } from '../../src/lease/types.js';
 import type { ReplicaOptions } from '../../src/replica/types.js';
@@ -278,6 +278,7 @@ function drawReplica(of: Streams, scale: number): Omit<ReplicaParameters, 'watch
     maxHeldCalls: chance(of('maxHeldCalls'), 200) ? skewedInt(of('maxHeldCalls'), 1, 10) : 10_000,
     // From less than an election to about as long as a lease.
     waiterGraceMs: skewedInt(of('waiterGraceMs'), 40, 3 * electionMaxMs),
+    pollsPerSecond: POLLS_PER_SECOND,
     auditGrants: chance(of('auditGrants'), 500),
     auditReleases: chance(of('auditReleases'), 500),
   };

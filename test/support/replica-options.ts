@@ -1,5 +1,6 @@
 import { LATEST_CLUSTER_VERSION } from '../../src/base/cluster-version.js';
 import {
+  POLLS_PER_SECOND,
   SNAPSHOT_AFTER_BYTES,
   SNAPSHOT_AFTER_MS,
   DISK_FLOOR_BYTES,
@@ -50,6 +51,7 @@ export function defaultOptions(self: Member, genesis: Genesis): Omit<ReplicaOpti
     logKeepTransferBytes: LOG_KEEP_TRANSFER_BYTES,
     maxHeldCalls: MAX_PARKED_CALLS,
     waiterGraceMs: WAITER_GRACE_MS,
+    pollsPerSecond: POLLS_PER_SECOND,
     limits: genesis.limits,
     auditGrants: false,
     auditReleases: false,

@@ -223,6 +223,7 @@ export interface ResponseHeader {
   readonly revision?: string;
   readonly nodeId?: string;
   readonly leaderId?: string;
+  readonly paceMs?: number;
 }
 
 export interface LeaseRef {
@@ -269,6 +270,7 @@ export interface AcquireResponse {
 export interface Queued {
   readonly position?: number;
   readonly current?: Lease;
+  readonly slackMs?: number;
 }
 
 export interface NotGranted {

@@ -68,7 +68,7 @@ export function addGauges(
     () => context.options.diskFloorBytes,
   );
   gauge('fencepost_leases', 'Leases currently held.', () => context.lease.leases.size);
-  gauge('fencepost_waiters', 'Requests waiting in a queue.', () => waiters(context));
+  gauge('fencepost_waiters', 'Requests waiting in a queue.', () => context.lease.counts.waiters);
   gauge('fencepost_memory_used_bytes', 'Estimated heap of the leases and waiters.', () => context.lease.footprint);
   gauge(
     'fencepost_memory_quota_bytes',
@@ -102,11 +102,4 @@ function reachability({ raft }: Readonly<Context>): Map<string, number> {
   for (const { member, active } of followers(raft))
     reachable.set(member.node, Math.max(reachable.get(member.node) ?? 0, Number(active)));
   return reachable;
-}
-
-/** Sums over principals, because there are far fewer principals than queues. */
-function waiters({ lease }: Readonly<Context>): number {
-  let sum = 0;
-  for (const counted of lease.counts.principals.values()) sum += counted.waiters;
-  return sum;
 }

@@ -2,7 +2,7 @@
 import type { ForwardableCall } from '../../base/api.js';
 import { IntegerMap } from '../../base/collections/integer-map.js';
 import type { NodeId } from '../../base/ids.js';
-import { MAX_LONG_POLL_MS, MEMBER_CHANGE_POLL_MS, RESPOND_BEFORE_DEADLINE_MS } from '../../base/limits.js';
+import { MAX_LONG_POLL_MS, MEMBER_CHANGE_POLL_MS, POLL_SHARE, RESPOND_BEFORE_DEADLINE_MS } from '../../base/limits.js';
 import type { LeaderRequest } from '../leader/state.js';
 import { createTimerWheel, type Scheduled, type TimerWheel } from '../timer-wheel.js';
 import type { CallId, CallResult, Principal } from '../types.js';
@@ -84,10 +84,12 @@ export function giveUpAt(request: ClientRequest): number {
  * Forwarding the call again does not extend it.
  */
 export function longPollUntil(request: ClientRequest): number {
-  const { call, acceptedAt } = request;
+  const { call, acceptedAt, timeoutMs } = request;
   if (call.type === 'changeMembers') return Math.min(acceptedAt + MEMBER_CHANGE_POLL_MS, respondBy(request));
   if (call.type !== 'acquire') return acceptedAt;
-  return Math.min(acceptedAt + call.ttlMs / 2, acceptedAt + MAX_LONG_POLL_MS, respondBy(request));
+  // A wait that fits into its call may have a client that calls only once.
+  const latest = call.waitMs > timeoutMs ? acceptedAt + timeoutMs * POLL_SHARE : respondBy(request);
+  return Math.min(acceptedAt + call.ttlMs / 2, acceptedAt + MAX_LONG_POLL_MS, latest);
 }
 
 function marginMs({ timeoutMs }: ClientRequest): number {

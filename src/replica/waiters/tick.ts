@@ -10,6 +10,7 @@ import { type Context, EVERY_TICK, type Leadership } from '../state.js';
 import { nextDueAt, takeDue } from '../timer-wheel.js';
 import { offerAgain, trackInheritedWaiters } from './queue.js';
 import { freeingBatches, maxFree } from './skip.js';
+import { graceMs, slackMs } from './slack.js';
 import type { TrackedWaiter } from './state.js';
 import { reschedule } from './tracker.js';
 
@@ -34,14 +35,17 @@ export function dueAt(_: Context, { waiters }: Leadership, horizon: number): num
 }
 
 /** Responds `queued` to the long polls that have timed out. The client then calls again with the same id. */
-function endLongPolls(context: Context, { waiter, calls, offered }: TrackedWaiter): void {
+function endLongPolls(context: Context, { waiter, calls, offered, waitUntil }: TrackedWaiter): void {
   for (const request of calls) {
     if (request === offered || context.time.nowMs < request.longPollUntil) continue;
     const current = blockingLease(context.lease, waiter.domain);
+    // A client must not sleep past the end of its wait.
+    const slack = Math.min(slackMs(context, waiter), Math.floor(waitUntil - context.time.nowMs));
     respondToAcquire(context, request, {
       type: 'queued',
       position: position(context.lease, waiter),
       current: current === undefined ? undefined : leaseView(current),
+      ...(slack > 0 && { slackMs: slack }),
     });
   }
 }
@@ -49,10 +53,11 @@ function endLongPolls(context: Context, { waiter, calls, offered }: TrackedWaite
 /**
  * Whether the waiter is due for an EndWait. It is not while its own Acquire is in flight, whose grant would be revoked.
  */
-function isTimedOut({ time, options }: Context, trackedWaiter: TrackedWaiter): boolean {
-  const { calls, seen, silentSince, waitUntil, offered } = trackedWaiter;
+function isTimedOut(context: Context, trackedWaiter: TrackedWaiter): boolean {
+  const { time } = context;
+  const { waiter, calls, seen, silentSince, waitUntil, offered } = trackedWaiter;
   if (offered !== undefined) return false;
-  if (calls.size === 0 && time.nowMs - silentSince >= options.waiterGraceMs) return true;
+  if (calls.size === 0 && time.nowMs - silentSince >= graceMs(context, waiter)) return true;
   // An inherited waiter that has not called yet gets the whole grace period to reconnect.
   return time.nowMs >= waitUntil && (calls.size > 0 || seen);
 }

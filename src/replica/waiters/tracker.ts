@@ -5,6 +5,7 @@ import type { Waiter } from '../../lease/types.js';
 import type { LeaderRequest } from '../leader/state.js';
 import type { Context, Leadership } from '../state.js';
 import { dropDue, setDue } from '../timer-wheel.js';
+import { graceMs } from './slack.js';
 import type { TrackedWaiter } from './state.js';
 
 /** Starts tracking a waiter that was just queued. */
@@ -65,17 +66,14 @@ export function removeLongPoll(context: Context, leadership: Leadership, request
 }
 
 /** Whether the waiter would not learn of a grant. An inherited waiter counts as connected during its grace period. */
-export function isDisconnected(
-  { time, options }: Context,
-  { calls, seen, silentSince, ending }: TrackedWaiter,
-): boolean {
+export function isDisconnected(context: Context, { waiter, calls, seen, silentSince, ending }: TrackedWaiter): boolean {
   if (ending !== undefined) return true;
-  return calls.size === 0 && (seen || time.nowMs - silentSince >= options.waiterGraceMs);
+  return calls.size === 0 && (seen || context.time.nowMs - silentSince >= graceMs(context, waiter));
 }
 
 /** Schedules the waiter's next timeout. Must be called after each change to its record. */
-export function reschedule({ options }: Context, { waiters }: Leadership, trackedWaiter: TrackedWaiter): void {
-  const { calls, seen, silentSince, waitUntil, offered, ending } = trackedWaiter;
+export function reschedule(context: Context, { waiters }: Leadership, trackedWaiter: TrackedWaiter): void {
+  const { waiter, calls, seen, silentSince, waitUntil, offered, ending } = trackedWaiter;
   // No timeout may send a response while the EndWait is in flight.
   if (ending !== undefined) {
     dropDue(waiters.due, trackedWaiter);
@@ -85,7 +83,7 @@ export function reschedule({ options }: Context, { waiters }: Leadership, tracke
   for (const request of calls) if (request !== offered) at = Math.min(at, request.longPollUntil);
   if (offered === undefined) {
     if (calls.size > 0 || seen) at = Math.min(at, waitUntil);
-    if (calls.size === 0) at = Math.min(at, silentSince + options.waiterGraceMs);
+    if (calls.size === 0) at = Math.min(at, silentSince + graceMs(context, waiter));
   }
   setDue(waiters.due, trackedWaiter, at);
 }

@@ -1,11 +1,13 @@
 import type { Socket } from 'node:net';
 import type { ConnectionPool } from '../../base/connection-pool.js';
 import { failure, type Failure } from '../../base/errors.js';
+import { CHECKS_PER_SECOND } from '../../base/limits.js';
 import type { Caller } from '../access/identity.js';
 import { type Connection, openConnection } from './account.js';
 import type { Backlog } from './backlog.js';
 import { type IncomingCall, type StreamingCall, UNEXPECTED } from './call.js';
 import { type Clock, SYSTEM_CLOCK } from './clock.js';
+import { FleetPace } from './fleet-pace.js';
 import { Intake } from './intake.js';
 import type { CallMeter } from './meter.js';
 import { StreamScheduler } from './scheduler.js';
@@ -22,6 +24,8 @@ export interface AdmissionOptions {
   readonly backlog: Backlog;
   /** Whether every client must present a certificate. */
   readonly authenticates: boolean;
+  /** The simulator scales this budget down with its fleet. */
+  readonly checksPerSecond?: number;
   /** Receives unexpected errors. */
   readonly report: (error: unknown) => void;
 }
@@ -30,6 +34,7 @@ export interface AdmissionOptions {
 export class Admission {
   readonly clock: Clock;
   readonly intake: Intake;
+  readonly fleetPace: FleetPace;
   readonly scheduler: StreamScheduler;
   readonly meter: CallMeter | undefined;
   readonly report: AdmissionOptions['report'];
@@ -40,6 +45,7 @@ export class Admission {
     this.clock = clock;
     this.intake = new Intake(() => clock.nowMs());
     this.scheduler = new StreamScheduler(clock);
+    this.fleetPace = new FleetPace(options.backlog, options.checksPerSecond ?? CHECKS_PER_SECOND);
     this.#context = context;
     this.#options = options;
     this.meter = context.meter;
@@ -69,14 +75,15 @@ export class Admission {
     const { caller, account } = call;
     // The certificate is unavailable once the connection has closed. Such a call must not be served as unauthenticated.
     if (this.#options.authenticates && caller.certificate === undefined) return;
+    const pace = call.omitsPace === true ? undefined : this.fleetPace;
     const identity = this.#context.access.identify(caller);
     if (!(identity instanceof Promise)) {
-      serve(new Session(this.#context, identity, account));
+      serve(new Session(this.#context, identity, account, pace));
       return;
     }
     identity
       .then((verified) => {
-        if (!call.closed) serve(new Session(this.#context, verified, account));
+        if (!call.closed) serve(new Session(this.#context, verified, account, pace));
       })
       .catch((error: unknown) => {
         this.report(error);

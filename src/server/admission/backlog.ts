@@ -61,6 +61,11 @@ export class Backlog implements BacklogBytes {
     this.#limits = limits;
   }
 
+  /** Estimates the number of clients. A proxy may carry the calls and streams of many on one connection. */
+  get clients(): number {
+    return Math.max(this.#accounts.size, this.#calls);
+  }
+
   /** Opens the account of a connection. `close` is called if the connection must be closed to enforce a limit. */
   open(close: () => void): ConnectionAccount {
     const account = { requests: 0, responses: 0, calls: 0, progress: 0, close };

@@ -26,6 +26,8 @@ export interface IncomingCall {
   readonly account: CallAccount | undefined;
   /** Whether the call's end has been sent, or its client has gone. */
   readonly closed: boolean;
+  /** Set if the responses are JSON and the client has not asked for the pace. It may reject unknown fields. */
+  readonly omitsPace?: boolean;
   /** Calls `listener` once, when the call closes for any reason. */
   onClose(listener: () => void): void;
   /** Ends the call with an error, after the messages already sent. */

@@ -12,6 +12,8 @@ const OPERATIONS_PER_TURN = 64;
 export interface ScheduledStream {
   /** True if the stream has a ready operation and is below its own limit. */
   readonly startable: boolean;
+  /** True if its next operation is a renewal, and none is in flight. That one starts first, even at the node's limit. */
+  readonly urgent: boolean;
   /** Starts one operation at the monotonic time `now`. It counts as in flight until {@link StreamScheduler.freed}. */
   startOne(now: number): void;
 }
@@ -24,6 +26,7 @@ export class StreamScheduler {
   readonly #clock: Clock;
   #footprint = 0;
   readonly #queue = new Set<ScheduledStream>();
+  readonly #urgent: ScheduledStream[] = [];
   #running = 0;
   #scheduled = false;
 
@@ -51,6 +54,7 @@ export class StreamScheduler {
   /** Queues a stream for a turn if it can start an operation. Turns are given out in a microtask. */
   enqueue(stream: ScheduledStream): void {
     if (!stream.startable) return;
+    if (stream.urgent) this.#urgent.push(stream);
     this.#queue.add(stream);
     this.#schedule();
   }
@@ -76,6 +80,11 @@ export class StreamScheduler {
   }
 
   #runTurns(): void {
+    for (const stream of this.#urgent.splice(0)) {
+      if (!stream.urgent) continue;
+      this.#running++;
+      stream.startOne(this.#clock.nowMs());
+    }
     for (const stream of this.#queue) {
       if (this.#running >= MAX_NODE_RUNNING) return;
       // Re-adding moves the stream to the back. A Set iterates in insertion order and visits entries added meanwhile.

@@ -15,6 +15,7 @@ import type { Action } from '../access/policy.js';
 import type { CallAccount } from './account.js';
 import type { CallTable } from './call-table.js';
 import type { IncomingCall, ResultReceiver } from './call.js';
+import { type FleetPace, withSlackUpTo } from './fleet-pace.js';
 import type { CallMeter } from './meter.js';
 import type { WatchTable } from './watch-table.js';
 
@@ -47,8 +48,15 @@ export class Session {
   readonly #context: HandlerContext;
   readonly #identity: Identity;
   readonly #account: CallAccount | undefined;
+  readonly #pace: FleetPace | undefined;
 
-  constructor(context: HandlerContext, identity: Identity, account: CallAccount | undefined) {
+  constructor(
+    context: HandlerContext,
+    identity: Identity,
+    account: CallAccount | undefined,
+    pace: FleetPace | undefined,
+  ) {
+    this.#pace = pace;
     this.#context = context;
     this.#identity = identity;
     this.#account = account;
@@ -118,18 +126,24 @@ export class Session {
     // Routing handles this result between nodes, so it should never reach a client.
     if (result.type === 'notLeader')
       return { type: 'failure', failure: failure('INTERNAL', 'the response came from a node that is not the leader') };
-    const { answer } = result;
+    const answer = withSlackUpTo(result.answer, this.#pace?.ms ?? 0);
+    const shown = answer === result.answer ? result : { ...result, answer };
     if (answer.type !== call.type) throw violation`expected a response to ${call.type}, got ${answer.type}`;
-    if (!isBulk(answer)) return result;
+    if (!isBulk(answer)) return shown;
     const overload = this.#account?.overload(answer.type === 'list' || answer.type === 'get' ? 'not-done' : 'unknown');
-    return overload === undefined ? result : { type: 'failure', failure: overload };
+    return overload === undefined ? shown : { type: 'failure', failure: overload };
+  }
+
+  /** Returns what the client gets for the replica's header. */
+  headerFor(header: Header): Header {
+    return this.#pace?.stamp(header) ?? header;
   }
 
   /** Builds a unary response. A status shows only what this caller may see. */
   responseOf(header: Header, answer: Answer): PublicResponse {
     const { access, completeStatus, version } = this.#context;
     const shown = answer.type === 'getStatus' ? access.statusFor(this.#identity, completeStatus(answer)) : answer;
-    return { header, answer: shown, version };
+    return { header: this.headerFor(header), answer: shown, version };
   }
 
   /** Returns the response header for use when the replica has not supplied one. */

@@ -1,7 +1,7 @@
 /** Serves the unary methods. It has no lease logic. */
 import type { Answer, Call, Header } from '../../base/api.js';
 import type { Failure } from '../../base/errors.js';
-import { DEFAULT_CALL_MS, MAX_CALL_MS } from '../../base/limits.js';
+import { DEFAULT_CALL_MS, MAX_CALL_MS, POLL_SHARE } from '../../base/limits.js';
 import type { CallId, CallResult } from '../../replica/types.js';
 import type { PublicResponse } from '../../wire/public/response-encode.js';
 import type { WireRequest } from '../../wire/public/messages.js';
@@ -49,7 +49,7 @@ class OpenCall {
   #mayWait = false;
   #session: Session | undefined;
   #id: CallId | undefined;
-  #cancelNextPoll: (() => void) | undefined;
+  #cancelPause: (() => void) | undefined;
   #unsubscribe: (() => void) | undefined;
 
   constructor(admission: Admission, incoming: UnaryCall<PublicResponse>, meter: MethodMeter | undefined) {
@@ -86,7 +86,10 @@ class OpenCall {
         this.fail({ ...denial, outcome: 'unknown' });
       });
     }
-    this.#dispatch(session, call);
+    const { fleetPace, clock } = this.#admission;
+    const delayMs = fleetPace.delayMs(call, clock.nowMs());
+    if (delayMs === 0) this.#dispatch(session, call);
+    else this.#dispatchAfter(session, call, Math.min(delayMs, this.#timeLeftMs() * POLL_SHARE));
   }
 
   fail(error: Failure): void {
@@ -98,7 +101,7 @@ class OpenCall {
     const openedAt = this.#admission.clock.nowMs();
     const onResult = (header: Header, result: CallResult): void => {
       if (this.#incoming.repeatsPolls && isQueued(result) && this.#timeLeftMs() > LAST_POLL_MS) {
-        this.#pollAgain(session, call, openedAt);
+        this.#dispatchAfter(session, call, Math.max(0, openedAt + MIN_POLL_MS - this.#admission.clock.nowMs()));
         return;
       }
       // This runs inside the replica's step. A response that cannot be sent must fail only its call.
@@ -106,7 +109,7 @@ class OpenCall {
       this.#guarded(() => {
         if (shown.type === 'answer') this.#respond(session, header, shown.answer);
         // An earlier poll has queued the request, so no error may claim that the call had no effect.
-        else this.fail(this.#cancelNextPoll === undefined ? shown.failure : { ...shown.failure, outcome: 'unknown' });
+        else this.fail(this.#cancelPause === undefined ? shown.failure : { ...shown.failure, outcome: 'unknown' });
       });
     };
     const opened = session.open(call, this.#timeLeftMs(), { onResult });
@@ -116,9 +119,8 @@ class OpenCall {
     else this.fail(opened);
   }
 
-  #pollAgain(session: Session, call: Call, lastPollAt: number): void {
-    const pauseMs = Math.max(0, lastPollAt + MIN_POLL_MS - this.#admission.clock.nowMs());
-    this.#cancelNextPoll = this.#admission.clock.after(pauseMs, () => {
+  #dispatchAfter(session: Session, call: Call, pauseMs: number): void {
+    this.#cancelPause = this.#admission.clock.after(pauseMs, () => {
       this.#guarded(() => {
         this.#dispatch(session, call);
       });
@@ -139,7 +141,7 @@ class OpenCall {
   }
 
   #cancel(): void {
-    this.#cancelNextPoll?.();
+    this.#cancelPause?.();
     if (this.#id !== undefined) this.#session?.cancel(this.#id);
   }
 

@@ -44,7 +44,7 @@ function open(
     send: (message, sent) => {
       // The watch ends if its connection has too many unread responses.
       const overload = message.update.type === 'events' ? call.account?.overload('not-done') : undefined;
-      if (overload === undefined) call.send(message, sent);
+      if (overload === undefined) call.send({ ...message, header: session.headerFor(message.header) }, sent);
       else call.fail(overload);
     },
     end: (error) => {

@@ -56,6 +56,10 @@ export class ApiCall {
     return this.exchange.closed;
   }
 
+  get omitsPace(): boolean {
+    return this.options.contentType.endsWith('json') && !/[?&]pace=true(?:&|$)/.test(this.exchange.request.url ?? '');
+  }
+
   onClose(listener: () => void): void {
     this.exchange.onClose(listener);
   }

@@ -31,6 +31,8 @@ export class Pipelines {
   readonly #streams = new Set<PipelineStream>();
   /** The header of the latest response. It is reused for results that do not come from the replica. */
   #header: Header | undefined;
+  /** The streams that have asked to be polled. Most streams of a large fleet are idle. */
+  readonly #polled = new Set<PipelineStream>();
   #pollScheduled = false;
   #closing = false;
 
@@ -151,7 +153,9 @@ export class Pipelines {
         session.cancel(id);
       },
       header: () => this.#header ?? session.defaultHeader(),
-      requestPoll: () => {
+      headerFor: (header) => session.headerFor(header),
+      requestPoll: (stream) => {
+        this.#polled.add(stream);
         this.#requestPoll();
       },
     };
@@ -167,13 +171,11 @@ export class Pipelines {
   }
 
   #poll(): void {
-    let idle = true;
-    for (const stream of this.#streams) {
-      if (stream.idle) continue;
-      stream.poll();
-      idle &&= stream.idle;
+    for (const stream of this.#polled) {
+      if (!stream.idle) stream.poll();
+      if (stream.idle) this.#polled.delete(stream);
     }
-    if (!idle) this.#requestPoll();
+    if (this.#polled.size > 0) this.#requestPoll();
   }
 }
 

@@ -49,8 +49,10 @@ export interface StreamPorts {
   isWaiting(request: RequestId): boolean;
   /** Returns the header for results that do not come from the replica. */
   header(): Header;
+  /** Returns the header to send for one of the replica's. */
+  headerFor(header: Header): Header;
   /** Requests periodic calls of {@link PipelineStream.poll} until the stream is idle. */
-  requestPoll(): void;
+  requestPoll(stream: PipelineStream): void;
 }
 
 /** Both halves of a stream of messages. */
@@ -87,7 +89,7 @@ export class PipelineStream implements ScheduledStream {
   #ending = false;
   #ended = false;
   readonly #onResult: ResultHandler = (operation, header, result) => {
-    this.#respond(operation, header, this.#ports.outcomeOf(operation.call, header, result));
+    this.#respond(operation, this.#ports.headerFor(header), this.#ports.outcomeOf(operation.call, header, result));
   };
 
   constructor(duplex: PipelineDuplex, ports: StreamPorts) {
@@ -107,6 +109,10 @@ export class PipelineStream implements ScheduledStream {
     return this.#running < MAX_STREAM_RUNNING && this.#next < this.#ready.length;
   }
 
+  get urgent(): boolean {
+    return this.#running === 0 && this.#ready[this.#next]?.call.type === 'renew';
+  }
+
   /**
    * Accepts a request message. Returns a failure if the message as a whole is invalid. In that case none of its
    * operations has started, and the caller must end the stream. Throws `UnreadablePipeline`.
@@ -124,7 +130,7 @@ export class PipelineStream implements ScheduledStream {
     }
     // The scheduler's microtask runs first and usually starts every operation. No timer is needed then.
     queueMicrotask(() => {
-      if (!this.idle) this.#ports.requestPoll();
+      if (!this.idle) this.#ports.requestPoll(this);
     });
     return undefined;
   }
@@ -142,9 +148,10 @@ export class PipelineStream implements ScheduledStream {
     }
     this.#running++;
     operation.phase = 'running';
-    if (operation.waitable) {
+    // A waiter's repeated poll is queued already, and needs no timer.
+    if (operation.waitable && !this.#settleIfQueued(operation)) {
       this.#mayWait.add(operation);
-      this.#ports.requestPoll();
+      this.#ports.requestPoll(this);
     }
     const timeoutMs = Math.max(1, operation.receivedAt + operation.timeoutMs - now);
     const callId = this.#ports.open(operation.call, timeoutMs, operation);
@@ -163,13 +170,7 @@ export class PipelineStream implements ScheduledStream {
         if (operation?.phase === 'ready') this.#timeOutIfDue(operation, now);
       }
     }
-    for (const operation of this.#mayWait) {
-      if (operation.call.type !== 'acquire' || !this.#ports.isWaiting(operation.call.requestId)) continue;
-      operation.phase = 'waiting';
-      this.#mayWait.delete(operation);
-      this.#stopRunning();
-      this.#release(operation);
-    }
+    for (const operation of this.#mayWait) if (this.#settleIfQueued(operation)) this.#mayWait.delete(operation);
     this.#ports.scheduler.enqueue(this);
   }
 
@@ -299,6 +300,15 @@ export class PipelineStream implements ScheduledStream {
     meter?.took(this.#ports.clock.nowMs() - operation.receivedAt, operation.waitable);
     this.#results.add(operation.id, header, outcome);
     this.#ports.scheduler.enqueue(this);
+  }
+
+  /** Returns whether the operation is an acquire that is queued. It then no longer counts as in flight. */
+  #settleIfQueued(operation: Operation): boolean {
+    if (operation.call.type !== 'acquire' || !this.#ports.isWaiting(operation.call.requestId)) return false;
+    operation.phase = 'waiting';
+    this.#stopRunning();
+    this.#release(operation);
+    return true;
   }
 
   #stopRunning(): void {

@@ -193,7 +193,7 @@ export const OPENAPI: object = {
         operationId: 'Acquire',
         tags: ['LeaseService'],
         description:
-          "Requests a lease. A request_id takes effect once, however often and on whichever nodes it is retried.\n\nWaiting is a long poll. One call waits for at most min(ttl_ms / 2, 20 s, the call's deadline minus 250 ms)\nand then returns `queued`. Call again with the same request_id until the lease is granted or wait_ms has\npassed (WAIT_OVER). A request that has had no open call for 5 s leaves the queue and is never granted.\n\nThe leader confirms the lease for every `granted` response, including a repeated one, so rule 1 applies.",
+          "Requests a lease. A request_id takes effect once, however often and on whichever nodes it is retried.\n\nWaiting is a long poll. One call waits for at most min(ttl_ms / 2, 20 s, the call's deadline minus 250 ms)\nand then returns `queued`. Call again with the same request_id until the lease is granted or wait_ms has\npassed (WAIT_OVER). A request that has had no open call for 5 s leaves the queue and is never granted.\nAmong hundreds of waiters it gets more time; see Queued.slack_ms.\n\nThe leader confirms the lease for every `granted` response, including a repeated one, so rule 1 applies.",
         parameters: [{ $ref: '#/components/parameters/Timeout' }, { $ref: '#/components/parameters/Wait' }],
         requestBody: {
           required: true,
@@ -1266,6 +1266,14 @@ export const OPENAPI: object = {
               "The leader's node id, or empty if the node knows no leader. It is not an address. A client can learn the node id\nof each endpoint from earlier headers, and then call the leader directly.",
             type: 'string',
           },
+          paceMs: {
+            description:
+              "The shortest interval between two liveness checks of one client, up to 20 000. It grows with the node's clients,\nand is 0 while they are few. In JSON, it is set only for a URL with ?pace=true.",
+            type: 'integer',
+            format: 'int64',
+            minimum: 0,
+            maximum: 4294967295,
+          },
         },
       },
       Lease: {
@@ -1333,6 +1341,14 @@ export const OPENAPI: object = {
           current: {
             description: 'The lease that holds the domain. Unset during a cool-down.',
             allOf: [{ $ref: '#/components/schemas/Lease' }],
+          },
+          slackMs: {
+            description:
+              'Nonzero only among hundreds of waiters, and at most min(ttl_ms / 2, 20 000). Add it to the deadline of the next\ncall. If that call fails early, wait for a random part of this time before the retry. The request keeps its\nposition for that much longer. In JSON, it is set only for a URL with ?pace=true.',
+            type: 'integer',
+            format: 'int64',
+            minimum: 0,
+            maximum: 4294967295,
           },
         },
       },

@@ -1656,6 +1656,7 @@ export interface ResponseHeader {
   readonly revision: runtime.Int64;
   readonly nodeId: string;
   readonly leaderId: string;
+  readonly paceMs: number;
 }
 
 export const ResponseHeader: runtime.MessageType<ResponseHeader> = {
@@ -1666,6 +1667,7 @@ export const ResponseHeader: runtime.MessageType<ResponseHeader> = {
     { id: 3, name: 'revision', protoName: 'revision', kind: 'int64' },
     { id: 4, name: 'nodeId', protoName: 'node_id', kind: 'string' },
     { id: 5, name: 'leaderId', protoName: 'leader_id', kind: 'string' },
+    { id: 6, name: 'paceMs', protoName: 'pace_ms', kind: 'uint32', omitDefault: true },
   ],
   read: readResponseHeader,
   write: writeResponseHeader,
@@ -1677,6 +1679,7 @@ function readResponseHeader(from: FieldReader, outer: number): ResponseHeader {
   let $revision: runtime.Int64 = 0;
   let $nodeId: string = '';
   let $leaderId: string = '';
+  let $paceMs: number = 0;
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
@@ -1695,12 +1698,22 @@ function readResponseHeader(from: FieldReader, outer: number): ResponseHeader {
       case 5:
         $leaderId = from.string();
         break;
+      case 6:
+        $paceMs = from.uint32();
+        break;
       default:
         from.skipType(tag & 7);
     }
   }
   from.leave(outer);
-  return { cluster: $cluster, incarnation: $incarnation, revision: $revision, nodeId: $nodeId, leaderId: $leaderId };
+  return {
+    cluster: $cluster,
+    incarnation: $incarnation,
+    revision: $revision,
+    nodeId: $nodeId,
+    leaderId: $leaderId,
+    paceMs: $paceMs,
+  };
 }
 
 function writeResponseHeader(to: FieldWriter, message: runtime.Init<ResponseHeader>): void {
@@ -1709,6 +1722,7 @@ function writeResponseHeader(to: FieldWriter, message: runtime.Init<ResponseHead
   if (message.revision !== undefined && message.revision !== 0) to.int64(3, message.revision, 'revision');
   if (message.nodeId !== undefined && message.nodeId !== '') to.string(4, message.nodeId);
   if (message.leaderId !== undefined && message.leaderId !== '') to.string(5, message.leaderId);
+  if (message.paceMs !== undefined && message.paceMs !== 0) to.uint32(6, message.paceMs, 'paceMs');
 }
 
 export interface LeaseRef {
@@ -2087,6 +2101,7 @@ function writeAcquireResponse(to: FieldWriter, message: runtime.Init<AcquireResp
 export interface Queued {
   readonly position: number;
   readonly current: Lease | undefined;
+  readonly slackMs: number;
 }
 
 export const Queued: runtime.MessageType<Queued> = {
@@ -2094,6 +2109,7 @@ export const Queued: runtime.MessageType<Queued> = {
   fields: [
     { id: 1, name: 'position', protoName: 'position', kind: 'uint32' },
     { id: 2, name: 'current', protoName: 'current', kind: 'message', type: () => Lease },
+    { id: 3, name: 'slackMs', protoName: 'slack_ms', kind: 'uint32', omitDefault: true },
   ],
   read: readQueued,
   write: writeQueued,
@@ -2102,6 +2118,7 @@ export const Queued: runtime.MessageType<Queued> = {
 function readQueued(from: FieldReader, outer: number): Queued {
   let $position: number = 0;
   let $current: Lease | undefined;
+  let $slackMs: number = 0;
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
@@ -2111,12 +2128,15 @@ function readQueued(from: FieldReader, outer: number): Queued {
       case 2:
         $current = readLease(from, from.enter());
         break;
+      case 3:
+        $slackMs = from.uint32();
+        break;
       default:
         from.skipType(tag & 7);
     }
   }
   from.leave(outer);
-  return { position: $position, current: $current };
+  return { position: $position, current: $current, slackMs: $slackMs };
 }
 
 function writeQueued(to: FieldWriter, message: runtime.Init<Queued>): void {
@@ -2126,6 +2146,7 @@ function writeQueued(to: FieldWriter, message: runtime.Init<Queued>): void {
     writeLease(to, message.current);
     to.end(begun);
   }
+  if (message.slackMs !== undefined && message.slackMs !== 0) to.uint32(3, message.slackMs, 'slackMs');
 }
 
 export interface NotGranted {

@@ -141,8 +141,8 @@ function readAcquire(message: v1.AcquireResponse): AcquireAnswer {
     if (message.granted !== undefined) return { type: 'granted', lease: readLease(message.granted) };
     if (message.ended !== undefined) return { type: 'ended', ended: readEnded(message.ended) };
     if (message.queued !== undefined) {
-      const { position, current } = message.queued;
-      return { type: 'queued', position, current: current && readLease(current) };
+      const { position, current, slackMs } = message.queued;
+      return { type: 'queued', position, current: current && readLease(current), ...(slackMs > 0 && { slackMs }) };
     }
     const { reason, current, queueLength, coolDownLeftMs } = message.notGranted ?? UNKNOWN_OUTCOME;
     return {
@@ -212,6 +212,7 @@ export function readHeader(header: v1.ResponseHeader): Header {
     revision: revision('revision', header.revision),
     node: node('nodeId', header.nodeId),
     leader: header.leaderId === '' ? undefined : node('leaderId', header.leaderId),
+    ...(header.paceMs > 0 && { paceMs: header.paceMs }),
   };
 }
 

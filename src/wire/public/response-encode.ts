@@ -51,8 +51,8 @@ export function responseOf({ header: of, answer, version }: PublicResponse): Ini
 }
 
 /** Builds a ResponseHeader message. */
-export function wireHeader({ cluster, incarnation, revision, node, leader }: Header): v1.ResponseHeader {
-  return { cluster, incarnation, revision, nodeId: node, leaderId: leader ?? '' };
+export function wireHeader({ cluster, incarnation, revision, node, leader, paceMs = 0 }: Header): v1.ResponseHeader {
+  return { cluster, incarnation, revision, nodeId: node, leaderId: leader ?? '', paceMs };
 }
 
 function wireAcquire(

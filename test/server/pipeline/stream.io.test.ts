@@ -57,6 +57,7 @@ class Bench {
       outcomeOf: (_call, _header, result) => result as OperationOutcome,
       cancel: () => undefined,
       isWaiting: () => false,
+      headerFor: (header) => header,
       header: () => HEADER,
       requestPoll: () => this.watched++,
     });

@@ -32,6 +32,7 @@ type ResponseHeader struct {
 	Revision    int64  `json:"revision,omitempty,string"`
 	NodeID      string `json:"nodeId,omitempty"`
 	LeaderID    string `json:"leaderId,omitempty"`
+	PaceMs      uint32 `json:"paceMs,omitempty"`
 }
 
 func (m *ResponseHeader) Encode(to *protobuf.Writer) {
@@ -40,6 +41,7 @@ func (m *ResponseHeader) Encode(to *protobuf.Writer) {
 	to.Int64(3, m.Revision)
 	to.String(4, m.NodeID)
 	to.String(5, m.LeaderID)
+	to.Uint32(6, m.PaceMs)
 }
 
 func (m *ResponseHeader) Decode(from *protobuf.Reader, end int) {
@@ -55,6 +57,8 @@ func (m *ResponseHeader) Decode(from *protobuf.Reader, end int) {
 			m.NodeID = from.String()
 		case 5<<3 | protobuf.Delimited:
 			m.LeaderID = from.String()
+		case 6<<3 | protobuf.Varint:
+			m.PaceMs = from.Uint32()
 		default:
 			from.Skip(tag)
 		}
@@ -256,11 +260,13 @@ func (m *AcquireResponse) Decode(from *protobuf.Reader, end int) {
 type Queued struct {
 	Position uint32 `json:"position,omitempty"`
 	Current  Lease  `json:"current,omitempty"`
+	SlackMs  uint32 `json:"slackMs,omitempty"`
 }
 
 func (m *Queued) Encode(to *protobuf.Writer) {
 	to.Uint32(1, m.Position)
 	to.Message(2, m.Current.Encode)
+	to.Uint32(3, m.SlackMs)
 }
 
 func (m *Queued) Decode(from *protobuf.Reader, end int) {
@@ -270,6 +276,8 @@ func (m *Queued) Decode(from *protobuf.Reader, end int) {
 			m.Position = from.Uint32()
 		case 2<<3 | protobuf.Delimited:
 			m.Current.Decode(from, from.End())
+		case 3<<3 | protobuf.Varint:
+			m.SlackMs = from.Uint32()
 		default:
 			from.Skip(tag)
 		}

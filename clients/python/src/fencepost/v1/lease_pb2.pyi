@@ -285,12 +285,14 @@ class QueueChanged(_message.Message):
     def __init__(self, domain: _Optional[str] = ..., queue_length: _Optional[int] = ...) -> None: ...
 
 class Queued(_message.Message):
-    __slots__ = ["current", "position"]
+    __slots__ = ["current", "position", "slack_ms"]
     CURRENT_FIELD_NUMBER: _ClassVar[int]
     POSITION_FIELD_NUMBER: _ClassVar[int]
+    SLACK_MS_FIELD_NUMBER: _ClassVar[int]
     current: Lease
     position: int
-    def __init__(self, position: _Optional[int] = ..., current: _Optional[_Union[Lease, _Mapping]] = ...) -> None: ...
+    slack_ms: int
+    def __init__(self, position: _Optional[int] = ..., current: _Optional[_Union[Lease, _Mapping]] = ..., slack_ms: _Optional[int] = ...) -> None: ...
 
 class ReleaseRequest(_message.Message):
     __slots__ = ["lease"]
@@ -331,18 +333,20 @@ class RenewResult(_message.Message):
     def __init__(self, live: _Optional[_Union[Live, _Mapping]] = ..., ended: _Optional[_Union[Ended, _Mapping]] = ...) -> None: ...
 
 class ResponseHeader(_message.Message):
-    __slots__ = ["cluster", "incarnation", "leader_id", "node_id", "revision"]
+    __slots__ = ["cluster", "incarnation", "leader_id", "node_id", "pace_ms", "revision"]
     CLUSTER_FIELD_NUMBER: _ClassVar[int]
     INCARNATION_FIELD_NUMBER: _ClassVar[int]
     LEADER_ID_FIELD_NUMBER: _ClassVar[int]
     NODE_ID_FIELD_NUMBER: _ClassVar[int]
+    PACE_MS_FIELD_NUMBER: _ClassVar[int]
     REVISION_FIELD_NUMBER: _ClassVar[int]
     cluster: str
     incarnation: str
     leader_id: str
     node_id: str
+    pace_ms: int
     revision: int
-    def __init__(self, cluster: _Optional[str] = ..., incarnation: _Optional[str] = ..., revision: _Optional[int] = ..., node_id: _Optional[str] = ..., leader_id: _Optional[str] = ...) -> None: ...
+    def __init__(self, cluster: _Optional[str] = ..., incarnation: _Optional[str] = ..., revision: _Optional[int] = ..., node_id: _Optional[str] = ..., leader_id: _Optional[str] = ..., pace_ms: _Optional[int] = ...) -> None: ...
 
 class VerifyRequest(_message.Message):
     __slots__ = ["freshness", "lease"]
