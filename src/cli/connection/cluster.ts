@@ -13,8 +13,8 @@ export interface CallResponse<C extends Call> {
 /** The connection that commands use to call a cluster. Every call rejects with a `FencepostError` on failure. */
 export interface Cluster {
   readonly endpoints: readonly string[];
-  /** Calls any node, and fails over to the others until the timeout. */
-  call<C extends Call>(call: C): Promise<CallResponse<C>>;
+  /** Calls any node, and fails over to the others until the timeout. A waiter passes its `queued` response. */
+  call<C extends Call>(call: C, queued?: { readonly slackMs?: number }): Promise<CallResponse<C>>;
   /** Calls only the node at `endpoint`, without retries. */
   ask<C extends Call>(endpoint: string, call: C): Promise<CallResponse<C>>;
   /** Streams the changes under `prefix` from revision `from`, or from now if `from` is undefined. */

@@ -1,4 +1,5 @@
 import type { Call } from '../../base/api.js';
+import { POLL_TIMEOUT_MS } from '../../base/limits.js';
 import { UnreachableError } from '../../client/errors.js';
 import { observeSettings } from '../../client/options.js';
 import { createPorts } from '../../client/ports.js';
@@ -44,7 +45,8 @@ export function connect(
   );
   return {
     endpoints,
-    call: (call) => responseOf(transport.call(call, timeoutMs)),
+    call: (call, queued) =>
+      responseOf(transport.call(call, timeoutMs, queued && POLL_TIMEOUT_MS, false, queued?.slackMs)),
     ask: (endpoint, call) => ask(transport, endpoint, call, timeoutMs),
     observe: (prefix, from) => observe(observePorts, observeSettings(prefix, from === undefined ? {} : { from })),
     close: () => {

@@ -96,8 +96,8 @@ async function request(
   });
   try {
     let { waitMs } = args;
-    const ask = async (): Promise<AcquireAnswer['outcome']> => {
-      const call = cluster.call(acquireCall(args.holder, args, { requestId, seenRevision, waitMs }));
+    const ask = async (queued?: { readonly slackMs?: number }): Promise<AcquireAnswer['outcome']> => {
+      const call = cluster.call(acquireCall(args.holder, args, { requestId, seenRevision, waitMs }), queued);
       // A grant that is being withdrawn must not be printed. The withdrawal ends the process.
       return (await call.finally(() => withdrawal)).answer.outcome;
     };
@@ -108,7 +108,7 @@ async function request(
     // The server ends each long poll after a bounded time. Calling again keeps the queue position.
     while (outcome.type === 'queued') {
       mayWithdraw = true;
-      outcome = await ask();
+      outcome = await ask(outcome);
     }
     if (outcome.type === 'granted') {
       const ignored = ignoredOption(args, outcome.lease);

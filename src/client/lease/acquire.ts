@@ -5,6 +5,7 @@
 import type { Call, EndReason, Header, LeaseView, NotGranted } from '../../base/api.js';
 import { nameOf } from '../../base/domain.js';
 import type { Domain, RequestId } from '../../base/ids.js';
+import { POLL_TIMEOUT_MS } from '../../base/limits.js';
 import { type Revision, ZERO_REVISION } from '../../base/revision.js';
 import { elapsedMs, type Moment, type Timeline } from '../clock.js';
 import { AbortedError, ClosedError, ClusterError, type FencepostError, UnexpectedAnswerError } from '../errors.js';
@@ -63,12 +64,6 @@ export interface Acquisition {
 type Attempt =
   Granted | NotGranted | { readonly type: 'again'; readonly error: FencepostError; readonly seen: Revision };
 
-/**
- * The timeout of the long poll that follows a `queued` response, in milliseconds. It is long so that a handoff usually
- * finds an open call. It is shorter than the 5 s for which a disconnected waiter keeps its queue position, so there is
- * time to try another node if this one stops responding. All other attempts start with the usual, shorter timeout.
- */
-const LONG_POLL_MS = 4_000;
 /** The timeout of a background withdrawal, in milliseconds. */
 const WITHDRAW_MS = 30_000;
 
@@ -123,13 +118,14 @@ async function acquireWithId(
   let known = false;
   /** Whether the last response was `queued`. */
   let queuedNow = false;
+  let slackMs = 0;
   const giveBack = (): void => {
     withdraw(ports, settings.domain, request.requestId);
   };
   for (;;) {
     const leftMs = endsAtMs - ports.timeline.monotonicMs();
     const limitMs = Math.max(1, Math.min(ports.callTimeoutMs, leftMs));
-    const open = ports.transport.call(call, limitMs, queuedNow ? LONG_POLL_MS : undefined, yieldsToQuota);
+    const open = ports.transport.call(call, limitMs, queuedNow ? POLL_TIMEOUT_MS : undefined, yieldsToQuota, slackMs);
     const outcome = await abortable(open, abort);
     queuedNow = false;
     if (outcome.type === 'failed') {
@@ -151,6 +147,7 @@ async function acquireWithId(
       case 'queued':
         known = true;
         queuedNow = true;
+        slackMs = answer.outcome.slackMs ?? 0;
         if (abort.aborted || leftMs <= limitMs) {
           giveBack();
           throwIfAborted(abort);

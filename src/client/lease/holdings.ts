@@ -48,8 +48,11 @@ export class Holdings {
       report: (type, tracked) => {
         reportEvent(settings, type, tracked);
       },
-      renew: (leases, timeoutMs, done) => {
-        throwIfRejected(this.#renewOnce(leases, timeoutMs).then(done));
+      renew: (leases, dueMs, done) => {
+        const overdue = (): void => {
+          done({ type: 'failed' });
+        };
+        throwIfRejected(this.#renewOnce(leases, dueMs, overdue).then(done));
       },
     });
     this.warnOfWait = waitWarnings(runtime.clocks, this.warn);
@@ -218,8 +221,8 @@ export class Holdings {
     this.#acquirePorts.background(this.#transport.call(call, tracked.ttlMs - waitedMs).result);
   }
 
-  async #renewOnce(leases: readonly LeaseRef[], timeoutMs: number): Promise<RenewReply> {
-    const outcome = await this.#transport.once({ type: 'renew', leases }, timeoutMs).result;
+  async #renewOnce(leases: readonly LeaseRef[], dueMs: number, overdue: () => void): Promise<RenewReply> {
+    const outcome = await this.#transport.hedged({ type: 'renew', leases }, dueMs, overdue);
     if (outcome.type === 'failed')
       return isDenial(outcome.error.code) ? { type: 'failed', denial: outcome.error } : { type: 'failed' };
     const { results } = outcome.answer;

@@ -27,8 +27,11 @@ export interface RenewerPorts {
   random(): number;
   /** Called after a lease was acquired, or has entered a state other than `held`. */
   report(type: 'acquired' | 'jeopardy' | 'lost' | 'released', tracked: TrackedLease): void;
-  /** Renews 1 to 1 000 leases at one node within `timeoutMs`. Calls `done` exactly once, and never synchronously. */
-  renew(leases: readonly LeaseRef[], timeoutMs: number, done: (reply: RenewReply) => void): void;
+  /**
+   * Renews 1 to 1 000 leases at one node. Calls `done` within `dueMs`, and never synchronously. An attempt that fails
+   * only by being overdue stays open, and calls `done` again with its late result.
+   */
+  renew(leases: readonly LeaseRef[], dueMs: number, done: (reply: RenewReply) => void): void;
 }
 
 /** The renewal state of one lease. Only {@link Renewer} writes to it. */
@@ -70,10 +73,12 @@ const BATCH_WINDOW = 1 / 24;
 const CHECKS_PER_TTL = 12;
 /** The longest interval between two checks of the clocks, in milliseconds. */
 const MAX_CHECK_INTERVAL_MS = 1_000;
-/** The timeout of one renewal attempt, as a fraction of the TTL. The bounds below are in milliseconds. */
+/** An attempt is overdue after this fraction of the TTL. The bounds below are in milliseconds. */
 const ATTEMPT_FRACTION = 1 / 6;
 const MIN_ATTEMPT_MS = 400;
 const MAX_ATTEMPT_MS = 2_000;
+/** It also gets this many times as long as the last renewal took, up to TTL/3, so a slow cluster gets no extra calls. */
+const SLOW_FACTOR = 1.5;
 /** The delay after the second failure in a row, in milliseconds. It then doubles. The first is retried at once. */
 const BACKOFF_MS = 50;
 const MAX_BACKOFF_MS = 1_000;
@@ -85,6 +90,7 @@ export class Renewer {
   readonly #ports: RenewerPorts;
   readonly #leases = new LinkedList<TrackedLease>();
   #calls = 0;
+  #lastTookMs = 0;
   #cancelTimer: (() => void) | undefined;
   /** When the timer is due, on the monotonic clock. Undefined while no timer is set. */
   #timerDueMs: number | undefined;
@@ -222,10 +228,10 @@ export class Renewer {
       tracked.call = call;
       shortestTtlMs = Math.min(shortestTtlMs, tracked.ttlMs);
     }
-    const timeoutMs = Math.min(Math.max(shortestTtlMs * ATTEMPT_FRACTION, MIN_ATTEMPT_MS), MAX_ATTEMPT_MS);
+    const usualMs = Math.min(Math.max(shortestTtlMs * ATTEMPT_FRACTION, MIN_ATTEMPT_MS), MAX_ATTEMPT_MS);
     this.#ports.renew(
       batch.map((tracked) => tracked.ref),
-      timeoutMs,
+      Math.max(usualMs, Math.min(SLOW_FACTOR * this.#lastTookMs, shortestTtlMs / 3)),
       (reply) => {
         this.#onReply(batch, call, reply);
       },
@@ -238,6 +244,7 @@ export class Renewer {
       return;
     }
     const now = this.#ports.timeline.now();
+    if (reply.type === 'answer') this.#lastTookMs = now.monotonicMs - reply.sentAt.monotonicMs;
     // A jitter for each lease would soon spread the leases of one call over many calls.
     let jitter: number | undefined;
     for (const [at, tracked] of batch.entries()) {

@@ -1,23 +1,23 @@
 /**
  * Moves the calls and watches of an endpoint that is frozen or partitioned. Silence is only a suspicion: nothing moves
  * until another endpoint proves to be better. Time is counted in ticks, so a pause of the client is not a silence.
+ * The nodes set the pace of the checks, because only they know how many clients they have.
  * `docs/other-languages.md` states the rule for all clients.
  */
 import type { Call, Header } from '../../base/api.js';
 import type { Domain, NodeId } from '../../base/ids.js';
+import { MIN_PACE_MS as TICK_MS } from '../../base/limits.js';
 import type { Timers } from '../runtime.js';
 
-const TICK_MS = 250;
-/** After this many quiet ticks, the endpoint is checked. */
+/** After this many quiet ticks, and at least one pace, the endpoint is checked. Each further pace checks the next one. */
 const CHECK_TICKS = 2;
-/** After this many, the other endpoints are checked too. */
-const SUSPECT_TICKS = 3;
-/** After this many, an endpoint that responds promptly is better even if it names the same leader. */
-const SILENT_TICKS = 6;
+/** After this many times as long, an endpoint that responds promptly is better even if it names the same leader. */
+const SILENT_FACTOR = 3;
 /** Each tick that the other endpoint took adds this many, because the client's own link may be slow. */
 const SLOW_FACTOR = 4;
-/** After this many quiet ticks, only every fourth tick checks, so that a long outage stays cheap. */
+/** After this many quiet ticks, the pace is at least `OUTAGE_PACE` ticks, so that a long outage stays cheap. */
 const OUTAGE_TICKS = 20;
+const OUTAGE_PACE = 4;
 
 /** Why a moved attempt or watch has failed. */
 export const MOVED = 'the node is silent or has no leader, and another node has one';
@@ -26,9 +26,12 @@ export const MOVED = 'the node is silent or has no leader, and another node has 
 type Check = (address: string, domain: Domain, done: (header: Header | undefined) => void) => () => void;
 
 interface Health {
+  readonly address: string;
   readonly open: Set<{ readonly subject: string; readonly move: () => void }>;
   /** The ticks with open calls since the endpoint last named a leader. */
   quiet: number;
+  /** The index of the endpoint that this one's silence checks next. */
+  turn: number;
   /** The last header that named a leader. */
   header?: Header;
   cancelCheck?: (() => void) | undefined;
@@ -40,11 +43,13 @@ export class Liveness {
   readonly #timers: Timers;
   readonly #send: Check;
   #ticks = 0;
+  /** The ticks between two checks. */
+  #pace = 1;
   #cancelTick: (() => void) | undefined;
   #hasMetNode = false;
 
   constructor(addresses: readonly string[], timers: Timers, send: Check) {
-    this.#health = new Map(addresses.map((address) => [address, { open: new Set(), quiet: 0 }]));
+    this.#health = new Map(addresses.map((address) => [address, { address, open: new Set(), quiet: 0, turn: 0 }]));
     this.#timers = timers;
     this.#send = send;
   }
@@ -52,6 +57,11 @@ export class Liveness {
   /** Whether any node has responded. A response that is not a node's then means a restarting proxy, not a mistake. */
   get hasMetNode(): boolean {
     return this.#hasMetNode;
+  }
+
+  /** The time over which the clients of a node spread their reconnections, in milliseconds. It is 0 if they are few. */
+  get spreadMs(): number {
+    return (this.#pace - 1) * TICK_MS;
   }
 
   /** Registers a call or watch on the domain or prefix `subject`, until the returned function is called. */
@@ -75,6 +85,8 @@ export class Liveness {
     if (health === undefined || header.leader === undefined) return;
     health.quiet = 0;
     health.header = header;
+    // The pace falls gradually, because a node that has few clients may be about to get all of them.
+    this.#pace = Math.max(Math.ceil((header.paceMs ?? 0) / TICK_MS), Math.ceil(this.#pace / 2));
   }
 
   /** Cancels the timer and the checks, which would keep the process alive. */
@@ -90,20 +102,30 @@ export class Liveness {
 
   readonly #tick = (): void => {
     this.#ticks++;
-    for (const health of this.#health.values()) {
+    const all = [...this.#health.values()];
+    for (const [index, health] of all.entries()) {
       const [oldest] = health.open;
       const quiet = (health.quiet = oldest === undefined ? 0 : health.quiet + 1);
-      if (oldest === undefined || quiet < CHECK_TICKS || (quiet > OUTAGE_TICKS && quiet % 4 !== 0)) continue;
-      for (const [address, each] of this.#health)
-        if (each === health || quiet >= SUSPECT_TICKS) this.#check(address, each, oldest.subject);
+      const overdue = quiet - this.#checkTicks;
+      const pace = quiet > OUTAGE_TICKS ? Math.max(this.#pace, OUTAGE_PACE) : this.#pace;
+      if (oldest === undefined || overdue < 0 || overdue % pace !== 0) continue;
+      const candidates = overdue === 0 ? [health] : [...all.slice(health.turn), ...all];
+      const next = candidates.find(({ cancelCheck }) => cancelCheck === undefined);
+      health.turn = (next === undefined ? index : all.indexOf(next)) + 1;
+      if (next !== undefined) this.#check(next, oldest.subject);
     }
-    if ([...this.#health.values()].every(({ open }) => open.size === 0)) this.stop();
+    if (all.every(({ open }) => open.size === 0)) this.stop();
     else this.#cancelTick = this.#timers.set(TICK_MS, this.#tick);
   };
 
-  #check(address: string, health: Health, subject: string): void {
+  get #checkTicks(): number {
+    return Math.max(CHECK_TICKS, this.#pace);
+  }
+
+  #check(health: Health, subject: string): void {
+    const { address } = health;
     const sentAt = this.#ticks;
-    health.cancelCheck ??= this.#send(address, readableDomain(subject), (header) => {
+    health.cancelCheck = this.#send(address, readableDomain(subject), (header) => {
       health.cancelCheck = undefined;
       if (header?.leader === undefined) return;
       this.heard(address, header);
@@ -115,7 +137,8 @@ export class Liveness {
     for (const health of this.#health.values()) {
       const { header, quiet, open } = health;
       const isOutdated = header !== undefined && leader !== header.leader && leader !== header.node;
-      if (quiet < (isOutdated ? SUSPECT_TICKS : SILENT_TICKS + SLOW_FACTOR * tookTicks)) continue;
+      if (quiet < (isOutdated ? this.#checkTicks + 1 : SILENT_FACTOR * this.#checkTicks + SLOW_FACTOR * tookTicks))
+        continue;
       health.quiet = 0;
       for (const { move } of [...open]) move();
     }

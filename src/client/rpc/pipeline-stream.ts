@@ -257,8 +257,9 @@ class Operation implements OpenOperation {
 /**
  * A node orders the operations of a name, at one commit each, but a client may take or release hundreds of its slots or
  * shares at once. A release names its own lease. An acquire that waits loses nothing if it overtakes a withdrawal.
+ * An overdue renewal stays open, and must block neither its retry nor the release.
  */
 export function needsNoOrder(call: PipelineCall): boolean {
   if (call.type === 'acquire') return call.waitMs > 0 && (call.slots > 1 || call.shared === true);
-  return call.type === 'release' && call.lease.domain.includes('#');
+  return call.type === 'renew' || (call.type === 'release' && call.lease.domain.includes('#'));
 }

@@ -6,6 +6,7 @@ import type { Answer, Call, Header } from '../../base/api.js';
 import { LinkedList } from '../../base/collections/linked-list.js';
 import { ERRORS } from '../../base/errors.js';
 import type { Domain } from '../../base/ids.js';
+import { CHECK_TOKEN } from '../../base/limits.js';
 import { type Revision, ZERO_REVISION } from '../../base/revision.js';
 import type { Moment, Timeline } from '../clock.js';
 import {
@@ -20,7 +21,7 @@ import { asOutage, type OpenChannel, type Reply, timeoutReason } from './channel
 import { type Endpoint, Endpoints } from './endpoints.js';
 import { FailedAttempts } from './failed-attempts.js';
 import { Liveness, MOVED, subjectOf } from './liveness.js';
-import { failed, type OpenCall, PendingCall, type ResponseTo, type Succeeded } from './open-call.js';
+import { type CallOutcome, failed, type OpenCall, PendingCall, type ResponseTo, type Succeeded } from './open-call.js';
 
 /** The dependencies of the {@link Transport}. */
 export interface TransportPorts {
@@ -38,6 +39,7 @@ interface Run<C extends Call> {
   /** The call's deadline on the monotonic clock. */
   readonly endsAtMs: number;
   readonly yieldsToQuota: boolean;
+  readonly slackMs: number;
   attempts: number;
   /** The timeout of the next retry, in milliseconds. */
   attemptMs: number;
@@ -55,6 +57,8 @@ const MAX_ATTEMPT_MS = 8_000;
 const MIN_ATTEMPT_MS = 150;
 /** The pause before the next attempt when every endpoint has just failed, in milliseconds. */
 const ROUND_PAUSE_MS = 100;
+/** An overdue attempt stays open until it has taken this many times as long. */
+const LATE_FACTOR = 5;
 /** The timeout of a liveness check, in milliseconds. */
 const CHECK_MS = 4_000;
 
@@ -82,13 +86,15 @@ export class Transport {
 
   /**
    * Makes a call, with retries for up to `timeoutMs`. `firstAttemptMs` gives a long poll a longer first attempt. With
-   * `yieldsToQuota`, a full quota ends the call.
+   * `yieldsToQuota`, a full quota ends the call. `slackMs` comes from a `queued` response: it lengthens each attempt,
+   * and spreads the first retry.
    */
   call<C extends Call>(
     call: C,
     timeoutMs: number,
     firstAttemptMs = FIRST_ATTEMPT_MS,
     yieldsToQuota = false,
+    slackMs = 0,
   ): OpenCall<C> {
     if (this.#closed) return closedCall();
     const pending = new PendingCall<C>(this.#open);
@@ -99,6 +105,7 @@ export class Transport {
       pending,
       endsAtMs,
       yieldsToQuota,
+      slackMs,
       attempts: 0,
       attemptMs: FIRST_ATTEMPT_MS,
       failures: undefined,
@@ -109,15 +116,20 @@ export class Transport {
 
   /** Makes a single attempt, at `address` if it is given, and otherwise at the preferred endpoint. */
   once<C extends Call>(call: C, timeoutMs: number, address?: string): OpenCall<C> {
-    if (this.#closed) return closedCall();
-    const pending = new PendingCall<C>(this.#open);
-    const endpoint =
-      this.#endpoints.all.find((candidate) => candidate.address === address) ?? this.#endpoints.choose(this.#nowMs());
-    pending.stop = this.#send(endpoint, call, timeoutMs, (reply, sentAt) => {
-      const verdict = this.#classify(call, endpoint, reply, sentAt);
-      pending.end(verdict.type === 'answer' ? verdict : failed(verdict.error));
+    const named = this.#endpoints.all.find((candidate) => candidate.address === address);
+    return this.#onceAt(named ?? this.#endpoints.choose(this.#nowMs()), call, timeoutMs);
+  }
+
+  /** Makes a single attempt. After `dueMs`, it calls `overdue` for a retry elsewhere, but still accepts a response. */
+  async hedged<C extends Call>(call: C, dueMs: number, overdue: () => void): Promise<CallOutcome<C>> {
+    const endpoint = this.#endpoints.choose(this.#nowMs());
+    const cancelTimer = this.#ports.timers.set(dueMs, () => {
+      this.#endpoints.markUnresponsive(endpoint, this.#nowMs());
+      overdue();
     });
-    return pending;
+    const outcome = await this.#onceAt(endpoint, call, LATE_FACTOR * dueMs).result;
+    cancelTimer();
+    return outcome;
   }
 
   /** Fails every open call with CLOSED and closes the connections. */
@@ -128,9 +140,19 @@ export class Transport {
     for (const endpoint of this.#endpoints.all) endpoint.channel.close();
   }
 
+  #onceAt<C extends Call>(endpoint: Endpoint, call: C, timeoutMs: number): OpenCall<C> {
+    if (this.#closed) return closedCall();
+    const pending = new PendingCall<C>(this.#open);
+    pending.stop = this.#send(endpoint, call, timeoutMs, (reply, sentAt) => {
+      const verdict = this.#classify(call, endpoint, reply, sentAt);
+      pending.end(verdict.type === 'answer' ? verdict : failed(verdict.error));
+    });
+    return pending;
+  }
+
   #attempt<C extends Call>(run: Run<C>, timeoutMs: number, nowMs: number): void {
     const leftMs = run.endsAtMs - nowMs;
-    const limitMs = Math.min(timeoutMs, leftMs);
+    const limitMs = Math.min(timeoutMs + run.slackMs, leftMs);
     const endpoint = this.#endpoints.choose(nowMs);
     run.attempts++;
     run.pending.stop = this.#send(endpoint, run.call, limitMs, (reply, sentAt) => {
@@ -149,16 +171,20 @@ export class Transport {
         return;
       }
       // Lengthen the timeout, so that retries do not add load to a cluster that is already slow.
-      if (this.#nowMs() - sentAt.monotonicMs >= limitMs / 2 && limitMs <= run.attemptMs) {
+      const tookMs = this.#nowMs() - sentAt.monotonicMs;
+      if (tookMs >= limitMs / 2 && limitMs <= run.attemptMs + run.slackMs) {
         run.attemptMs = Math.min(run.attemptMs * 2, MAX_ATTEMPT_MS);
       }
-      this.#retry(run, verdict.delayMs, failures.withOutcome(failures.mostInformative(error)));
+      // All waiters of a node fail together. The delay ends within the poll's own timeout, so the position is kept.
+      const spreadMs = run.attempts === 1 ? Math.min(run.slackMs, limitMs - tookMs) : 0;
+      const pauseMs =
+        this.#pauseMs(verdict.delayMs, run.attempts) + (spreadMs > 0 ? spreadMs * this.#ports.random() : 0);
+      this.#retry(run, pauseMs, failures.withOutcome(failures.mostInformative(error)));
     });
   }
 
   /** Makes the next attempt after a pause, or fails the call with `error` if too little time is left. */
-  #retry<C extends Call>(run: Run<C>, requestedMs: number, error: FencepostError): void {
-    const pauseMs = this.#pauseMs(requestedMs, run.attempts);
+  #retry<C extends Call>(run: Run<C>, pauseMs: number, error: FencepostError): void {
     if (this.#nowMs() + pauseMs > run.endsAtMs - MIN_ATTEMPT_MS) {
       run.pending.end(failed(error));
       return;
@@ -215,7 +241,7 @@ export class Transport {
   #check(address: string, domain: Domain, done: (header: Header | undefined) => void): () => void {
     const endpoint = this.#endpoints.all.find((each) => each.address === address);
     if (endpoint === undefined || this.#closed) return () => undefined;
-    const call = { type: 'verify', lease: { domain, token: 1 as Revision }, freshness: 'local' } as const;
+    const call = { type: 'verify', lease: { domain, token: CHECK_TOKEN as Revision }, freshness: 'local' } as const;
     return endpoint.channel.send(call, CHECK_MS, (reply) => {
       const header = reply.type === 'answer' ? reply.header : undefined;
       const isValid =

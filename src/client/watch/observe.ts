@@ -183,7 +183,11 @@ class FailedAttempts {
   /** Returns the pause before the next attempt, in milliseconds. */
   pauseMs(): number {
     const rounds = Math.floor(this.#attempts / this.#ports.endpoints.length);
-    return Math.min(PAUSE_MS * 2 ** Math.min(rounds, 10), MAX_PAUSE_MS) * (0.5 + this.#ports.runtime.random());
+    const { liveness, giveUpMs, runtime } = this.#ports;
+    // All watches of a node end together. Most of the time before the watch gives up is left for its attempts.
+    const spreadMs = this.#attempts === 1 ? Math.min(liveness.spreadMs, giveUpMs / 4) : 0;
+    const backoffMs = Math.min(PAUSE_MS * 2 ** Math.min(rounds, 10), MAX_PAUSE_MS);
+    return backoffMs / 2 + (backoffMs + spreadMs) * runtime.random();
   }
 }
 
