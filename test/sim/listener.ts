@@ -1,73 +1,95 @@
-import type { Header } from '../../src/base/api.js';
-import type { ClientPort, WatchPort } from '../../src/replica/ports.js';
-import type { CallId, CallResult, Event, WatchId } from '../../src/replica/types.js';
+import { failure } from '../../src/base/errors.js';
+import type { NodeId } from '../../src/base/ids.js';
+import { findRequest } from '../../src/lease/lookup.js';
+import { failed, headerOf } from '../../src/replica/state.js';
+import type { Context } from '../../src/replica/state.js';
+import type { Event } from '../../src/replica/types.js';
 import { WatchTable } from '../../src/server/admission/watch-table.js';
+import { TTL_LIMITS } from './clients/codec.js';
 import type { Server } from './ports.js';
+import { type ServerPorts, SimServer } from './rpc/server.js';
+import { TracingAccess, TracingCallTable } from './rpc/tracing.js';
 
-/** A client call that has no response yet. */
-interface Pending {
-  readonly done: (header: Header, result: CallResult) => void;
-  readonly lost: () => void;
+/** The process that a {@link Listener} runs in. */
+interface ListenerPorts extends ServerPorts {
+  readonly node: NodeId;
+  readonly cluster: string;
+  /** Must do nothing once the process has ended. */
+  readonly dispatch: (event: Event) => void;
 }
 
 /**
- * The client listener of one process, created when its replica starts. It tracks the open calls and watches, and
- * notifies each of them when the process ends.
+ * The client listener of one process, created when its replica starts. It takes connections, direct calls and watches,
+ * and notifies each of them when the process ends.
  */
-export class Listener implements ClientPort {
-  readonly #dispatch: (event: Event) => void;
-  readonly #calls = new Map<CallId, Pending>();
-  readonly #table = new WatchTable();
-  /** For each watch, the callback that tells its client that the process has ended. */
-  readonly #lost = new Map<WatchId, () => void>();
-  #lastCallId = 0;
+export class Listener {
+  readonly calls = new TracingCallTable();
+  readonly watches = new WatchTable();
+  readonly server: SimServer;
+  readonly #replica: Readonly<Context>;
+  /** For each direct call and each watch, the callback that tells its client that the process has ended. */
+  readonly #lostCalls = new Set<() => void>();
+  readonly #lostWatches = new Set<() => void>();
 
-  /** `dispatch` must do nothing once the process has ended. */
-  constructor(dispatch: (event: Event) => void) {
-    this.#dispatch = dispatch;
-    this.#table.attach(dispatch);
-  }
-
-  /** The port that receives the replica's watch events. */
-  get watchers(): WatchPort {
-    return this.#table;
-  }
-
-  /** The number of open watch streams. */
-  get watched(): number {
-    return this.#table.size;
+  constructor(replica: Readonly<Context>, ports: ListenerPorts) {
+    const { node, cluster, dispatch } = ports;
+    const { calls, watches } = this;
+    this.#replica = replica;
+    calls.attach(dispatch);
+    watches.attach(dispatch);
+    this.server = new SimServer(
+      {
+        node,
+        cluster,
+        version: '',
+        limits: TTL_LIMITS,
+        access: new TracingAccess(),
+        calls,
+        watches,
+        isWaiting: (request) => findRequest(replica.lease, request)?.type === 'waiting',
+        waitingFor: () => [],
+        completeStatus: (status) => status,
+      },
+      ports,
+    );
   }
 
   /** Implements {@link Server.call}. */
   readonly call: Server['call'] = (principal, timeoutMs, call, done, lost) => {
-    const id = ++this.#lastCallId;
-    this.#calls.set(id, { done, lost });
-    this.#dispatch({ type: 'call', id, principal, timeoutMs, call });
+    this.#lostCalls.add(lost);
+    const id = this.calls.open(principal, timeoutMs, call, {
+      onResult: (header, result) => {
+        this.#lostCalls.delete(lost);
+        done(header, result);
+      },
+    });
     return () => {
-      if (this.#calls.delete(id)) this.#dispatch({ type: 'cancel', id });
+      if (this.#lostCalls.delete(lost)) this.calls.cancel(id);
     };
   };
-
-  answer(id: CallId, header: Header, result: CallResult): void {
-    const pending = this.#calls.get(id);
-    this.#calls.delete(id);
-    pending?.done(header, result);
-  }
 
   /** Implements {@link Server.watch}. */
   readonly watch: Server['watch'] = (principal, call, sink, lost) => {
-    const id = this.#table.open(principal, call, sink);
-    this.#lost.set(id, lost);
+    const id = this.watches.open(principal, call, sink);
+    this.#lostWatches.add(lost);
     return () => {
-      if (this.#lost.delete(id)) this.#table.close(id);
+      if (this.#lostWatches.delete(lost)) this.watches.close(id);
     };
   };
 
-  /** Tells every open call and watch that the process has ended. */
+  /** Fails the calls that a stopped replica has left open, as `src/node/node.ts` does. */
+  drain(): void {
+    const result = failed(failure('SHUTTING_DOWN', 'the node is stopping'));
+    this.calls.endAll(headerOf(this.#replica, result), result);
+    this.server.drain();
+  }
+
+  /** Tells every client that the process has ended. */
   end(): void {
-    const all = [...[...this.#calls.values()].map(({ lost }) => lost), ...this.#lost.values()];
-    this.#calls.clear();
-    this.#lost.clear();
+    const all = [...this.#lostCalls, ...this.#lostWatches];
+    this.#lostCalls.clear();
+    this.#lostWatches.clear();
     for (const lost of all) lost();
+    this.server.end();
   }
 }

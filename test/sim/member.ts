@@ -17,7 +17,9 @@ import type { Observer, Process } from './observation.js';
 import type { Parameters } from './parameters.js';
 import type { CrashOptions, Disk, Server, SimRuntime } from './ports.js';
 import { CLUSTER, type ExitReason, type ProcessState } from './process.js';
+import { Processor } from './processor.js';
 import { between, chance, hexId, type Streams } from './random.js';
+import type { ServerPorts } from './rpc/server.js';
 
 /** The parts of the simulated world that a member uses. */
 export interface MemberPorts extends Omit<SimRuntime, 'random'> {
@@ -67,6 +69,8 @@ export class SimMember implements Server {
   gone = false;
   /** The free disk space that the process sees. */
   freeBytes = PLENTY_BYTES;
+  /** The cost of everything that clients have sent over connections to this machine, in milliseconds. */
+  trafficMs = 0;
   readonly #ports: MemberPorts;
   #upgraded = false;
   #state: ProcessState | undefined;
@@ -102,7 +106,13 @@ export class SimMember implements Server {
 
   /** The number of open watch streams. */
   get watched(): number {
-    return this.#state?.running?.listener.watched ?? 0;
+    return this.#state?.running?.listener.watches.size ?? 0;
+  }
+
+  /** Whether the admission layer counts no call or operation as open. */
+  get hasNoCalls(): boolean {
+    const listener = this.#state?.running?.listener;
+    return listener === undefined || (listener.calls.size === 0 && listener.server.idle);
   }
 
   /** The running replica, if any. */
@@ -143,6 +153,11 @@ export class SimMember implements Server {
     const state: ProcessState = {
       boot: hexId(this.streams('boot ids')) as BootId,
       run: this.#ports.nextRun(this),
+      processor: new Processor((ms, run) => {
+        this.#ports.scheduler.after(ms, () => {
+          this.#whenAwake(state, run);
+        });
+      }),
       paused: false,
       buffered: [],
       bootstrap: undefined,
@@ -209,6 +224,8 @@ export class SimMember implements Server {
       executor.dispatch(event);
     });
   }
+
+  readonly accept: Server['accept'] = (...connection) => this.#listener().server.accept(...connection);
 
   readonly call: Server['call'] = (...call) => this.#listener().call(...call);
 
@@ -318,9 +335,16 @@ export class SimMember implements Server {
       },
     };
     const dispatch = (event: Event): void => {
-      if (this.#state === state) this.dispatch(event);
+      if (this.#state !== state) return;
+      if (event.type === 'forwarded') state.processor.run(parameters.costs.messageMs);
+      this.dispatch(event);
     };
-    const listener = new Listener(dispatch);
+    const listener = new Listener(replica.context, {
+      ...this.#serverPorts(state),
+      node: this.node,
+      cluster: CLUSTER,
+      dispatch,
+    });
     const peers = network.attach({
       member,
       boot: state.boot,
@@ -334,14 +358,14 @@ export class SimMember implements Server {
       time: () => this.#time(),
       schedule: (turn) => {
         const run = (): void => {
-          this.#whenAwake(state, turn);
+          this.#work(state, 0, turn);
         };
         if (parameters.turnMs === 0) scheduler.soon(run);
         else scheduler.after(between(this.streams('turns'), 0, parameters.turnMs), run);
       },
       peers,
-      clients: listener,
-      watchers: listener.watchers,
+      clients: listener.calls,
+      watchers: listener.watches,
       observer: {
         log: () => undefined,
         serving: () => undefined,
@@ -349,6 +373,7 @@ export class SimMember implements Server {
           state.bootstrap?.configured(members);
         },
         stopped: () => {
+          listener.drain();
           this.#close(state, store);
         },
         failed: (cause, error) => {
@@ -360,6 +385,27 @@ export class SimMember implements Server {
     observer.started(process, store.loaded, replica.context);
     this.#tick(state);
     this.#checkFreeSpace(state);
+  }
+
+  #serverPorts(state: ProcessState): ServerPorts {
+    const { parameters, coverage } = this.#ports;
+    return {
+      costs: parameters.costs,
+      window: parameters.clients.window,
+      clock: {
+        nowMs: () => this.machine.monotonicMs,
+        unixMs: () => this.#time().unixMs,
+        after: (ms, fire) => this.#later(state, ms, fire),
+      },
+      work: (costMs, task) => {
+        this.trafficMs += costMs;
+        if (state.processor.busy) coverage.count('client work queued');
+        this.#work(state, costMs, task);
+      },
+      report: (error) => {
+        this.#exit(state, { type: 'assertion', error: error instanceof Error ? error : new Error(String(error)) });
+      },
+    };
   }
 
   #tick(state: ProcessState): void {
@@ -414,10 +460,27 @@ export class SimMember implements Server {
     else task();
   }
 
-  #later(state: ProcessState, ms: number, task: () => void): void {
-    this.#ports.scheduler.after(this.machine.trueMs(ms), () => {
-      this.#whenAwake(state, task, true);
+  /** Like `#whenAwake`, but `task` also waits for the processor, and occupies it for `costMs`. */
+  #work(state: ProcessState, costMs: number, task: () => void, timer = false): void {
+    this.#whenAwake(
+      state,
+      () => {
+        state.processor.run(costMs, task);
+      },
+      timer,
+    );
+  }
+
+  /** Sets a timer of the process. The returned function cancels it. */
+  #later(state: ProcessState, ms: number, task: () => void): () => void {
+    let pending: typeof task | undefined = task;
+    const cancel = this.#ports.scheduler.after(this.machine.trueMs(ms), () => {
+      this.#work(state, 0, () => pending?.(), true);
     });
+    return () => {
+      pending = undefined;
+      cancel();
+    };
   }
 
   #time(): Time {

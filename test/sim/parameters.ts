@@ -12,6 +12,7 @@ import type { StateLimits } from '../../src/lease/types.js';
 import type { ReplicaOptions } from '../../src/replica/types.js';
 import { FAULT_WEIGHTS, type FaultKind } from './faults/kinds.js';
 import type { NetworkParameters } from './network/parameters.js';
+import { type Costs, costsAt } from './processor.js';
 import { between, chance, skewed, skewedInt, split, stream, type Streams, weighted } from './random.js';
 
 /** The replica options that are the same for every member. */
@@ -31,6 +32,8 @@ export interface ClientParameters {
   readonly workers: number;
   /** The number of sessions that use the protocol directly, without the client library. */
   readonly rawSessions: number;
+  /** Library clients and raw sessions use the production channels and admission layer, instead of direct calls. */
+  readonly pipeline: boolean;
   readonly domains: number;
   /** Extra domains that only a scripted scenario uses. They are checked like the others. */
   readonly reserved?: readonly Domain[];
@@ -62,7 +65,7 @@ export interface ClientParameters {
   readonly watchers: number;
   /** The probability that a watcher stops reading for a while after an observation. */
   readonly readPauses: number;
-  /** The number of messages that can be in flight to a watcher before the node sees backpressure. */
+  /** The number of messages that can be in flight on a watch or a pipeline before the sender sees backpressure. */
   readonly window: number;
   /** The mean interval at which an operator changes the limits, or 0 for never. */
   readonly limitsEveryMs: number;
@@ -85,6 +88,7 @@ export interface Parameters {
   readonly network: Omit<NetworkParameters, 'codecs'>;
   readonly disk: DiskParameters;
   readonly clients: ClientParameters;
+  readonly costs: Costs;
   readonly limits: StateLimits;
   readonly freezeMs: number;
   /** The probability that a member starts to allow the latest cluster version at a start. */
@@ -176,6 +180,7 @@ export function drawParameters(seed: number): Parameters {
       semaphoresEveryMs: drawSemaphoresEvery(of('semaphore operator'), clients.ttlMs[0]),
       membersEveryMs: 0,
     },
+    costs: costsAt(clients.pipeline && chance(of('costs'), 400) ? skewed(of('costs'), 1, 50 * scale) : 0),
     limits: drawLimits(of),
     freezeMs: chance(of('holdMs'), 100) ? nextInt(of('holdMs'), 100, 2_000) : 0,
     upgrades: chance(of('upgrades'), 120) ? 600 : 1_000,
@@ -317,6 +322,7 @@ function drawClients(
   return {
     workers: nextInt(of('workers'), 1, 3),
     rawSessions: nextInt(of('rawSessions'), 1, 4),
+    pipeline: chance(of('pipeline'), 330),
     domains,
     ttlMs: [least, least * skewed(of('ttlMs'), 1.1, 2)],
     pauseMs: [1, electionMaxMs * skewed(of('pauseMs'), 0.02, 0.12)],

@@ -10,6 +10,7 @@ import type { WatchSink } from '../../src/server/admission/watch-table.js';
 import type { RestoredState } from '../../src/storage/format/restore.js';
 import type { RestoreInfo } from '../../src/storage/restore.js';
 import type { Coverage } from './coverage.js';
+import type { Accept } from './rpc/frames.js';
 import type { Scheduler } from './scheduler.js';
 
 /** The services that every component receives. Each has its own random stream, so its draws do not affect others. */
@@ -100,9 +101,10 @@ export interface Server {
   readonly node: NodeId;
   /** False while no process is listening. Connections are then refused. */
   readonly listening: boolean;
+  readonly accept: Accept;
   /**
-   * Passes a call to the process. `done` is called at most once. If the process ends first, `lost` is called instead.
-   * The returned function cancels the call, as when the client disconnects.
+   * Passes a call straight to the replica. `done` is called at most once. If the process ends first, `lost` is called
+   * instead. The returned function cancels the call, as when the client disconnects.
    */
   call(
     principal: Principal,

@@ -6,6 +6,7 @@ import type { Replica } from '../../src/replica/replica.js';
 import type { SimBootstrap } from './bootstrap-driver.js';
 import type { Listener } from './listener.js';
 import type { Process } from './observation.js';
+import type { Processor } from './processor.js';
 
 /** The name of every simulated cluster. */
 export const CLUSTER = 'sim';
@@ -22,6 +23,7 @@ export type ExitReason =
 export interface ProcessState {
   readonly boot: BootId;
   readonly run: number;
+  readonly processor: Processor;
   paused: boolean;
   /** The tasks that were buffered during a pause. `timer` tells timers from incoming events. */
   buffered: { readonly task: () => void; readonly timer: boolean }[];

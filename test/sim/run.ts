@@ -303,6 +303,7 @@ class Run {
       const open =
         leadership === undefined ? 0 : leadership.requests.size + leadership.rounds.length + leadership.waiting.length;
       return (
+        member.hasNoCalls &&
         calls.size === 0 &&
         held === 0 &&
         completed.length === 0 &&

@@ -5,8 +5,9 @@ import { FencepostError } from '../../../src/client/errors.js';
 import type { Lease } from '../../../src/client/lease/lease.js';
 import type { Reply } from '../../../src/client/rpc/channel.js';
 import type { Claim } from '../checkers/holds.js';
-import { type ChannelPorts, endpointOf, openChannel, simChannels } from './channel.js';
-import type { ClientPorts, SimClient } from './client-ports.js';
+import { simChannels } from '../rpc/channel.js';
+import { endpointOf, openDirectChannel } from './channel.js';
+import type { ChannelPorts, ClientPorts, SimClient } from './client-ports.js';
 import { ClientProcess } from './process.js';
 import { createClientRuntime, UPTIME_SLACK_MS } from './runtime.js';
 import { simWatches } from './watching.js';
@@ -28,10 +29,10 @@ export class Actor implements SimClient {
   readonly #leases: Lease[] = [];
 
   constructor(ports: ClientPorts) {
-    const { runtime, machine, servers, links, attempts, codecs, name, parameters } = ports;
+    const { runtime, machine, servers, name, parameters } = ports;
     const process = new ClientProcess(machine, runtime.scheduler, ports.streams('timers'));
     this.ports = ports;
-    this.#channelPorts = { runtime, process, links, attempts, client: name, processName: name, servers, codecs };
+    this.#channelPorts = { ...ports, process, processName: name };
     this.#client = createClient(
       { endpoints: servers().map(({ node }) => endpointOf(node)), holder: name },
       createClientRuntime(process, ports.streams('library')),
@@ -42,7 +43,7 @@ export class Actor implements SimClient {
 
   /** Sends one call to one node, once. */
   call(node: NodeId, call: Call): Promise<Reply> {
-    return new Promise((resolve) => openChannel(this.#channelPorts, node).send(call, CALL_MS, resolve));
+    return new Promise((resolve) => openDirectChannel(this.#channelPorts, node).send(call, CALL_MS, resolve));
   }
 
   /** Acquires a lease, which the production client then renews. Returns undefined if the acquire fails. */

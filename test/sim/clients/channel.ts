@@ -1,47 +1,28 @@
-/** A {@link Channel} over {@link ClientLinks}. It gives the same replies as `src/client/rpc/unary-channel.ts`. */
+/**
+ * A {@link Channel} that passes each call straight to a replica. It is cheaper than the production channels of `../rpc`,
+ * and it loses and reorders single calls, as a proxy or a client with a connection for each call can.
+ */
 import type { Call } from '../../../src/base/api.js';
 import type { NodeId } from '../../../src/base/ids.js';
-import type { Channel, OpenChannel, Reply } from '../../../src/client/rpc/channel.js';
+import type { Channel, Reply } from '../../../src/client/rpc/channel.js';
+import { CONNECT_MS } from '../../../src/client/rpc/connection.js';
 import type { Principal } from '../../../src/replica/types.js';
-import type { Server, SimRuntime } from '../ports.js';
+import type { Server } from '../ports.js';
 import { between, chance } from '../random.js';
-import type { Attempts } from './attempts.js';
+import type { Attempt } from './attempts.js';
+import type { ChannelPorts } from './client-ports.js';
 import { parseAtNode, failureReply, replyOf } from './codec.js';
-import type { ClientLinks } from './network.js';
-import type { ClientProcess } from './process.js';
 
-/** The connect timeout in milliseconds, as in `src/client/rpc/connection.ts`. */
-const CONNECT_MS = 1_000;
 /** The port of every simulated node. */
 const PORT = 7_101;
-
-/** The dependencies of one process's channels. */
-export interface ChannelPorts {
-  readonly runtime: SimRuntime;
-  readonly process: ClientProcess;
-  readonly links: ClientLinks;
-  readonly attempts: Attempts;
-  /** The name of the machine. */
-  readonly client: string;
-  /** The name of the process. */
-  readonly processName: string;
-  readonly servers: () => readonly Server[];
-  /** Whether calls and responses pass through the production codecs. */
-  readonly codecs: boolean;
-}
 
 /** Returns the client endpoint of a node. */
 export function endpointOf(node: NodeId): string {
   return `${node}:${PORT}`;
 }
 
-/** Returns the channel factory of one process. */
-export function simChannels(ports: ChannelPorts): OpenChannel {
-  return (endpoint) => openChannel(ports, endpoint.slice(0, endpoint.lastIndexOf(':')) as NodeId);
-}
-
 /** Opens a channel to one node. */
-export function openChannel(ports: ChannelPorts, node: NodeId): Channel {
+export function openDirectChannel(ports: ChannelPorts, node: NodeId): Channel {
   const connection = { connected: false };
   let closed = false;
   return {
@@ -67,15 +48,8 @@ function sendOne(
 ): () => boolean {
   const { runtime, process, links, attempts, codecs } = ports;
   const { scheduler, random } = runtime;
-  const call = withRequestMetadata(original);
-  const attempt = attempts.sent({
-    client: ports.client,
-    process: ports.processName,
-    rate: process.machine.rate,
-    node,
-    call,
-    sentAt: scheduler.now,
-  });
+  const attempt = recordAttempt(ports, node, original);
+  const { call } = attempt;
   /** A call on an established connection may arrive even if the client cancels it at once. */
   const wasConnected = connection.connected;
   let reached = wasConnected;
@@ -160,7 +134,7 @@ function sendOne(
     }
     let atNode = true;
     const cancel = server.call(
-      principalOf(ports.client),
+      principalOf(ports.name),
       timeoutMs,
       parsed,
       (header, result) => {
@@ -197,6 +171,18 @@ function sendOne(
     notifyCancel();
     return reached;
   };
+}
+
+/** Records that a process sends `call` now. The channel must send the call of the returned attempt. */
+export function recordAttempt(ports: ChannelPorts, node: NodeId, call: Call): Attempt {
+  return ports.attempts.sent({
+    client: ports.name,
+    process: ports.processName,
+    rate: ports.machine.rate,
+    node,
+    call: withRequestMetadata(call),
+    sentAt: ports.runtime.scheduler.now,
+  });
 }
 
 /**

@@ -9,6 +9,7 @@ import type { Streams } from '../random.js';
 import type { Write } from '../resource.js';
 import type { Attempts } from './attempts.js';
 import type { ClientLinks } from './network.js';
+import type { ClientProcess } from './process.js';
 
 /** The dependencies of a simulated client. */
 export interface ClientPorts {
@@ -33,6 +34,12 @@ export interface ClientPorts {
   readonly pollClaims: () => void;
   /** Suspends the machine for `ms` of true time, and sets its wall clock back by `wallBackMs` while it is suspended. */
   readonly sleep: (ms: number, wallBackMs: number) => void;
+}
+
+/** The dependencies of one process's channels and watches. */
+export interface ChannelPorts extends ClientPorts {
+  readonly process: ClientProcess;
+  readonly processName: string;
 }
 
 /** One client machine. */

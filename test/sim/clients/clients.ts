@@ -206,6 +206,7 @@ export class Clients {
   probe(): { readonly done: boolean } {
     this.#endFaults();
     const probe = this.#createHost('probe', (ports) => new Probe(ports, 'probe' as Domain));
+    probe.links.stabilise();
     probe.client.start();
     return probe.client;
   }
@@ -398,6 +399,7 @@ export class Clients {
   /** Heals all client links and resumes all clients. */
   #endFaults(): void {
     for (const { client, machine, links } of this.#hosts) {
+      links.stabilise();
       links.heal();
       this.#wake(client, machine, 'stopped');
       this.#wake(client, machine, 'asleep');

@@ -9,12 +9,12 @@ import { parseRequest } from '../../../src/wire/public/request-parse.js';
 import { failureFromTrailers, failureToStatus } from '../../../src/wire/public/status.js';
 
 /** Permissive limits, because each run chooses its own TTLs. */
-const LIMITS = { minTtlMs: 1, maxTtlMs: MAX_TTL_MS, defaultTtlMs: 15_000 };
+export const TTL_LIMITS = { minTtlMs: 1, maxTtlMs: MAX_TTL_MS, defaultTtlMs: 15_000 };
 
 /** Returns the call as the node parses it, or the failure with which the node rejects an invalid request. */
 export function parseAtNode(call: Call, codecs: boolean): Call | Failure {
   if (!codecs) return call;
-  const parsed = parseRequest(METHOD_OF[call.type].requestDeserialize(encodeCall(call)), LIMITS);
+  const parsed = parseRequest(METHOD_OF[call.type].requestDeserialize(encodeCall(call)), TTL_LIMITS);
   if ('problems' in parsed) return failure('INVALID_REQUEST', parsed.problems.join('; '));
   const { ok } = parsed;
   if (ok.type !== 'acquire') return ok;

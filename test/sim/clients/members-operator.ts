@@ -5,7 +5,7 @@ import { nextInt, type Random } from '../../../src/base/random.js';
 import type { Channel, Reply } from '../../../src/client/rpc/channel.js';
 import type { Claim } from '../checkers/holds.js';
 import { chance, pick, skewed, weighted } from '../random.js';
-import { openChannel } from './channel.js';
+import { openDirectChannel } from './channel.js';
 import type { ClientPorts, SimClient } from './client-ports.js';
 import { ClientProcess } from './process.js';
 
@@ -183,18 +183,9 @@ export class MembersOperator implements SimClient {
   #channel(node: NodeId): Channel {
     const known = this.#channels.get(node);
     if (known !== undefined) return known;
-    const { name, runtime, links, attempts, servers, codecs } = this.#ports;
-    const ports = {
-      runtime,
-      process: this.#process,
-      links,
-      attempts,
-      client: name,
-      processName: name,
-      servers,
-      codecs,
-    };
-    const channel = openChannel(ports, node);
+    const { name } = this.#ports;
+    const ports = { ...this.#ports, process: this.#process, processName: name };
+    const channel = openDirectChannel(ports, node);
     this.#channels.set(node, channel);
     return channel;
   }

@@ -12,7 +12,9 @@ export class ClientLinks {
   readonly #runtime: SimRuntime;
   readonly #streams: Streams;
   readonly #parameters: ClientParameters;
-  readonly #partitions = new Map<NodeId, (() => void)[]>();
+  readonly #partitions = new Map<NodeId, { readonly deliver: () => void; readonly lost: (() => void) | undefined }[]>();
+  #lastPort = 0;
+  #losesFrames = true;
 
   constructor(runtime: SimRuntime, streams: Streams, parameters: ClientParameters) {
     this.#runtime = runtime;
@@ -31,10 +33,13 @@ export class ClientLinks {
   heal(): void {
     for (const [node, blocked] of this.#partitions) {
       this.#partitions.delete(node);
-      for (const deliver of blocked) {
-        if (chance(this.#streams(`link to ${node}`), 500)) continue;
+      for (const { deliver, lost } of blocked) {
+        if (chance(this.#streams(`link to ${node}`), 500)) {
+          lost?.();
+          continue;
+        }
         this.#runtime.coverage.count('client message late by a cut');
-        this.transmit(node, deliver);
+        this.transmit(node, deliver, lost);
       }
     }
   }
@@ -46,8 +51,23 @@ export class ClientLinks {
     return lost;
   }
 
-  /** Sends a message in either direction between this machine and `node`. `deliver` runs when it arrives. */
-  transmit(node: NodeId, deliver: () => void): void {
+  /** Draws whether a frame of a connection is lost. */
+  losesFrame(): boolean {
+    return this.#losesFrames && this.losesMessage();
+  }
+
+  /** Loses no more frames. A lost frame holds up all calls of its connection, which a short lease may not survive. */
+  stabilise(): void {
+    this.#losesFrames = false;
+  }
+
+  /** Returns the local port of a new connection. */
+  nextPort(): number {
+    return ++this.#lastPort;
+  }
+
+  /** Sends a message in either direction. `deliver` runs when it arrives, and `lost` if a partition drops it. */
+  transmit(node: NodeId, deliver: () => void, lost?: () => void): void {
     const { scheduler } = this.#runtime;
     const random = this.#streams(`link to ${node}`);
     const [min, max] = this.#parameters.latencyMs;
@@ -55,7 +75,7 @@ export class ClientLinks {
     scheduler.after(between(random, min, max) * slower, () => {
       const blocked = this.#partitions.get(node);
       if (blocked === undefined) deliver();
-      else blocked.push(deliver);
+      else blocked.push({ deliver, lost });
     });
   }
 }

@@ -3,7 +3,8 @@ import { type Client, createClient } from '../../../src/client/client.js';
 import { FencepostError } from '../../../src/client/errors.js';
 import type { Claim } from '../checkers/holds.js';
 import { chance } from '../random.js';
-import { endpointOf, simChannels } from './channel.js';
+import { simChannels } from '../rpc/channel.js';
+import { endpointOf } from './channel.js';
 import type { ClientPorts, SimClient } from './client-ports.js';
 import { ClientProcess } from './process.js';
 import { createClientRuntime } from './runtime.js';
@@ -40,10 +41,10 @@ export class Probe implements SimClient {
   }
 
   start(): void {
-    const { runtime, servers, links, attempts, codecs, name, parameters, report } = this.#ports;
+    const { servers, name, parameters, report } = this.#ports;
     const process = this.#process;
     const endpoints = servers().map(({ node }) => endpointOf(node));
-    const ports = { runtime, process, links, attempts, client: name, processName: name, servers, codecs };
+    const ports = { ...this.#ports, process, processName: name };
     const client = createClient(
       { endpoints, holder: name },
       createClientRuntime(process, this.#ports.streams('library')),

@@ -66,6 +66,13 @@ export class ClientProcess {
     return close;
   }
 
+  /** Calls `run` after the events that are already due, like `setImmediate`. */
+  soon(run: () => void): void {
+    this.#scheduler.after(0, () => {
+      this.deliver(run);
+    });
+  }
+
   /** Handles an event now, or defers it while the process is halted. */
   deliver(run: () => void): void {
     if (this.#ended) return;

@@ -6,7 +6,7 @@ import { type Revision, ZERO_REVISION } from '../../../src/base/revision.js';
 import type { Channel, Reply } from '../../../src/client/rpc/channel.js';
 import type { Claim } from '../checkers/holds.js';
 import { chance, pick, skewed, skewedInt, between, weighted } from '../random.js';
-import { openChannel } from './channel.js';
+import { openChannel } from '../rpc/channel.js';
 import type { ClientPorts, SimClient } from './client-ports.js';
 import { planExpiryRace } from './expiry-races.js';
 import { Holdings } from './holdings.js';
@@ -395,18 +395,9 @@ export class RawClient implements SimClient {
   #channel(node: NodeId): Channel {
     const known = this.#channels.get(node);
     if (known !== undefined) return known;
-    const { name, runtime, links, attempts, servers, codecs } = this.#ports;
+    const { name } = this.#ports;
     const processName = `${name}.${this.#boots}`;
-    const ports = {
-      runtime,
-      process: this.#process,
-      links,
-      attempts,
-      client: name,
-      processName,
-      servers,
-      codecs,
-    };
+    const ports = { ...this.#ports, process: this.#process, processName };
     const channel = openChannel(ports, node);
     this.#channels.set(node, channel);
     return channel;

@@ -5,8 +5,9 @@ import type { OpenedWatch, OpenWatch } from '../../../src/client/watch/channel.j
 import type { Claim } from '../checkers/holds.js';
 import type { WatchChecker } from '../checkers/watches.js';
 import { between, chance, pick, skewed, weighted } from '../random.js';
-import { type ChannelPorts, endpointOf, simChannels } from './channel.js';
-import type { ClientPorts, SimClient } from './client-ports.js';
+import { simChannels } from '../rpc/channel.js';
+import { endpointOf } from './channel.js';
+import type { ChannelPorts, ClientPorts, SimClient } from './client-ports.js';
 import { ClientProcess } from './process.js';
 import { createClientRuntime, type ClientRuntime } from './runtime.js';
 import { simWatches } from './watching.js';
@@ -126,9 +127,9 @@ export class Watcher implements SimClient {
       this.#bootLater();
       return;
     }
-    const { runtime, machine, name, codecs, servers, links, attempts } = this.#ports;
+    const { runtime, machine, name, servers } = this.#ports;
     const process = new ClientProcess(machine, runtime.scheduler, this.#ports.streams('timers'));
-    const ports = { runtime, process, links, attempts, client: name, processName: name, servers, codecs };
+    const ports = { ...this.#ports, process, processName: name };
     const clientRuntime = createClientRuntime(process, this.#ports.streams('library'));
     const streams = new Set<OpenedWatch>();
     const options = {

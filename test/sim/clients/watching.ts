@@ -7,7 +7,8 @@ import type { NodeId } from '../../../src/base/ids.js';
 import type { DecodedWatchMessage, WatchCall, WatchMessage } from '../../../src/base/watch.js';
 import type { OpenedWatch, OpenWatch, WatchEnd, WatchListener } from '../../../src/client/watch/channel.js';
 import { parseWatch, WATCH_METHOD } from '../../../src/wire/public/watch.js';
-import { type ChannelPorts, principalOf } from './channel.js';
+import { principalOf } from './channel.js';
+import type { ChannelPorts } from './client-ports.js';
 import { failureReply } from './codec.js';
 
 /** The connect timeout in milliseconds, as in `src/client/rpc/connection.ts`. */
@@ -100,7 +101,7 @@ class Stream implements OpenedWatch {
   }
 
   #arrive(call: WatchCall): void {
-    const { servers, links, codecs, client } = this.#ports;
+    const { servers, links, codecs, name } = this.#ports;
     if (!this.#open) return;
     const server = servers().find(({ node }) => node === this.#node);
     if (server?.listening !== true) {
@@ -125,7 +126,7 @@ class Stream implements OpenedWatch {
         this.#endFromNode(error);
       },
     };
-    this.#closeAtNode = server.watch(principalOf(client), request, sink, () => {
+    this.#closeAtNode = server.watch(principalOf(name), request, sink, () => {
       this.#breakConnection('the connection broke');
     });
   }

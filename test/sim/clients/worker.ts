@@ -5,7 +5,8 @@ import { FencepostError, LeaseLostError } from '../../../src/client/errors.js';
 import type { Lease } from '../../../src/client/lease/lease.js';
 import { type Claim, safeHoldMs } from '../checkers/holds.js';
 import { between, chance, skewed, skewedInt, weighted } from '../random.js';
-import { endpointOf, simChannels } from './channel.js';
+import { simChannels } from '../rpc/channel.js';
+import { endpointOf } from './channel.js';
 import type { ClientPorts, SimClient } from './client-ports.js';
 import { drawMinHoldMs } from './min-hold.js';
 import { ClientProcess } from './process.js';
@@ -113,20 +114,11 @@ export class Worker implements SimClient {
   }
 
   #boot(): void {
-    const { runtime, machine, name, codecs, servers, links, attempts } = this.#ports;
+    const { runtime, machine, name, servers } = this.#ports;
     const process = new ClientProcess(machine, runtime.scheduler, this.#ports.streams('timers'));
     this.#boots++;
     const instance = `${name}.${this.#boots}`;
-    const ports = {
-      runtime,
-      process,
-      links,
-      attempts,
-      client: name,
-      processName: instance,
-      servers,
-      codecs,
-    };
+    const ports = { ...this.#ports, process, processName: instance };
     const nodes: readonly NodeId[] = servers().map(({ node }) => node);
     const options = {
       endpoints: nodes.map(endpointOf),

@@ -1,6 +1,7 @@
 import { STATE_LIMITS } from '../../../src/base/limits.js';
 import { DOMAIN, type Scenario, QUEUE, TTL_MS } from '../faults/scripted/stage.js';
 import type { Parameters } from '../parameters.js';
+import { costsAt } from '../processor.js';
 import { between, chance, type Streams } from '../random.js';
 import { sameMachines } from './alike.js';
 
@@ -41,6 +42,7 @@ export function scripted(of: Streams, drawn: Parameters, scenario: Scenario): Pa
       readers: 0,
       limitsEveryMs: 0,
     },
+    costs: costsAt(0),
     limits: STATE_LIMITS,
     freezeMs: 0,
     turnMs: 0,
