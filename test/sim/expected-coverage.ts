@@ -245,6 +245,15 @@ export const EXPECTED_COVERAGE: readonly string[] = [
   'at the end of a lease: renew',
   'at the end of a lease: replace',
   'at the end of a lease: repeat and release',
+  // The pipeline and its connections.
+  'pipeline opened',
+  'operations batched',
+  'pipeline order checked',
+  'client connection delayed',
+  'client connection reset',
+  'client connection silent',
+  'silent connection replaced',
+  'client work queued',
   ...SCENARIOS.map(({ name }) => name),
 ];
 

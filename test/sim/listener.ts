@@ -1,8 +1,7 @@
 import { failure } from '../../src/base/errors.js';
 import type { NodeId } from '../../src/base/ids.js';
 import { findRequest } from '../../src/lease/lookup.js';
-import { failed, headerOf } from '../../src/replica/state.js';
-import type { Context } from '../../src/replica/state.js';
+import { type Context, failed, headerOf } from '../../src/replica/state.js';
 import type { Event } from '../../src/replica/types.js';
 import { WatchTable } from '../../src/server/admission/watch-table.js';
 import { TTL_LIMITS } from './clients/codec.js';

@@ -31,6 +31,7 @@ export interface Mutant extends Patch {
     | 'MINHOLD'
     | 'REPLAY'
     | 'ORPHAN'
+    | 'OVERTAKE'
     | 'MEMBER'
     | 'DIVERGED'
     | 'FORM'

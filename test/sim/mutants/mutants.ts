@@ -6,6 +6,7 @@ import { LIMITS_MUTANTS } from './limits.js';
 import { MEMBERS_MUTANTS } from './members.js';
 import { MIN_HOLD_MUTANTS } from './min-hold.js';
 import type { Mutant } from './mutant.js';
+import { PIPELINE_MUTANTS } from './pipeline.js';
 import { RAFT_MUTANTS } from './raft.js';
 import { RESTORE_MUTANTS } from './restore.js';
 import { REVISION_MUTANTS } from './revisions.js';
@@ -29,6 +30,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...SHARE_MUTANTS,
   ...WATCHING_MUTANTS,
   ...CLIENT_MUTANTS,
+  ...PIPELINE_MUTANTS,
   ...STORAGE_MUTANTS,
   ...BOOTSTRAP_MUTANTS,
   ...RESTORE_MUTANTS,

@@ -1,5 +1,5 @@
 /** What the two ends of a simulated gRPC connection send to each other. `id` identifies a call on its connection. */
-import type { CallStatus } from '../../../src/wire/public/status.js';
+import type { StatusObject } from '@grpc/grpc-js';
 import type { Attempt } from '../clients/attempts.js';
 
 /** The attempts that a request carries, by operation id. Only the checkers use them. */
@@ -40,7 +40,7 @@ export type NodeFrame =
   | { readonly type: 'close' }
   | MessageFrame
   /** The end of a call. `bytes` is the response of a unary call. */
-  | { readonly type: 'status'; readonly id: number; readonly error?: CallStatus; readonly bytes?: Buffer };
+  | { readonly type: 'status'; readonly id: number; readonly error?: StatusObject; readonly bytes?: Buffer };
 
 /** Accepts a connection from `peer`, given as `host:port`. Returns the receiver of its frames. */
 export type Accept = (peer: string, send: (frame: NodeFrame) => void) => (frame: ClientFrame) => void;

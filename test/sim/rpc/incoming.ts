@@ -1,15 +1,10 @@
 /** Presents the calls of a simulated connection to the admission layer, as `src/server/grpc/call.ts` does. */
 import { EventEmitter } from 'node:events';
+import type { StatusObject } from '@grpc/grpc-js';
 import type { CallAccount } from '../../../src/server/admission/account.js';
-import {
-  type Codec,
-  type Messages,
-  type Rejection,
-  statusOf,
-  type StreamingCall,
-  type UnaryCall,
-} from '../../../src/server/admission/call.js';
+import type { Codec, Messages, Rejection, StreamingCall, UnaryCall } from '../../../src/server/admission/call.js';
 import { type CallError, CANCELLED } from '../../../src/server/admission/meter.js';
+import { grpcError } from '../../../src/server/grpc/errors.js';
 import type { Attempt } from '../clients/attempts.js';
 import type { Carried, MessageFrame, NodeFrame } from './frames.js';
 import { SendWindow } from './window.js';
@@ -56,7 +51,7 @@ export class SimCall extends EventEmitter {
   }
 
   fail(error: Rejection): void {
-    this.finish({ error: statusOf(error) }, 'reason' in error ? error : undefined);
+    this.finish({ error: grpcError(error) as StatusObject }, 'reason' in error ? error : undefined);
   }
 
   /** Ends the call without a status. As with grpc-js, its handlers never learn of that synchronously. */

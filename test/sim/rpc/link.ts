@@ -1,9 +1,7 @@
 import { EventEmitter } from 'node:events';
-import type { status, StatusObject } from '@grpc/grpc-js';
+import { Metadata, status, type StatusObject } from '@grpc/grpc-js';
 import type { NodeId } from '../../../src/base/ids.js';
 import type { Link, RawStream, UnaryCallback } from '../../../src/client/rpc/link.js';
-import loadGrpc from '../../../src/client/rpc/load-grpc.cjs';
-import type { CallStatus } from '../../../src/wire/public/status.js';
 import type { ChannelPorts } from '../clients/client-ports.js';
 import { between } from '../random.js';
 import type { ClientFrame, NodeFrame } from './frames.js';
@@ -135,7 +133,7 @@ export class SimLink implements Link {
         this.#calls.get(frame.id)?.message?.(frame.bytes);
         return;
       case 'status':
-        this.#remove(frame.id)?.ended(frame.error === undefined ? null : receivedStatus(frame.error), frame.bytes);
+        this.#remove(frame.id)?.ended(frame.error ?? null, frame.bytes);
         return;
       case 'close':
         this.#disconnected();
@@ -186,12 +184,5 @@ export class SimLink implements Link {
 }
 
 function localStatus(code: keyof typeof status, details = ''): StatusObject {
-  const grpc = loadGrpc();
-  return { code: grpc.status[code], details, metadata: new grpc.Metadata() };
-}
-
-function receivedStatus({ code, message, trailers }: CallStatus): StatusObject {
-  const metadata = new (loadGrpc().Metadata)();
-  for (const [key, value] of trailers) metadata.set(key, typeof value === 'string' ? value : Buffer.from(value));
-  return { code, details: message, metadata };
+  return { code: status[code], details, metadata: new Metadata() };
 }
