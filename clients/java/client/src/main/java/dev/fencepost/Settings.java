@@ -94,8 +94,7 @@ final class Settings {
   ManagedChannel channel(String address, boolean allAddresses) {
     var credentials = credentials();
     try {
-      // The address is the path of a URI, where the brackets of IPv6 need escapes.
-      return Grpc.newChannelBuilder("dns:///" + address.replace("[", "%5B").replace("]", "%5D"), credentials)
+      return Grpc.newChannelBuilder(Resolver.target(address), credentials)
           .defaultLoadBalancingPolicy(allAddresses ? "round_robin" : "pick_first")
           .directExecutor()
           .disableRetry()
