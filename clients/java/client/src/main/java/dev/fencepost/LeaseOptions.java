@@ -3,6 +3,7 @@ package dev.fencepost;
 import dev.fencepost.v1.AcquireRequest;
 import java.time.Duration;
 import java.util.Map;
+import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
@@ -46,6 +47,11 @@ public final class LeaseOptions {
   /** Limits how long the acquire may take beyond its wait, from 100 ms to a day. A shorter limit of the client wins. */
   public LeaseOptions withCallTimeout(Duration timeout) {
     return new LeaseOptions(template.toBuilder(), waitMs, Checks.millis("callTimeout", timeout, 100, Checks.DAY_MS));
+  }
+
+  /** Returns the value of {@link #withCallTimeout}, or nothing if it was not set. */
+  public Optional<Duration> callTimeout() {
+    return callTimeoutMs == ENDLESS_MS ? Optional.empty() : Optional.of(Duration.ofMillis(callTimeoutMs));
   }
 
   /** Sets how long the domain stays unavailable if the lease expires, up to 10 minutes. */

@@ -24,6 +24,7 @@ import java.util.UUID;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Executors;
 import java.util.concurrent.ForkJoinPool;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.Semaphore;
@@ -33,6 +34,7 @@ import java.util.stream.IntStream;
 import net.javacrumbs.shedlock.core.DefaultLockingTaskExecutor;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.core.LockExtender;
+import net.javacrumbs.shedlock.core.LockProvider;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Tag;
@@ -269,6 +271,54 @@ final class ClientTest {
         Thread.currentThread().interrupt();
       }));
       assertTrue(ran(lock(domain + "/next", 600_000, 0), () -> Thread.sleep(1)));
+    }
+
+    @Test
+    void aLossInterruptsAMethodThatTookTheLockItself() {
+      LockProvider wrapper = lock -> provider.lock(lock);
+      var held = wrapper.lock(lock(domain, 7_200_000, 0)).orElseThrow();
+      clock.pass(60);
+      assertThrows(InterruptedException.class, () -> Thread.sleep(60_000));
+      held.unlock();
+    }
+
+    @Test
+    void aLossDoesNotInterruptTheNextTaskOfAPoolThread() throws Exception {
+      var pool = Executors.newSingleThreadExecutor();
+      try {
+        var held = pool.submit(() -> provider.lock(lock(domain, 7_200_000, 0)).orElseThrow()).get();
+        var gate = new Semaphore(0);
+        var interrupted = pool.submit(() -> {
+          gate.acquireUninterruptibly();
+          return Thread.interrupted();
+        });
+        until(gate::hasQueuedThreads);
+        clock.pass(60);
+        // These calls return once the provider has handled the loss.
+        provider.close();
+        held.unlock();
+        gate.release();
+        assertFalse(interrupted.get());
+      } finally {
+        pool.shutdown();
+      }
+    }
+
+    @Test
+    @Tag("full")
+    void anExplicitCallTimeoutOutlastsTheDefault() throws Exception {
+      String node = CLUSTER.leader();
+      var patient = new FencepostLockProvider(client, HOUR.withCallTimeout(Duration.ofHours(1)));
+      CLUSTER.pause(node);
+      var waiting = new Task<>(() -> patient.lock(lock(domain, 600_000, 0)));
+      try {
+        for (var hasty : List.of(provider, new FencepostLockProvider(client))) {
+          assertThrows(FencepostException.class, () -> hasty.lock(lock(domain + "/hasty", 600_000, 0)));
+        }
+      } finally {
+        CLUSTER.resume(node);
+      }
+      waiting.result.get().orElseThrow().unlock();
     }
 
     @Test

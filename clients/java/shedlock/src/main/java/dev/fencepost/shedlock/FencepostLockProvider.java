@@ -19,7 +19,7 @@ import net.javacrumbs.shedlock.core.SimpleLock;
 /**
  * Backs each ShedLock lock with a lease on {@code Names.encodeDomain("shedlock/" + name)}. {@code lockAtLeastFor} is
  * its minimum hold, up to a day. The lease is renewed until the job ends or {@code lockAtMostFor} has passed.
- * An earlier loss of the lease interrupts the thread that took the lock.
+ * An earlier loss of the lease interrupts the thread that took the lock, unless the method that took it has returned.
  */
 public final class FencepostLockProvider implements LockProvider, ExtensibleLockProvider, AutoCloseable {
   /** This limit outlasts a failover. It is short, because Spring Boot runs all scheduled jobs on one thread. */
@@ -40,7 +40,10 @@ public final class FencepostLockProvider implements LockProvider, ExtensibleLock
     this(client, new LeaseOptions());
   }
 
-  /** Uses the TTL, the cool-down and the metadata of the options. A lock is always exclusive, and never waits. */
+  /**
+   * Uses the TTL, the cool-down, the metadata and the call timeout of the options. That timeout is 5 s unless it is set.
+   * A lock is always exclusive, and never waits.
+   */
   public FencepostLockProvider(FencepostClient client, LeaseOptions options) {
     this(client, options, "shedlock/");
   }
@@ -49,7 +52,8 @@ public final class FencepostLockProvider implements LockProvider, ExtensibleLock
   public FencepostLockProvider(FencepostClient client, LeaseOptions options, String prefix) {
     this.prefix = Objects.requireNonNull(prefix);
     this.client = Objects.requireNonNull(client);
-    this.options = options.withWait(Duration.ZERO).withSlots(1).withShared(false).withCallTimeout(CALL_TIMEOUT);
+    this.options = options.withWait(Duration.ZERO).withSlots(1).withShared(false)
+        .withCallTimeout(options.callTimeout().orElse(CALL_TIMEOUT));
   }
 
   /**
@@ -79,7 +83,7 @@ public final class FencepostLockProvider implements LockProvider, ExtensibleLock
 
   /**
    * Returns nothing if the lock is taken, the thread is interrupted or the provider is closed. A call that fails for
-   * 5 s throws its error. Later calls throw that error at once, until the cluster responds again.
+   * the call timeout throws its error. Later calls throw that error at once, until the cluster responds again.
    */
   @Override
   public Optional<SimpleLock> lock(LockConfiguration lock) {
