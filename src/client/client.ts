@@ -156,7 +156,9 @@ export class Client implements AsyncDisposable {
    * Resolves with the result of `lead` if it returns while the lease is held, or after `options.signal` has aborted.
    * Resolves with undefined if that signal ends the campaign, or if `lead` throws that signal's abort error.
    *
-   * Rejects if `lead` throws an error that `stop` did not cause, and on a {@link FencepostError} that is not retryable.
+   * A guard's stale error or timeout also starts a new campaign, if the lease turns out to be lost.
+   *
+   * Rejects if `lead` throws any other error that `stop` did not cause, and on a {@link FencepostError} that is not retryable.
    * Retryable errors go to `options.onRetry`, and the campaign continues. No lease is held once the promise settles.
    */
   async elect<T>(
@@ -322,6 +324,8 @@ export class Client implements AsyncDisposable {
    * Tells the work of `withLease`, `withLeases`, `elect` and `group` to stop, and gives it two seconds to end. Work that
    * still runs causes a warning. Then releases all leases, waits up to two seconds for the releases, and closes the
    * connections. Pending calls reject with {@link ClosedError}.
+   *
+   * Work of `withLease` or `withLeases` that returns in the same turn of the event loop gets no signal.
    */
   close(): Promise<void> {
     if (this.#closing === undefined) {
@@ -340,9 +344,10 @@ export class Client implements AsyncDisposable {
 
   #close(): Promise<void> {
     const closed = new ClosedError('The client was closed.');
-    this.#closed.abort();
-    for (const abort of [...this.#elections]) abort.abort(closed);
-    return this.#holdings.close(closed);
+    return this.#holdings.close(closed, () => {
+      this.#closed.abort();
+      for (const abort of [...this.#elections]) abort.abort(closed);
+    });
   }
 
   async #request<C extends Call>(call: C): Promise<ResponseTo<C>> {

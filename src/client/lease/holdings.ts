@@ -35,7 +35,8 @@ export class Holdings {
   readonly #acquiring = new LinkedList<{ readonly abort: LazyAbort; readonly work: Promise<unknown> }>();
   readonly #acquirePorts: AcquirePorts;
   readonly #leasePorts: LeasePorts;
-  #closing = false;
+  /** Set by `close`. It resolves once the work has been told to stop. */
+  #closing: Promise<void> | undefined;
 
   constructor(settings: ClientSettings, runtime: Runtime, timeline: Timeline, transport: Transport) {
     this.#settings = settings;
@@ -71,7 +72,11 @@ export class Holdings {
     };
     this.#leasePorts = {
       renewer: this.#renewer,
-      sendRelease: (tracked) => this.#sendRelease(tracked),
+      sendRelease: (tracked) => {
+        const release = this.#sendRelease(tracked);
+        if (this.#closing !== undefined) this.#acquirePorts.background(release);
+        return release;
+      },
       warnOfLoss: ({ message }) => {
         if (settings.logger === undefined) this.warn(message);
       },
@@ -84,9 +89,17 @@ export class Holdings {
     warn(this.#settings.logger, this.#runtime, text);
   };
 
-  /** Aborts the acquires with `closed`, stops the work, releases the leases, waits briefly for that, and closes the transport. */
-  async close(closed: ClosedError): Promise<void> {
-    this.#closing = true;
+  /**
+   * Calls `abortCalls`, aborts the acquires with `closed`, stops the work, releases the leases, waits briefly for that, and
+   * closes the transport.
+   */
+  async close(closed: ClosedError, abortCalls: () => void): Promise<void> {
+    // A program may end its work and close its client together. That work gets a turn of the event loop to return,
+    // because its stop signal would look like a loss. No call fails earlier, so work that continues sees one change.
+    const signalsLoss = this.#renewer.trackedLeases().some(({ work }) => work?.stop !== undefined);
+    this.#closing = signalsLoss ? new Promise((resolve) => this.#runtime.timers.set(0, resolve)) : Promise.resolve();
+    if (signalsLoss) await this.#closing;
+    abortCalls();
     for (const { abort } of this.#acquiring.values()) abort.abort(closed);
     const ending = this.#renewer.trackedLeases().filter((tracked) => this.#renewer.release(tracked));
     const stopping: Promise<void>[] = [];
@@ -94,7 +107,7 @@ export class Holdings {
       if (tracked.work === undefined) this.#acquirePorts.background(this.#sendRelease(tracked));
       else stopping.push(this.#releaseAfterWork(tracked, tracked.work));
     }
-    for (const { work } of ending) work?.stop();
+    for (const { work } of ending) work?.stop?.();
     await Promise.all(stopping);
     const cleanUp = async (): Promise<void> => {
       // An aborted acquire starts its background withdrawal only as it settles.
@@ -141,7 +154,10 @@ export class Holdings {
     yieldsToQuota = false,
   ): Promise<Lease | T> {
     const settings = acquireSettings(domain, options);
-    if (this.#closing) throw new ClosedError('The client was closed.', { outcome: 'not-done' });
+    if (this.#closing !== undefined) {
+      await this.#closing;
+      throw new ClosedError('The client was closed.', { outcome: 'not-done' });
+    }
     const abort = new LazyAbort();
     const unfollow = follow(settings.signal, abort);
     const { listener } = this.#settings;

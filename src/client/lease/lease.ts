@@ -116,15 +116,14 @@ export function beginWork(lease: Lease, stopSignal: 'lease' | 'own'): void {
   if (!(SOURCES in lease)) return;
   const { abort, tracked } = sourcesOf(lease);
   const stop = (): void => {
-    if (stopSignal === 'own') return;
     // Programs rely on the class of this signal's reason.
     const error = new LeaseLostError(lease.domain, lease.token, undefined, new ClosedError('The client was closed.'));
     const message = `The lease of ${lease.domain} under token ${lease.token} is lost: the client was closed. Stop its work.`;
     abort().abort(Object.assign(error, { stack: error.stack?.replace(error.message, message), message }));
   };
-  tracked.work = { stop };
+  tracked.work = { stop: stopSignal === 'lease' ? stop : undefined };
   // The close may have come between the grant and this call.
-  if (tracked.state.type === 'released') stop();
+  if (tracked.state.type === 'released') tracked.work.stop?.();
 }
 
 /** Sends the later events of `lease` to `reporter`. */

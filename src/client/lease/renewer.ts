@@ -44,7 +44,7 @@ export interface TrackedLease {
   /** Called once when the lease is lost. It is not called on a release. */
   readonly onLost: (cause: LossCause) => void;
   /** Set while the client runs work under the lease. A close calls `stop`, and sets `end` for the holder's release. */
-  work?: { readonly stop: () => void; end?: () => Promise<void> };
+  work?: { readonly stop: (() => void) | undefined; end?: () => Promise<void> };
   /** Whether the holder reports a loss itself, so that the default warnings would be duplicates. */
   selfReporting?: boolean;
   /** Set if the client has a listener. */

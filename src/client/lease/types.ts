@@ -17,8 +17,8 @@ export interface Lease extends LeaseInfo, AsyncDisposable {
   readonly incarnation: string;
   /**
    * Aborts with a {@link LeaseLostError} when the lease is lost, or when the client is closed during the work of
-   * `withLease` or `withLeases`. It does not abort on `release`. After a process pause the signal may fire late, so
-   * call {@link isHeld} before each action that no guard checks.
+   * `withLease` or `withLeases`. Only a loss makes {@link state} `lost`. It does not abort on `release`. After a
+   * process pause the signal may fire late, so call {@link isHeld} before each action that no guard checks.
    */
   readonly signal: AbortSignal;
   /**

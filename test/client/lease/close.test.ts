@@ -1,7 +1,7 @@
 /** Tests the close of a client whose work still runs. */
 import { once } from 'node:events';
 import { expect, test } from 'vitest';
-import { clientWorld, within } from '../world.js';
+import { clientWorld, grantEverything, within } from '../world.js';
 
 test('throwIfLost rejects the result of work that a close has cut short', async () => {
   const { client, time, net } = clientWorld();
@@ -34,4 +34,45 @@ test('a second close from an abort listener does not prevent the release', async
   expect(net.of('release')).toEqual([]);
   await within(time, 200, Promise.all([closing, result]));
   expect([net.of('release').length, time.timers]).toEqual([1, 0]);
+});
+
+test.each(['before', 'after'])('work that the program ends just %s the close sees no loss', async (order) => {
+  const { client, time, net } = clientWorld();
+  const quit = new AbortController();
+  const result = client.withLease('a', { throwIfLost: true }, async ({ signal }) => {
+    await once(quit.signal, 'abort');
+    return signal;
+  });
+  await time.run(100);
+  if (order === 'before') quit.abort();
+  const closing = client.close();
+  quit.abort();
+  const [signal] = await within(time, 100, Promise.all([result, closing]));
+  expect([signal.aborted, net.of('release').length, time.timers]).toEqual([false, 1, 0]);
+});
+
+test('a close waits for the release of work that has just ended', async () => {
+  const { client, time, net } = clientWorld();
+  const quit = new AbortController();
+  const result = client.withLease('a', {}, () => once(quit.signal, 'abort'));
+  await time.run(100);
+  net.respond = () => undefined;
+  quit.abort();
+  const closing = client.close();
+  await time.run(100);
+  expect(net.closed).toEqual([]);
+  net.last('release').reply(grantEverything()(net.last('release')));
+  await within(time, 100, Promise.all([result, closing]));
+});
+
+test('work whose acquire a close rejects finds its signal aborted', async () => {
+  const { client, time } = clientWorld();
+  const result = client.withLease('a', {}, async ({ signal }) => {
+    const closing = client.close();
+    await expect(client.acquire('b')).rejects.toMatchObject({ code: 'CLOSED' });
+    return { closing, aborted: signal.aborted };
+  });
+  const { closing, aborted } = await within(time, 100, result);
+  await within(time, 100, closing);
+  expect(aborted).toBe(true);
 });
