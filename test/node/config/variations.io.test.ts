@@ -150,6 +150,19 @@ describe('an alias', () => {
     });
   });
 
+  it('yields to the variable with the first name, with a warning', () => {
+    const environment = { FENCEPOST_HTTP_ADDRESS: address, FENCEPOST_METRICS_ADDRESS: 'http://collector' };
+    expect(explain('a.yaml', text, { environment })).toMatchObject({
+      config: { httpAddress: address },
+      warnings: [expect.stringContaining('FENCEPOST_METRICS_ADDRESS is ignored')],
+    });
+  });
+
+  it('does not yield if that could shorten a grant freeze', () => {
+    const environment = { FENCEPOST_HOLD: '1s', FENCEPOST_GRANT_FREEZE: '1m' };
+    expect(() => explain('a.yaml', text, { environment })).toThrow('are one setting');
+  });
+
   it.each([
     [`metricsAddress: ${address}`, 'with another value; metricsAddress and httpAddress are one setting'],
     ['grantFreeze: 1s\nhold: 2s', 'with another value; hold and grantFreeze are one setting'],
