@@ -32,6 +32,9 @@ export const MIN_OVERTAKEN = SERIES.length;
 const OVERTIME_MS = 30_000;
 /** A drill that is at least halfway by then gets this much more, because a second drill would take longer. */
 const EXTENSION_MS = 60_000;
+/** An overtaken holder costs its own minimum hold and its successor's. A pause that comes too late costs another. */
+const HOLDS_PER_FAULT = 4;
+const MAX_HOLD_OVERTIME_MS = 600_000;
 /** Each round has every kind of fault. Forced releases fill its first two thirds, and the time that the others leave. */
 const ROUND_MS = 60_000;
 /** The drill waits for a successor for a third of its duration, and for the first release for a sixth, but at least this long. */
@@ -86,9 +89,22 @@ export class Faults {
     await this.#forceReleases(performance.now() + OVERTIME_MS, needsMore);
     if (this.holders.overtaken >= MIN_OVERTAKEN / 2)
       await this.#forceReleases(performance.now() + EXTENSION_MS, needsMore);
+    await this.#makeUpForHolds(needsMore);
     const { pauses, overtaken, trusting } = this.holders;
     const elapsedMs = performance.now() - startMs;
     return { pauses, overtaken, trusting, elapsedMs, omitted: [...this.#omitted], unreleasedMs };
+  }
+
+  /** Minimum holds make grants rare. Ending them would be faster, but would fail a check that a job runs once per period. */
+  async #makeUpForHolds(needsMore: () => boolean): Promise<void> {
+    const { overtaken, minHoldMs } = this.holders;
+    if (!this.#schedule.forceRelease || minHoldMs === 0 || overtaken === 0 || overtaken >= MIN_OVERTAKEN) return;
+    const limitMs = Math.min((1 + SERIES.length - overtaken) * HOLDS_PER_FAULT * minHoldMs, MAX_HOLD_OVERTIME_MS);
+    this.#stage.timeline.say(
+      `the minimum hold of ${minHoldMs} ms allows few grants, so faults follow for up to ${Math.ceil(limitMs / 1_000)} s more; ` +
+        'a shorter hold makes the drill faster',
+    );
+    await this.#forceReleases(performance.now() + limitMs, needsMore);
   }
 
   /** Lets the first jobs finish undisturbed, which shows how long the work takes. Returns the time if one has not. */

@@ -36,6 +36,8 @@ export class HolderFaults {
   overtaken = 0;
   /** How many of those continued within half a TTL, when no client has reason to doubt its lease. */
   trusting = 0;
+  /** The longest minimum hold of a paused holder. */
+  minHoldMs = 0;
   readonly #stage: Stage;
   readonly #aim: Aim;
   readonly #patienceMs: number;
@@ -160,6 +162,7 @@ export class HolderFaults {
       await this.#aim.runTo(holder, moment, workMs);
       if (!lease.finished && !history.hasEnded(lease.own)) {
         this.pauses++;
+        this.minHoldMs = Math.max(this.minHoldMs, lease.minHoldMs);
         return { ...holder, workMs, loops: jobMs === undefined };
       }
       worker.resume();

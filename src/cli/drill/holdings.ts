@@ -14,6 +14,7 @@ export interface Holding {
   /** The name and token by which the holder releases. They differ from the above for a reader's share. */
   readonly own: { readonly domain: string; readonly token: bigint };
   readonly ttlMs: number;
+  readonly minHoldMs: number;
   readonly minHoldEndMs: number;
   readonly groupRole: ReturnType<typeof groupRoleOf>;
   /** When the work could begin. Undefined while the client confirms the grant. */
@@ -82,6 +83,7 @@ export class Holdings extends EventEmitter<{ begin: [Holding] }> implements List
       token: BigInt(lease.token),
       own,
       ttlMs: lease.ttlMs,
+      minHoldMs: lease.minHoldMs,
       minHoldEndMs: performance.now() + lease.minHoldMs,
       groupRole: groupRoleOf(lease),
       begunMs: undefined,

@@ -121,12 +121,13 @@ describe('a drill', { tags: [FULL_TAG] }, () => {
     expect(exit, output).toBe(0);
   });
 
-  it('keeps the minimum hold of a scheduled job', async () => {
+  // The longer hold leaves too few grants for a pass within the usual overtime.
+  it.each([1_000, 6_000])('keeps the minimum hold of a scheduled job, %i ms', async (holdMs) => {
     const worker = script(`for (; ; await sleep(100)) {
-      const lease = await client.tryAcquire('a', { minHoldMs: 1000 });
+      const lease = await client.tryAcquire('a', { minHoldMs: ${holdMs} });
       if (lease) await sleep(100, log(lease.grantedAt.getTime())).then(() => lease.release());
     }`);
-    const check = `sort -n "$DATA/log" | awk '$1 - last < 900 { exit 1 } { last = $1 }'`;
+    const check = `sort -n "$DATA/log" | awk '$1 - last < ${holdMs - 100} { exit 1 } { last = $1 }'`;
     const { exit, output } = await drill(worker, { check, duration: '20s' });
     expect(exit, output).toBe(0);
   });
