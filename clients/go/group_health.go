@@ -31,7 +31,8 @@ func (h *workHealth) watch(ctx context.Context, shards *shards) {
 	for h.nextCheck(ctx) {
 		failedAt := shards.failedAt()
 		isMarked := mark != nil && mark.Err() == nil
-		if failedAt.IsZero() || (isMarked && !h.hasRoom(ctx)) {
+		// In an outage for all, a shard with nothing to write must not make its worker look healthy.
+		if !shards.isAnyFailing() || (isMarked && !h.hasRoom(ctx)) {
 			discard(mark)
 			mark = nil
 		} else if !isMarked {
@@ -39,7 +40,7 @@ func (h *workHealth) watch(ctx context.Context, shards *shards) {
 			mark, _ = h.acquireOptional(ctx, h.failingPrefix()+h.id)
 		}
 		switch {
-		case mark == nil || !h.hasHealthyWorker(ctx):
+		case failedAt.IsZero() || mark == nil || !h.hasHealthyWorker(ctx):
 			aloneSince = time.Time{}
 		case aloneSince.IsZero():
 			aloneSince = time.Now()

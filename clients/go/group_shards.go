@@ -76,6 +76,12 @@ func (s *shards) failedAt() (earliest time.Time) {
 	return earliest
 }
 
+func (s *shards) isAnyFailing() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.ContainsFunc(s.held, func(c *claim) bool { return time.Now().Before(s.failures[c.shard].until) })
+}
+
 func (s *shards) record(shard int, run failedRun) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

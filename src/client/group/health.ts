@@ -30,7 +30,8 @@ export class Health {
     try {
       while (await this.#nextCheck(stop)) {
         const failedAtMs = shards.failedAtMs();
-        if (failedAtMs === -Infinity) await mark?.release();
+        // In an outage for all, a shard with nothing to write must not make its worker look healthy.
+        if (!shards.isAnyFailing()) await mark?.release();
         else if (mark?.isHeld() !== true) {
           await mark?.release();
           mark = await this.#tryAcquire(failingPrefix(name), stop);
@@ -39,7 +40,7 @@ export class Health {
           const probe = await this.#tryAcquire(probePrefix(name), stop);
           await (probe ?? mark).release();
         }
-        const isAlone = mark?.isHeld() === true && (await this.#hasHealthyWorker(stop));
+        const isAlone = failedAtMs > -Infinity && mark?.isHeld() === true && (await this.#hasHealthyWorker(stop));
         aloneSinceMs = isAlone ? Math.min(aloneSinceMs, this.#now()) : Infinity;
         // Only new failures count. After a common outage, this worker may merely be the last to try again.
         if (failedAtMs > Math.max(aloneSinceMs + periodMs, this.#restEndMs)) return true;

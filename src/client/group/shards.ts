@@ -50,12 +50,20 @@ export class Shards {
 
   /** Returns a time since which the work has started and failed on every shard, or −∞ unless all are failing. */
   failedAtMs(): number {
+    return this.#held.size === 0 ? -Infinity : Math.min(...this.#failedRunStarts());
+  }
+
+  /** Whether at least one shard is failing. */
+  isAnyFailing(): boolean {
+    return this.#failedRunStarts().some((startMs) => startMs > -Infinity);
+  }
+
+  #failedRunStarts(): number[] {
     const nowMs = this.#worker.runtime.clocks.monotonicMs();
-    const times = [...this.#held.values()].map((shard) => {
+    return [...this.#held.values()].map((shard) => {
       const failure = this.#failures.get(shard);
       return failure !== undefined && nowMs < failure.untilMs ? failure.startMs : -Infinity;
     });
-    return times.length === 0 ? -Infinity : Math.min(...times);
   }
 
   #fill(): void {

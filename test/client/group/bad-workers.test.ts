@@ -47,6 +47,21 @@ describe('failing work', () => {
     expect(grants(fleet)).toBe(1);
   });
 
+  it('waits a whole period after its last good shard has failed', async () => {
+    const fleet = await Fleet.of(1, { shards: 4 });
+    const outage = new AbortController();
+    let bad: number | undefined;
+    const { warnings } = fleet.join({}, async (shard) => {
+      bad ??= shard;
+      if (shard !== bad) await pause(fleet.time.runtime.timers, 60_000, outage.signal);
+      await fail();
+    });
+    await fleet.run(5 * TTL_MS);
+    outage.abort();
+    await fleet.run(TTL_MS);
+    expect(warnings).toEqual([]);
+  });
+
   it('moves nothing after a single failure of every shard', async () => {
     const fleet = await Fleet.of(1, { shards: 4 });
     let failures = 2;

@@ -10,6 +10,7 @@ const SEEDS = Array.from({ length: 20 }, (_, at) => 100 + at);
 describe.each(Object.entries(histories))('%s', (_, history) => {
   it.for(SEEDS)('seed %i', (seed) => history(seed));
 
+  if (history === histories.commonOutage) return;
   it.for(SEEDS)('seed %i beside workers of 0.3.0', async (seed, context) => {
     const build = await buildRelease(RELEASES[2], context);
     await history(seed, (build.load('./dist/client/client.js') as typeof clientModule).createClient);

@@ -2,17 +2,22 @@
 import { expect } from 'vitest';
 import { createRandom, nextInt } from '../../../src/base/random.js';
 import { createClient } from '../../../src/client/client.js';
+import type { ShardWork } from '../../../src/client/index.js';
+import { pause } from '../../../src/client/pause.js';
 import { ascending, Fleet, type TestWorker, TTL_MS, untilStop } from './fleet.js';
 
 const DELAY_MS = 3_000;
 const STEP_MS = 100;
 
+/** Every fifth seed has a TTL above the longest period of a worker. */
+const ttlOf = (seed: number): number => (seed % 5 === 0 ? 40_000 : TTL_MS);
+
 /** Starts a settled group. About half of its workers use the client `other`, and holder names often repeat. */
-async function start(seed: number, other: typeof createClient, delays = [0, DELAY_MS]) {
+async function start(seed: number, other: typeof createClient, delays = [0, DELAY_MS], ttlMs = TTL_MS) {
   const random = createRandom(seed);
   const int = (low: number, high: number) => nextInt(random, low, high);
   const [size, shards, delayMs = 0] = [int(3, 6), int(4, 32), delays[seed % delays.length]];
-  const fleet = await Fleet.of(0, { shards, rebalanceDelayMs: delayMs });
+  const fleet = await Fleet.of(0, { shards, ttlMs, rebalanceDelayMs: delayMs });
   const join = (create = createClient, work = untilStop) => fleet.join({}, work, { holder: `h${int(0, 3)}`, create });
   const joinAny = () => join(int(0, 1) === 0 ? other : createClient);
   const run = (ms: number) => {
@@ -20,7 +25,7 @@ async function start(seed: number, other: typeof createClient, delays = [0, DELA
     return fleet.run(ms);
   };
   const expectSettled = async (live: readonly TestWorker[]) => {
-    await run(2 * TTL_MS + 2 * delayMs + 1_000);
+    await run(2 * ttlMs + 2 * delayMs + 1_000);
     expect(ascending(live.flatMap(({ running }) => [...running.keys()]))).toEqual([...Array(shards).keys()]);
     const counts = live.map(({ running }) => running.size);
     expect(Math.max(...counts) - Math.min(...counts)).toBeLessThanOrEqual(1);
@@ -80,7 +85,7 @@ export async function failingWorkers(seed: number, other = createClient): Promis
 }
 
 export async function churn(seed: number, other = createClient): Promise<void> {
-  const { int, workers, joinAny, takeAny, run, expectSettled } = await start(seed, other);
+  const { int, workers, joinAny, takeAny, run, expectSettled } = await start(seed, other, undefined, ttlOf(seed));
   for (let event = 0; event < 20; event++) {
     const joins = workers.length < 2 || int(0, 1) === 0;
     if (joins) workers.push(joinAny());
@@ -89,4 +94,27 @@ export async function churn(seed: number, other = createClient): Promise<void> {
     await run(int(0, 1_000));
   }
   await expectSettled(workers);
+}
+
+/** An outage for all moves nothing while every worker has a failing shard. Workers of older releases lack that rule. */
+export async function commonOutage(seed: number): Promise<void> {
+  const random = createRandom(seed);
+  const [size, share, ttlMs] = [nextInt(random, 2, 4), nextInt(random, 2, 4), ttlOf(seed)];
+  const fleet = await Fleet.of(0, { shards: size * share, ttlMs });
+  let failing: readonly number[] = [];
+  const work: ShardWork = async (shard, _lease, stop) => {
+    for (; !stop.aborted; await pause(fleet.time.runtime.timers, STEP_MS, stop))
+      if (failing.includes(shard)) throw new Error('the database is down');
+  };
+  const workers = Array.from({ length: size }, () => fleet.join({}, work));
+  await fleet.run(TTL_MS);
+  const owned = workers.map(({ running }) => [...running.keys()]);
+  const leases = workers.flatMap(({ running }) => [...running.values()]);
+  expect(leases).toHaveLength(size * share);
+  // The first worker has no quiet shard, and the second has at least one.
+  failing = owned.flatMap((shards, at) => shards.slice(at === 0 ? 0 : nextInt(random, at === 1 ? 1 : 0, share - 1)));
+  await fleet.run(nextInt(random, 4, 6) * ttlMs);
+  failing = [];
+  await fleet.run(2 * ttlMs);
+  expect(leases.filter((lease) => !lease.isHeld())).toEqual([]);
 }

@@ -35,7 +35,8 @@ class Health:
             while not self.must_rest:
                 await asyncio.sleep(worker.period / _CHECKS_PER_PERIOD)
                 failed_at = shards.failed_at()
-                if failed_at == -math.inf:
+                # In an outage for all, a shard with nothing to write must not make its worker look healthy.
+                if not shards.is_any_failing():
                     worker.discard(mark)
                 elif not (mark and mark.remaining()):
                     mark = await self._try_hold(self._prefix)
@@ -43,7 +44,7 @@ class Health:
                     # A mark that fills the quota would keep a healthy replacement out.
                     probe = await self._try_hold(f"{worker.name}/probe/")
                     worker.discard(probe or mark)
-                is_alone = mark and mark.remaining() and await self._has_healthy_worker()
+                is_alone = failed_at > -math.inf and mark and mark.remaining() and await self._has_healthy_worker()
                 alone_since = min(alone_since, _clock.now()) if is_alone else math.inf
                 # Only new failures count. After a common outage, this worker may merely be the last to try again.
                 self.must_rest = failed_at > max(alone_since + worker.period, self._rest_end)

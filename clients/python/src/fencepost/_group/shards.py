@@ -72,8 +72,14 @@ class Shards:
 
     def failed_at(self) -> float:
         """Returns a time since which the work has started and failed on every shard, or -inf unless all are failing."""
+        return min(self._failed_run_starts(), default=-math.inf)
+
+    def is_any_failing(self) -> bool:
+        return any(start > -math.inf for start in self._failed_run_starts())
+
+    def _failed_run_starts(self) -> list[float]:
         runs = (self._failures.get(shard, (0, -math.inf)) for shard in self._held.values())
-        return min((start if _clock.now() < until else -math.inf for start, until in runs), default=-math.inf)
+        return [start if _clock.now() < until else -math.inf for start, until in runs]
 
     def _drop(self, claim: Claim) -> None:
         claim.cancel()

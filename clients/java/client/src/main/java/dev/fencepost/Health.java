@@ -29,14 +29,16 @@ final class Health {
       while (true) {
         Thread.sleep(group.periodMs / CHECKS_PER_PERIOD);
         long failedAt = shards.failedAt();
-        if (failedAt == Shards.NOT_FAILING || mark.filter(Lease::isHeld).isEmpty()) {
+        // In an outage for all, a shard with nothing to write must not make its worker look healthy.
+        boolean failing = shards.isAnyFailing();
+        if (!failing || mark.filter(Lease::isHeld).isEmpty()) {
           mark.ifPresent(Lease::close);
-          mark = failedAt == Shards.NOT_FAILING ? Optional.empty() : tryAcquire(prefix);
+          mark = failing ? tryAcquire(prefix) : Optional.empty();
         } else if (!hasRoom()) {
           mark.ifPresent(Lease::close);
           mark = Optional.empty();
         }
-        boolean alone = mark.isPresent() && hasHealthyWorker();
+        boolean alone = failedAt != Shards.NOT_FAILING && mark.isPresent() && hasHealthyWorker();
         patientUntil = alone ? Math.min(patientUntil, Clock.ms() + group.periodMs) : Long.MAX_VALUE;
         // Only new failures count. After a common outage, this worker may merely be the last to try again.
         if (failedAt > Math.max(patientUntil, restEnd)) return null;

@@ -13,6 +13,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.LongStream;
 
 /** Keeps a worker's claims equal to its target, and runs the work on each shard. The user's code never has the lock. */
 final class Shards {
@@ -68,9 +69,16 @@ final class Shards {
 
   /** Returns a time since which the work has started and failed on every shard, if all are failing. */
   synchronized long failedAt() {
+    return failedRunStarts().min().orElse(NOT_FAILING);
+  }
+
+  synchronized boolean isAnyFailing() {
+    return failedRunStarts().anyMatch(startedAt -> startedAt != NOT_FAILING);
+  }
+
+  private LongStream failedRunStarts() {
     return held.stream().map(shard -> failures.get(shard.number()))
-        .mapToLong(run -> run != null && Clock.ms() < run.until() ? run.startedAt() : NOT_FAILING)
-        .min().orElse(NOT_FAILING);
+        .mapToLong(run -> run != null && Clock.ms() < run.until() ? run.startedAt() : NOT_FAILING);
   }
 
   private void withdraw(Task<Lease> acquire) {
