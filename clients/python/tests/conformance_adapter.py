@@ -82,8 +82,8 @@ def reporting(command, shard, lease):
         write(event="stopped", **fields)
 
 
-def ends_at_once(command):
-    if command.get("work") == "fails":
+def ends_at_once(command, shard):
+    if command.get("work") == "fails" or (command.get("work") == "firstFails" and shard == 0):
         raise RuntimeError("the work failed")
     return command.get("work") == "returns"
 
@@ -121,6 +121,14 @@ def run_threads():
             case "group":
                 client.group(domain, lambda _, lease, stop: work(lease, stop.wait), shards=1, **options)
 
+    def stale_leader(command):
+        def lead(lease):
+            write(event="started", target=command["id"], **ref_of(lease))
+            finish.wait()
+            raise fencepost.StaleTokenError("the token is stale", "stale")
+
+        client.elect(command["domain"], lead, **options_of(command))
+
     def terminate(*_):
         client.close()
         os._exit(0)
@@ -129,7 +137,7 @@ def run_threads():
         abort = aborts[command["id"]]
 
         def work(shard, lease, stop):
-            if ends_at_once(command):
+            if ends_at_once(command, shard):
                 return
             with reporting(command, shard, lease):
                 stop.wait()
@@ -143,6 +151,8 @@ def run_threads():
             match command["op"]:
                 case "acquire":
                     on_grant(command, client.acquire(command["domain"], abort=abort, **options_of(command)))
+                case "staleLeader":
+                    stale_leader(command)
                 case "slowWork":
                     slow_work(command)
                     write(id=command["id"])
@@ -211,13 +221,21 @@ async def run_tasks():
             case "group":
                 await client.group(domain, lambda _, lease: work(lease), shards=1, **options)
 
+    async def stale_leader(command):
+        async def lead(lease):
+            write(event="started", target=command["id"], **ref_of(lease))
+            await finish.wait()
+            raise fencepost.StaleTokenError("the token is stale", "stale")
+
+        await client.elect(command["domain"], lead, **options_of(command))
+
     async def terminate():
         await client.close()
         os._exit(0)
 
     async def handle(command):
         async def work(shard, lease):
-            if ends_at_once(command):
+            if ends_at_once(command, shard):
                 return
             with reporting(command, shard, lease):
                 await asyncio.Future()
@@ -226,6 +244,8 @@ async def run_tasks():
             match command["op"]:
                 case "acquire":
                     on_grant(command, await client.acquire(command["domain"], **options_of(command)))
+                case "staleLeader":
+                    await stale_leader(command)
                 case "slowWork":
                     await slow_work(command)
                     write(id=command["id"])

@@ -1,11 +1,12 @@
 /** Leader election among clients: campaign, lead while the lease is held, and campaign again after a loss. */
+import { codesOf } from '../../base/error-codes.js';
 import { isError } from '../../base/is-error.js';
 import { follow, onAbort } from '../abort.js';
 import { FencepostError } from '../errors.js';
 import { type AcquireOptions, warnOfGenerator } from '../options.js';
 import { pause } from '../pause.js';
 import type { Runtime } from '../runtime.js';
-import { beginWork, isSelfReporting, type Lease, runUnder } from './lease.js';
+import { beginWork, isSelfReporting, type Lease, lossBeforeRelease, runUnder } from './lease.js';
 
 /** The options of {@link Client.elect}. There is no `waitMs`, because a candidate waits without a time limit. */
 export interface ElectOptions extends Omit<AcquireOptions, 'waitMs' | 'signal' | 'shared'> {
@@ -39,6 +40,8 @@ type Lead<T> = (lease: Lease, stop: AbortSignal) => Promise<T> | T;
 const PAUSE_MS = 1_000;
 /** A leader that still runs this many milliseconds after its loss causes a warning. */
 const STOP_MS = 4_000;
+/** The codes of the errors that a loss can cause: a stale token, a guard's time limit, and the loss itself. */
+const LOSS_CODES = ['FT001', 'WORK_TIMEOUT', 'LEASE_LOST'];
 
 /** Implements `Client.elect`, which documents the behaviour. */
 export async function elect<T>(ports: ElectPorts, options: ElectOptions, lead: Lead<T>): Promise<T | undefined> {
@@ -87,7 +90,7 @@ async function campaign(
   }
 }
 
-/** Runs `lead` under one lease. Returns undefined if `lead` threw the abort error, or returned after a loss. */
+/** Runs `lead` under one lease. Returns undefined if `lead` threw the abort error, or a loss ended its term. */
 async function leadOnce<T>(
   { runtime, warn }: ElectPorts,
   lease: Lease,
@@ -113,12 +116,21 @@ async function leadOnce<T>(
     warnOfGenerator('elect', value);
     return lease.state === 'lost' && !quit.aborted ? undefined : { value };
   } catch (error) {
-    if (!stop.signal.aborted || !isCausedByAbort(error, stop.signal.reason)) throw error;
-    return undefined;
+    if (stop.signal.aborted && isCausedByAbort(error, stop.signal.reason)) return undefined;
+    const codes = codesOf(error);
+    if (LOSS_CODES.some((code) => codes.has(code)) && (await wasDeposed(lease))) return undefined;
+    throw error;
   } finally {
     for (const end of unlink) end();
     await lease.release();
   }
+}
+
+/** Releases the lease, because only that reveals a loss since the last renewal. */
+async function wasDeposed(lease: Lease): Promise<boolean> {
+  await lease.release();
+  const loss = lossBeforeRelease(lease);
+  return lease.state === 'lost' || (loss !== undefined && loss.ended?.reason !== 'released');
 }
 
 /** Whether `error` comes from an operation that a signal aborted with `reason`. */

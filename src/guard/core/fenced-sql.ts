@@ -1,4 +1,5 @@
 /** The steps of `fenced` on PostgreSQL and MySQL, as `docs/internals/fenced.md` specifies them. */
+import { codesOf } from '../../base/error-codes.js';
 import { serializable } from '../../base/json.js';
 import { checkExecuted, RECIPES, type TransactionWork, warnAfterCommit } from './adapter.js';
 import { issuerOf } from './fence.js';
@@ -8,7 +9,7 @@ import { checkReached } from './moved-back.js';
 import { checkNotNested, holding } from './nesting.js';
 import { observerOf, type ObserverOptions } from './observer.js';
 import { type Attempt, withRetries } from './retry.js';
-import { codesOf, FenceError } from './sql-errors.js';
+import { FenceError } from './sql-errors.js';
 import { DEFAULT_LIMIT_MS, NoRowMatchedError } from './sql.js';
 import { WorkTimeoutError } from './timeout.js';
 import type { FencedLease, LeaseInput, Rejected, Stale } from './types.js';

@@ -1,8 +1,8 @@
 /** The arguments, results and errors of the procedures that begin and end a guarded transaction. */
+import { codesOf } from '../../base/error-codes.js';
 import { MYSQL_RECIPES, REPORT_PREFIX, reportIn, type TransactionAdapter } from '../core/adapter.js';
 import { admit, issuerOf } from '../core/fence.js';
 import { checkReached, type Reached } from '../core/moved-back.js';
-import { codesOf } from '../core/sql-errors.js';
 import type { FencedLease, Rejected, Stale } from '../core/types.js';
 import { CONTENTION, decodeHex, DOES_NOT_EXIST, literal, withSetupAdvice } from './transaction.js';
 

@@ -1,5 +1,6 @@
 /** The driver interface of the MySQL guards, the transaction handle passed to work, and error classification. */
-import { codesOf, SetupError } from '../core/sql-errors.js';
+import { codesOf } from '../../base/error-codes.js';
+import { SetupError } from '../core/sql-errors.js';
 import { NoRowMatchedError } from '../core/sql.js';
 
 /** A statement with driver options that override the pool's. */

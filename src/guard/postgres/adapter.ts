@@ -1,4 +1,5 @@
 /** The PostgreSQL guard for the transactions of another library, such as an ORM. */
+import { codesOf } from '../../base/error-codes.js';
 import {
   checkAdapter,
   checkExecuted,
@@ -17,7 +18,7 @@ import { finished } from '../core/finished.js';
 import type { Reached } from '../core/moved-back.js';
 import { observerOf, type ObserverOptions } from '../core/observer.js';
 import { type Attempt, withRetries } from '../core/retry.js';
-import { codesOf, FenceError } from '../core/sql-errors.js';
+import { FenceError } from '../core/sql-errors.js';
 import { checkOptions, DEFAULT_LIMIT_MS } from '../core/sql.js';
 import { openTenure, RUN } from '../core/tenure.js';
 import type { Applied, FencedLease, LeaseInput, Outcome, Rejected, Stale } from '../core/types.js';

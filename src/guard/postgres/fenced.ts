@@ -1,7 +1,7 @@
 /** The drivers of `fenced` for a `pg` pool and for another library. */
+import { codesOf } from '../../base/error-codes.js';
 import type { TransactionAdapter } from '../core/adapter.js';
 import { checkAwaited, type Driver, type Report } from '../core/fenced-sql.js';
-import { codesOf } from '../core/sql-errors.js';
 import { destroy } from './attempt.js';
 import { LOCK_TIMEOUT } from './enter.js';
 import {

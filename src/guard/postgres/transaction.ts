@@ -1,8 +1,9 @@
 /** The driver interface of the PostgreSQL guards, the transaction handle passed to work, and error classification. */
 import { EventEmitter } from 'node:events';
+import { codesOf } from '../../base/error-codes.js';
 import { libraryOf, RECIPES, recipeFor } from '../core/adapter.js';
 import { hasMethod } from '../core/has-method.js';
-import { codesOf, SetupError } from '../core/sql-errors.js';
+import { SetupError } from '../core/sql-errors.js';
 import { NoRowMatchedError } from '../core/sql.js';
 
 /** The result of a statement. The `QueryResult` of `pg` fits. */

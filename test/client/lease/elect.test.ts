@@ -5,6 +5,8 @@ import type { Revision } from '../../../src/base/revision.js';
 import { ClosedError } from '../../../src/client/errors.js';
 import type { ElectOptions } from '../../../src/client/lease/elect.js';
 import type { Lease } from '../../../src/client/lease/lease.js';
+import { FenceError } from '../../../src/guard/core/sql-errors.js';
+import { WorkTimeoutError } from '../../../src/guard/core/timeout.js';
 import { notGranted } from '../../support/answers.js';
 import {
   successReply,
@@ -137,6 +139,37 @@ describe('elect', () => {
     expect(net.of('release')).toHaveLength(lost ? 0 : 1);
     expect(terms).toHaveLength(1);
     expect(time.timers).toBe(0);
+  });
+});
+
+describe.each([
+  ['a stale error', new FenceError({ status: 'stale', fence: 1n })],
+  ["a driver's stale error inside that of an ORM", new Error('query failed', { cause: { code: 'FT001' } })],
+  ["a guard's timeout", new WorkTimeoutError('too slow')],
+])('a leader that throws %s', (_, error) => {
+  test('campaigns again after a pause past the TTL', async () => {
+    const { time, terms, term } = candidate();
+    await time.run(100);
+    time.stall(2 * TTL);
+    term(0).fail(error);
+    await time.run(500);
+    expect(terms).toHaveLength(2);
+  });
+
+  test.each([
+    ['force_released', 2],
+    ['expired', 2],
+    ['released', 1],
+  ] as const)('and whose release finds the lease %s has %i terms', async (reason, count) => {
+    const { time, net, terms, term } = candidate();
+    await time.run(100);
+    const { respond } = net;
+    const ended = { lease: undefined, reason, by: '', note: '', currentToken: 0 as Revision };
+    net.respond = (arrived) =>
+      arrived.call.type === 'release' ? successReply({ type: 'release', released: false, ended }) : respond(arrived);
+    term(0).fail(error);
+    await time.run(500);
+    expect(terms).toHaveLength(count);
   });
 });
 

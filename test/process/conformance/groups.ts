@@ -155,6 +155,13 @@ async function givingWay(stage: Stage): Promise<void> {
   await group.untilOwn('shards', SHARDS);
 }
 
+async function partialFailure(stage: Stage): Promise<void> {
+  await using group = groupOn(stage);
+  group.join({ ttlMs: 6_000, work: 'firstFails' });
+  await group.untilOwn('failing/', 1, WITHIN_PERIOD);
+  await group.untilOwn('shards', SHARDS);
+}
+
 async function surplusOwner(stage: Stage): Promise<void> {
   await using group = groupOn(stage);
   const members = await Promise.all(['a', 'b', 'c', 'd', 'e'].map(group.member));
@@ -207,5 +214,6 @@ export const GROUP_RULES = [
   { rule: 'a lost shard is reported', scenario: lostShard, full: true },
   { rule: 'a worker stops waiting when the group drains', scenario: drainedGroup, full: true },
   { rule: 'a failing worker gives way only to a healthy one', scenario: givingWay, full: true },
+  { rule: 'a worker with one failing shard does not look healthy', scenario: partialFailure, full: true },
   { rule: 'a replacement restarts the rebalance delay', scenario: replacement, full: true },
 ];

@@ -94,6 +94,16 @@ async function slowLeaderIsReported(stage: Stage): Promise<void> {
   await untilEvent('started', 1);
 }
 
+/** Only the release reveals the loss of the first term. The second term fails under a live lease. */
+async function staleLeader({ adapter, observer, domain }: Stage): Promise<void> {
+  const election = adapter.send('staleLeader', { domain, ttlMs: HOUR_MS });
+  const { token = '' } = await adapter.until('the first term', () => adapter.events(election)[0]);
+  await observer.forceRelease(domain, token, 'a test');
+  adapter.send('finish', {});
+  expect((await election.result()).message).toContain('stale');
+  expect(adapter.events(election), 'a deposed leader must get a second term').toHaveLength(2);
+}
+
 /** Returns the scenario in which a command waits for closed ports, which must not look like a healthy standby. */
 function outageIsReported(op: string, fields: object) {
   return async ({ adapter, links, domain }: Stage): Promise<void> => {
@@ -112,6 +122,7 @@ function outageIsReported(op: string, fields: object) {
 export const STOPPING = [
   { rule: 'a loss causes one warning', scenario: lossIsReported, full: false },
   { rule: 'a close stops the work before it releases', scenario: closeStopsWorkFirst, full: false },
+  { rule: 'a stale error ends an election only under a live lease', scenario: staleLeader, full: false },
   { rule: 'a close in a signal handler warns of work that still runs', scenario: closeInSignalHandler, full: true },
   ...KINDS.map((kind) => ({ rule: `a close in the work of ${kind} returns`, scenario: closeInWork(kind), full: true })),
   { rule: 'a leader that ignores its loss causes a warning', scenario: slowLeaderIsReported, full: true },

@@ -50,6 +50,13 @@ const OPERATIONS = {
     if (kind !== 'group') return client[kind](domain, { ttlMs }, slow);
     return client.group(domain, { shards: 1, ttlMs }, (_, lease, stop) => slow(lease, stop));
   },
+  staleLeader: ({ id, domain, ttlMs }) =>
+    client.elect(domain, { ttlMs }, async (lease) => {
+      write({ event: 'started', target: id, ...refOf(lease) });
+      await finished;
+      const { FenceError } = await import(pathToFileURL(join(process.argv[2], 'dist/guard/postgres/index.js')).href);
+      throw new FenceError({ status: 'stale', fence: lease.token + 1n });
+    }),
   finish: () => finish(),
   close: () => client.close(),
   async acquire({ id, domain, ttlMs, waitMs, slots, shared }) {
@@ -82,7 +89,7 @@ const OPERATIONS = {
   },
   group: ({ id, name, shards, ttlMs, rebalanceDelayMs, work: kind }) =>
     client.group(name, { shards, ttlMs, rebalanceDelayMs, signal: signalOf(id) }, async (shard, lease, stop) => {
-      if (kind === 'fails') throw new Error('the work failed');
+      if (kind === 'fails' || (kind === 'firstFails' && shard === 0)) throw new Error('the work failed');
       if (kind !== 'returns') await work({ target: id, shard }, lease, stop);
     }),
   elect: ({ id, domain, ttlMs }) =>

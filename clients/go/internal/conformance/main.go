@@ -103,6 +103,8 @@ func (a *adapter) start(c command) {
 		go a.elect(ctx, c)
 	case c.Op == "slowWork":
 		go a.slowWork(ctx, c)
+	case c.Op == "staleLeader":
+		go a.staleLeader(ctx, c)
 	case c.Op == "finish":
 		close(a.finish)
 		go a.write(message{"id": c.ID})
@@ -190,10 +192,10 @@ func (a *adapter) group(ctx context.Context, c command) {
 	options := fencepost.GroupOptions{Shards: c.Shards, TTL: c.options().TTL}
 	options.RebalanceDelay = time.Duration(c.DelayMs) * time.Millisecond
 	err := a.client.Group(ctx, c.Name, options, func(ctx context.Context, shard int, lease *fencepost.Lease) error {
-		switch c.Work {
-		case "fails":
+		switch {
+		case c.Work == "fails", c.Work == "firstFails" && shard == 0:
 			return errors.New("the work failed")
-		case "returns":
+		case c.Work == "returns":
 			return nil
 		}
 		return a.work(ctx, c, shard, lease)
@@ -236,6 +238,15 @@ func (a *adapter) slowWork(ctx context.Context, c command) {
 		err = a.client.Group(ctx, c.Domain, fencepost.GroupOptions{Shards: 1, TTL: c.options().TTL},
 			func(ctx context.Context, _ int, lease *fencepost.Lease) error { return work(ctx, lease) })
 	}
+	a.respond(c, message{}, err)
+}
+
+func (a *adapter) staleLeader(ctx context.Context, c command) {
+	err := a.client.Elect(ctx, c.Domain, c.options(), func(_ context.Context, lease *fencepost.Lease) error {
+		a.write(message{"event": "started", "target": c.ID, "domain": lease.Domain, "token": fmt.Sprint(lease.Token)})
+		<-a.finish
+		return errors.New("the token is stale")
+	})
 	a.respond(c, message{}, err)
 }
 

@@ -23,7 +23,9 @@ final class Elect {
           if (lease.state() != Lease.State.LOST) return value;
         } catch (ExecutionException error) {
           boolean jeopardy = error.getCause() instanceof LeaseLostException loss && loss.reason().equals("jeopardy");
-          if (!jeopardy && lease.state() != Lease.State.LOST) throw error;
+          // Only the release reveals a loss since the last renewal, which a guard may have noticed first.
+          lease.release().join();
+          if (!jeopardy && !lease.wasLost()) throw error;
           if (!isStop(error.getCause())) Task.warn("The work failed after the loss of the " + lease + ".", error);
         } catch (InterruptedException error) {
           term.interrupt();

@@ -38,6 +38,7 @@ public final class Lease implements AutoCloseable, FencedLease {
   final long ttlMs;
   /** The error of the last renewal, or null. */
   volatile FencepostException renewalError;
+  private volatile boolean endedBeforeRelease;
   private final LeaseInfo info;
   private final Grant grant;
   private final Supplier<Clock.Moment> clock;
@@ -163,6 +164,11 @@ public final class Lease implements AutoCloseable, FencedLease {
   static LeaseRef refOf(dev.fencepost.v1.Lease lease) {
     if (lease.hasShare()) return lease.getShare();
     return LeaseRef.newBuilder().setDomain(lease.getDomain()).setToken(lease.getToken()).build();
+  }
+
+  /** Returns whether the lease is lost, or its release has found that the cluster had ended it. */
+  boolean wasLost() {
+    return endedBeforeRelease || state() == State.LOST;
   }
 
   /** Records that work runs until {@link #release}, so that the close of the client waits for it. */
@@ -296,8 +302,10 @@ public final class Lease implements AutoCloseable, FencedLease {
   }
 
   private void reportEarlierLoss(ReleaseResponse response) {
+    if (response == null) return;
+    endedBeforeRelease = response.hasEnded() && response.getEnded().getReason() != EndReason.END_REASON_RELEASED;
     // An expiry is no loss here, because the work ended before the safe deadline.
-    if (response == null || response.getEnded().getReason() != EndReason.END_REASON_FORCE_RELEASED) return;
+    if (response.getEnded().getReason() != EndReason.END_REASON_FORCE_RELEASED) return;
     if (!loss.isDone() || loss.join().reason().equals("closed")) {
       report(LeaseEvent.Type.LOST_BEFORE_RELEASE, "force_released");
     }

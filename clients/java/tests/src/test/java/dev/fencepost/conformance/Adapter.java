@@ -11,6 +11,7 @@ import dev.fencepost.LeaseInfo;
 import dev.fencepost.LeaseOptions;
 import dev.fencepost.Names;
 import dev.fencepost.NotGrantedException;
+import dev.fencepost.jdbc.FenceRejectedException;
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.time.Duration;
@@ -100,6 +101,11 @@ final class Adapter {
           CLIENT.elect(command.domain(), command.options(), lease -> slowWork(command, lease));
         }
       }
+      case "staleLeader" -> CLIENT.elect(command.domain(), command.options(), lease -> {
+        event(command, "started", ref(lease.info()));
+        FINISH.join();
+        throw new FenceRejectedException("stale", "the token is stale");
+      });
       case "finish" -> FINISH.complete(null);
       case "close" -> CLIENT.close();
       case "cancel" -> THREADS.get(command.target()).interrupt();
@@ -128,7 +134,8 @@ final class Adapter {
     var options = new GroupOptions(command.shards()).withTtl(Duration.ofMillis(command.ttlMs()))
         .withRebalanceDelay(Duration.ofMillis(command.rebalanceDelayMs()));
     CLIENT.group(command.name(), options, (shard, lease) -> {
-      if ("fails".equals(command.work())) throw new IllegalStateException("the work failed");
+      boolean fails = "fails".equals(command.work()) || ("firstFails".equals(command.work()) && shard == 0);
+      if (fails) throw new IllegalStateException("the work failed");
       if (!"returns".equals(command.work())) work(command, shard, lease);
     });
   }
