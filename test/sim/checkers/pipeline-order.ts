@@ -5,7 +5,7 @@ import type { Coverage } from '../coverage.js';
 import type { Report } from '../observation.js';
 
 /**
- * Reports OVERTAKE when a call of one pipelined channel takes effect before an earlier call that it must follow. It
+ * Reports OVERTAKE when a call of one connection takes effect before an earlier call that it must follow. It
  * compares the revisions of their responses. LINEAR allows either order, because the calls overlap.
  */
 export class PipelineOrderChecker {
@@ -46,7 +46,8 @@ function revisionOf({ reply, respondedWith }: Attempt): number | undefined {
 }
 
 function mustPrecede(earlier: Call, later: Call): boolean {
-  if (!namesOf(earlier).some((name) => namesOf(later).includes(name))) return false;
+  const name = orderedName(earlier);
+  if (name === undefined || name !== orderedName(later)) return false;
   if (isContending(earlier) !== isContending(later)) return earlier.type === 'release';
   // A queued acquire lets later calls pass, and gets its response after them.
   if (earlier.type === 'acquire' && earlier.waitMs > 0) return false;
@@ -63,8 +64,8 @@ function isUnordered(call: Call): boolean {
   return call.type === 'release' && nameOf(call.lease.domain) !== call.lease.domain;
 }
 
-function namesOf(call: Call): readonly string[] {
-  if (call.type === 'acquire' || call.type === 'withdraw') return [call.domain];
-  if (call.type === 'release') return [nameOf(call.lease.domain)];
-  return call.type === 'renew' ? call.leases.map(({ domain }) => nameOf(domain)) : [];
+/** Returns undefined for a call that has no order, such as a renewal. */
+function orderedName(call: Call): string | undefined {
+  if (call.type === 'acquire' || call.type === 'withdraw') return call.domain;
+  return call.type === 'release' ? nameOf(call.lease.domain) : undefined;
 }

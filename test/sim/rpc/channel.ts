@@ -21,7 +21,7 @@ export function openChannel(ports: ChannelPorts, node: NodeId): Channel {
 }
 
 function openProductionChannel(ports: ChannelPorts, node: NodeId): Channel {
-  const { process, runtime } = ports;
+  const { process } = ports;
   const loop: EventLoop = {
     nowMs: () => process.machine.monotonicMs,
     after: process.after.bind(process),
@@ -30,7 +30,7 @@ function openProductionChannel(ports: ChannelPorts, node: NodeId): Channel {
   const recorder = new Recorder(ports, node);
   let opened = 0;
   const open = (): Channel => {
-    if (++opened > 1) runtime.coverage.count('silent connection replaced');
+    if (++opened > 1) recorder.reconnected();
     return new PipelineChannel(new Connection(endpointOf(node), loop, () => new SimLink(ports, node, recorder)));
   };
   const channel = new ReconnectingChannel(open, () => loop.nowMs());

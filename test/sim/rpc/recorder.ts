@@ -16,7 +16,7 @@ import { type Carried, UNARY_ID } from './frames.js';
 export class Recorder {
   readonly #ports: ChannelPorts;
   readonly #node: NodeId;
-  readonly #order: PipelineOrderChecker;
+  #order: PipelineOrderChecker;
   /** The open attempts that the channel has not written yet, oldest first. */
   readonly #unwritten = new Map<Attempt, Buffer>();
 
@@ -24,6 +24,13 @@ export class Recorder {
     this.#ports = ports;
     this.#node = node;
     this.#order = new PipelineOrderChecker(ports.report, ports.runtime.coverage);
+  }
+
+  /** The channel has replaced its connection. Later calls may overtake those that are still open on the old one. */
+  reconnected(): void {
+    const { report, runtime } = this.#ports;
+    runtime.coverage.count('silent connection replaced');
+    this.#order = new PipelineOrderChecker(report, runtime.coverage);
   }
 
   /** Works like `channel.send`. */
