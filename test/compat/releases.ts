@@ -10,6 +10,7 @@ export const RELEASES = [
   { version: '0.1.0', commit: 'f5471482bbd05d9ff151bac69e74aceaaab07251' },
   { version: '0.2.0', commit: 'c1168f4814b509097ed450d39c125de3ec410ecc' },
   { version: '0.3.0', commit: 'a5f06ed2d3d7bda1e3ac3a9b00e7228a92b30acc' },
+  { version: '0.4.0', commit: '0339cc1bd61f29f165ca86b7b4736cfa11f308b4' },
 ] as const satisfies readonly Release[];
 
 export const LAST_RELEASE: Release = RELEASES.reduce((_, later) => later);

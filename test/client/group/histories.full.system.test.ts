@@ -1,4 +1,4 @@
-/** Many seeds of each history, also with the real client of 0.3.0 in the group. */
+/** Many seeds of each history, also with the real client of each release that has groups. */
 import { describe, it } from 'vitest';
 import type * as clientModule from '../../../src/client/client.js';
 import { buildRelease } from '../../compat/history.js';
@@ -11,8 +11,9 @@ describe.each(Object.entries(histories))('%s', (_, history) => {
   it.for(SEEDS)('seed %i', (seed) => history(seed));
 
   if (history === histories.commonOutage) return;
-  it.for(SEEDS)('seed %i beside workers of 0.3.0', async (seed, context) => {
-    const build = await buildRelease(RELEASES[2], context);
-    await history(seed, (build.load('./dist/client/client.js') as typeof clientModule).createClient);
-  });
+  for (const release of RELEASES.slice(2))
+    it.for(SEEDS)(`seed %i beside workers of ${release.version}`, async (seed, context) => {
+      const build = await buildRelease(release, context);
+      await history(seed, (build.load('./dist/client/client.js') as typeof clientModule).createClient);
+    });
 });

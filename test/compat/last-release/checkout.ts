@@ -9,9 +9,11 @@ import { temporaryFolder } from '../../support/cleanup.js';
 import { CURRENT } from '../build.js';
 import { extractCommit, requireRelease } from '../history.js';
 import { LAST_RELEASE } from '../releases.js';
+import { rewrite } from './prune.js';
 
 /** Only a broken run of one language's tests takes so long. */
 export const LIMIT_MS = 1_800_000;
+export const CONFORMANCE = 'test/process/conformance/conformance.process.test.ts';
 
 export interface Checkout {
   readonly root: string;
@@ -32,6 +34,8 @@ export async function checkOutLastRelease(context: TestContext): Promise<Checkou
   const root = temporaryFolder();
   await extractCommit(LAST_RELEASE.commit, root);
   await execute('git', ['apply', '--allow-empty', join(import.meta.dirname, 'races.patch')], { cwd: root });
+  // The suite skips some scenarios for a third party's adapter. These adapters are the release's own, and support all.
+  rewrite(join(root, CONFORMANCE), (text) => text.replaceAll('context.skip(OTHERS.length > 0,', 'context.skip(false,'));
   const { exports } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as Manifest;
   const entryPoints = [];
   for (const [path, target] of Object.entries(exports)) {

@@ -21,6 +21,7 @@ const ADAPTER = 'internal/conformance';
 const PACKAGES = {
   '.': 'import "encoding/json"\nconst maxIdle = 256\nfunc encode(v any) []byte { b, _ := json.Marshal(v); return b }',
   fenceposttest: '',
+  redisfence: '',
   sqlfence: '',
 };
 

@@ -5,7 +5,6 @@ import { expect, test } from 'vitest';
 import { Child } from '../../process/harness/child.js';
 import { installedWheel, output, pythonMissing } from '../../process/python/environment.js';
 import { serversMissing, startServers } from '../../process/python/servers.js';
-import { newPool } from '../../servers/postgres.js';
 import { checkOutLastRelease, LIMIT_MS } from './checkout.js';
 import { expectCompatible, junitResults } from './results.js';
 import { runConformance } from './vitest.js';
@@ -18,6 +17,7 @@ const LEFT_OUT = [
   // These tests need application servers, and take long.
   'tests/test_servers.py',
 ];
+const GUARDS = /\.test_(sql|fenced|redis)\./;
 
 test("the last release's Python tests pass", { timeout: LIMIT_MS }, async (context) => {
   const missing = pythonMissing ?? serversMissing;
@@ -33,10 +33,6 @@ test("the last release's Python tests pass", { timeout: LIMIT_MS }, async (conte
     for (const each of started.reverse()) await each[Symbol.asyncDispose]();
   });
   const env = { ...process.env, PYTHONPATH: undefined, TEST_SERVERS: await startServers(started) };
-  const database = newPool((JSON.parse(env.TEST_SERVERS) as { postgres: object }).postgres);
-  // The release's README writes to this table.
-  await database.query('create table stock (sku text, qty integer)');
-  await database.end();
   const words = ['-m', 'pytest', '-q', '--junit-xml=report.xml', ...LEFT_OUT.map((file) => `--ignore=${file}`)];
   await using pytest = new Child(python, words, { cwd, env, timeout: LIMIT_MS });
   const adapter = [python, join(cwd, 'tests/conformance_adapter.py')];
@@ -46,8 +42,8 @@ test("the last release's Python tests pass", { timeout: LIMIT_MS }, async (conte
   expect(await pytest.exited, pytest.output).toBeOneOf([0, 1]);
   const results = junitResults(await readFile(join(cwd, 'report.xml'), 'utf8'));
   expectCompatible('python', {
-    client: results.filter(({ name }) => !name.includes('.test_sql.')),
-    guards: results.filter(({ name }) => name.includes('.test_sql.')),
+    client: results.filter(({ name }) => !GUARDS.test(name)),
+    guards: results.filter(({ name }) => GUARDS.test(name)),
     conformance,
     'asyncio conformance': asyncio,
   });

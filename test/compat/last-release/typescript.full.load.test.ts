@@ -9,7 +9,7 @@ import { runConformance, runVitest } from './vitest.js';
 /** The paths of each suite's candidates. */
 const SUITES = {
   client: /^test\/(client\/|testing\/cluster)/,
-  guards: /^test\/guard\//,
+  guards: /^test\/(guard\/|process\/fenced\/typescript)/,
   commands: /^test\/(cli\/|testing\/control|process\/(commands\/|drill\/ledger))/,
 };
 const LEFT_OUT = [

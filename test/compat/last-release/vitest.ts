@@ -5,7 +5,7 @@ import type { JsonTestResults } from 'vitest/reporters';
 import { Child } from '../../process/harness/child.js';
 import { temporaryFolder } from '../../support/cleanup.js';
 import { FULL_TAG } from '../../support/gate.js';
-import { type Checkout, LIMIT_MS } from './checkout.js';
+import { type Checkout, CONFORMANCE, LIMIT_MS } from './checkout.js';
 import type { TestResult } from './results.js';
 
 /** These tests patch private files of the build. */
@@ -64,7 +64,7 @@ export async function runConformance(
 ): Promise<TestResult[]> {
   // The suite names its tests after the command. A script keeps temporary paths out of those names.
   await writeFile(join(checkout.root, name), `#!/bin/sh\nexec '${command.join("' '")}'\n`, { mode: 0o700 });
-  return runVitest(checkout, ['test/process/conformance/*.test.ts'], {
+  return runVitest(checkout, [CONFORMANCE], {
     [`FENCEPOST_${protocol}_ADAPTER`]: `./${name}`,
   });
 }

@@ -7,7 +7,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { postgresFence } from '../../../src/guard/postgres/index.js';
 import { fence as command } from '../../cli/fence/support.js';
 import { releasedFiles } from '../../compat/history.js';
-import { RELEASES } from '../../compat/releases.js';
+import { isBefore, RELEASES } from '../../compat/releases.js';
 import { execute } from '../../process/harness/child.js';
 import { IpcChild } from '../../process/harness/ipc-child.js';
 import { PGBOUNCER, PgBouncer } from '../../servers/pgbouncer.js';
@@ -166,7 +166,9 @@ describe.skipIf(newer?.bin === undefined || !PGBOUNCER.isHere)(
       for (const release of RELEASES.slice(1)) {
         const [page = ''] = (await releasedFiles(release, 'docs/guards/orms.md')).values();
         const step = blocksIn(page, 'ts').find((code) => code.includes('withLease')) ?? '';
-        expect(await run(DRIZZLE + step.replace(/\['127.*?\]/, JSON.stringify(cluster.endpoints)))).toBe('applied\n');
+        // `fenced` throws instead of returning an outcome to print.
+        const prints = isBefore(release.version, '0.4.0') ? 'applied\n' : '';
+        expect(await run(DRIZZLE + step.replace(/\['127.*?\]/, JSON.stringify(cluster.endpoints)))).toBe(prints);
       }
       expect(await run(WITH_ADVANCE)).toBe('stale\n');
       const outside = WITH_LEASE.replace(/\['127.*?\]/, JSON.stringify(cluster.endpoints)).replace(

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { startTestServer } from 'fencepost/testing';
 import { describe, expect, it } from 'vitest';
 import { releasedFiles, requireRelease } from '../../compat/history.js';
-import { RELEASES } from '../../compat/releases.js';
+import { isBefore, RELEASES } from '../../compat/releases.js';
 import { blocksIn, UserProject } from '../../support/snippets.js';
 import { ROOT } from '../harness/package.js';
 
@@ -44,7 +44,9 @@ describe('programs of earlier releases', () => {
       await releasedFiles(release, release.version === '0.1.0' ? 'README.md' : 'docs/client.md')
     ).values();
     const outputs = await outputsOf(blocksIn(manual, 'js', 'ts'));
-    expect(outputs).toEqual(PRINTS.map((prints): unknown => expect.stringMatching(prints)));
+    // Later manuals have only the last block. The guides have the other examples.
+    const expected = isBefore(release.version, '0.4.0') ? PRINTS : PRINTS.slice(-1);
+    expect(outputs).toEqual(expected.map((prints): unknown => expect.stringMatching(prints)));
   });
 
   it('a lease that was sent with a bigint replacer and reviver works', async () => {
@@ -67,6 +69,21 @@ describe('programs of earlier releases', () => {
           released.filter((code) => !current.includes(code) && !code.includes('opened.value.run((tx) => tx.update')),
           advice,
         ).toEqual([]);
+      }
+    },
+  );
+
+  it.for(RELEASES.filter(({ version }) => !isBefore(version, '0.4.0')))(
+    'the guides and quick starts still have the programs of $version',
+    async (release, context) => {
+      await requireRelease(release, context);
+      const programsIn = (text: string): string[] => blocksIn(text, 'js', 'ts', 'python', 'go', 'java');
+      const pages = await releasedFiles(release, 'docs/guides', 'docs/start');
+      expect([...pages.values()].flatMap(programsIn)).not.toEqual([]);
+      for (const [page, text] of pages) {
+        const current = programsIn(readFileSync(join(ROOT, page), 'utf8'));
+        const changed = programsIn(text).filter((code) => !current.includes(code));
+        expect(changed, `${page} changed these blocks: make the page's test run their released text too`).toEqual([]);
       }
     },
   );

@@ -30,6 +30,7 @@ let plain: ProcessNode;
 let servers: GoServers;
 
 const isProgram = (code: string): boolean => code.startsWith('package main');
+const callersIn = (file: string): Promise<string> => readFile(join(import.meta.dirname, file), 'utf8');
 
 /** Starts PostgreSQL with the manual's table. */
 async function startStock(context: TestContext) {
@@ -39,12 +40,11 @@ async function startStock(context: TestContext) {
   return { pool, env: { FENCEPOST_API_ENDPOINTS: plain.apiAddress, DATABASE_URL: app, OWNER_URL: owner } };
 }
 
-/** Creates a module with the pinned drivers. Its test is the file `callers` and the blocks that are not programs. */
+/** Creates a module with the pinned drivers. Its test is the code `callers` and the blocks that are not programs. */
 async function createProject(folder: string, callers: string, blocks: readonly string[]): Promise<void> {
   await mkdir(folder);
   for (const file of ['go.mod', 'go.sum']) await cp(join(DRIVER_TESTS, file), join(folder, file));
-  const head = await readFile(join(import.meta.dirname, callers), 'utf8');
-  await writeFile(join(folder, 'main_test.go'), [head, ...blocks.filter((code) => !isProgram(code))].join('\n'));
+  await writeFile(join(folder, 'main_test.go'), [callers, ...blocks.filter((code) => !isProgram(code))].join('\n'));
 }
 
 beforeAll(async () => {
@@ -63,7 +63,7 @@ afterAll(async () => {
 });
 
 describe("the Go client's manual", () => {
-  it.for(RELEASES.slice(1))('of $version runs on the schema of that release', async (release, context) => {
+  it.for(RELEASES.slice(1, 3))('of $version runs on the schema of that release', async (release, context) => {
     await requireRelease(release, context);
     const [manual = '', schema = ''] = (
       await releasedFiles(release, 'clients/go/README.md', 'src/guard/postgres/fencing.sql')
@@ -78,10 +78,26 @@ describe("the Go client's manual", () => {
     expect((await pool.query('select qty from stock')).rows).toEqual([{ qty: 999 }]);
     if (blocks.every(isProgram)) return;
     const project = join(home, release.version);
-    await createProject(project, 'released_manual_test.go', blocks);
+    await createProject(project, await callersIn('released_manual_test.go'), blocks);
     await run(['go', 'mod', 'edit', '-replace', `${MODULE_PATH}=${MODULE}`], project);
     await goTest(project, { ...env, FENCEPOST_TEST_COMMAND: await executableIn(project) });
     expect((await pool.query('select qty from stock')).rows).toEqual([{ qty: 997 }]);
+  });
+
+  // From 0.4.0 on, the manual migrates the database itself, and the release has a file that calls its functions.
+  it.for(RELEASES.slice(3))('of $version runs', async (release, context) => {
+    await requireRelease(release, context);
+    if (REDIS.missing !== undefined) context.skip(REDIS.missing);
+    const [manual = '', callers = ''] = (
+      await releasedFiles(release, 'clients/go/README.md', 'test/process/go/manual_test.go')
+    ).values();
+    await using redis = await RedisServer.start();
+    const { pool, env } = await startStock(context);
+    const project = join(home, release.version);
+    await createProject(project, callers, blocksIn(manual, 'go'));
+    await run(['go', 'mod', 'edit', '-replace', `${MODULE_PATH}=${MODULE}`], project);
+    expect(await goTest(project, { ...env, REDIS_ADDRESS: `127.0.0.1:${redis.port}` })).toEqual(['TestManual']);
+    expect((await pool.query('select qty from stock')).rows).toEqual([{ qty: 998 }]);
   });
 
   it('runs when the go tool fetches the client from a git URL', async (context) => {
@@ -104,7 +120,11 @@ describe("the Go client's manual", () => {
     await shell('git init --initial-branch main; git add .; git commit --message client', source);
 
     // The project starts with the pinned drivers, but without the client.
-    await createProject(project, 'manual_test.go', blocksIn(await readFile(join(MODULE, 'README.md'), 'utf8'), 'go'));
+    await createProject(
+      project,
+      await callersIn('manual_test.go'),
+      blocksIn(await readFile(join(MODULE, 'README.md'), 'utf8'), 'go'),
+    );
     await shell(`go mod edit -module project -droprequire ${MODULE_PATH} -dropreplace ${MODULE_PATH}`);
     await shell(manualBlock('From a git URL').replace('/path/to/fencepost', source));
     await rm(source, { recursive: true });

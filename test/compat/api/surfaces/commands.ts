@@ -50,6 +50,8 @@ export function observeCommands(root: string): Promise<string[]> {
         },
       },
     );
+    await transcript.step('limits set --set-quota', words('limits set --set-quota mail/=3/4 --json', ...cluster));
+    await transcript.step('limits set --remove-quota', words('limits set --remove-quota jobs/ --json', ...cluster));
     await transcript.step('member list', words('member list --json', ...cluster));
     await transcript.step('transfer-leadership', words('transfer-leadership --json n1', ...cluster));
     return transcript.facts;

@@ -2,6 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { stringify } from 'yaml';
+import { makeCertificates } from '../harness/node.js';
 import { Transcript, words } from '../harness/transcript.js';
 import { Workspace } from '../harness/workspace.js';
 import { flagOf, variableOf } from './settings.js';
@@ -37,14 +38,27 @@ export function observeConfig(root: string): Promise<string[]> {
     const transcript = new Transcript(workspace);
     const principals = [{ name: 'ops', tokenHashes: [`sha256:${'a'.repeat(64)}`], operator: true }];
     writeFileSync(join(workspace.folder, 'access.json'), JSON.stringify({ principals }));
-    for (const quota of [{ memoryQuota: '16MiB' }, { memoryQuotaBytes: '17000000' }]) {
-      const entries = Object.entries<string>({ ...SETTINGS, ...DURATIONS, ...quota });
+    const { node: tls } = await makeCertificates(workspace);
+    // A configuration may have only one name of a setting.
+    const variants: Record<string, string | true>[] = [
+      { ...DURATIONS, memoryQuota: '16MiB' },
+      { ...tls, grantFreeze: '2m', metricsAddress: '127.0.0.1:7309', requireHold: true, spiffeIds: true },
+      { ...DURATIONS, memoryQuotaBytes: '17000000' },
+    ];
+    for (const variant of variants) {
+      const entries = Object.entries<string | true>({ ...SETTINGS, ...variant });
       writeFileSync(join(workspace.folder, 'node.yaml'), stringify(Object.fromEntries(entries)));
       for (const [more, env] of [
         [['node.yaml'], {}],
-        [[], Object.fromEntries(entries.map(([key, text]) => [variableOf(key), text]))],
+        [[], Object.fromEntries(entries.map(([key, text]) => [variableOf(key), String(text)]))],
         // 0.2.0 rejects the flag of a duration unless it ends in `-ms`.
-        [entries.flatMap(([key, text]) => [flagOf(key in DURATIONS ? `${key}Ms` : key), text]), {}],
+        [
+          entries.flatMap(([key, text]) => [
+            flagOf(key in DURATIONS ? `${key}Ms` : key),
+            ...(text === true ? [] : [text]),
+          ]),
+          {},
+        ],
       ] as const) {
         const { settings } = await transcript.step<Checked>('config check', words('config check --json', ...more), {
           env,

@@ -32,6 +32,8 @@ export function observeFence(root: string): Promise<string[]> {
       await step('show of a domain without a fence', `show other ${at}`);
       await step('reset', `reset orders ${token} --note mistake --incarnation second ${at}`);
       await step('reset of a domain without a fence', `reset other ${token} --note mistake ${at}`);
+      await server.pool().query('create table prices (cents integer); create table orders (id text)');
+      await step('migrate --protect', `migrate --protect prices=catalog --protect-column orders=id ${at}`);
 
       const closed = await freeAddress();
       await step('show, unreachable', `show --at postgres://${user}@${closed}/${database}`);

@@ -96,9 +96,13 @@ export function observeJson(root: string): Promise<string[]> {
     await routes.call(`${CLUSTER}/GetStatus`, { allMembers: true });
     await routes.call(`${CLUSTER}/GetStateHash`, {});
     await routes.call(`${CLUSTER}/ChangeLimits`, { queueLimit: 7 });
+    await routes.call(`${CLUSTER}/ChangeLimits`, { setQuota: { prefix: 'mail/', leases: 3 } }, 'with setQuota');
+    await routes.call(`${CLUSTER}/ChangeLimits`, { removeQuota: 'mail/' }, 'with removeQuota');
     await routes.call(`${CLUSTER}/ChangeMembers`, { promote: { nodeId: 'n1' } });
     await routes.call(`${CLUSTER}/TransferLeadership`, { toNodeId: 'n1' });
     await routes.call(`${LEASE}/Acquire?wait=true`, { ...request, domain: 'catalog', shared: true, waitMs: 1_000 });
+    const endless = { ...request, domain: 'mail', waitMs: 86_400_000, waitForever: true };
+    await routes.call(`${LEASE}/Acquire`, endless, 'with waitForever');
     for (const path of ['health', 'openapi.json']) await (await routes.send(`GET /${path}`, path)).text();
     for (const method of ['Check', 'List']) await routes.call(`grpc.health.v1.Health/${method}`, {});
 

@@ -1,6 +1,6 @@
-/** Bearer tokens, locks, elections, semaphores and backups. The node has an access file, and durations have units. */
+/** Bearer tokens, locks, elections, semaphores, backups, `move` and `init`. The node has an access file. */
 import { createHash } from 'node:crypto';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { metricFacts } from '../facts.js';
 import { nodeSettings, request, startNode } from '../harness/node.js';
@@ -44,6 +44,15 @@ export function observeOperations(root: string): Promise<string[]> {
     const recover = 'recover --json --save b.backup --data-dir recovered --floor 5 --hold-ms 1000 --from';
     await transcript.step('recover', words(recover, settings.dataDir));
     await step('fence migrate --grant', 'fence migrate --json --print --grant app --at postgres');
+    const move = 'move --json --data-dir moved --members n1=127.0.0.1:7209 --from';
+    const stopped = await nodeSettings(workspace);
+    const member = await startNode(workspace, stopped);
+    member.signal('SIGTERM');
+    await member.exited;
+    await transcript.step('move', words(move, stopped.dataDir));
+    await step('init', 'init --dir shop --cluster shop --node n1=127.0.0.1 --client billing=billing/');
+    for (const path of readdirSync(join(workspace.folder, 'shop'), { recursive: true, encoding: 'utf8' }))
+      transcript.facts.push(`init: writes ${path}`);
     return transcript.facts;
   });
 }
