@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { parseAddress } from '../base/address.js';
 import type { ConnectionPool } from '../base/connection-pool.js';
+import { AcceptQueue } from './accept-queue.js';
 import type { Connection } from './admission/account.js';
 import type { Admission } from './admission/admission.js';
 
@@ -42,7 +43,7 @@ export class Listener {
   readonly #port: Port;
   readonly #address: string;
   readonly #options: ListenerOptions;
-  readonly #listener = createServer({ noDelay: true });
+  readonly #listener = createServer({ noDelay: true, pauseOnConnect: true });
   #bound: Promise<unknown> | undefined;
 
   /** `address` is `host:port`. */
@@ -60,6 +61,11 @@ export class Listener {
       else port.accept(socket, admission.connect(tcp));
     };
     const accept = tls?.acceptor(inject, port.protocol) ?? inject;
+    const start: SocketHandler = (socket) => {
+      accept(socket);
+      socket.resume();
+    };
+    const queue = new AcceptQueue(start, () => admission.clock.nowMs());
     this.#listener.on('connection', (socket) => {
       if (!pool.admit(socket)) return;
       const key = addressesOf(socket);
@@ -67,7 +73,7 @@ export class Listener {
       socket.once('close', () => {
         if (accepted.get(key) === socket) accepted.delete(key);
       });
-      accept(socket);
+      queue.add(socket);
     });
   }
 

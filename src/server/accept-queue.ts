@@ -1,0 +1,45 @@
+/**
+ * Starts the handshakes of accepted connections, one per turn of the event loop, so that Raft's messages and the renewals
+ * of established connections go first. The newest connection starts first. In the kernel's order, a node that has fallen
+ * behind would serve only connections whose clients have given up and dialled again, and it would never catch up.
+ */
+
+/** Node.js accepts one connection per turn. While they keep coming, only one in this many turns starts a handshake. */
+const ACCEPTS_PER_START = 32;
+/** After this many milliseconds, a waiting connection is closed unread, because its client has made another attempt. */
+const MAX_WAIT_MS = 8_000;
+
+interface Accepted {
+  readonly destroyed: boolean;
+  destroy(): unknown;
+}
+
+/** The connections of one port that wait for their handshake. */
+export class AcceptQueue<Socket extends Accepted> {
+  readonly #start: (socket: Socket) => void;
+  readonly #nowMs: () => number;
+  readonly #waiting: { readonly socket: Socket; readonly sinceMs: number }[] = [];
+  #acceptedInTurn = false;
+  #turnsWithoutStart = 0;
+
+  constructor(start: (socket: Socket) => void, nowMs: () => number) {
+    this.#start = start;
+    this.#nowMs = nowMs;
+  }
+
+  add(socket: Socket): void {
+    this.#acceptedInTurn = true;
+    if (this.#waiting.push({ socket, sinceMs: this.#nowMs() }) === 1) setImmediate(this.#turn);
+  }
+
+  readonly #turn = (): void => {
+    const starts = !this.#acceptedInTurn || ++this.#turnsWithoutStart >= ACCEPTS_PER_START;
+    this.#acceptedInTurn = false;
+    if (starts) this.#turnsWithoutStart = 0;
+    const next = starts ? this.#waiting.pop() : undefined;
+    const oldestMs = this.#nowMs() - MAX_WAIT_MS;
+    while ((this.#waiting[0]?.sinceMs ?? Infinity) < oldestMs) this.#waiting.shift()?.socket.destroy();
+    if (this.#waiting.length > 0) setImmediate(this.#turn);
+    if (next?.socket.destroyed === false) this.#start(next.socket);
+  };
+}
