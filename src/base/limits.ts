@@ -54,7 +54,7 @@ export const POLL_SHARE = 3 / 4;
 /** The budget for the polls of all waiters of a cluster. Above it, the polls get longer. */
 export const POLLS_PER_SECOND = 150;
 /** The budget for the liveness checks of all clients of a node. Above it, the node slows them down. */
-export const CHECKS_PER_SECOND = 250;
+export const CHECKS_PER_SECOND = 125;
 /** No client makes liveness checks at a shorter interval. */
 export const MIN_PACE_MS = 250;
 /** The token in a liveness check. No lease ever has it. */

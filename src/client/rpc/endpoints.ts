@@ -35,6 +35,8 @@ const AVOID_UNAVAILABLE_MS = 100;
 export class Endpoints {
   readonly all: readonly Endpoint[];
   #preferred: number;
+  /** The endpoint that was in use and has failed since the last choice. */
+  #left: Endpoint | undefined;
   #leader: NodeId | undefined;
   #incarnation = '';
   #revision: Revision = ZERO_REVISION;
@@ -56,19 +58,15 @@ export class Endpoints {
     return this.#revision;
   }
 
-  /** Returns the endpoint for the next attempt. */
-  choose(nowMs: number): Endpoint {
-    const usable = (endpoint: Endpoint): boolean => endpoint.avoidUntilMs <= nowMs;
-    const leader = this.#leader === undefined ? undefined : this.all.find(({ node }) => node === this.#leader);
-    if (leader !== undefined && usable(leader)) return leader;
-    const inOrder = this.all.map((_, offset) => this.#at(this.#preferred + offset));
-    if (this.#leader !== undefined && leader === undefined) {
-      // The leader's endpoint is unknown, so try an endpoint whose node id is unknown too.
-      const untried = inOrder.find((endpoint) => endpoint.node === undefined && usable(endpoint));
-      if (untried !== undefined) return untried;
-    }
-    const chosen =
-      inOrder.find(usable) ?? inOrder.reduce((best, other) => (other.avoidUntilMs < best.avoidUntilMs ? other : best));
+  /**
+   * Returns the endpoint for the next attempt. A client in a large fleet passes `random`. It then ignores the leader, and
+   * leaves a failed endpoint for a random one, so that the other nodes share the handshakes.
+   */
+  choose(nowMs: number, random?: () => number): Endpoint {
+    if (random !== undefined && this.#left !== undefined)
+      this.#preferred = this.all.indexOf(this.#left) + 1 + Math.floor(random() * (this.all.length - 1));
+    this.#left = undefined;
+    const chosen = this.#best(nowMs, random === undefined ? this.#leader : undefined);
     this.#preferred = this.all.indexOf(chosen);
     return chosen;
   }
@@ -148,9 +146,26 @@ export class Endpoints {
     }
   }
 
+  #best(nowMs: number, wanted: NodeId | undefined): Endpoint {
+    const usable = (endpoint: Endpoint): boolean => endpoint.avoidUntilMs <= nowMs;
+    const leader = wanted === undefined ? undefined : this.all.find(({ node }) => node === wanted);
+    if (leader !== undefined && usable(leader)) return leader;
+    const inOrder = this.all.map((_, offset) => this.#at(this.#preferred + offset));
+    if (wanted !== undefined && leader === undefined) {
+      // The leader's endpoint is unknown, so try an endpoint whose node id is unknown too.
+      const untried = inOrder.find((endpoint) => endpoint.node === undefined && usable(endpoint));
+      if (untried !== undefined) return untried;
+    }
+    return (
+      inOrder.find(usable) ?? inOrder.reduce((best, other) => (other.avoidUntilMs < best.avoidUntilMs ? other : best))
+    );
+  }
+
   #avoid(endpoint: Endpoint, untilMs: number): void {
     endpoint.avoidUntilMs = untilMs;
-    if (this.#at(this.#preferred) === endpoint) this.#preferred = (this.#preferred + 1) % this.all.length;
+    if (this.#at(this.#preferred) !== endpoint) return;
+    this.#left = endpoint;
+    this.#preferred = (this.#preferred + 1) % this.all.length;
   }
 
   #at(index: number): Endpoint {

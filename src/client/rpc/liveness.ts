@@ -18,6 +18,13 @@ const SLOW_FACTOR = 4;
 /** After this many quiet ticks, the pace is at least `OUTAGE_PACE` ticks, so that a long outage stays cheap. */
 const OUTAGE_TICKS = 20;
 const OUTAGE_PACE = 4;
+/** A check that fails after this many ticks doubles the pace, because an overloaded node cannot state it. */
+const TIMEOUT_TICKS = 3;
+/**
+ * From this pace on, a client makes no checks, which would be no faster than its timeouts. It also stays at a
+ * follower, because a fleet that followed each new leader would flood it with handshakes.
+ */
+const CROWDED_PACE = 8;
 
 /** Why a moved attempt or watch has failed. */
 export const MOVED = 'the node is silent or has no leader, and another node has one';
@@ -64,6 +71,11 @@ export class Liveness {
     return (this.#pace - 1) * TICK_MS;
   }
 
+  /** Whether the nodes have too many clients for all to follow the leader. */
+  get isCrowded(): boolean {
+    return this.#pace >= CROWDED_PACE;
+  }
+
   /** Registers a call or watch on the domain or prefix `subject`, until the returned function is called. */
   track(address: string, subject: string | undefined, move: () => void): () => void {
     const open = this.#health.get(address)?.open;
@@ -108,7 +120,7 @@ export class Liveness {
       const quiet = (health.quiet = oldest === undefined ? 0 : health.quiet + 1);
       const overdue = quiet - this.#checkTicks;
       const pace = quiet > OUTAGE_TICKS ? Math.max(this.#pace, OUTAGE_PACE) : this.#pace;
-      if (oldest === undefined || overdue < 0 || overdue % pace !== 0) continue;
+      if (oldest === undefined || this.isCrowded || overdue < 0 || overdue % pace !== 0) continue;
       const candidates = overdue === 0 ? [health] : [...all.slice(health.turn), ...all];
       const next = candidates.find(({ cancelCheck }) => cancelCheck === undefined);
       health.turn = (next === undefined ? index : all.indexOf(next)) + 1;
@@ -127,9 +139,13 @@ export class Liveness {
     const sentAt = this.#ticks;
     health.cancelCheck = this.#send(address, readableDomain(subject), (header) => {
       health.cancelCheck = undefined;
-      if (header?.leader === undefined) return;
+      const tookTicks = this.#ticks - sentAt;
+      if (header?.leader === undefined) {
+        if (tookTicks >= TIMEOUT_TICKS && !this.isCrowded) this.#pace *= 2;
+        return;
+      }
       this.heard(address, header);
-      this.#moveSuspects(header.leader, this.#ticks - sentAt);
+      this.#moveSuspects(header.leader, tookTicks);
     });
   }
 

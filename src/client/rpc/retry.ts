@@ -117,12 +117,12 @@ export class Transport {
   /** Makes a single attempt, at `address` if it is given, and otherwise at the preferred endpoint. */
   once<C extends Call>(call: C, timeoutMs: number, address?: string): OpenCall<C> {
     const named = this.#endpoints.all.find((candidate) => candidate.address === address);
-    return this.#onceAt(named ?? this.#endpoints.choose(this.#nowMs()), call, timeoutMs);
+    return this.#onceAt(named ?? this.#choose(this.#nowMs()), call, timeoutMs);
   }
 
   /** Makes a single attempt. After `dueMs`, it calls `overdue` for a retry elsewhere, but still accepts a response. */
   async hedged<C extends Call>(call: C, dueMs: number, overdue: () => void): Promise<CallOutcome<C>> {
-    const endpoint = this.#endpoints.choose(this.#nowMs());
+    const endpoint = this.#choose(this.#nowMs());
     const cancelTimer = this.#ports.timers.set(dueMs, () => {
       this.#endpoints.markUnresponsive(endpoint, this.#nowMs());
       overdue();
@@ -153,7 +153,7 @@ export class Transport {
   #attempt<C extends Call>(run: Run<C>, timeoutMs: number, nowMs: number): void {
     const leftMs = run.endsAtMs - nowMs;
     const limitMs = Math.min(timeoutMs + run.slackMs, leftMs);
-    const endpoint = this.#endpoints.choose(nowMs);
+    const endpoint = this.#choose(nowMs);
     run.attempts++;
     run.pending.stop = this.#send(endpoint, run.call, limitMs, (reply, sentAt) => {
       const verdict = this.#classify(run.call, endpoint, reply, sentAt);
@@ -289,6 +289,10 @@ export class Transport {
         return { type: isSafeToRetry(call) ? 'retry' : 'stop', error, revision: ZERO_REVISION, delayMs: 0 };
       }
     }
+  }
+
+  #choose(nowMs: number): Endpoint {
+    return this.#endpoints.choose(nowMs, this.liveness.isCrowded ? () => this.#ports.random() : undefined);
   }
 
   #nowMs(): number {

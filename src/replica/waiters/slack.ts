@@ -4,7 +4,12 @@
  */
 import { MAX_LONG_POLL_MS, POLL_SHARE, POLL_TIMEOUT_MS } from '../../base/limits.js';
 import type { Waiter } from '../../lease/types.js';
+import type { LeaderRequest } from '../leader/state.js';
 import type { Context } from '../state.js';
+import type { TrackedWaiter } from './state.js';
+
+/** Among many waiters, polls end together at this interval, in milliseconds. A wake-up costs more than a poll. */
+const POLL_BATCH_MS = 200;
 
 /**
  * Returns the extra time for a waiter's next poll and for its reconnection, in whole milliseconds. No poll outlasts half
@@ -13,6 +18,18 @@ import type { Context } from '../state.js';
 export function slackMs({ lease, options }: Context, { ttlMs }: Waiter): number {
   const pollMs = (1_000 * lease.counts.waiters) / options.pollsPerSecond;
   return Math.floor(Math.max(0, Math.min(pollMs / POLL_SHARE - POLL_TIMEOUT_MS, ttlMs / 2, MAX_LONG_POLL_MS)));
+}
+
+/** Returns when the waiter's poll gets `queued`. */
+export function pollEnd(
+  context: Context,
+  { waiter, waitUntil }: TrackedWaiter,
+  { arrivedAt, longPollUntil }: LeaderRequest,
+): number {
+  // A wait that ends within the poll must get `wait_over`.
+  if (waitUntil <= longPollUntil) return longPollUntil;
+  const isBatched = longPollUntil - arrivedAt >= 5 * POLL_BATCH_MS && slackMs(context, waiter) > 0;
+  return isBatched ? Math.floor(longPollUntil / POLL_BATCH_MS) * POLL_BATCH_MS : longPollUntil;
 }
 
 /** Returns how long a waiter keeps its position without an open call, in milliseconds. */

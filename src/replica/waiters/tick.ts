@@ -10,7 +10,7 @@ import { type Context, EVERY_TICK, type Leadership } from '../state.js';
 import { nextDueAt, takeDue } from '../timer-wheel.js';
 import { offerAgain, trackInheritedWaiters } from './queue.js';
 import { freeingBatches, maxFree } from './skip.js';
-import { graceMs, slackMs } from './slack.js';
+import { graceMs, pollEnd, slackMs } from './slack.js';
 import type { TrackedWaiter } from './state.js';
 import { reschedule } from './tracker.js';
 
@@ -35,9 +35,10 @@ export function dueAt(_: Context, { waiters }: Leadership, horizon: number): num
 }
 
 /** Responds `queued` to the long polls that have timed out. The client then calls again with the same id. */
-function endLongPolls(context: Context, { waiter, calls, offered, waitUntil }: TrackedWaiter): void {
+function endLongPolls(context: Context, trackedWaiter: TrackedWaiter): void {
+  const { waiter, calls, offered, waitUntil } = trackedWaiter;
   for (const request of calls) {
-    if (request === offered || context.time.nowMs < request.longPollUntil) continue;
+    if (request === offered || context.time.nowMs < pollEnd(context, trackedWaiter, request)) continue;
     const current = blockingLease(context.lease, waiter.domain);
     // A client must not sleep past the end of its wait.
     const slack = Math.min(slackMs(context, waiter), Math.floor(waitUntil - context.time.nowMs));

@@ -5,7 +5,7 @@ import type { Waiter } from '../../lease/types.js';
 import type { LeaderRequest } from '../leader/state.js';
 import type { Context, Leadership } from '../state.js';
 import { dropDue, setDue } from '../timer-wheel.js';
-import { graceMs } from './slack.js';
+import { graceMs, pollEnd } from './slack.js';
 import type { TrackedWaiter } from './state.js';
 
 /** Starts tracking a waiter that was just queued. */
@@ -80,7 +80,7 @@ export function reschedule(context: Context, { waiters }: Leadership, trackedWai
     return;
   }
   let at = Infinity;
-  for (const request of calls) if (request !== offered) at = Math.min(at, request.longPollUntil);
+  for (const request of calls) if (request !== offered) at = Math.min(at, pollEnd(context, trackedWaiter, request));
   if (offered === undefined) {
     if (calls.size > 0 || seen) at = Math.min(at, waitUntil);
     if (calls.size === 0) at = Math.min(at, silentSince + graceMs(context, waiter));

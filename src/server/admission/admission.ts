@@ -45,7 +45,7 @@ export class Admission {
     this.clock = clock;
     this.intake = new Intake(() => clock.nowMs());
     this.scheduler = new StreamScheduler(clock);
-    this.fleetPace = new FleetPace(options.backlog, options.checksPerSecond ?? CHECKS_PER_SECOND);
+    this.fleetPace = new FleetPace(options.backlog, clock, options.checksPerSecond ?? CHECKS_PER_SECOND);
     this.#context = context;
     this.#options = options;
     this.meter = context.meter;

@@ -28,12 +28,28 @@ export class CallTable implements ClientPort {
     return this.#open.size;
   }
 
-  /** Opens a call. `receiver` gets at most one result, and none after {@link cancel} or if this method throws. */
-  open(principal: Principal, timeoutMs: number, call: Call, receiver: ResultReceiver): CallId {
+  /**
+   * Opens a call. `receiver` gets at most one result, and none after {@link cancel} or if this method throws. With
+   * `defer`, the replica gets the call only when that function starts it.
+   */
+  open(
+    principal: Principal,
+    timeoutMs: number,
+    call: Call,
+    receiver: ResultReceiver,
+    defer?: (start: (waitedMs: number) => void) => void,
+  ): CallId {
     assert(this.#dispatch !== undefined, 'a call was opened before the replica started');
     this.#last++;
     const id = this.#last;
     this.#open.set(id, receiver);
+    if (defer !== undefined) {
+      defer((waitedMs) => {
+        if (this.#open.has(id))
+          this.#dispatch?.({ type: 'call', id, principal, timeoutMs: timeoutMs - waitedMs, call });
+      });
+      return id;
+    }
     try {
       this.#dispatch({ type: 'call', id, principal, timeoutMs, call });
     } catch (error) {

@@ -1,27 +1,36 @@
-/** Keeps the liveness checks of all clients within a budget. `docs/internals/fleets.md` has the design. */
+/** Keeps the cost of many idle clients within a budget. `docs/internals/fleets.md` has the design. */
 import type { Answer, Call, Header } from '../../base/api.js';
 import { CHECK_TOKEN, MAX_LONG_POLL_MS, MIN_PACE_MS } from '../../base/limits.js';
 import type { Backlog } from './backlog.js';
+import type { Clock } from './clock.js';
 
 /** Checks are delayed only above this multiple of the budget, so that clients which keep the pace never wait. */
-const HEADROOM = 2;
+const HEADROOM = 4;
 /** The unused budget of this many milliseconds is kept for a burst. */
 const BURST_MS = 500;
 /** A client of 0.4.0 drops its connection when a check takes 4 s. */
 const MAX_DELAY_MS = 3_000;
 /** Delayed checks are served together at this interval, in milliseconds. */
 const BATCH_MS = 20;
+/** From this pace on, renewals wait up to `GATHER_MS` for each other. A ReadIndex round costs more than a renewal. */
+const GATHER_FROM_PACE_MS = 2_000;
+const GATHER_MS = 50;
+/** A renewal with less time than this, in milliseconds, never waits. */
+const MIN_GATHERED_TIMEOUT_MS = 1_000;
 
 /** The pace of one node's clients. */
 export class FleetPace {
   readonly #backlog: Pick<Backlog, 'clients'>;
+  readonly #clock: Clock;
   readonly #msPerCheck: number;
+  readonly #gathered: ((waitedMs: number) => void)[] = [];
   /** The time up to which the checks so far have used the budget. */
   #usedUntilMs = -Infinity;
   /** Watchers share an encoded message only if they share its header. */
   #last: { readonly plain: Header; readonly paced: Header } | undefined;
 
-  constructor(backlog: Pick<Backlog, 'clients'>, checksPerSecond: number) {
+  constructor(backlog: Pick<Backlog, 'clients'>, clock: Clock, checksPerSecond: number) {
+    this.#clock = clock;
     this.#backlog = backlog;
     this.#msPerCheck = 1_000 / checksPerSecond;
   }
@@ -44,17 +53,31 @@ export class FleetPace {
    * Returns how many milliseconds a call must wait. A client of 0.4.0 ignores the pace, but has only one check open at
    * each node, so a delay slows it down. An error would make it check again at once.
    */
-  delayMs(call: Call, nowMs: number): number {
+  delayMs(call: Call): number {
     if (call.type !== 'verify' || call.freshness !== 'local' || call.lease.token !== CHECK_TOKEN) return 0;
+    const nowMs = this.#clock.nowMs();
     const turnAtMs = Math.max(this.#usedUntilMs, nowMs - BURST_MS);
     this.#usedUntilMs = Math.min(turnAtMs + this.#msPerCheck / HEADROOM, nowMs + MAX_DELAY_MS);
     return turnAtMs <= nowMs || this.ms === 0 ? 0 : Math.ceil(turnAtMs / BATCH_MS) * BATCH_MS - nowMs;
   }
+
+  /** Whether the call should start through {@link gather}. */
+  gathers({ type }: Call, timeoutMs: number): boolean {
+    return type === 'renew' && timeoutMs >= MIN_GATHERED_TIMEOUT_MS && this.ms >= GATHER_FROM_PACE_MS;
+  }
+
+  /** Starts a renewal together with the next ones, so that they share a ReadIndex round. */
+  readonly gather = (start: (waitedMs: number) => void): void => {
+    if (this.#gathered.push(start) > 1) return;
+    this.#clock.after(GATHER_MS, () => {
+      for (const each of this.#gathered.splice(0)) each(GATHER_MS);
+    });
+  };
 }
 
-/** Limits a waiter's slack to `paceMs`. A few clients batch their polls and reconnect at once, however many wait. */
-export function withSlackUpTo(answer: Answer, paceMs: number): Answer {
-  if (answer.type !== 'acquire' || answer.outcome.type !== 'queued') return answer;
-  if ((answer.outcome.slackMs ?? 0) <= paceMs) return answer;
-  return { ...answer, outcome: { ...answer.outcome, slackMs: paceMs } };
+/** Removes a waiter's slack. A few clients batch their polls and can reconnect at once, however many waits they have. */
+export function withoutSlack(answer: Answer): Answer {
+  if (answer.type !== 'acquire' || answer.outcome.type !== 'queued' || answer.outcome.slackMs === undefined)
+    return answer;
+  return { ...answer, outcome: { ...answer.outcome, slackMs: 0 } };
 }

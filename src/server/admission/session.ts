@@ -15,7 +15,7 @@ import type { Action } from '../access/policy.js';
 import type { CallAccount } from './account.js';
 import type { CallTable } from './call-table.js';
 import type { IncomingCall, ResultReceiver } from './call.js';
-import { type FleetPace, withSlackUpTo } from './fleet-pace.js';
+import { type FleetPace, withoutSlack } from './fleet-pace.js';
 import type { CallMeter } from './meter.js';
 import type { WatchTable } from './watch-table.js';
 
@@ -107,7 +107,9 @@ export class Session {
   /** Dispatches an admitted call, or returns an error if the replica has not started. See {@link CallTable.open}. */
   open(call: Call, timeoutMs: number, receiver: ResultReceiver): CallId | Failure {
     const { calls } = this.#context;
-    return calls.attached ? calls.open(this.principal, timeoutMs, call, receiver) : notFormed(this.#context);
+    if (!calls.attached) return notFormed(this.#context);
+    const defer = this.#pace?.gathers(call, timeoutMs) === true ? this.#pace.gather : undefined;
+    return calls.open(this.principal, timeoutMs, call, receiver, defer);
   }
 
   /** Cancels a call that {@link open} has dispatched. */
@@ -126,7 +128,7 @@ export class Session {
     // Routing handles this result between nodes, so it should never reach a client.
     if (result.type === 'notLeader')
       return { type: 'failure', failure: failure('INTERNAL', 'the response came from a node that is not the leader') };
-    const answer = withSlackUpTo(result.answer, this.#pace?.ms ?? 0);
+    const answer = (this.#pace?.ms ?? 0) > 0 ? result.answer : withoutSlack(result.answer);
     const shown = answer === result.answer ? result : { ...result, answer };
     if (answer.type !== call.type) throw violation`expected a response to ${call.type}, got ${answer.type}`;
     if (!isBulk(answer)) return shown;

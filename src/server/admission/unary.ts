@@ -86,8 +86,7 @@ class OpenCall {
         this.fail({ ...denial, outcome: 'unknown' });
       });
     }
-    const { fleetPace, clock } = this.#admission;
-    const delayMs = fleetPace.delayMs(call, clock.nowMs());
+    const delayMs = this.#admission.fleetPace.delayMs(call);
     if (delayMs === 0) this.#dispatch(session, call);
     else this.#dispatchAfter(session, call, Math.min(delayMs, this.#timeLeftMs() * POLL_SHARE));
   }

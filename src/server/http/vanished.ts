@@ -11,9 +11,15 @@ const MAX_ATTEMPTS = 6;
 /** A row of an established connection with a running timer: its retransmissions, unanswered probes and inode. */
 const ROW = / 01 \w+:\w+ 0[14]:\w+ (\w+) +\d+ +(\d+) (\d+) /g;
 
+/** The bytes that each socket had received at the last check. */
+const received = new WeakMap<Socket, number>();
+
 /** Closes each of `sockets` whose peer has stopped acknowledging. Does nothing on a system without `/proc/net`. */
 export async function closeVanished(sockets: readonly Socket[]): Promise<void> {
-  if (sockets.length === 0) return;
+  // The kernel's table is slow to read, and a client that has just sent something has not vanished.
+  const allHeard = sockets.every((socket) => received.get(socket) !== socket.bytesRead);
+  for (const socket of sockets) received.set(socket, socket.bytesRead);
+  if (allHeard) return;
   const inodes = new Set<number>();
   for (const file of ['/proc/self/net/tcp', '/proc/self/net/tcp6']) {
     const table = await readFile(file, 'latin1').catch(() => '');

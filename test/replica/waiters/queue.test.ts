@@ -7,7 +7,7 @@ describe('a queued call', () => {
   it.each([
     ['half its TTL', { ttlMs: 6_000, timeoutMs: 100_000, heldMs: 3_000 }],
     ['20 s', { ttlMs: 60_000, timeoutMs: 100_000, heldMs: 20_000 }],
-    ['250 ms less than its deadline', { ttlMs: 60_000, timeoutMs: 4_000, heldMs: 3_750 }],
+    ['three quarters of its deadline', { ttlMs: 60_000, timeoutMs: 4_000, heldMs: 3_000 }],
     ['three quarters of a short deadline', { ttlMs: 60_000, timeoutMs: 600, heldMs: 450 }],
   ])('long-polls for %s, then returns its queue position', async (_, { ttlMs, timeoutMs, heldMs }) => {
     const { cluster, leader, followers, lease } = await heldScene({ options: { waiterGraceMs: 60_000 } });
