@@ -6,6 +6,8 @@ import { Child } from '../../process/harness/child.js';
 import { ENVIRONMENT, executableIn } from '../../process/harness/package.js';
 import { serversMissing, startDatabases } from '../../process/java/servers.js';
 import { javaCommand, javaMissing, QUICK_JAVA } from '../../process/java/toolchain.js';
+import { buildRelease } from '../history.js';
+import { LAST_RELEASE } from '../releases.js';
 import { checkOutLastRelease, filesUnder, LIMIT_MS } from './checkout.js';
 import { prune, rewrite } from './prune.js';
 import { expectCompatible, junitResults } from './results.js';
@@ -15,8 +17,12 @@ import { runConformance } from './vitest.js';
 const TASK = 'client/src/main/java/dev/fencepost/Task.java';
 /** Replaces a client on the private fake clock, for the tests that never move it. That client's calls never time out. */
 const REAL_CLIENT = 'FencepostClient.builder().endpoints($1).callTimeout(java.time.Duration.ofSeconds(90)).connect();';
-/** The private packages that the jar relocates. Tests use them as a tool, to script a node. */
-const RELOCATED = /(?<![\w.])(?:(io\.grpc\.[\w.]+)|dev\.fencepost\.(v1\.))/g;
+const GUARDS = /(Fence|Fenced|SpringAdvance|Entities)Test/;
+
+/** The last word of a `java` command is the class path, which starts with the tests. Returns the rest of it. */
+function librariesOf(command: readonly string[]): string {
+  return command.at(-1)?.replace(/^.*?:/, '') ?? '';
+}
 
 /** Moves the tests into the package `released`, prunes them, and returns the folder of their classes. */
 async function compileTests(cwd: string, libraries: string): Promise<string> {
@@ -25,31 +31,26 @@ async function compileTests(cwd: string, libraries: string): Promise<string> {
       cwd,
       env: { ...ENVIRONMENT, ...QUICK_JAVA },
     });
-  for (const file of filesUnder(cwd, '.java'))
-    rewrite(file, (text) => text.replace(RELOCATED, 'dev.fencepost.shaded.$1$2'));
-  const sources = filesUnder(cwd, '.java').filter((file) => file.includes('/src/main/'));
-  await javac('-cp', libraries, '-d', 'client-classes', ...sources).success();
-
   await cp(join(cwd, TASK), join(cwd, 'tests/Task.java'));
   const tests = filesUnder(join(cwd, 'tests'), '.java');
   for (const file of tests)
     rewrite(file, (text) =>
       text
-        .replace(/^package (.*);\n/m, 'package released;\nimport $1.*;')
-        .replaceAll('import static dev.fencepost.', 'import static released.')
+        .replace(/^package dev\.fencepost(.*);\n/m, 'package released$1;\nimport dev.fencepost$1.*;')
+        .replace(/(?<=import static |@MethodSource\(")dev\.fencepost\./g, 'released.')
         .replace(/\bclock\.connect\((.*)\);/g, REAL_CLIENT),
     );
-  await prune(cwd, () => javac('-cp', `client-classes:${libraries}`, '-d', 'test-classes', ...tests));
+  await prune(cwd, () => javac('-cp', libraries, '-d', 'test-classes', ...tests));
   return join(cwd, 'test-classes');
 }
 
 test("the last release's Java tests pass", { timeout: LIMIT_MS }, async (context) => {
   if (javaMissing !== undefined || serversMissing) context.skip(javaMissing ?? 'needs the SQL servers');
   const checkout = await checkOutLastRelease(context);
-  const [java = '', ...flags] = await javaCommand();
-  // The last flag is the class path, which starts with the current tests.
-  const current = flags.pop()?.replace(/^.*?:/, '') ?? '';
-  flags.push(`${await compileTests(join(checkout.root, 'clients/java'), current)}:${current}`);
+  const released = librariesOf(await javaCommand((await buildRelease(LAST_RELEASE, context)).root));
+  const current = await javaCommand();
+  const [java = '', ...flags] = current.slice(0, -1);
+  flags.push(`${await compileTests(join(checkout.root, 'clients/java'), released)}:${librariesOf(current)}`);
 
   const started: AsyncDisposable[] = [];
   context.onTestFinished(async () => {
@@ -67,12 +68,12 @@ test("the last release's Java tests pass", { timeout: LIMIT_MS }, async (context
     '--config=junit.jupiter.execution.timeout.default=90s',
   ];
   await using junit = new Child(java, [...flags, ...words], { cwd, env, timeout: LIMIT_MS });
-  const conformance = await runConformance(checkout, 'GRPC', [java, ...flags, 'released.Adapter']);
+  const conformance = await runConformance(checkout, 'GRPC', [java, ...flags, 'released.conformance.Adapter']);
   expect((await junit.result()).stdout, junit.output).toContain(' 0 containers failed');
   const results = junitResults(await readFile(join(cwd, 'TEST-junit-jupiter.xml'), 'utf8'));
   expectCompatible('java', {
-    client: results.filter(({ name }) => !name.includes('FenceTest')),
-    guards: results.filter(({ name }) => name.includes('FenceTest')),
+    client: results.filter(({ name }) => !GUARDS.test(name)),
+    guards: results.filter(({ name }) => GUARDS.test(name)),
     conformance,
   });
 });

@@ -29,7 +29,10 @@ const TOOLS = [
   'src/cli/supervise/process-table.ts',
   'src/guard/conformance/check.ts',
   'src/guard/core/fence.ts',
+  'src/guard/core/moved-back.ts',
   'src/guard/core/mutex.ts',
+  'src/guard/core/sql-errors.ts',
+  'src/guard/mysql/admin/grant.ts',
   'src/guard/postgres/admin/store.ts',
 ];
 
