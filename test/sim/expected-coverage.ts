@@ -254,6 +254,8 @@ export const EXPECTED_COVERAGE: readonly string[] = [
   'client connection silent',
   'silent connection replaced',
   'client work queued',
+  'told a pace',
+  'told a slack',
   ...SCENARIOS.map(({ name }) => name),
 ];
 

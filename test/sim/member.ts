@@ -391,6 +391,7 @@ export class SimMember implements Server {
     const { parameters, coverage } = this.#ports;
     return {
       costs: parameters.costs,
+      checksPerSecond: parameters.checksPerSecond,
       window: parameters.clients.window,
       clock: {
         nowMs: () => this.machine.monotonicMs,

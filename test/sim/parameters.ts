@@ -6,7 +6,14 @@
  * A pair of numbers is a minimum and a maximum. Probabilities are in thousandths.
  */
 import type { Domain } from '../../src/base/ids.js';
-import { MAX_PAGE_BYTES, STATE_LIMITS, STEP_BUDGET, WATCH_LIMITS, POLLS_PER_SECOND } from '../../src/base/limits.js';
+import {
+  CHECKS_PER_SECOND,
+  MAX_PAGE_BYTES,
+  POLLS_PER_SECOND,
+  STATE_LIMITS,
+  STEP_BUDGET,
+  WATCH_LIMITS,
+} from '../../src/base/limits.js';
 import { nextInt, type Random } from '../../src/base/random.js';
 import type { StateLimits } from '../../src/lease/types.js';
 import type { ReplicaOptions } from '../../src/replica/types.js';
@@ -89,6 +96,8 @@ export interface Parameters {
   readonly disk: DiskParameters;
   readonly clients: ClientParameters;
   readonly costs: Costs;
+  /** Each node's budget for liveness checks. */
+  readonly checksPerSecond: number;
   readonly limits: StateLimits;
   readonly freezeMs: number;
   /** The probability that a member starts to allow the latest cluster version at a start. */
@@ -155,6 +164,8 @@ export function drawParameters(seed: number): Parameters {
   ] as const);
   const replica = { ...drawReplica(split(of('replica')), scale), watch: drawWatch(of) };
   const clients = { ...drawClients(split(of('clients')), replica), ...drawWatchers(of) };
+  // Tiny budgets make the nodes treat a few clients like a large fleet.
+  const isCrowded = clients.pipeline && chance(of('crowded'), 300);
   const deaf = weighted(of('deaf'), [
     ['leader', 1],
     ['follower', 3],
@@ -165,7 +176,7 @@ export function drawParameters(seed: number): Parameters {
     nodes,
     spares: 0,
     codecs: chance(of('codecs'), 280),
-    replica,
+    replica: isCrowded ? { ...replica, pollsPerSecond: skewed(of('pollsPerSecond'), 0.2, 2) } : replica,
     network: drawNetwork(split(of('network')), replica),
     disk: {
       syncMs: [0.1, skewed(of('syncMs'), 0.3, replica.electionMinMs / 12)],
@@ -181,6 +192,7 @@ export function drawParameters(seed: number): Parameters {
       membersEveryMs: 0,
     },
     costs: costsAt(clients.pipeline && chance(of('costs'), 400) ? skewed(of('costs'), 1, 50 * scale) : 0),
+    checksPerSecond: isCrowded ? skewed(of('checksPerSecond'), 1, 20) : CHECKS_PER_SECOND,
     limits: drawLimits(of),
     freezeMs: chance(of('holdMs'), 100) ? nextInt(of('holdMs'), 100, 2_000) : 0,
     upgrades: chance(of('upgrades'), 120) ? 600 : 1_000,

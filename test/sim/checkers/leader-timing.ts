@@ -1,5 +1,6 @@
 /** Checks the timing of waits and cool-downs against the leader's own clock. */
 import type { RequestId } from '../../../src/base/ids.js';
+import { POLL_SHARE, POLL_TIMEOUT_MS } from '../../../src/base/limits.js';
 import type { State } from '../../../src/lease/state.js';
 import type { CoolDown, Waiter } from '../../../src/lease/types.js';
 import { entryAt, lastIndexOf } from '../../../src/raft/log.js';
@@ -38,6 +39,8 @@ interface TermState {
   transferAt: number;
   /** The number of steps with a tick since the step in which the leader began to serve. */
   ticks: number;
+  /** The most waiters that were queued at once. */
+  mostWaiters: number;
   /** How many ticks the leader may need to scan the queues and cool-downs that it inherited. */
   readonly ticksToScan: { readonly waits: number; readonly coolDowns: number };
 }
@@ -48,7 +51,7 @@ type Fail = (code: string, text: string) => void;
  * Reports:
  *
  * - WAIT: a call is held open too long, or a wait ends too early or too late. A wait must end when it times out, or
- *   when no call for it has arrived within the grace period.
+ *   when no call for it has arrived within the grace period and its slack.
  * - FAIR: a domain is handed to a waiter that has stopped calling, or a waiter is skipped before it had time to find
  *   the new leader.
  * - COOL: a cool-down is shorter or longer than requested.
@@ -107,6 +110,7 @@ export class LeaderTimingChecker implements Observer {
     };
     // A tick proposes all work that is due, once the leader has had enough ticks to scan the state that it inherited.
     const due = ticked && isIdle(context) && time.nowMs > seen.transferAt + LATE_MS;
+    seen.mostWaiters = Math.max(seen.mostWaiters, lease.counts.waiters);
     trackWaits(step, seen, seen !== known, fail);
     if (due && seen.ticks > seen.ticksToScan.waits) checkOverdue(step, seen, fail);
     const startOf = (each: CoolDown): number | undefined =>
@@ -121,7 +125,16 @@ export class LeaderTimingChecker implements Observer {
  */
 function begin({ context: { lease, options } }: Step, leadership: Leadership, early: TermState['early']): TermState {
   const ticksToScan = { waits: lease.queues.size, coolDowns: Math.ceil(lease.coolDowns.size / options.timersPerTick) };
-  return { leadership, early, waits: new Map(), closed: new Map(), transferAt: 0, ticks: 0, ticksToScan };
+  return {
+    leadership,
+    early,
+    waits: new Map(),
+    closed: new Map(),
+    transferAt: 0,
+    ticks: 0,
+    mostWaiters: 0,
+    ticksToScan,
+  };
 }
 
 function trackWaits(step: Step, { leadership, early, waits }: TermState, inherited: boolean, fail: Fail): void {
@@ -187,11 +200,14 @@ function checkLeaving({ time, context }: Step, wait: Wait, others: Iterable<Wait
   }
 }
 
-function checkOverdue({ time, context }: Step, { leadership, waits }: TermState, fail: Fail): void {
+function checkOverdue({ time, context }: Step, { leadership, waits, mostWaiters }: TermState, fail: Fail): void {
+  const { waiterGraceMs, pollsPerSecond } = context.options;
+  // A timer that was set among many waiters keeps its slack after they have left.
+  const slackMs = Math.max(0, (1_000 * mostWaiters) / pollsPerSecond / POLL_SHARE - POLL_TIMEOUT_MS);
   const nowMs = time.nowMs - LATE_MS;
   for (const { waiter, from, open, called } of waits.values()) {
     if (open && nowMs > from + waiter.waitMs) fail('WAIT', `${waiter.requestId} waits beyond its ${waiter.waitMs} ms`);
-    if (nowMs > (called?.at ?? from) + context.options.waiterGraceMs)
+    if (nowMs > (called?.at ?? from) + waiterGraceMs + Math.min(slackMs, waiter.ttlMs / 2))
       fail('WAIT', `${waiter.requestId} is still queued although it made no call within the grace period`);
   }
   for (const { call, arrivedAt } of leadership.requests.values()) {

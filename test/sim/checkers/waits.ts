@@ -48,6 +48,7 @@ export class WaitChecker implements AttemptObserver {
     if (wait === undefined || reply.header === undefined) return;
     const { incarnation, revision } = reply.header;
     if (outcome.type === 'queued') this.#coverage.count('told to be queued');
+    if (outcome.type === 'queued' && outcome.slackMs !== undefined) this.#coverage.count('told a slack');
     if (outcome.type === 'granted') {
       const endedAt = wait.endedAt.get(incarnation);
       // A request without a seen revision is deduplicated only while the finished-request table keeps it.

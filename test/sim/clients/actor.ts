@@ -47,9 +47,9 @@ export class Actor implements SimClient {
   }
 
   /** Acquires a lease, which the production client then renews. Returns undefined if the acquire fails. */
-  async hold(domain: Domain, ttlMs: number): Promise<Lease | undefined> {
+  async hold(domain: Domain, ttlMs: number, waitMs = 0): Promise<Lease | undefined> {
     try {
-      const lease = await this.#client.acquire(domain, { ttlMs, waitMs: 0 });
+      const lease = await this.#client.acquire(domain, { ttlMs, waitMs });
       this.#leases.push(lease);
       return lease;
     } catch (error) {

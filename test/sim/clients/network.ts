@@ -9,6 +9,8 @@ const SPIKE = 20;
 
 /** The links from one client machine to the nodes. Like TCP, a partitioned link keeps its messages until it heals. */
 export class ClientLinks {
+  /** Added to the latency of each later message, in milliseconds. */
+  extraLatencyMs = 0;
   readonly #runtime: SimRuntime;
   readonly #streams: Streams;
   readonly #parameters: ClientParameters;
@@ -72,7 +74,7 @@ export class ClientLinks {
     const random = this.#streams(`link to ${node}`);
     const [min, max] = this.#parameters.latencyMs;
     const slower = chance(random, SPIKE) ? 10 : 1;
-    scheduler.after(between(random, min, max) * slower, () => {
+    scheduler.after(between(random, min, max) * slower + this.extraLatencyMs, () => {
       const blocked = this.#partitions.get(node);
       if (blocked === undefined) deliver();
       else blocked.push({ deliver, lost });

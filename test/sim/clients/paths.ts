@@ -67,6 +67,7 @@ export class ClientPaths implements AttemptObserver {
   replied({ call, reply }: RepliedAttempt): void {
     switch (reply.type) {
       case 'answer':
+        if (reply.header?.paceMs !== undefined) this.#coverage.count('told a pace');
         this.#countResponse(call, reply.answer);
         return;
       case 'failure':

@@ -21,6 +21,8 @@ export interface Mutant extends Patch {
    */
   readonly code?:
     | 'LIVE'
+    | 'STORM'
+    | 'KEEP'
     | 'STUCK'
     | 'TOKEN'
     | 'OVERLAP'

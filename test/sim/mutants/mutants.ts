@@ -1,5 +1,6 @@
 import { BOOTSTRAP_MUTANTS } from './bootstrap.js';
 import { CLIENT_MUTANTS } from './client.js';
+import { FLEET_MUTANTS } from './fleet.js';
 import { GRANT_MUTANTS } from './grants.js';
 import { LEASE_MUTANTS } from './lease.js';
 import { LIMITS_MUTANTS } from './limits.js';
@@ -31,6 +32,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...WATCHING_MUTANTS,
   ...CLIENT_MUTANTS,
   ...PIPELINE_MUTANTS,
+  ...FLEET_MUTANTS,
   ...STORAGE_MUTANTS,
   ...BOOTSTRAP_MUTANTS,
   ...RESTORE_MUTANTS,

@@ -19,6 +19,7 @@ const NO_EVICTION = { connections: Infinity, idleMs: Infinity, silentMs: Infinit
 export interface ServerPorts {
   readonly clock: Clock;
   readonly costs: Costs;
+  readonly checksPerSecond: number;
   /** The number of unread responses of a stream that causes backpressure. */
   readonly window: number;
   /** Queues client work on the node's processor. */
@@ -46,7 +47,7 @@ export class SimServer {
   readonly #accepted = new Set<Accepted>();
 
   constructor(context: HandlerContext, ports: ServerPorts) {
-    const { clock, report } = ports;
+    const { clock, report, checksPerSecond } = ports;
     this.#ports = ports;
     this.#pool = new ConnectionPool(
       NO_EVICTION,
@@ -56,7 +57,7 @@ export class SimServer {
       },
     );
     const options = { pool: this.#pool, backlog: new Backlog(BACKLOG_LIMITS), authenticates: false, report };
-    this.#admission = new Admission(context, options, clock);
+    this.#admission = new Admission(context, { ...options, checksPerSecond }, clock);
     this.#pipelines = new Pipelines(this.#admission);
     this.#methods = new Map(Object.values(METHOD_OF).map((codec) => [codec.path, unaryMethod(this.#admission, codec)]));
   }

@@ -1,5 +1,4 @@
 /** Follows each attempt through the production admission layer, to record the revision of its response. */
-import type { Call } from '../../../src/base/api.js';
 import type { CallId, Principal } from '../../../src/replica/types.js';
 import { AccessControl } from '../../../src/server/access/access-control.js';
 import type { Caller, Identity } from '../../../src/server/access/identity.js';
@@ -23,14 +22,15 @@ export class TracingAccess extends AccessControl {
 
 /** Sets `respondedWith` of the attempts that {@link TracingAccess} has seen. */
 export class TracingCallTable extends CallTable {
-  override open(principal: Principal, timeoutMs: number, call: Call, receiver: ResultReceiver): CallId {
+  override open(...[principal, timeoutMs, call, receiver, ...rest]: Parameters<CallTable['open']>): CallId {
     const attempt = rpcs.get(principal)?.attempts.get(receiver instanceof Operation ? receiver.id : UNARY_ID);
-    return super.open(principal, timeoutMs, call, {
+    const tracing: ResultReceiver = {
       onResult(header, result) {
         if (attempt !== undefined && result.type === 'answer')
           attempt.respondedWith = { incarnation: header.incarnation, revision: result.revision };
         receiver.onResult(header, result);
       },
-    });
+    };
+    return super.open(principal, timeoutMs, call, tracing, ...rest);
   }
 }

@@ -1,8 +1,11 @@
 import type { Call } from '../../../../src/base/api.js';
+import { checkKept } from '../../checkers/kept.js';
 import { DOMAIN, type Scenario, TTL_MS } from './stage.js';
 
 /** Longer than the safety margins of client and leader together, but shorter than the client's attempt timeout. */
 const LATE_MS = 400;
+/** A round trip that outlasts the interval between the attempts of a renewal, but is far from the safe deadline. */
+const SLOW_ROUND_TRIP_MS = 600;
 /** The number of finished requests to remember, in the scenario that needs one to be evicted. */
 const REMEMBERED = 10;
 
@@ -10,6 +13,21 @@ const REMEMBERED = 10;
 export const HOLDER_SCENARIOS: readonly Scenario[] = [
   lateResponseThenPartition('grant heard late, then nothing', 'acquire'),
   lateResponseThenPartition('renewal heard late, then nothing', 'renew'),
+  {
+    name: 'holder on a slow link',
+    overrides: ({ clients }) => ({
+      clients: { ...clients, pipeline: true, workers: 0, rawSessions: 0 },
+      durationMs: 10 * TTL_MS,
+      faultWeights: [],
+    }),
+    async run(stage) {
+      const { holder, world } = stage;
+      const lease = await stage.orWaitForever(holder.hold(DOMAIN, TTL_MS));
+      holder.ports.links.extraLatencyMs = SLOW_ROUND_TRIP_MS / 2;
+      await stage.wait(3 * TTL_MS);
+      checkKept([lease], world.report);
+    },
+  },
   {
     name: 'holder woken behind its successor',
     async run(stage, leader) {

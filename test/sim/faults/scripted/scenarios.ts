@@ -3,6 +3,7 @@ import type { World } from '../../world.js';
 import { BOOTSTRAP_SCENARIOS } from './bootstrap.js';
 import { DIVERGENCE_SCENARIO } from './divergence.js';
 import { EXPIRY_SCENARIOS } from './expiry.js';
+import { FLEET_SCENARIOS } from './fleet.js';
 import { HOLDER_SCENARIOS } from './holders.js';
 import { LEADER_SCENARIOS } from './leaders.js';
 import { MEMBER_SCENARIOS } from './members.js';
@@ -18,6 +19,7 @@ export const SCENARIOS: readonly Scenario[] = [
   ...BOOTSTRAP_SCENARIOS,
   ...MEMBER_SCENARIOS,
   ...OPERATOR_SCENARIOS,
+  ...FLEET_SCENARIOS,
   DIVERGENCE_SCENARIO,
   MOVE_SCENARIO,
 ];
