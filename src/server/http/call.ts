@@ -57,7 +57,7 @@ export class ApiCall {
   }
 
   get omitsPace(): boolean {
-    return this.options.contentType.endsWith('json') && !/[?&]pace=true(?:&|$)/.test(this.exchange.request.url ?? '');
+    return this.options.contentType.endsWith('json') && this.exchange.request.headers['fencepost-pace'] !== 'true';
   }
 
   onClose(listener: () => void): void {

@@ -1268,7 +1268,7 @@ export const OPENAPI: object = {
           },
           paceMs: {
             description:
-              "The shortest interval between two liveness checks of one client, up to 20 000. It grows with the node's clients,\nand is 0 while they are few. In JSON, it is set only for a URL with ?pace=true.",
+              'The shortest interval between two liveness checks of one client, up to 20 000. It grows with the node\'s clients,\nand is 0 while they are few. In JSON, it needs the request header "Fencepost-Pace: true".',
             type: 'integer',
             format: 'int64',
             minimum: 0,
@@ -1344,7 +1344,7 @@ export const OPENAPI: object = {
           },
           slackMs: {
             description:
-              'Nonzero only among hundreds of waiters, and at most min(ttl_ms / 2, 20 000). Add it to the deadline of the next\ncall. If that call fails early, wait for a random part of this time before the retry. The request keeps its\nposition for that much longer. In JSON, it is set only for a URL with ?pace=true.',
+              'Nonzero only among hundreds of waiters, and at most min(ttl_ms / 2, 20 000). Add it to the deadline of the next\ncall. If that call fails early, wait for a random part of this time before the retry. The request keeps its\nposition for that much longer. In JSON, it needs the request header "Fencepost-Pace: true".',
             type: 'integer',
             format: 'int64',
             minimum: 0,

@@ -7,11 +7,11 @@ import { FakeTime, header } from '../world.js';
 type Nodes = Record<string, { readonly leader?: string; readonly delayMs?: number }>;
 
 /** Opens one call at the leader `a`. */
-function waiting(nodes: Nodes, addresses = ['a', 'b'], subject = 'jobs/1') {
+function waiting(nodes: Nodes, addresses = ['a', 'b'], subject = 'jobs/1', paceMs = 0) {
   const time = new FakeTime();
   const seen = { checks: [] as string[], movedAtMs: undefined as number | undefined };
   const from = (node: string, leader?: string) =>
-    header({ node: node as NodeId, leader: leader as NodeId | undefined });
+    header({ node: node as NodeId, leader: leader as NodeId | undefined, paceMs });
   const liveness = new Liveness(addresses, time.runtime.timers, (address, domain, done) => {
     seen.checks.push(`${address} ${domain}`);
     const node = nodes[address];
@@ -25,7 +25,7 @@ function waiting(nodes: Nodes, addresses = ['a', 'b'], subject = 'jobs/1') {
     seen.movedAtMs = time.reading.monotonicMs - startMs;
     untrack();
   });
-  return { time, seen };
+  return { time, seen, liveness };
 }
 
 it.for<[string, Nodes, number]>([
@@ -63,5 +63,31 @@ it.for([
 it('a single endpoint is never checked', async () => {
   const { time, seen } = waiting({}, ['a']);
   await time.run(5_000);
+  expect(seen.checks).toEqual([]);
+});
+
+it.for<[string, Nodes]>([
+  ['responds', { a: { leader: 'a' } }],
+  ['has no leader', { a: {}, b: {}, c: {} }],
+])('a cluster that %s gets one check per pace', async ([, nodes]) => {
+  const { time, seen } = waiting(nodes, ['a', 'b', 'c'], undefined, 1_000);
+  await time.run(10_000);
+  expect(seen.checks).toHaveLength(10);
+});
+
+it('the checks end in a large fleet, and resume when it has shrunk', async () => {
+  const { time, seen, liveness } = waiting({ a: {} }, undefined, undefined, 2_000);
+  await time.run(10_000);
+  expect(seen.checks).toEqual([]);
+  liveness.heard('a', header());
+  await time.run(1_000);
+  expect(seen.checks).toHaveLength(1);
+});
+
+it('the checks end once all nodes are too slow for them', async () => {
+  const { time, seen } = waiting({}, ['a', 'b', 'c']);
+  await time.run(10_000);
+  expect(seen.checks.splice(0)).not.toEqual([]);
+  await time.run(60_000);
   expect(seen.checks).toEqual([]);
 });

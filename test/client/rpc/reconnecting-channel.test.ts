@@ -26,7 +26,8 @@ function setUp() {
     state.nowMs += timeoutMs;
     giveUp();
   };
-  return { state, send, timeOut, closed: () => connections.map(({ closed }) => closed) };
+  const renew = () => channel.send({ type: 'renew', leases: [] }, 2_500, () => undefined);
+  return { state, renew, send, timeOut, closed: () => connections.map(({ closed }) => closed) };
 }
 
 it('replaces a connection after a second of timeouts, however short each is', () => {
@@ -80,4 +81,19 @@ it('waits longer after each replacement, until a response comes quickly', () => 
   state.respond(HEARD);
   timeOut(1_000);
   expect(closed()).toEqual([true, true, false]);
+});
+
+it('retries overdue renewals on a new connection, and keeps the old one for their responses', () => {
+  const { state, renew, closed } = setUp();
+  const giveUp = renew();
+  state.nowMs += 500;
+  renew();
+  const { respond } = state;
+  expect(closed()).toEqual([false]);
+  state.nowMs += 500;
+  renew();
+  giveUp();
+  expect(closed()).toEqual([false, false]);
+  respond(HEARD);
+  expect(closed()).toEqual([true, false]);
 });

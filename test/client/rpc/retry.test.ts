@@ -314,3 +314,31 @@ describe('OLD_CLUSTER', () => {
     expect(errorOf(await finished(time, transport.call(GET, 30_000), 50)).code).toBe('OLD_CLUSTER');
   });
 });
+
+describe('in a large fleet', () => {
+  test.for([
+    [0, ['a:1', 'b:1']],
+    [2_000, ['a:1', 'a:1']],
+  ] as const)('a pace of %d ms decides whether a client looks for the leader', async ([paceMs, expected]) => {
+    const { time, net, transport, tried } = setUp();
+    net.respond = () => successReply(GOT, { leader: n('n2'), paceMs });
+    await finished(time, transport.call(GET, 1_000), 100);
+    await finished(time, transport.call(GET, 1_000), 100);
+    expect(tried()).toEqual(expected);
+  });
+
+  test.for([
+    { failsAtMs: 1_000, delayMs: 3_000 },
+    { failsAtMs: 9_000, delayMs: 500 },
+  ])('a poll that fails after $failsAtMs ms is retried within its slack and its timeout', async (row) => {
+    const { time, net, transport } = setUp();
+    time.randomValue = 0.5;
+    transport.call(GET, 30_000, 4_000, false, 6_000);
+    await time.run(row.failsAtMs);
+    net.last('get').reply(SILENT);
+    await time.run(row.delayMs - 1);
+    expect(net.arrived).toHaveLength(1);
+    await time.run(1);
+    expect(net.arrived.map(({ timeoutMs }) => timeoutMs)).toEqual([10_000, 7_000]);
+  });
+});

@@ -182,6 +182,19 @@ describe('a waiter whose call has ended', () => {
     }
   });
 
+  it('gets slack above the budget for polls, and keeps its position for that much longer', async () => {
+    const { cluster, leader, followers } = await heldScene({ options: { waiterGraceMs: 2_000, pollsPerSecond: 0.01 } });
+    const { call } = await wait(cluster, followers[0], 'w', { ttlMs: 6_000 });
+    expect(await outcomeOf(cluster, call)).toMatchObject({ type: 'queued', slackMs: 3_000 });
+    await cluster.run(4_900);
+    expect(waiters(cluster)).toEqual(['w']);
+    await cluster.run(200);
+    expect(waiters(cluster)).toEqual([]);
+    // A wait that fits into one call still ends in that call.
+    const single = await wait(cluster, leader, 'single', { waitMs: 3_700 }, 4_000);
+    expect(await outcomeOf(cluster, single.call)).toMatchObject({ reason: 'wait_over' });
+  });
+
   it('leaves the queue after the grace period without a call, and not before', async () => {
     const { cluster, leader } = await heldScene({ options: { waiterGraceMs: 2_000 } });
     const waiting = await wait(cluster, leader, 'w');

@@ -105,6 +105,16 @@ it('acquires are rejected while the operations of all streams fill their share o
   expect(second.under).toHaveLength(10);
 });
 
+it('a renewal starts while other streams fill the node, but only one for each stream', async () => {
+  const shares = new StreamScheduler();
+  while (shares.running < MAX_NODE_RUNNING) await new Bench(shares).send(MAX_STREAM_RUNNING);
+  const [holder, batch] = [new Bench(shares), new RequestBatch()];
+  for (const id of [1, 2]) batch.add(id, 600_000, renewOf(`held/${id}`));
+  holder.stream.receive(batch.finish());
+  await turn();
+  expect(holder.under).toHaveLength(1);
+});
+
 describe('reading', () => {
   it('pauses when the window is full and resumes below half of it', async () => {
     const bench = new Bench();

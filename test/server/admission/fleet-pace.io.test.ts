@@ -1,0 +1,87 @@
+import { connect } from 'node:net';
+import { expect, it, onTestFinished } from 'vitest';
+import type { Call } from '../../../src/base/api.js';
+import type { Domain } from '../../../src/base/ids.js';
+import type { Revision } from '../../../src/base/revision.js';
+import type { Event, Principal } from '../../../src/replica/types.js';
+import { CallTable } from '../../../src/server/admission/call-table.js';
+import { FleetPace } from '../../../src/server/admission/fleet-pace.js';
+import { FakeTime } from '../../client/world.js';
+import { until } from '../../support/until.js';
+import { HEADER, serve } from '../kit.js';
+import { renewOf } from '../pipeline/kit.js';
+
+const verify = (token: number): Call => ({
+  type: 'verify',
+  lease: { domain: 'd' as Domain, token: token as Revision },
+  freshness: 'local',
+});
+
+function paceOf(clients: number, time = new FakeTime()): FleetPace {
+  const nowMs = (): number => time.reading.monotonicMs;
+  return new FleetPace(
+    { clients },
+    { nowMs, unixMs: nowMs, after: (ms, fire) => time.runtime.timers.set(ms, fire) },
+    100,
+  );
+}
+
+it('the pace grows with the clients', () => {
+  const paces = [25, 26, 1_000, 10_000].map((clients) => paceOf(clients).stamp(HEADER).paceMs);
+  expect(paces).toEqual([undefined, 260, 10_000, 20_000]);
+});
+
+it('only checks far above the budget wait, and never until their client gives up', () => {
+  const time = new FakeTime();
+  const pace = paceOf(3_000, time);
+  const delays = Array.from({ length: 3_000 }, () => pace.delayMs(verify(1)));
+  expect([delays[200], delays[600], delays.at(-1), pace.delayMs(verify(HEADER.revision))]).toEqual([
+    0, 1_000, 3_000, 0,
+  ]);
+  time.stall(3_000);
+  expect(pace.delayMs(verify(1))).toBe(0);
+});
+
+it('the renewals of a large fleet reach the replica together, unless they are cancelled', async () => {
+  const [time, calls, renewal] = [new FakeTime(), new CallTable(), renewOf('d')];
+  const pace = paceOf(1_000, time);
+  const gathers = [pace.gathers(renewal, 2_000), pace.gathers(renewal, 500), paceOf(100).gathers(renewal, 2_000)];
+  expect(gathers).toEqual([true, false, false]);
+  const events: Event[] = [];
+  calls.attach((event) => events.push(event));
+  const open = () => calls.open('p' as Principal, 2_000, renewal, { onResult: () => undefined }, pace.gather);
+  open();
+  await time.run(40);
+  open();
+  calls.cancel(open());
+  await time.run(10);
+  expect(events).toMatchObject([{ type: 'cancel' }, { id: 1, timeoutMs: 1_950 }, { id: 2 }]);
+});
+
+it('JSON has the pace and the slack only on request, because a strict client rejects unknown fields', async () => {
+  const { server } = await serve(({ id, call }, calls) => {
+    if (call.type !== 'acquire') return;
+    const outcome = { type: 'queued', position: 1, current: undefined, slackMs: 7 } as const;
+    const answer = { type: 'acquire', requestId: call.requestId, outcome } as const;
+    calls.answer(id, HEADER, { type: 'answer', answer, revision: HEADER.revision });
+  });
+  const port = await server.serveApi({ address: '127.0.0.1:0', hosts: [], pages: new Map() }).listen();
+  const acquire = async (headers = {}): Promise<string> => {
+    const request = {
+      method: 'POST',
+      headers: { 'content-type': 'application/json', ...headers },
+      body: '{"domain":"d","holder":"h"}',
+    };
+    return (await fetch(`http://127.0.0.1:${port}/fencepost.v1.LeaseService/Acquire`, request)).text();
+  };
+  const alone = await acquire({ 'fencepost-pace': 'true' });
+  const others = Array.from({ length: 40 }, () => connect(port, '127.0.0.1').on('error', () => undefined));
+  onTestFinished(() => {
+    for (const socket of others) socket.destroy();
+  });
+  await until('the pace', async () => /"paceMs":\d+.*"slackMs":7/.test(await acquire({ 'fencepost-pace': 'true' })));
+  for (const text of [alone, await acquire()]) {
+    expect(text).toContain('"queued"');
+    expect(text).not.toMatch(/paceMs|slackMs/);
+  }
+});
