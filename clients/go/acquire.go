@@ -152,10 +152,10 @@ func (a *acquisition) request(ctx context.Context) (lease *Lease, again bool, er
 	if request.WaitMs > 0 {
 		r.lane = joins
 	}
-	var poll time.Duration
+	var poll, slack time.Duration
 	for {
 		limits := a.timing()
-		limits.longPoll, poll = poll, 0
+		limits.longPoll, limits.slack, poll = poll, slack, 0
 		got, err := call[pb.AcquireResponse](ctx, a.transport, r, limits)
 		if err != nil {
 			failure := callError(err)
@@ -179,7 +179,7 @@ func (a *acquisition) request(ctx context.Context) (lease *Lease, again bool, er
 			live = true
 			return a.accept(ctx, request, got)
 		case body.Queued != nil:
-			live, poll, r.lane = true, longPoll, polls
+			live, poll, slack, r.lane = true, longPoll, fromMillis(body.Queued.SlackMs), polls
 			// The cluster ends the wait with wait_over, unless WaitForever or a failover has extended it.
 			if a.waitLeft() <= 0 {
 				return nil, false, &NotGrantedError{Domain: a.domain, Reason: "wait_over", Current: infoOf(body.Queued.Current, body.Header)}

@@ -67,6 +67,7 @@ func (x *exchange) post(method, contentType string, payload []byte, timeout time
 	}
 	request.Header.Set("Content-Type", contentType)
 	request.Header.Set("Connect-Protocol-Version", "1")
+	request.Header.Set("Fencepost-Pace", "true")
 	if timeout > 0 {
 		request.Header.Set("Connect-Timeout-Ms", fmt.Sprint(toMillis(timeout)))
 	}

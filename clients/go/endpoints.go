@@ -33,6 +33,8 @@ type endpoint struct {
 	health            health
 	// silences counts the failures to reach the endpoint. Each makes new connections start at its next IP address.
 	silences atomic.Uint32
+	// renewingSince is the start of the first overdue renewal since the last response to any renewal.
+	renewingSince atomic.Pointer[time.Time]
 
 	// The mutex of [endpoints] guards the other fields.
 	node       string
@@ -50,7 +52,8 @@ func (e *endpoint) poolOf(l lane) *atomic.Pointer[http.Transport] {
 
 // endpoints chooses the endpoint for each attempt, from what the responses have revealed about the cluster.
 type endpoints struct {
-	all []*endpoint
+	all      []*endpoint
+	liveness *liveness
 
 	mu        sync.Mutex
 	preferred int
@@ -63,7 +66,7 @@ type endpoints struct {
 
 func newEndpoints(t *transport) *endpoints {
 	// A random start spreads the clients over the nodes.
-	set := &endpoints{preferred: rand.IntN(len(t.addresses))}
+	set := &endpoints{liveness: &t.liveness, preferred: rand.IntN(len(t.addresses))}
 	limits := maxUnary
 	limits[polls] = t.maxLongPolls
 	for _, address := range t.addresses {
@@ -83,8 +86,9 @@ func newEndpoints(t *transport) *endpoints {
 }
 
 // choose prefers the leader, then an endpoint that may be the leader, then the one that was used last. If all are being
-// avoided, it returns the one whose time ends first.
+// avoided, it returns the one whose time ends first. In a large fleet, the leader is no better than the others.
 func (s *endpoints) choose() *endpoint {
+	stays := s.liveness.isCrowded()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := time.Now()
@@ -96,6 +100,7 @@ func (s *endpoints) choose() *endpoint {
 		switch {
 		case each.avoidUntil.After(now):
 			return each.avoidUntil.Sub(now)
+		case stays:
 		case s.leader != "" && each.node == s.leader, !leaderKnown && each.node == "":
 			return -1
 		}
@@ -170,8 +175,13 @@ func (s *endpoints) rejectForeign(at *endpoint) *Error {
 		s.cluster, at.cluster, at.address)
 }
 
-// failed avoids the endpoint if another node might do better.
-func (s *endpoints) failed(at *endpoint, code string) {
+// failed avoids the endpoint if another node might do better. It returns the number of silences in a row.
+func (s *endpoints) failed(at *endpoint, code string) int {
+	step := 1
+	if len(s.all) > 1 && s.liveness.isCrowded() {
+		// The other nodes share the handshakes of a large fleet.
+		step += rand.IntN(len(s.all) - 1)
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch code {
@@ -180,12 +190,13 @@ func (s *endpoints) failed(at *endpoint, code string) {
 		at.failures++
 	case "OVERLOADED", "QUOTA_EXCEEDED", "DISK_FULL", "INVALID_REQUEST", "REQUEST_ID_REUSED", codeRequestTooOld:
 		// Another node would forward the call to the same leader.
-		return
+		return at.failures
 	default:
 		s.leader = ""
 		at.avoidUntil = time.Now().Add(avoidUnavailable)
 	}
 	if s.all[s.preferred] == at {
-		s.preferred = (s.preferred + 1) % len(s.all)
+		s.preferred = (s.preferred + step) % len(s.all)
 	}
+	return at.failures
 }

@@ -100,7 +100,7 @@ func TestAFailedRenewalIsRetriedAtAnotherEndpoint(t *testing.T) {
 			client.advance(testTTL / 3)
 			until(t, "the renewal", func() bool { return lease.Remaining() == safeTime(testTTL) })
 			timeoutMs, _ := strconv.Atoi(second.await(t, "Renew").request.Header.Get("Connect-Timeout-Ms"))
-			equal(t, 0 < timeoutMs && timeoutMs <= 2000, true)
+			equal(t, 2000 < timeoutMs && timeoutMs <= lateFactor*2000, true)
 			equal(t, client.transport.attemptTimeout(3*time.Second), 500*time.Millisecond)
 		})
 	}

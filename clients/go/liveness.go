@@ -15,22 +15,28 @@ import (
 const (
 	livenessTick = 250 * time.Millisecond
 	checkTimeout = 4 * time.Second
-	// After checkTicks quiet ticks, the endpoint is checked. After suspectTicks, the others are checked too.
-	checkTicks   = 2
-	suspectTicks = 3
-	// After silentTicks, an endpoint that responds promptly is better even if it names the same leader.
-	silentTicks = 6
+	// After minCheckTicks quiet ticks, and at least one pace, the endpoint is checked. Each further pace checks the next.
+	minCheckTicks = 2
+	// After silentFactor times as long, an endpoint that responds promptly is better even if it names the same leader.
+	silentFactor = 3
 	// Each tick that the other endpoint took adds slowFactor ticks, because the client's own link may be slow.
 	slowFactor = 4
-	// After outageTicks, only every fourth tick checks, so that a long outage stays cheap.
+	// After outageTicks, the pace is at least outagePace ticks, so that a long outage stays cheap.
 	outageTicks = 20
+	outagePace  = 4
+	// A check that fails after timeoutTicks doubles the pace, because an overloaded node cannot state it.
+	timeoutTicks = 3
+	// From crowdedPace on, a client makes no checks, which would be no faster than its timeouts. It also stays at a
+	// follower, because a fleet that followed each new leader would flood it with handshakes.
+	crowdedPace = 8
 )
 
 var errMoved = errors.New("the node is silent or has no leader, and another node has one")
 
 // liveness moves the calls and watches of an endpoint that is frozen or partitioned. Silence is only a suspicion:
 // nothing moves until another endpoint proves to be better. Time is counted in ticks, so a pause of the client is not a
-// silence. docs/other-languages.md states the rule for all clients.
+// silence. The nodes set the pace of the checks, because only they know how many clients they have.
+// docs/other-languages.md states the rule for all clients.
 type liveness struct {
 	transport *transport
 
@@ -38,6 +44,8 @@ type liveness struct {
 	mu      sync.Mutex
 	ticks   int
 	running bool
+	// pace is the number of ticks between two checks.
+	pace int
 }
 
 type health struct {
@@ -47,6 +55,8 @@ type health struct {
 	quiet        int
 	node, leader string
 	checking     bool
+	// turn is the index of the endpoint that this one's silence checks next.
+	turn int
 }
 
 // track returns a context that ends with errMoved if the request must move. The caller must call untrack.
@@ -76,8 +86,26 @@ func (l *liveness) heard(at *endpoint, h pb.ResponseHeader) {
 	defer l.mu.Unlock()
 	if h.LeaderID != "" {
 		at.health.quiet, at.health.node, at.health.leader = 0, h.NodeID, h.LeaderID
+		// The pace falls gradually, because a node that has few clients may be about to get all of them.
+		l.pace = max(int((fromMillis(h.PaceMs)+livenessTick-1)/livenessTick), (l.pace+1)/2)
 	}
 }
+
+// spread returns the time over which the clients of a node spread their reconnections. It is 0 if they are few.
+func (l *liveness) spread() time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return time.Duration(l.pace-1) * livenessTick
+}
+
+func (l *liveness) isCrowded() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.pace >= crowdedPace
+}
+
+// checkTicks needs the mutex.
+func (l *liveness) checkTicks() int { return max(minCheckTicks, l.pace) }
 
 func (l *liveness) run() {
 	ctx, cancel := context.WithCancel(context.Background())
@@ -93,20 +121,32 @@ func (l *liveness) tick(ctx context.Context) bool {
 	defer l.mu.Unlock()
 	l.ticks++
 	l.running = false
-	for _, at := range l.transport.endpoints.all {
+	all := l.transport.endpoints.all
+	for index, at := range all {
 		h := &at.health
 		if len(h.open) == 0 {
 			h.quiet = 0
 			continue
 		}
 		l.running = true
-		if h.quiet++; h.quiet < checkTicks || h.quiet > outageTicks && h.quiet%4 != 0 {
+		h.quiet++
+		overdue, pace, candidates := h.quiet-l.checkTicks(), l.pace, len(all)
+		if h.quiet > outageTicks {
+			pace = max(pace, outagePace)
+		}
+		if l.pace >= crowdedPace || overdue < 0 || overdue%pace != 0 {
 			continue
 		}
-		for _, each := range l.transport.endpoints.all {
-			if !each.health.checking && (each == at || h.quiet >= suspectTicks) {
-				each.health.checking = true
-				go l.check(ctx, each, h.readableDomain(), l.ticks)
+		if overdue == 0 {
+			h.turn, candidates = index, 1
+		}
+		for range candidates {
+			next := all[h.turn]
+			h.turn = (h.turn + 1) % len(all)
+			if !next.health.checking {
+				next.health.checking = true
+				go l.check(ctx, next, h.readableDomain(), l.ticks)
+				break
 			}
 		}
 	}
@@ -119,12 +159,15 @@ func (l *liveness) check(ctx context.Context, at *endpoint, domain string, sentA
 	defer l.mu.Unlock()
 	at.health.checking = false
 	if leader == "" {
+		if l.ticks-sentAt >= timeoutTicks && l.pace < crowdedPace {
+			l.pace *= 2
+		}
 		return
 	}
 	for _, each := range l.transport.endpoints.all {
-		h, limit := &each.health, silentTicks+slowFactor*(l.ticks-sentAt)
+		h, limit := &each.health, silentFactor*l.checkTicks()+slowFactor*(l.ticks-sentAt)
 		if h.leader != "" && leader != h.leader && leader != h.node {
-			limit = suspectTicks
+			limit = l.checkTicks() + 1
 		}
 		if h.quiet >= limit {
 			h.quiet = 0

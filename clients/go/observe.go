@@ -125,6 +125,10 @@ func (w *watcher) run(ctx context.Context) error {
 		if failures.wrongEndpoints() == len(all) || time.Since(since) >= t.callTimeout {
 			return t.withNextStep(failures.summary())
 		}
+		// All watches of a node end together. Most of the call timeout is left for the attempts.
+		if worked {
+			sleep(ctx, jitter(min(t.liveness.spread(), t.callTimeout/4)))
+		}
 		if failure.cause != errMoved {
 			pause(ctx, watchPause)
 		}

@@ -99,6 +99,15 @@ func (p *pipeline) upgradeFailed() {
 	}
 }
 
+// fallBackUnlessProven follows a silence, because a proxy may accept the upgrade and then forward nothing.
+func (p *pipeline) fallBackUnlessProven() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !p.proven && slices.ContainsFunc(p.streams, func(s *stream) bool { return s.dialed }) {
+		p.upgradeFailed()
+	}
+}
+
 func (p *pipeline) hasFallenBack() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()

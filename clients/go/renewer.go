@@ -20,6 +20,8 @@ const (
 	// maxSplitAgain is the number of denied leases up to which each retry splits them again, because the role for some
 	// of them may have returned.
 	maxSplitAgain = 32
+	// An overdue attempt stays open until it has taken lateFactor times as long.
+	lateFactor = 5
 )
 
 // renewal is the schedule of one lease. The mutex of [renewer] guards it.
@@ -44,6 +46,8 @@ type renewer struct {
 	renewals []*renewal
 	wakeAt   time.Duration
 	stopped  bool
+	// lastTook is the duration of the last successful attempt.
+	lastTook time.Duration
 }
 
 func newRenewer(t *transport) *renewer {
@@ -155,7 +159,8 @@ func (r *renewer) step(ctx context.Context) time.Duration {
 	return delay
 }
 
-// renew makes one attempt for the batch. The next step retries a failure, usually at another endpoint.
+// renew makes one attempt for the batch. The next step retries a failure, usually at another endpoint. It also
+// retries an overdue attempt, whose late response still counts.
 func (r *renewer) renew(ctx context.Context, batch []*renewal) {
 	var leases []pb.LeaseRef
 	shortest := day
@@ -164,7 +169,18 @@ func (r *renewer) renew(ctx context.Context, batch []*renewal) {
 		shortest = min(shortest, each.lease.ttl)
 	}
 	t, request := r.transport, renewalOf(leases...)
-	request.timeout = t.attemptTimeout(shortest)
+	request.dueAfter = r.dueAfter(shortest)
+	request.timeout = lateFactor * request.dueAfter
+	// owned is true until the attempt has ended or is overdue. The mutex guards it.
+	owned := true
+	request.overdue = func(failure *Error) {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		if owned {
+			owned = false
+			r.retry(batch, failure)
+		}
+	}
 	request.deadline = time.Now().Add(max(shortest, request.timeout))
 	got, _, failure := attempt[pb.RenewResponse](ctx, t, &request)
 	if failure == nil && len(got.body.Results) != len(batch) {
@@ -172,26 +188,53 @@ func (r *renewer) renew(ctx context.Context, batch []*renewal) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if failure != nil && failure.Code == codePermissionDenied && isWorthSplitting(batch) {
+	isLate := !owned
+	owned = false
+	switch {
+	case failure == nil:
+		r.record(batch, got, isLate)
+	case isLate:
+	case failure.Code == codePermissionDenied && isWorthSplitting(batch):
 		// Repeated halving finds the denied leases. Roles go by prefix, so sorting keeps those together.
 		slices.SortFunc(batch, func(a, b *renewal) int { return cmp.Compare(a.lease.ref.Domain, b.lease.ref.Domain) })
 		go r.renew(ctx, batch[:len(batch)/2])
 		go r.renew(ctx, batch[len(batch)/2:])
-		return
+	default:
+		r.retry(batch, failure)
 	}
-	now := t.moment()
-	for at, each := range batch {
+}
+
+// dueAfter allows for the duration of the last renewal, so that a slow cluster gets no extra calls.
+func (r *renewer) dueAfter(ttl time.Duration) time.Duration {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return max(r.transport.attemptTimeout(ttl), min(r.lastTook*3/2, ttl/3))
+}
+
+// retry needs the mutex.
+func (r *renewer) retry(batch []*renewal, failure *Error) {
+	now := r.transport.now()
+	for _, each := range batch {
 		each.inFlight = false
-		switch {
-		case failure != nil:
-			each.failed(failure, now.time)
-		case got.body.Results[at].Live != nil:
+		each.failed(failure, now)
+		r.wakeBy(each.due)
+	}
+}
+
+// record needs the mutex. If the response is late, a retry may be in flight.
+func (r *renewer) record(batch []*renewal, got reply[pb.RenewResponse], isLate bool) {
+	now := r.transport.moment()
+	r.lastTook = now.time - got.sentAt
+	for at, each := range batch {
+		each.inFlight = each.inFlight && isLate
+		switch result := got.body.Results[at]; {
+		case result.Live != nil:
 			if inJeopardy := each.lease.renewed(got.sentAt, now); inJeopardy {
 				r.wakeBy(now.time)
 			}
 			each.confirmed(got.sentAt)
-		case got.body.Results[at].Ended != nil:
-			each.lease.end(lossOf(each.lease.ref, got.body.Results[at].Ended))
+		case result.Ended != nil:
+			each.lease.end(lossOf(each.lease.ref, result.Ended))
 		default:
 			each.failed(unexpected("the renewal has a result that this client does not know"), now.time)
 		}

@@ -27,6 +27,8 @@ type timing struct {
 	attempt time.Duration
 	// longPoll replaces the timeout of the first attempt, unless it is 0.
 	longPoll time.Duration
+	// slack comes from a "queued" response. It lengthens each attempt, and spreads the first retry.
+	slack time.Duration
 }
 
 // call sends a request until it succeeds, a retry cannot help, or the time is up. Every attempt sends the same
@@ -39,7 +41,7 @@ func call[R response](ctx context.Context, t *transport, r rpc, limits timing) (
 		if count == 1 {
 			timeout = cmp.Or(limits.longPoll, timeout)
 		}
-		r.timeout = timeout
+		r.timeout = timeout + limits.slack
 		result, to, failure := attempt[R](ctx, t, &r)
 		if failure == nil {
 			result.earlierUnknown = failures.unknown
@@ -61,10 +63,15 @@ func call[R response](ctx context.Context, t *transport, r rpc, limits timing) (
 		if count >= len(t.endpoints.all) {
 			delay = max(failure.retryDelay, roundPause)
 		}
+		// All waiters of a node fail together. The spread ends within the poll's own timeout, so the position is kept.
+		var spread time.Duration
+		if count == 1 {
+			spread = jitter(max(min(limits.slack, r.timeout-time.Since(started), time.Until(r.deadline)/2), 0))
+		}
 		if failures.wrongEndpoints() == len(t.endpoints.all) || time.Until(r.deadline) < delay+minAttempt {
 			return result, t.withNextStep(failures.summary())
 		}
-		sleep(ctx, delay*3/4+jitter(delay/2))
+		sleep(ctx, spread+delay*3/4+jitter(delay/2))
 	}
 	return reply[R]{}, contextError(ctx)
 }

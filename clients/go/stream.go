@@ -63,8 +63,8 @@ type stream struct {
 	// callers counts the operations that are not finished.
 	callers int
 	// lastResults is the number of results in the last message, or 0 before the first.
-	lastResults       int
-	upgraded, retired bool
+	lastResults               int
+	dialed, upgraded, retired bool
 }
 
 // openStream starts to connect. It needs the mutex.
@@ -168,7 +168,7 @@ func (s *stream) expire() {
 			s.expireBy(op.deadline)
 		default:
 			// A proxy may accept the upgrade and then forward nothing.
-			if s.lastResults == 0 {
+			if s.dialed && s.lastResults == 0 {
 				s.owner.upgradeFailed()
 			}
 			s.abandon(op, silence(op.timeout))
@@ -178,20 +178,10 @@ func (s *stream) expire() {
 
 // run is the life of the stream.
 func (s *stream) run(ctx context.Context) {
-	t := s.owner.transport
-	// A proxy may never respond to an upgrade. The handshake then continues without its callers. Where upgrades
-	// work, a slow one means a busy node, which many unary calls would only make busier.
-	slow := s.after(min(t.minTimeout/2, t.callTimeout/4), func() {
-		if !s.upgraded && !s.owner.proven {
-			s.owner.fallback = true
-			s.failAll(errNoStream)
-		}
-	})
 	conn, err := s.owner.dial(ctx, "tcp", s.owner.address)
 	if err == nil {
 		err = s.serve(ctx, conn)
 	}
-	slow.Stop()
 	s.locked(func() {
 		// A failed dial says nothing about upgrades, and neither does the client's own close.
 		if conn != nil && ctx.Err() == nil && s.lastResults == 0 {
@@ -205,6 +195,17 @@ func (s *stream) run(ctx context.Context) {
 
 // serve returns the error for the operations that are open when the connection ends.
 func (s *stream) serve(ctx context.Context, conn net.Conn) error {
+	t := s.owner.transport
+	s.locked(func() { s.dialed = true })
+	// A proxy may never respond to an upgrade. The handshake then continues without its callers. Where upgrades
+	// work, or in a large fleet, a slow one means a busy node, which many unary calls would only make busier.
+	slow := s.after(min(t.minTimeout/2+t.liveness.spread(), t.callTimeout/4), func() {
+		if !s.upgraded && !s.owner.proven {
+			s.owner.fallback = true
+			s.failAll(errNoStream)
+		}
+	})
+	defer slow.Stop()
 	socket, err := s.upgrade(ctx, conn)
 	if err != nil {
 		conn.Close()

@@ -46,7 +46,7 @@ func newTransport(s settings, now clock) *transport {
 		minTimeout: 400 * time.Millisecond,
 		surveying:  make(chan struct{}, 1),
 	}
-	t.liveness.transport = t
+	t.liveness.transport, t.liveness.pace = t, 1
 	t.endpoints = newEndpoints(t)
 	return t
 }
@@ -68,6 +68,9 @@ type rpc struct {
 	wasHurried bool
 	// yieldsToQuota makes a full quota end the call.
 	yieldsToQuota bool
+	// overdue, if set, is called once the attempt has been in flight for dueAfter. The attempt stays open.
+	overdue  func(*Error)
+	dueAfter time.Duration
 }
 
 // timeLeft returns the timeout of an attempt that is sent now.
@@ -123,12 +126,17 @@ func attemptAt[R response](ctx context.Context, t *transport, to *endpoint, r *r
 			return reply[R]{}, failure
 		}
 	}
+	if r.lane == renewals {
+		t.leaveSilentRenewals(to)
+	}
 	if !t.mayStream(r) {
 		return unary[R](ctx, t, to, r)
 	}
 	x := t.newExchange(ctx, to, r.lane)
 	result := reply[R]{sentAt: t.now()}
+	stop := x.whenOverdue(r, func() {})
 	got := to.pipeline.roundTrip(ctx, r)
+	stop()
 	x.connected.Store(got.connected)
 	switch got.err {
 	case nil:
@@ -154,7 +162,8 @@ func unary[R response](ctx context.Context, t *transport, to *endpoint, r *rpc) 
 	if failure != nil {
 		return result, failure
 	}
-	defer turns.leave()
+	leave := sync.OnceFunc(turns.leave)
+	defer leave()
 	switch {
 	case !waited:
 	case r.lane == probes && t.endpoints.seenRevision() > 0 && t.endpoints.isOwn(to):
@@ -172,6 +181,8 @@ func unary[R response](ctx context.Context, t *transport, to *endpoint, r *rpc) 
 		timeout = share
 		x.hurried, r.wasHurried = !r.wasHurried, true
 	}
+	// The retry of an overdue attempt must not wait for its turn.
+	defer x.whenOverdue(r, leave)()
 	result.sentAt = t.now()
 	body, failure := x.post(r.method, "application/json", encode(r.request), timeout)
 	if failure != nil {
@@ -261,6 +272,9 @@ func checkHeader[R response](x *exchange, body *R) *Error {
 	if body == nil || (*body).GetHeader().NodeID == "" {
 		return x.fail(unexpected("the response is not one of a Fencepost node"))
 	}
+	if x.lane == renewals {
+		x.to.renewingSince.Store(nil)
+	}
 	failure := x.endpoints.succeeded(x.to, (*body).GetHeader())
 	if failure == nil {
 		x.liveness.heard(x.to, (*body).GetHeader())
@@ -285,16 +299,9 @@ func (x *exchange) fail(failure *Error) *Error {
 	if x.hurried && (failure.Code == "NO_LEADER" || failure.Code == codeTimedOut) {
 		return failure
 	}
-	x.endpoints.failed(x.to, failure.Code)
-	// Behind a load balancer, the open connections may lead to the same silent or isolated node. Only a new connection
-	// can reach another one.
-	switch failure.Code {
-	case CodeUnreachable, codeTimedOut, "NO_LEADER", "SHUTTING_DOWN", "TOO_MANY_HELD_CALLS", "NOT_FORMED", "NODE_BEHIND",
-		"KEYS_UNAVAILABLE":
-		if x.connected.Load() && x.to.poolOf(x.lane).CompareAndSwap(x.pool, newPool(x.settings, x.to.pipeline.dial)) {
-			x.pool.CloseIdleConnections()
-			x.to.pipeline.retire()
-		}
+	inARow := x.endpoints.failed(x.to, failure.Code)
+	if x.connected.Load() && x.needsNewConnection(failure, inARow) {
+		x.reconnect(x.to, x.lane, x.pool)
 	}
 	return failure
 }

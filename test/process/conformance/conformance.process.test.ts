@@ -13,6 +13,7 @@ import { patchedPackage, ROOT } from '../harness/package.js';
 import { javaAdapter, javaMissing } from '../java/toolchain.js';
 import { installedWheel, pythonMissing } from '../python/environment.js';
 import * as features from './features.js';
+import { largeFleet } from './fleet.js';
 import { fullQuota, GROUP_RULES } from './groups.js';
 import * as scenarios from './scenarios.js';
 import { serviceAccounts } from './service-accounts.js';
@@ -85,6 +86,8 @@ describe.concurrent.each([
   { fault: 'a silent node', scenario: scenarios.silentNode },
   { fault: 'a silent node behind one address', scenario: scenarios.silentNode, balanced: true },
   { fault: 'a late response', scenario: scenarios.lateResponse },
+  { fault: 'a slow link', scenario: scenarios.slowLink },
+  { fault: 'a slow link to one address', scenario: scenarios.slowLink, balanced: true },
   { fault: 'a response after the deadline', scenario: scenarios.responseAfterDeadline },
   { fault: 'a pause past the TTL', scenario: scenarios.pausePastTtl },
   { fault: 'a lost acquire response', scenario: scenarios.lostAcquireResponse },
@@ -219,6 +222,11 @@ it('every client keeps its lease and its watch through new service-account token
   context.skip(OTHERS.length > 0, 'the scenario needs watches, elections and credential files');
   context.skip(NO_KUBERNETES !== undefined, NO_KUBERNETES);
   await serviceAccounts([...subjects.values()]);
+});
+
+it('every client keeps the pace of a node with many clients', async (context) => {
+  context.skip(OTHERS.length > 0, 'the scenario needs liveness checks');
+  await largeFleet([...subjects.values()]);
 });
 
 it('every client keeps its lease and its wait through a leader kill', async () => {

@@ -65,6 +65,13 @@ export async function lateResponse(stage: Stage): Promise<void> {
   });
 }
 
+/** Every round trip takes a fifth of the TTL, so each response arrives after a client would have retried its call. */
+export async function slowLink(stage: Stage): Promise<void> {
+  const lease = await stage.adapter.hold(stage.domain, KEPT_MS);
+  for (const link of stage.links) link.delay(KEPT_MS / 10);
+  await stage.untilRenewed(lease, KEPT_MS);
+}
+
 /** The renewals reach the cluster, but their responses arrive only after the safe deadline. */
 export async function responseAfterDeadline(stage: Stage): Promise<void> {
   const { adapter, links } = stage;

@@ -119,14 +119,14 @@ class Acquisition:
 
     async def _poll(self, request: pb.AcquireRequest) -> Reply[pb.AcquireResponse] | None:
         """Repeats one request until it is granted. Returns None if only a new request id can be granted."""
-        queued = False
+        queued, slack = False, 0.0
         while True:
             earlier, self._recorded = self._recorded, True
             first_attempt = _LONG_POLL if queued else _clock.attempt_timeout(self._wanted.ttl)
             timeout = self._time_for_call()
             try:
                 reply = await self._transport.call(
-                    request, pb.AcquireResponse, timeout, first_attempt, queued, self._wanted.yields_to_quota
+                    request, pb.AcquireResponse, timeout, first_attempt, queued, self._wanted.yields_to_quota, slack
                 )
             except FencepostError as error:
                 self._recorded = earlier or error.outcome == "unknown"
@@ -140,7 +140,7 @@ class Acquisition:
                     self._validate(request, response)
                     return await self._confirm(reply)
                 case "queued":
-                    queued = True
+                    queued, slack = True, response.queued.slack_ms / 1000
                     # The cluster ends the wait itself, unless the request reached it late.
                     if _clock.now() >= self._wait_ends_at + min(_LONG_POLL, self._call_timeout / 2):
                         raise NotGrantedError(request.domain, "wait_over", optional_lease_info(response.queued.current))

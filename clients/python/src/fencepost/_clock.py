@@ -46,5 +46,5 @@ def safe_deadline(sent_at: float, ttl: float) -> float:
 
 
 def attempt_timeout(ttl: float) -> float:
-    """Returns the timeout of one Acquire or Renew. It leaves time to try other nodes before the safe deadline."""
+    """Returns when an Acquire or Renew is retried. It leaves time to try other nodes before the safe deadline."""
     return min(max(ttl / 6, 0.4), 2.0)

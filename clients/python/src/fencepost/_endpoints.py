@@ -9,7 +9,7 @@ from pathlib import Path
 from google.protobuf.message import Message
 
 from . import _clock
-from ._channel import DENIED, Failure, Target
+from ._channel import DENIED, TIMED_OUT, Failure, Target
 from ._errors import ClusterError, FencepostError, UnexpectedResponseError, UnreachableError
 from ._fork import open_channel
 from ._pipeline_channel import M, PipelineChannel
@@ -20,9 +20,9 @@ from .v1 import lease_pb2 as pb
 _AVOID = 0.5
 _MAX_AVOID = 10.0
 _AVOID_UNAVAILABLE = 0.1
-# A connection is replaced after this many seconds of silence, which is less than any attempt's timeout. The limit
+# A connection is replaced after this many seconds of silence, just under a first attempt's timeout. The limit
 # doubles with each replacement, so that a slow link gets the time to complete its handshake.
-_SILENCE = 0.3
+_SILENCE = 0.9
 _MAX_SILENCE = 8.0
 # gRPC prints a line for each failed handshake. A channel with an untrusted node is kept for this many seconds, during
 # which gRPC's own backoff applies.
@@ -61,10 +61,15 @@ class Endpoint:
         self._connected_at = -math.inf
         self._responded_at = -math.inf
         self._silent_since: float | None = None
+        self._overdue_since: float | None = None
+        """The send time of the first overdue renewal since the last response."""
         self._silence_limit = _SILENCE
 
     async def send(self, request: Message, kind: type[M], timeout: float, unary: bool = False) -> M:
         """Makes one attempt."""
+        # An overdue renewal has not timed out, so the next call checks the silence.
+        if self._overdue_since is not None and self._silent_too_long(self._overdue_since):
+            self._reconnect()
         channel, sent_at, token = self._channel or self._connect(), _clock.now(), self._token()
         self._calls[channel] += 1
         try:
@@ -111,6 +116,13 @@ class Endpoint:
         if not result.reason and channel is self._channel and self._needs_new_connection(result, sent_at):
             self._reconnect()
         return None
+
+    def note_overdue(self, sent_at: float) -> UnreachableError:
+        """Records that a renewal is overdue, but still open."""
+        self._avoid_unresponsive()
+        if self._overdue_since is None:
+            self._overdue_since = max(sent_at, self._connected_at)
+        return UnreachableError(f"{self.address}: {TIMED_OUT.details} ({TIMED_OUT.status})")
 
     def move_calls(self) -> None:
         """Fails all attempts and watches, so that their callers retry at another endpoint."""
@@ -197,7 +209,7 @@ class Endpoint:
     def _on_response(self, channel: PipelineChannel) -> None:
         if channel is self._channel:
             self._responded_at = _clock.now()
-            self._silent_since = None
+            self._silent_since = self._overdue_since = None
             self._silence_limit = _SILENCE
 
     def _avoid_unresponsive(self) -> None:
@@ -215,7 +227,7 @@ class Endpoint:
     def _reconnect(self) -> None:
         """Sends later calls over a new connection. TCP does not report a hung node, and keepalive takes too long."""
         self._channel = None
-        self._silent_since = None
+        self._silent_since = self._overdue_since = None
         self._close_replaced()
 
     def _close_replaced(self) -> None:

@@ -1,11 +1,13 @@
 """Moves the calls and watches of an endpoint that is frozen or partitioned.
 
 Silence is only a suspicion: nothing moves until another endpoint proves to be better. Time is counted in ticks, so a
-pause of the client is not a silence. docs/other-languages.md states the rule for all clients.
+pause of the client is not a silence. The nodes set the pace of the checks, because only they know how many clients
+they have. docs/other-languages.md states the rule for all clients.
 """
 
 import asyncio
 import contextlib
+import math
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any
@@ -18,16 +20,20 @@ from .v1 import lease_pb2 as pb
 
 _TICK = 0.25
 _CHECK_TIMEOUT = 4.0
-# After this many quiet ticks, the endpoint is checked.
+# After this many quiet ticks, and at least one pace, the endpoint is checked. Each further pace checks the next one.
 _CHECK_TICKS = 2
-# After this many, the other endpoints are checked too.
-_SUSPECT_TICKS = 3
-# After this many, an endpoint that responds promptly is better even if it names the same leader.
-_SILENT_TICKS = 6
+# After this many times as long, an endpoint that responds promptly is better even if it names the same leader.
+_SILENT_FACTOR = 3
 # Each tick that the other endpoint took adds this many, because the client's own link may be slow.
 _SLOW_FACTOR = 4
-# After this many quiet ticks, only every fourth tick checks, so that a long outage stays cheap.
+# After this many quiet ticks, the pace is at least `_OUTAGE_PACE` ticks, so that a long outage stays cheap.
 _OUTAGE_TICKS = 20
+_OUTAGE_PACE = 4
+# A check that fails after this many ticks doubles the pace, because an overloaded node cannot state it.
+_TIMEOUT_TICKS = 3
+# From this pace on, a client makes no checks, which would be no faster than its timeouts. It also stays at a
+# follower, because a fleet that followed each new leader would flood it with handshakes.
+_CROWDED_PACE = 8
 
 
 @dataclass
@@ -35,6 +41,8 @@ class _Health:
     open: dict[object, Message] = field(default_factory=dict)
     quiet: int = 0
     """The ticks with open calls since the endpoint last named a leader."""
+    turn: int = 0
+    """The index of the endpoint that this one's silence checks next."""
     leader: str = ""
     check: asyncio.Task[None] | None = None
 
@@ -46,6 +54,8 @@ class Liveness:
         self._health = {endpoint: _Health() for endpoint in endpoints}
         self._learn = learn
         self._ticks = 0
+        self._pace = 1
+        """The ticks between two checks."""
         self._ticker: asyncio.Task[None] | None = None
 
     def track(self, endpoint: Endpoint, request: Message) -> Callable[[], object]:
@@ -56,10 +66,22 @@ class Liveness:
             self._ticker = asyncio.create_task(self._run())
         return lambda: requests.pop(key)
 
-    def heard(self, endpoint: Endpoint, leader: str) -> None:
-        if leader:
+    def heard(self, endpoint: Endpoint, header: pb.ResponseHeader) -> None:
+        if header.leader_id:
             health = self._health[endpoint]
-            health.quiet, health.leader = 0, leader
+            health.quiet, health.leader = 0, header.leader_id
+            # The pace falls gradually, because a node that has few clients may be about to get all of them.
+            self._pace = math.ceil(max(header.pace_ms / 1000 / _TICK, self._pace / 2))
+
+    def spread(self) -> float:
+        """Returns the seconds over which the clients of a node spread their reconnections, or 0 if they are few."""
+        return (self._pace - 1) * _TICK
+
+    def is_crowded(self) -> bool:
+        return self._pace >= _CROWDED_PACE
+
+    def _check_ticks(self) -> int:
+        return max(_CHECK_TICKS, self._pace)
 
     async def _run(self) -> None:
         while self._ticker:
@@ -68,14 +90,22 @@ class Liveness:
 
     def _tick(self) -> None:
         self._ticks += 1
-        for health in self._health.values():
+        everyone = list(self._health.items())
+        for index, (_, health) in enumerate(everyone):
             quiet = health.quiet = health.quiet + 1 if health.open else 0
-            if quiet < _CHECK_TICKS or (quiet > _OUTAGE_TICKS and quiet % 4):
+            overdue = quiet - self._check_ticks()
+            pace = max(self._pace, _OUTAGE_PACE) if quiet > _OUTAGE_TICKS else self._pace
+            if self.is_crowded() or overdue < 0 or overdue % pace:
                 continue
-            domain = _readable_domain(next(iter(health.open.values())))
-            for endpoint, each in self._health.items():
-                if (each is health or quiet >= _SUSPECT_TICKS) and (each.check is None or each.check.done()):
+            if not overdue:
+                health.turn = index
+            for _attempt in range(len(everyone) if overdue else 1):
+                endpoint, each = everyone[health.turn]
+                health.turn = (health.turn + 1) % len(everyone)
+                if each.check is None or each.check.done():
+                    domain = _readable_domain(next(iter(health.open.values())))
                     each.check = asyncio.create_task(self._check(endpoint, domain))
+                    break
         if not any(health.open for health in self._health.values()):
             self._ticker = None
 
@@ -89,11 +119,14 @@ class Liveness:
             if header is not None and header.leader_id:
                 self._learn(endpoint, header)
                 self._move_suspects(header.leader_id, self._ticks - sent_at)
+            elif self._ticks - sent_at >= _TIMEOUT_TICKS and not self.is_crowded():
+                self._pace *= 2
 
     def _move_suspects(self, leader: str, took: int) -> None:
+        ticks = self._check_ticks()
         for endpoint, health in self._health.items():
             outdated = health.leader and leader not in (health.leader, endpoint.node)
-            if health.quiet >= (_SUSPECT_TICKS if outdated else _SILENT_TICKS + _SLOW_FACTOR * took):
+            if health.quiet >= (ticks + 1 if outdated else _SILENT_FACTOR * ticks + _SLOW_FACTOR * took):
                 health.quiet = 0
                 endpoint.move_calls()
 

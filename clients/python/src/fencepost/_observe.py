@@ -12,7 +12,7 @@ from ._endpoints import Endpoint
 from ._engine import Engine, Job
 from ._errors import ClosedError, CompactedError, FencepostError, UnexpectedResponseError
 from ._options import integer, valid_prefix
-from ._retry import pause
+from ._retry import pause, spread
 from ._views import Change, Observation, change_of
 from .v1 import lease_pb2 as pb
 
@@ -77,6 +77,9 @@ class Watch:
                 self._raise_if_hopeless(error, _clock.now() - failing_since)
             finally:
                 untrack()
+            if failures == 1:
+                # All watches of a node end together. Most of the call timeout is left for the attempts.
+                await spread(min(self._engine.transport.liveness.spread(), self._engine.call_timeout / 4))
             await pause(min(_PAUSE * 2 ** min(failures // len(self._endpoints), 10), _MAX_PAUSE))
 
     def _raise_if_hopeless(self, error: FencepostError, failing_for: float) -> None:

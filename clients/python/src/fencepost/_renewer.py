@@ -28,7 +28,7 @@ _MAX_SPLIT_AGAIN = 32
 class _Entry:
     holding: Holding
     due_at: float
-    """Infinite while a renewal is in flight."""
+    """Infinite while a renewal is in flight and not overdue."""
     failures: int = 0
     denied: bool = False
 
@@ -42,6 +42,7 @@ class Renewer:
         self._entries: dict[Holding, _Entry] = {}
         self._timer: asyncio.TimerHandle | None = None
         self._timer_due_at = math.inf
+        self._last_took = 0.0
 
     def is_empty(self) -> bool:
         return not self._entries
@@ -82,21 +83,33 @@ class Renewer:
 
     async def _renew(self, batch: list[_Entry]) -> None:
         request = pb.RenewRequest(leases=[entry.holding.ref for entry in batch])
-        timeout = _clock.attempt_timeout(min(entry.holding.info.ttl for entry in batch))
+        ttl, late = min(entry.holding.info.ttl for entry in batch), False
+
+        def retry(error: FencepostError) -> None:
+            nonlocal late
+            if not late:
+                late = True
+                self._on_error(batch, error)
+
+        # The attempt allows for the duration of the last one, so that a slow cluster gets no extra calls.
+        due = max(_clock.attempt_timeout(ttl), min(1.5 * self._last_took, ttl / 3))
         try:
-            reply = await self._transport.renew(request, timeout)
+            reply = await self._transport.renew(request, due, retry)
         except FencepostError as error:
-            self._on_error(batch, error)
+            retry(error)
             return
+        self._last_took = _clock.now() - reply.sent_at
         results = reply.response.results
         if len(results) != len(batch) or not all(result.WhichOneof("outcome") for result in results):
-            self._on_error(batch, UnexpectedResponseError("The response to a renewal lacks a result for some leases."))
+            retry(UnexpectedResponseError("The response to a renewal lacks a result for some leases."))
             return
         jitter, skew = random.random(), _clock.skew()
         for entry, result in zip(batch, results, strict=True):
             if result.HasField("live"):
                 certain = entry.holding.confirm(reply.sent_at, skew)
-                entry.due_at = _due_after(reply.sent_at, entry.holding, jitter) if certain else reply.sent_at
+                # A retry in flight sets the next time itself.
+                if not late or entry.due_at < math.inf:
+                    entry.due_at = _due_after(reply.sent_at, entry.holding, jitter) if certain else reply.sent_at
                 entry.failures, entry.denied = 0, False
             else:
                 entry.holding.mark_ended(result.ended)

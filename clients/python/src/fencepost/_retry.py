@@ -4,6 +4,7 @@ import asyncio
 import contextlib
 import random
 from collections import defaultdict
+from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Generic, TypeVar
 
@@ -34,6 +35,8 @@ _MAX_ATTEMPT = 8.0
 # No retry starts with less time left, because its timeout would hide the real error.
 _MIN_ATTEMPT = 0.15
 _ROUND_PAUSE = 0.1
+# An overdue renewal stays open until it has taken this many times as long.
+_LATE_FACTOR = 5
 _AVOID_WRONG = 60.0
 # The first acquire waits at most this long for the cluster names behind all endpoints.
 _SURVEY = 0.5
@@ -59,6 +62,11 @@ class Reply(Generic[Response]):
 async def pause(duration: float) -> None:
     """Sleeps for half to all of `duration`, so that clients do not retry in step."""
     await asyncio.sleep(duration * random.uniform(0.5, 1))
+
+
+async def spread(duration: float) -> None:
+    """Sleeps for up to `duration`, so that a fleet does not reconnect at once."""
+    await asyncio.sleep(duration * random.random())
 
 
 class Transport:
@@ -111,10 +119,12 @@ class Transport:
         first_attempt: float = _FIRST_ATTEMPT,
         queued: bool = False,
         yields_to_quota: bool = False,
+        slack: float = 0,
     ) -> Reply[Response]:
         """Retries for up to `timeout` seconds, unless an error shows that a retry cannot help.
 
         The poll of a `queued` acquire does not wait for the window, because the delay could cost it its position.
+        The `slack` of that response lengthens each attempt, and spreads the first retry.
         """
         ends_at = _clock.now() + timeout
         limit, attempts, unknown = first_attempt, 0, False
@@ -128,8 +138,9 @@ class Transport:
             timer = loop.call_later(_PRESUME_QUEUED, window.leave, ticket) if ticket and may_wait else None
             endpoint, started_at = self._choose(), _clock.now()
             attempts += 1
+            allowed = max(min(limit + slack, ends_at - started_at), 0.001)
             try:
-                reply = await self._attempt(endpoint, request, kind, max(min(limit, ends_at - started_at), 0.001))
+                reply = await self._attempt(endpoint, request, kind, allowed)
                 reply.earlier_unknown = unknown
                 return reply
             except FencepostError as caught:
@@ -153,15 +164,30 @@ class Transport:
                 limit = min(2 * limit, _MAX_ATTEMPT)
             delay = self._retry_delay(error, attempts)
             if not hopeless and _clock.now() + delay + _MIN_ATTEMPT < ends_at:
+                if slack and attempts == 1:
+                    # The choice is made now, because the failed endpoint is no longer avoided after the delay.
+                    self._choose()
+                    # All waiters of a node fail together. A delay within the poll's own timeout keeps the position.
+                    await spread(min(slack, started_at + allowed - _clock.now()))
                 await pause(delay)
                 if _clock.now() + _MIN_ATTEMPT < ends_at:
                     continue
             reported.outcome = "unknown" if unknown else "not-done"
             raise reported
 
-    async def renew(self, request: pb.RenewRequest, timeout: float) -> Reply[pb.RenewResponse]:
-        """Makes a single attempt. The request is a batch already, and a unary call waits behind no other operation."""
-        return await self._attempt(self._choose(), request, pb.RenewResponse, timeout, unary=True)
+    async def renew(
+        self, request: pb.RenewRequest, due: float, overdue: Callable[[FencepostError], object]
+    ) -> Reply[pb.RenewResponse]:
+        """Makes a single attempt. After `due` seconds it calls `overdue` for a retry, but still accepts a response.
+
+        The request is a batch already, and a unary call waits behind no other operation.
+        """
+        endpoint, sent_at = self._choose(), _clock.now()
+        timer = asyncio.get_running_loop().call_later(due, lambda: overdue(endpoint.note_overdue(sent_at)))
+        try:
+            return await self._attempt(endpoint, request, pb.RenewResponse, _LATE_FACTOR * due, unary=True)
+        finally:
+            timer.cancel()
 
     def rotation(self) -> list[Endpoint]:
         """Returns all endpoints, the most promising one first."""
@@ -207,7 +233,7 @@ class Transport:
         self.seen_revision = max(self.seen_revision, header.revision)
         endpoint.node = header.node_id
         self._leader = header.leader_id
-        self.liveness.heard(endpoint, header.leader_id)
+        self.liveness.heard(endpoint, header)
 
     def _reject_foreign(self, endpoint: Endpoint) -> None:
         if endpoint.cluster not in (None, self._cluster):
@@ -226,6 +252,9 @@ class Transport:
         usable = [each for each in self._endpoints[start:] + self._endpoints[:start] if each.avoid_until <= now]
         if not usable:
             self._preferred = min(self._endpoints, key=lambda each: each.avoid_until)
+        elif self.liveness.is_crowded():
+            # After a failure, the other nodes share the handshakes of a large fleet.
+            self._preferred = self._preferred if self._preferred in usable else random.choice(usable)
         elif self._leader:
             self._preferred = min(usable, key=lambda each: (each.node != self._leader, each.node != ""))
         else:

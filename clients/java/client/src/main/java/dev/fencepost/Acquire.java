@@ -111,6 +111,7 @@ final class Acquire {
   /** Repeats one request until it is granted. Returns null if only a new request id can be granted. */
   private Retry.Reply<AcquireResponse> poll(AcquireRequest request) throws InterruptedException {
     boolean queued = false;
+    long slackMs = 0;
     while (true) {
       listener.beforeCall();
       boolean earlier = recorded;
@@ -118,7 +119,7 @@ final class Acquire {
       Retry.Reply<AcquireResponse> reply;
       try {
         long firstAttemptMs = queued ? LONG_POLL_MS : Clock.attemptMs(request.getTtlMs());
-        reply = retry.call(Rpc.ACQUIRE, request, callMs(), firstAttemptMs, listener.yieldsToQuota());
+        reply = retry.call(Rpc.ACQUIRE, request, callMs(), firstAttemptMs, listener.yieldsToQuota(), slackMs);
       } catch (FencepostException error) {
         recorded = earlier || error.isOutcomeUnknown();
         queued = false;
@@ -134,6 +135,7 @@ final class Acquire {
         return reply;
       }
       queued = true;
+      slackMs = response.getQueued().getSlackMs();
       // The cluster ends the wait itself, unless the request reached it late.
       if (Clock.ms() >= waitEndsAt + Math.min(LONG_POLL_MS, settings.callTimeoutMs / 2)) {
         throw new NotGrantedException(domain, "wait_over", Views.optionalLease(response.getQueued().getCurrent()));

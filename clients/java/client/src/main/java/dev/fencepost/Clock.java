@@ -57,7 +57,7 @@ final class Clock {
     return ttlMs * 99 / 100 - Math.max(50, ttlMs / 50);
   }
 
-  /** Returns the timeout of an Acquire or a Renew, which leaves time to try other nodes. */
+  /** Returns when an Acquire or a Renew is retried, which leaves time to try other nodes. */
   static long attemptMs(long ttlMs) {
     return Math.max(100, Math.min(ttlMs / 6, 2_000));
   }

@@ -10,6 +10,8 @@ final class Endpoint {
   private static final long AVOID_MS = 500;
   private static final long MAX_AVOID_MS = 10_000;
   private static final long AVOID_UNAVAILABLE_MS = 100;
+  /** A connection without a response for less than this is merely slow. */
+  private static final long SILENCE_MS = 900;
   private static final long HANDSHAKE_MS = 1_000;
   private static final long MAX_HANDSHAKE_MS = 8_000;
   private static final Set<String> CANNOT_SERVE = Set.of(
@@ -37,6 +39,7 @@ final class Endpoint {
 
   <Q, R> Rpc.Response<R> send(Rpc<Q, R> rpc, Q request, long timeoutMs, Scope scope) throws InterruptedException {
     String token = settings.token();
+    if (rpc.equals(Rpc.RENEW)) leaveSilentRenewals();
     Link used = retainLink(scope);
     long sentAt = Clock.ms();
     var result = used.send(rpc, request, timeoutMs, token);
@@ -91,6 +94,12 @@ final class Endpoint {
     if (used.respondedAt < 0 && Clock.ms() - used.openedAt >= HANDSHAKE_MS) hasSilentAddress = true;
   }
 
+  /** Records that a renewal is overdue, but still open. */
+  synchronized void noteOverdue(long sentAt) {
+    avoidUnresponsive();
+    if (link != null && link.silentSince <= link.respondedAt) link.silentSince = Math.max(sentAt, link.openedAt);
+  }
+
   void avoid(long ms) {
     avoidUntil = Clock.ms() + ms;
   }
@@ -125,8 +134,7 @@ final class Endpoint {
     boolean unresponsive = error.is(FencepostException.UNREACHABLE, FencepostException.UNEXPECTED);
     boolean cannotServe = CANNOT_SERVE.contains(error.code());
     if (unresponsive || error.is("TIMED_OUT")) {
-      avoid(avoidMs);
-      avoidMs = Math.min(2 * avoidMs, MAX_AVOID_MS);
+      avoidUnresponsive();
     } else if (cannotServe || error.is("UNAUTHENTICATED", "PERMISSION_DENIED")) {
       avoid(AVOID_UNAVAILABLE_MS);
     }
@@ -136,9 +144,21 @@ final class Endpoint {
     if (unresponsive) replaceIfSilent(used, sentAt, timedOut);
   }
 
+  private synchronized void avoidUnresponsive() {
+    avoid(avoidMs);
+    avoidMs = Math.min(2 * avoidMs, MAX_AVOID_MS);
+  }
+
+  /** An overdue renewal has not timed out, so its retry checks the silence. */
+  private synchronized void leaveSilentRenewals() {
+    if (link != null) replaceIfSilent(link, link.silentSince, true);
+  }
+
   private synchronized void replaceIfSilent(Link used, long sentAt, boolean timedOut) {
     if (used != link || used.respondedAt >= sentAt) return;
     noteIfSilent(used);
+    if (used.silentSince <= used.respondedAt) used.silentSince = sentAt;
+    if (timedOut && Clock.ms() - used.silentSince < SILENCE_MS) return;
     if (timedOut && used.respondedAt < 0) {
       if (Clock.ms() - used.openedAt < handshakeMs) return;
       handshakeMs = Math.min(2 * handshakeMs, MAX_HANDSHAKE_MS);

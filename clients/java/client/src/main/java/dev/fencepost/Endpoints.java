@@ -1,6 +1,7 @@
 package dev.fencepost;
 
 import dev.fencepost.v1.ResponseHeader;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
@@ -26,9 +27,13 @@ final class Endpoints {
   synchronized Endpoint choose() {
     long now = Clock.ms();
     String leader = latest.getLeaderId();
-    preferred = Collections.min(all, Comparator.comparingLong((Endpoint each) -> Math.max(each.avoidUntil, now))
-        .thenComparing(each -> !each.header.getNodeId().equals(leader))
-        .thenComparing(each -> !each.header.getNodeId().isEmpty())
+    boolean follows = !liveness.isCrowded();
+    // After a failure, the other nodes share the handshakes of a large fleet.
+    var order = follows ? all : new ArrayList<>(all);
+    if (!follows) Collections.shuffle(order);
+    preferred = Collections.min(order, Comparator.comparingLong((Endpoint each) -> Math.max(each.avoidUntil, now))
+        .thenComparing(each -> follows && !each.header.getNodeId().equals(leader))
+        .thenComparing(each -> follows && !each.header.getNodeId().isEmpty())
         .thenComparing(each -> each != preferred));
     return preferred;
   }
@@ -56,7 +61,7 @@ final class Endpoints {
       throw wrong(endpoint, "belongs to an older incarnation. Stop that node, or remove it from the endpoints.");
     }
     latest = header;
-    liveness.heard(endpoint, header.getLeaderId());
+    liveness.heard(endpoint, header);
     seenRevision = Math.max(seenRevision, header.getRevision());
   }
 

@@ -236,7 +236,8 @@ public final class Lease implements AutoCloseable, FencedLease {
   void confirm(Clock.Moment sentAt, Clock.Moment now) {
     synchronized (lock) {
       if (update(now) == State.JEOPARDY && sentAt.monotonicMs() >= jeopardySince) state = State.HELD;
-      confirmedAt = sentAt;
+      // A late response may follow that of its own retry.
+      if (sentAt.monotonicMs() >= confirmedAt.monotonicMs()) confirmedAt = sentAt;
       renewalError = null;
     }
   }

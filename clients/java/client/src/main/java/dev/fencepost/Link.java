@@ -22,6 +22,8 @@ final class Link {
   final long openedAt = Clock.ms();
   /** The time of the last message from the node, or -1. */
   volatile long respondedAt = -1;
+  /** The send time of the first attempt that got no response in time, unless it is before {@code respondedAt}. */
+  volatile long silentSince = Long.MIN_VALUE;
   private final ManagedChannel channel;
   /** Counts the calls in flight, and the owner until it gives the link up. */
   private final AtomicInteger users = new AtomicInteger(1);

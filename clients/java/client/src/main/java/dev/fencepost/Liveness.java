@@ -9,6 +9,7 @@ import dev.fencepost.v1.LeaseRef;
 import dev.fencepost.v1.ListRequest;
 import dev.fencepost.v1.ReleaseRequest;
 import dev.fencepost.v1.RenewRequest;
+import dev.fencepost.v1.ResponseHeader;
 import dev.fencepost.v1.VerifyRequest;
 import dev.fencepost.v1.WatchRequest;
 import dev.fencepost.v1.WithdrawRequest;
@@ -23,27 +24,37 @@ import java.util.concurrent.Executor;
 /**
  * Moves the calls and watches of an endpoint that is frozen or partitioned. Silence is only a suspicion: nothing moves
  * until another endpoint proves to be better. Time is counted in ticks, so a pause of the client is not a silence.
+ * The nodes set the pace of the checks, because only they know how many clients they have.
  * docs/other-languages.md states the rule for all clients.
  */
 final class Liveness {
-  private static final Executor NEXT_TICK = CompletableFuture.delayedExecutor(250, MILLISECONDS, Task.POOL);
+  private static final int TICK_MS = 250;
+  private static final Executor NEXT_TICK = CompletableFuture.delayedExecutor(TICK_MS, MILLISECONDS, Task.POOL);
   private static final long CHECK_MS = 4_000;
-  /** After this many quiet ticks, the endpoint is checked. */
+  /** After this many quiet ticks, and at least one pace, the endpoint is checked. Each further pace checks the next. */
   private static final int CHECK_TICKS = 2;
-  /** After this many, the other endpoints are checked too. */
-  private static final int SUSPECT_TICKS = 3;
-  /** After this many, an endpoint that responds promptly is better even if it names the same leader. */
-  private static final int SILENT_TICKS = 6;
+  /** After this many times as long, an endpoint that responds promptly is better even if it names the same leader. */
+  private static final int SILENT_FACTOR = 3;
   /** Each tick that the other endpoint took adds this many, because the client's own link may be slow. */
   private static final int SLOW_FACTOR = 4;
-  /** After this many quiet ticks, only every fourth tick checks, so that a long outage stays cheap. */
+  /** After this many quiet ticks, the pace is at least OUTAGE_PACE ticks, so that a long outage stays cheap. */
   private static final int OUTAGE_TICKS = 20;
+  private static final int OUTAGE_PACE = 4;
+  /** A check that fails after this many ticks doubles the pace, because an overloaded node cannot state it. */
+  private static final int TIMEOUT_TICKS = 3;
+  /**
+   * From this pace on, a client makes no checks, which would be no faster than its timeouts. It also stays at a
+   * follower, because a fleet that followed each new leader would flood it with handshakes.
+   */
+  private static final int CROWDED_PACE = 8;
 
   private static final class Health {
     /** The request behind each awaited response. */
     final Map<CompletableFuture<?>, Object> open = new LinkedHashMap<>();
     /** The ticks with open calls since the endpoint last named a leader. */
     int quiet;
+    /** The index of the endpoint that this one's silence checks next. */
+    int turn;
     String leader = "";
     boolean checking;
   }
@@ -52,6 +63,8 @@ final class Liveness {
   private final Endpoints endpoints;
   private final Map<Endpoint, Health> healths = new HashMap<>();
   private long ticks;
+  /** The ticks between two checks. */
+  private long pace = 1;
   private boolean running;
 
   Liveness(Endpoints endpoints) {
@@ -78,24 +91,47 @@ final class Liveness {
     }
   }
 
-  synchronized void heard(Endpoint endpoint, String leader) {
-    if (leader.isEmpty()) return;
+  synchronized void heard(Endpoint endpoint, ResponseHeader header) {
+    if (header.getLeaderId().isEmpty()) return;
     var health = healths.get(endpoint);
     health.quiet = 0;
-    health.leader = leader;
+    health.leader = header.getLeaderId();
+    // The pace falls gradually, because a node that has few clients may be about to get all of them.
+    pace = Math.max((header.getPaceMs() + TICK_MS - 1) / TICK_MS, (pace + 1) / 2);
+  }
+
+  /** Returns the time over which the clients of a node spread their reconnections, or 0 if they are few. */
+  synchronized long spreadMs() {
+    return (pace - 1) * TICK_MS;
+  }
+
+  synchronized boolean isCrowded() {
+    return pace >= CROWDED_PACE;
+  }
+
+  private long checkTicks() {
+    return Math.max(CHECK_TICKS, pace);
   }
 
   private synchronized void tick() {
     long now = ++ticks;
-    for (var health : healths.values()) {
+    var all = endpoints.all;
+    for (int index = 0; index < all.size(); index++) {
+      var health = healths.get(all.get(index));
       health.quiet = health.open.isEmpty() ? 0 : health.quiet + 1;
-      if (health.quiet < CHECK_TICKS || (health.quiet > OUTAGE_TICKS && health.quiet % 4 != 0)) continue;
-      String domain = readableDomain(health.open.values().iterator().next());
-      healths.forEach((endpoint, each) -> {
-        if (each.checking || (each != health && health.quiet < SUSPECT_TICKS)) return;
-        each.checking = true;
-        Task.POOL.execute(() -> check(endpoint, domain, now));
-      });
+      long overdue = health.quiet - checkTicks();
+      long interval = health.quiet > OUTAGE_TICKS ? Math.max(pace, OUTAGE_PACE) : pace;
+      if (isCrowded() || overdue < 0 || overdue % interval != 0) continue;
+      if (overdue == 0) health.turn = index;
+      for (int candidates = overdue == 0 ? 1 : all.size(); candidates > 0; candidates--) {
+        var next = all.get(health.turn);
+        health.turn = (health.turn + 1) % all.size();
+        if (healths.get(next).checking) continue;
+        healths.get(next).checking = true;
+        String domain = readableDomain(health.open.values().iterator().next());
+        Task.POOL.execute(() -> check(next, domain, now));
+        break;
+      }
     }
     running = healths.values().stream().anyMatch(health -> !health.open.isEmpty());
     if (running) NEXT_TICK.execute(this::tick);
@@ -108,12 +144,15 @@ final class Liveness {
     try {
       var header = endpoint.check(request, CHECK_MS, scope);
       // A node without a leader must not erase the known leader.
-      if (header.getLeaderId().isEmpty()) return;
+      if (header.getLeaderId().isEmpty()) {
+        backOffIfSlow(sentAt);
+        return;
+      }
       endpoints.learn(endpoint, header);
       // The moves run without the lock, because a pipeline takes its own when a response fails.
       moves(header.getLeaderId(), sentAt).forEach(Runnable::run);
     } catch (FencepostException ignored) {
-      // A failed check leaves the endpoint quiet.
+      backOffIfSlow(sentAt);
     } catch (InterruptedException error) {
       Thread.currentThread().interrupt();
     } finally {
@@ -123,12 +162,17 @@ final class Liveness {
     }
   }
 
+  private synchronized void backOffIfSlow(long sentAt) {
+    if (ticks - sentAt >= TIMEOUT_TICKS && !isCrowded()) pace *= 2;
+  }
+
   private synchronized List<Runnable> moves(String leader, long sentAt) {
     List<Runnable> moves = new ArrayList<>();
     healths.forEach((endpoint, health) -> {
       boolean outdated =
           !health.leader.isEmpty() && !leader.equals(health.leader) && !leader.equals(endpoint.header.getNodeId());
-      if (health.quiet < (outdated ? SUSPECT_TICKS : SILENT_TICKS + SLOW_FACTOR * (ticks - sentAt))) return;
+      long limit = outdated ? checkTicks() + 1 : SILENT_FACTOR * checkTicks() + SLOW_FACTOR * (ticks - sentAt);
+      if (health.quiet < limit) return;
       health.quiet = 0;
       String why = endpoint.address + ": the node is silent or has no leader, and another node has one.";
       for (var response : health.open.keySet()) {

@@ -8,7 +8,9 @@ import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Collectors;
 
@@ -20,10 +22,12 @@ final class Renewer {
   private static final int MAX_BATCH = 1_000;
   /** Up to this many denied leases are split again at each retry, because the role for some may have returned. */
   private static final int MAX_SPLIT_AGAIN = 32;
+  /** An overdue attempt stays open until it has taken this many times as long. */
+  private static final int LATE_FACTOR = 5;
 
   private static final class Entry {
     final Lease lease;
-    /** No renewal starts before this time. While one is in flight, it is endless, and that thread owns the entry. */
+    /** No renewal starts before this time. It is endless until the one in flight has ended or is overdue. */
     volatile long notBefore;
     long backoffMs;
     boolean denied;
@@ -37,6 +41,7 @@ final class Renewer {
   /** A renewal starts up to 15 % before a third of the TTL, so that clients do not renew in step. */
   private final double dueFraction = ThreadLocalRandom.current().nextDouble(0.85, 1) / 3;
   private final Set<Entry> entries = new HashSet<>();
+  private volatile long lastTookMs;
 
   Renewer(Retry retry) {
     this.retry = retry;
@@ -87,22 +92,38 @@ final class Renewer {
 
   private void send(List<Entry> batch) {
     for (var entry : batch) entry.notBefore = Long.MAX_VALUE;
-    Task.POOL.execute(() -> {
-      try {
-        renew(batch);
-      } catch (FencepostException error) {
-        onError(batch, error);
-      } catch (InterruptedException | RuntimeException error) {
-        onError(batch, FencepostException.unreachable(error.toString()));
-      }
-    });
+    Task.POOL.execute(() -> attempt(batch));
   }
 
-  private void renew(List<Entry> batch) throws InterruptedException {
+  /** An overdue attempt is retried, but its late response still counts. */
+  private void attempt(List<Entry> batch) {
+    long ttlMs = batch.stream().mapToLong(entry -> entry.lease.ttlMs).min().orElseThrow();
+    // The attempt allows for the duration of the last one, so that a slow cluster gets no extra calls.
+    long dueMs = Math.max(Clock.attemptMs(ttlMs), Math.min(lastTookMs * 3 / 2, ttlMs / 3));
+    var endpoint = retry.endpoints.choose();
+    long sentAt = Clock.ms();
+    // Only the thread that sets this flag may change the entries.
+    var settled = new AtomicBoolean();
+    CompletableFuture.delayedExecutor(dueMs, MILLISECONDS, Task.POOL).execute(() -> {
+      if (settled.getAndSet(true)) return;
+      endpoint.noteOverdue(sentAt);
+      onError(batch, FencepostException.unreachable(endpoint.address + ": no response in " + dueMs + " ms."));
+    });
+    try {
+      renew(batch, endpoint, LATE_FACTOR * dueMs);
+      lastTookMs = Clock.ms() - sentAt;
+      if (!settled.getAndSet(true)) onSuccess(batch);
+    } catch (FencepostException error) {
+      if (!settled.getAndSet(true)) onError(batch, error);
+    } catch (InterruptedException | RuntimeException error) {
+      if (!settled.getAndSet(true)) onError(batch, FencepostException.unreachable(error.toString()));
+    }
+  }
+
+  private void renew(List<Entry> batch, Endpoint endpoint, long timeoutMs) throws InterruptedException {
     var request = RenewRequest.newBuilder();
     for (var entry : batch) request.addLeases(entry.lease.ref);
-    long ttlMs = batch.stream().mapToLong(entry -> entry.lease.ttlMs).min().orElseThrow();
-    var reply = retry.attempt(retry.endpoints.choose(), Rpc.RENEW, request.build(), Clock.attemptMs(ttlMs));
+    var reply = retry.attempt(endpoint, Rpc.RENEW, request.build(), timeoutMs);
     var results = reply.body().getResultsList();
     if (results.size() != batch.size() || !results.stream().allMatch(each -> each.hasLive() || each.hasEnded())) {
       throw FencepostException.unexpected("The response to a renewal lacks a result for some leases.");
@@ -113,6 +134,11 @@ final class Renewer {
       var result = results.get(at);
       if (result.hasLive()) entry.lease.confirm(reply.sentAt(), now);
       else entry.lease.lose(Views.reason(result.getEnded().getReason()), result.getEnded().getNote());
+    }
+  }
+
+  private static void onSuccess(List<Entry> batch) {
+    for (var entry : batch) {
       entry.denied = false;
       entry.backoffMs = 0;
       entry.notBefore = 0;

@@ -38,10 +38,12 @@ final class Retry {
   }
 
   <Q, R> Reply<R> call(Rpc<Q, R> rpc, Q request, long timeoutMs, long firstAttemptMs) throws InterruptedException {
-    return call(rpc, request, timeoutMs, firstAttemptMs, false);
+    return call(rpc, request, timeoutMs, firstAttemptMs, false, 0);
   }
 
-  <Q, R> Reply<R> call(Rpc<Q, R> rpc, Q request, long timeoutMs, long firstAttemptMs, boolean yieldsToQuota)
+  /** The slack comes from a queued response. It lengthens each attempt, and spreads the first retry. */
+  <Q, R> Reply<R> call(
+      Rpc<Q, R> rpc, Q request, long timeoutMs, long firstAttemptMs, boolean yieldsToQuota, long slackMs)
       throws InterruptedException {
     long endsAt = Clock.ms() + timeoutMs;
     long limitMs = firstAttemptMs;
@@ -51,8 +53,9 @@ final class Retry {
     for (int attempts = 1; ; attempts++) {
       Endpoint endpoint = endpoints.choose();
       long startedAt = Clock.ms();
+      long allowedMs = Math.max(1, Math.min(limitMs + slackMs, endsAt - startedAt));
       try {
-        var reply = attempt(endpoint, rpc, request, Math.max(1, Math.min(limitMs, endsAt - startedAt)));
+        var reply = attempt(endpoint, rpc, request, allowedMs);
         return new Reply<>(reply.body(), reply.header(), reply.sentAt(), unknown);
       } catch (FencepostException error) {
         unknown |= error.isOutcomeUnknown();
@@ -65,6 +68,10 @@ final class Retry {
         // The timeout doubles after a slow failure, so that retries do not load a slow cluster.
         if (attempts == 1 && limitMs > FIRST_ATTEMPT_MS) limitMs = FIRST_ATTEMPT_MS;
         else if (Clock.ms() - startedAt >= limitMs / 2) limitMs = Math.min(2 * limitMs, MAX_ATTEMPT_MS);
+        // The choice is made now, because the failed endpoint is no longer avoided after the delay.
+        if (slackMs > 0) endpoints.choose();
+        // All waiters of a node fail together. A delay within the poll's own timeout keeps the position.
+        if (attempts == 1) scope.spread(Math.min(slackMs, startedAt + allowedMs - Clock.ms()));
         long delayMs = delayMs(error, attempts);
         if (Clock.ms() + delayMs + MIN_ATTEMPT_MS >= endsAt) throw reported.withOutcome(unknown);
         scope.pause(delayMs);

@@ -6,6 +6,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeoutException;
 
 /** A set of waits that a close ends. An interrupt cannot do that job, because the threads belong to the user. */
@@ -30,6 +31,11 @@ final class Scope {
 
   void pause(long ms) throws InterruptedException {
     await(new CompletableFuture<>(), Clock.jitter(ms));
+  }
+
+  /** Waits for up to this long, so that a fleet does not reconnect at once. */
+  void spread(long ms) throws InterruptedException {
+    if (ms > 0) await(new CompletableFuture<>(), ThreadLocalRandom.current().nextLong(ms));
   }
 
   void requireOpen() {

@@ -100,6 +100,8 @@ public final class Watch implements AutoCloseable {
         if (compacted != null && failures >= count) throw compacted;
         givesUpAt = Math.min(givesUpAt, Clock.ms() + settings.callTimeoutMs);
         if (Clock.ms() >= givesUpAt) throw error;
+        // All watches of a node end together. Most of the call timeout is left for the attempts.
+        if (failures == 0) scope.spread(Math.min(endpoints.liveness.spreadMs(), settings.callTimeoutMs / 4));
         scope.pause(Math.min(rounds * PAUSE_MS, MAX_PAUSE_MS));
       }
     }

@@ -1,0 +1,61 @@
+package fencepost
+
+import (
+	"net/http"
+	"time"
+)
+
+// This file decides when an endpoint gets new connections. Behind a load balancer, the open ones may lead to a silent or
+// isolated node, and only a new one can reach another. But a handshake costs a slow node or link more than many calls.
+
+// maxSilence is how long a connection may stay without a response, and still count as merely slow.
+const maxSilence = 900 * time.Millisecond
+
+// needsNewConnection takes the number of the endpoint's silences in a row.
+func (x *exchange) needsNewConnection(failure *Error, inARow int) bool {
+	switch failure.Code {
+	case CodeUnreachable:
+		waited, timedOut := failure.cause.(silence)
+		return !timedOut || time.Duration(waited) >= maxSilence || inARow > 1
+	case codeTimedOut, "NO_LEADER", "TOO_MANY_HELD_CALLS", "NODE_BEHIND":
+		// An election gives these errors to a whole fleet at once.
+		return len(x.addresses) == 1 || x.liveness.spread() == 0
+	case "SHUTTING_DOWN", "NOT_FORMED", "KEYS_UNAVAILABLE":
+		return true
+	}
+	return false
+}
+
+// whenOverdue calls then and r.overdue when the attempt is overdue, unless stop is called first.
+func (x *exchange) whenOverdue(r *rpc, then func()) (stop func() bool) {
+	if r.overdue == nil {
+		return func() bool { return false }
+	}
+	sentAt := time.Now()
+	return time.AfterFunc(r.dueAfter, func() {
+		x.to.renewingSince.CompareAndSwap(nil, &sentAt)
+		x.endpoints.failed(x.to, CodeUnreachable)
+		then()
+		cause := silence(r.dueAfter)
+		message := x.to.address + ": " + cause.Error()
+		r.overdue(&Error{Code: CodeUnreachable, Message: message, Retryable: true, OutcomeUnknown: true, cause: cause})
+	}).Stop
+}
+
+// leaveSilentRenewals precedes each renewal, because an overdue one has not timed out.
+func (t *transport) leaveSilentRenewals(at *endpoint) {
+	since := at.renewingSince.Load()
+	if since != nil && time.Since(*since) >= maxSilence && at.renewingSince.CompareAndSwap(since, nil) {
+		at.silences.Add(1)
+		at.pipeline.fallBackUnlessProven()
+		t.reconnect(at, renewals, at.renewalPool.Load())
+	}
+}
+
+// reconnect does nothing if the pool has been replaced already. The attempts in flight keep their connections.
+func (t *transport) reconnect(at *endpoint, l lane, pool *http.Transport) {
+	if at.poolOf(l).CompareAndSwap(pool, newPool(t.settings, at.pipeline.dial)) {
+		pool.CloseIdleConnections()
+		at.pipeline.retire()
+	}
+}
