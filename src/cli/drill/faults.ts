@@ -32,9 +32,9 @@ export const MIN_OVERTAKEN = SERIES.length;
 const OVERTIME_MS = 30_000;
 /** A drill that is at least halfway by then gets this much more, because a second drill would take longer. */
 const EXTENSION_MS = 60_000;
-/** An overtaken holder costs its own minimum hold and its successor's. A pause that comes too late costs another. */
-const HOLDS_PER_FAULT = 4;
-const MAX_HOLD_OVERTIME_MS = 600_000;
+/** An overtaken holder costs its own minimum hold and its successor's. Each pause that comes too late costs another. */
+const HOLDS_PER_FAULT = 6;
+const MAX_HOLD_OVERTIME_MS = 1_200_000;
 /** Each round has every kind of fault. Forced releases fill its first two thirds, and the time that the others leave. */
 const ROUND_MS = 60_000;
 /** The drill waits for a successor for a third of its duration, and for the first release for a sixth, but at least this long. */

@@ -103,8 +103,10 @@ export async function commonOutage(seed: number): Promise<void> {
   const fleet = await Fleet.of(0, { shards: size * share, ttlMs });
   let failing: readonly number[] = [];
   const work: ShardWork = async (shard, _lease, stop) => {
-    for (; !stop.aborted; await pause(fleet.time.runtime.timers, STEP_MS, stop))
+    while (!stop.aborted) {
       if (failing.includes(shard)) throw new Error('the database is down');
+      await pause(fleet.time.runtime.timers, STEP_MS, stop);
+    }
   };
   const workers = Array.from({ length: size }, () => fleet.join({}, work));
   await fleet.run(TTL_MS);

@@ -122,7 +122,7 @@ describe('a drill', { tags: [FULL_TAG] }, () => {
   });
 
   // The longer hold leaves too few grants for a pass within the usual overtime.
-  it.each([1_000, 6_000])('keeps the minimum hold of a scheduled job, %i ms', async (holdMs) => {
+  it.each([1_000, 6_000])('keeps the minimum hold of a scheduled job, %i ms', { timeout: 600_000 }, async (holdMs) => {
     const worker = script(`for (; ; await sleep(100)) {
       const lease = await client.tryAcquire('a', { minHoldMs: ${holdMs} });
       if (lease) await sleep(100, log(lease.grantedAt.getTime())).then(() => lease.release());
