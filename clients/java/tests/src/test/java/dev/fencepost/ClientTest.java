@@ -24,7 +24,6 @@ import java.util.UUID;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.Executors;
 import java.util.concurrent.ForkJoinPool;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.Semaphore;
@@ -34,7 +33,6 @@ import java.util.stream.IntStream;
 import net.javacrumbs.shedlock.core.DefaultLockingTaskExecutor;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.core.LockExtender;
-import net.javacrumbs.shedlock.core.LockProvider;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Tag;
@@ -274,34 +272,11 @@ final class ClientTest {
     }
 
     @Test
-    void aLossInterruptsAMethodThatTookTheLockItself() {
-      LockProvider wrapper = lock -> provider.lock(lock);
-      var held = wrapper.lock(lock(domain, 7_200_000, 0)).orElseThrow();
+    void aLossInterruptsAThreadWhoseHelperTookTheLock() {
+      var held = Optional.of(lock(domain, 7_200_000, 0)).flatMap(each -> provider.lock(each)).orElseThrow();
       clock.pass(60);
       assertThrows(InterruptedException.class, () -> Thread.sleep(60_000));
       held.unlock();
-    }
-
-    @Test
-    void aLossDoesNotInterruptTheNextTaskOfAPoolThread() throws Exception {
-      var pool = Executors.newSingleThreadExecutor();
-      try {
-        var held = pool.submit(() -> provider.lock(lock(domain, 7_200_000, 0)).orElseThrow()).get();
-        var gate = new Semaphore(0);
-        var interrupted = pool.submit(() -> {
-          gate.acquireUninterruptibly();
-          return Thread.interrupted();
-        });
-        until(gate::hasQueuedThreads);
-        clock.pass(60);
-        // These calls return once the provider has handled the loss.
-        provider.close();
-        held.unlock();
-        gate.release();
-        assertFalse(interrupted.get());
-      } finally {
-        pool.shutdown();
-      }
     }
 
     @Test

@@ -19,7 +19,7 @@ import net.javacrumbs.shedlock.core.SimpleLock;
 /**
  * Backs each ShedLock lock with a lease on {@code Names.encodeDomain("shedlock/" + name)}. {@code lockAtLeastFor} is
  * its minimum hold, up to a day. The lease is renewed until the job ends or {@code lockAtMostFor} has passed.
- * An earlier loss of the lease interrupts the thread that took the lock, unless the method that took it has returned.
+ * An earlier loss of the lease interrupts the thread that took the lock.
  */
 public final class FencepostLockProvider implements LockProvider, ExtensibleLockProvider, AutoCloseable {
   /** This limit outlasts a failover. It is short, because Spring Boot runs all scheduled jobs on one thread. */

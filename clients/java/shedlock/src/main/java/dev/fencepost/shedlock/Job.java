@@ -22,7 +22,6 @@ final class Job {
   final String name;
   final Lease lease;
   private final Thread thread = Thread.currentThread();
-  private final Optional<Caller> caller = Caller.ofThisLock();
   private final Deque<Job> nested = NESTED.get();
   private final Set<Job> running;
   private final long startedAt = System.nanoTime();
@@ -61,7 +60,6 @@ final class Job {
     running.remove(this);
     // Under ShedLock's contract, a job continues after its lockAtMostFor.
     if (unlocked || overdue) return;
-    if (caller.filter(method -> method.stillRunsOn(thread)).isEmpty()) return;
     interrupted = true;
     thread.interrupt();
   }
