@@ -26,6 +26,8 @@ final class Endpoint {
   private final Endpoints owner;
   /** Whether a connection has stayed silent. gRPC never gets past a silent IP address to the name's next one. */
   private volatile boolean hasSilentAddress;
+  /** Whether a connection has failed, so that the name may have a new IP address. */
+  private volatile boolean hasFailed;
   private Link link;
   private long avoidMs = AVOID_MS;
   /** The time that a new connection gets for its first response. It doubles, so that a slow link succeeds at last. */
@@ -87,10 +89,11 @@ final class Endpoint {
   }
 
   Link newLink() {
-    return new Link(address, settings, hasSilentAddress);
+    return new Link(address, settings, hasSilentAddress, hasFailed);
   }
 
-  void noteIfSilent(Link used) {
+  void noteFailure(Link used) {
+    hasFailed = true;
     if (used.respondedAt < 0 && Clock.ms() - used.openedAt >= HANDSHAKE_MS) hasSilentAddress = true;
   }
 
@@ -156,7 +159,7 @@ final class Endpoint {
 
   private synchronized void replaceIfSilent(Link used, long sentAt, boolean timedOut) {
     if (used != link || used.respondedAt >= sentAt) return;
-    noteIfSilent(used);
+    noteFailure(used);
     if (used.silentSince <= used.respondedAt) used.silentSince = sentAt;
     if (timedOut && Clock.ms() - used.silentSince < SILENCE_MS) return;
     if (timedOut && used.respondedAt < 0) {

@@ -34,10 +34,10 @@ final class Link {
     GrpcLogs.install();
   }
 
-  Link(String address, Settings settings, boolean allAddresses) {
+  Link(String address, Settings settings, boolean allAddresses, boolean hasFailed) {
     this.address = address;
     try {
-      channel = settings.channel(address, allAddresses);
+      channel = settings.channel(address, allAddresses, hasFailed);
     } catch (IllegalArgumentException error) {
       // The TLS files were valid at the start, so they may be half replaced.
       throw FencepostException.unreachable(error.getMessage());

@@ -26,10 +26,10 @@ final class Resolver extends NameResolver {
     Checks.require(endpoint.getHost() != null, "Invalid DNS name: %s", address);
   }
 
-  /** Returns the target of a channel to {@code host:port}. */
-  static String target(String address) {
+  /** Returns the target of a channel to {@code host:port}. Until it has failed, gRPC resolves it as usual. */
+  static String target(String address, boolean hasFailed) {
     // The address is the path of a URI, where the brackets of IPv6 need escapes.
-    return SCHEME + ":///" + address.replace("[", "%5B").replace("]", "%5D");
+    return (hasFailed ? SCHEME : "dns") + ":///" + address.replace("[", "%5B").replace("]", "%5D");
   }
 
   @Override

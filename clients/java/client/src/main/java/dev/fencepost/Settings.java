@@ -70,7 +70,7 @@ final class Settings {
     addresses = Stream.of(endpoints.split(",")).filter(each -> !each.isBlank()).map(this::address).distinct().toList();
     Checks.range("The number of endpoints", addresses.size(), 1, 100);
     // An unused channel does not connect, but it validates the host name and the TLS files.
-    for (String address : addresses) channel(address, false).shutdownNow();
+    for (String address : addresses) channel(address, false, false).shutdownNow();
   }
 
   /** Returns the last valid bearer token, or null if the client has none. */
@@ -91,10 +91,10 @@ final class Settings {
   }
 
   /** With {@code allAddresses}, the channel connects to every IP address of the name, and uses those that respond. */
-  ManagedChannel channel(String address, boolean allAddresses) {
+  ManagedChannel channel(String address, boolean allAddresses, boolean hasFailed) {
     var credentials = credentials();
     try {
-      return Grpc.newChannelBuilder(Resolver.target(address), credentials)
+      return Grpc.newChannelBuilder(Resolver.target(address, hasFailed), credentials)
           .defaultLoadBalancingPolicy(allAddresses ? "round_robin" : "pick_first")
           .directExecutor()
           .disableRetry()

@@ -172,7 +172,7 @@ public final class Watch implements AutoCloseable {
         if (message == null) throw FencepostException.unreachable(endpoint.address + ": the watch is silent.");
         return message;
       } catch (FencepostException error) {
-        endpoint.noteIfSilent(link);
+        endpoint.noteFailure(link);
         throw endpoint.classify(error, token);
       }
     }
