@@ -79,7 +79,7 @@ export async function run(
       };
       return {
         endpoints,
-        call: answer,
+        call: (call) => answer(call),
         ask: (endpoint, call) => answer(call, endpoint),
         observe: (prefix, from) => {
           observed.push([prefix, from]);
