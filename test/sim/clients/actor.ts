@@ -5,7 +5,7 @@ import { FencepostError } from '../../../src/client/errors.js';
 import type { Lease } from '../../../src/client/lease/lease.js';
 import type { Reply } from '../../../src/client/rpc/channel.js';
 import type { Claim } from '../checkers/holds.js';
-import { simChannels } from '../rpc/channel.js';
+import { openChannel, simChannels } from '../rpc/channel.js';
 import { endpointOf, openDirectChannel } from './channel.js';
 import type { ChannelPorts, ClientPorts, SimClient } from './client-ports.js';
 import { ClientProcess } from './process.js';
@@ -44,6 +44,13 @@ export class Actor implements SimClient {
   /** Sends one call to one node, once. */
   call(node: NodeId, call: Call): Promise<Reply> {
     return new Promise((resolve) => openDirectChannel(this.#channelPorts, node).send(call, CALL_MS, resolve));
+  }
+
+  /** Sends the calls at once over one channel, and waits for their replies. */
+  async burst(node: NodeId, calls: readonly Call[]): Promise<void> {
+    const channel = openChannel(this.#channelPorts, node);
+    await Promise.all(calls.map((call) => new Promise((resolve) => channel.send(call, CALL_MS, resolve))));
+    channel.close();
   }
 
   /** Acquires a lease, which the production client then renews. Returns undefined if the acquire fails. */

@@ -29,6 +29,22 @@ export const HOLDER_SCENARIOS: readonly Scenario[] = [
     },
   },
   {
+    // The leader defers the repeated acquire, so only the order of their stream holds the withdrawal back.
+    name: 'pipelined behind an open expiry',
+    overrides: ({ clients }) => ({ clients: { ...clients, pipeline: true } }),
+    async run(stage, leader) {
+      const request = stage.request();
+      await stage.orWaitForever(stage.holder.call(leader.node, request));
+      await stage.proposes(leader, 'expire');
+      const resume = stage.stall(stage.others(leader));
+      const withdrawal = { type: 'withdraw', domain: DOMAIN, requestId: request.requestId } as const;
+      stage.begin(stage.holder.burst(leader.node, [request, withdrawal]));
+      await stage.settle();
+      resume();
+      await stage.wait(LATE_MS);
+    },
+  },
+  {
     name: 'holder woken behind its successor',
     async run(stage, leader) {
       await stage.orWaitForever(stage.holder.hold(DOMAIN, TTL_MS));
