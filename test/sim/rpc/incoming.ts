@@ -1,6 +1,5 @@
 /** Presents the calls of a simulated connection to the admission layer, as `src/server/grpc/call.ts` does. */
 import { EventEmitter } from 'node:events';
-import type { StatusObject } from '@grpc/grpc-js';
 import type { CallAccount } from '../../../src/server/admission/account.js';
 import type { Codec, Messages, Rejection, StreamingCall, UnaryCall } from '../../../src/server/admission/call.js';
 import { type CallError, CANCELLED } from '../../../src/server/admission/meter.js';
@@ -51,7 +50,8 @@ export class SimCall extends EventEmitter {
   }
 
   fail(error: Rejection): void {
-    this.finish({ error: grpcError(error) as StatusObject }, 'reason' in error ? error : undefined);
+    // eslint-disable-next-line @typescript-eslint/no-unsafe-enum-assignment -- The error table holds gRPC's codes.
+    this.finish({ error: grpcError(error) }, 'reason' in error ? error : undefined);
   }
 
   /** Ends the call without a status. As with grpc-js, its handlers never learn of that synchronously. */
