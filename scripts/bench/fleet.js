@@ -5,8 +5,8 @@ import { until } from './processes.js';
 
 /** A client has several sockets, and a process has a limit of open files. */
 const MEMBERS_PER_PROCESS = 1_000;
-/** A real fleet starts over some time too. */
-const JOIN_INTERVAL_MS = 5;
+/** A real fleet starts over some time too. A new client makes up to four connections, each with its handshake. */
+const JOIN_INTERVAL_MS = { plain: 5, tls: 20 };
 
 export class Fleet {
   #driver;
@@ -35,7 +35,8 @@ export class Fleet {
   async join(member) {
     const at = this.size++;
     const load = (this.#loads[Math.floor(at / MEMBERS_PER_PROCESS)] ??= new Load(this.#driver));
-    await Promise.all([load.join(this.#servers, at, member), sleep(JOIN_INTERVAL_MS)]);
+    const intervalMs = JOIN_INTERVAL_MS[this.#servers[0]?.tls === undefined ? 'plain' : 'tls'];
+    await Promise.all([load.join(this.#servers, at, member), sleep(intervalMs)]);
   }
 
   /** The sums over all processes. */

@@ -109,7 +109,7 @@ async function compare(session, workload, start, peers) {
 async function* phases(subject, { ttlMs, idleMs, recoveryMs }) {
   const { cluster, change } = subject;
   // A client's first calls open connections that close after 20 s.
-  await sleep(2 * idleMs);
+  await sleep(1.5 * idleMs);
   yield { load: 'idle', figures: await measure(subject, idleMs) };
   for (const [load, inject] of Object.entries(FAULTS)) {
     await Promise.all([inject(await cluster.leader(), cluster), change?.()]);
