@@ -37,16 +37,15 @@ export class CallTable implements ClientPort {
     timeoutMs: number,
     call: Call,
     receiver: ResultReceiver,
-    defer?: (start: (waitedMs: number) => void) => void,
+    defer?: (timeoutMs: number, start: (leftMs: number) => void) => void,
   ): CallId {
     assert(this.#dispatch !== undefined, 'a call was opened before the replica started');
     this.#last++;
     const id = this.#last;
     this.#open.set(id, receiver);
     if (defer !== undefined) {
-      defer((waitedMs) => {
-        if (this.#open.has(id))
-          this.#dispatch?.({ type: 'call', id, principal, timeoutMs: timeoutMs - waitedMs, call });
+      defer(timeoutMs, (leftMs) => {
+        if (this.#open.has(id)) this.#dispatch?.({ type: 'call', id, principal, timeoutMs: leftMs, call });
       });
       return id;
     }

@@ -12,18 +12,19 @@ const BURST_MS = 500;
 const MAX_DELAY_MS = 3_000;
 /** Delayed checks are served together at this interval, in milliseconds. */
 const BATCH_MS = 20;
-/** From this pace on, renewals wait up to `GATHER_MS` for each other. A ReadIndex round costs more than a renewal. */
+/** From this pace on, renewals wait for each other, because a ReadIndex round costs more than a renewal. */
 const GATHER_FROM_PACE_MS = 2_000;
-const GATHER_MS = 50;
-/** A renewal with less time than this, in milliseconds, never waits. */
-const MIN_GATHERED_TIMEOUT_MS = 1_000;
+/** A renewal waits for at most this share of its timeout, and well below the alert for slow calls. */
+const GATHER_SHARE = 1 / 50;
+const MAX_GATHER_MS = 180;
 
 /** The pace of one node's clients. */
 export class FleetPace {
   readonly #backlog: Pick<Backlog, 'clients'>;
   readonly #clock: Clock;
   readonly #msPerCheck: number;
-  readonly #gathered: ((waitedMs: number) => void)[] = [];
+  readonly #gathered: (() => void)[] = [];
+  #gathering: { readonly untilMs: number; readonly cancel: () => void } | undefined;
   /** The time up to which the checks so far have used the budget. */
   #usedUntilMs = -Infinity;
   /** Watchers share an encoded message only if they share its header. */
@@ -62,16 +63,24 @@ export class FleetPace {
   }
 
   /** Whether the call should start through {@link gather}. */
-  gathers({ type }: Call, timeoutMs: number): boolean {
-    return type === 'renew' && timeoutMs >= MIN_GATHERED_TIMEOUT_MS && this.ms >= GATHER_FROM_PACE_MS;
+  gathers({ type }: Call): boolean {
+    return type === 'renew' && this.ms >= GATHER_FROM_PACE_MS;
   }
 
   /** Starts a renewal together with the next ones, so that they share a ReadIndex round. */
-  readonly gather = (start: (waitedMs: number) => void): void => {
-    if (this.#gathered.push(start) > 1) return;
-    this.#clock.after(GATHER_MS, () => {
-      for (const each of this.#gathered.splice(0)) each(GATHER_MS);
+  readonly gather = (timeoutMs: number, start: (leftMs: number) => void): void => {
+    // The wall clock lets the batches of all nodes share a round too.
+    const nextBatchMs = MAX_GATHER_MS - (this.#clock.unixMs() % MAX_GATHER_MS);
+    const waitMs = Math.floor(Math.min(timeoutMs * GATHER_SHARE, nextBatchMs));
+    const untilMs = this.#clock.nowMs() + waitMs;
+    this.#gathered.push(start.bind(undefined, timeoutMs - waitMs));
+    if (this.#gathering !== undefined && this.#gathering.untilMs <= untilMs) return;
+    this.#gathering?.cancel();
+    const cancel = this.#clock.after(waitMs, () => {
+      this.#gathering = undefined;
+      for (const each of this.#gathered.splice(0)) each();
     });
+    this.#gathering = { untilMs, cancel };
   };
 }
 

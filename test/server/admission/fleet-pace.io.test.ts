@@ -45,17 +45,17 @@ it('only checks far above the budget wait, and never until their client gives up
 it('the renewals of a large fleet reach the replica together, unless they are cancelled', async () => {
   const [time, calls, renewal] = [new FakeTime(), new CallTable(), renewOf('d')];
   const pace = paceOf(1_000, time);
-  const gathers = [pace.gathers(renewal, 2_000), pace.gathers(renewal, 500), paceOf(100).gathers(renewal, 2_000)];
-  expect(gathers).toEqual([true, false, false]);
+  expect([pace.gathers(renewal), pace.gathers(verify(1)), paceOf(100).gathers(renewal)]).toEqual([true, false, false]);
   const events: Event[] = [];
   calls.attach((event) => events.push(event));
-  const open = () => calls.open('p' as Principal, 2_000, renewal, { onResult: () => undefined }, pace.gather);
+  const open = (timeoutMs = 10_000) =>
+    calls.open('p' as Principal, timeoutMs, renewal, { onResult: () => undefined }, pace.gather);
   open();
   await time.run(40);
-  open();
+  open(500);
   calls.cancel(open());
   await time.run(10);
-  expect(events).toMatchObject([{ type: 'cancel' }, { id: 1, timeoutMs: 1_950 }, { id: 2 }]);
+  expect(events).toMatchObject([{ type: 'cancel' }, { id: 1, timeoutMs: 9_920 }, { id: 2 }]);
 });
 
 it('JSON has the pace and the slack only on request, because a strict client rejects unknown fields', async () => {
