@@ -3,7 +3,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import type { Call } from '../../../src/base/api.js';
 import type { Domain } from '../../../src/base/ids.js';
 import type { Revision } from '../../../src/base/revision.js';
-import type { Event, Principal } from '../../../src/replica/types.js';
+import type { Event } from '../../../src/replica/types.js';
 import { CallTable } from '../../../src/server/admission/call-table.js';
 import { FleetPace } from '../../../src/server/admission/fleet-pace.js';
 import { FakeTime } from '../../client/world.js';
@@ -49,7 +49,7 @@ it('the renewals of a large fleet reach the replica together, unless they are ca
   const events: Event[] = [];
   calls.attach((event) => events.push(event));
   const open = (timeoutMs = 10_000) =>
-    calls.open('p' as Principal, timeoutMs, renewal, { onResult: () => undefined }, pace.gather);
+    calls.open({ name: 'p', authenticated: false }, timeoutMs, renewal, { onResult: () => undefined }, pace.gather);
   open();
   await time.run(40);
   open(500);
