@@ -12,8 +12,9 @@ import { runConformance } from './vitest.js';
 const LEFT_OUT = [
   // These tests start a program that uses private names.
   'tests/test_fork.py',
-  // These tests rely on an automatic fixture that patches a private constant.
+  // These tests rely on an automatic fixture that changes private state.
   'tests/test_pipeline.py',
+  'tests/test_work.py',
   // These tests need application servers, and take long.
   'tests/test_servers.py',
 ];
