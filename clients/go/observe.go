@@ -20,6 +20,8 @@ const (
 	idleWatchTimeout = 15 * time.Second
 	// watchPause is the longest pause before a broken watch is replaced.
 	watchPause = 400 * time.Millisecond
+	// A node forgets its changes when it restarts, so a watch must resume faster than a rolling restart proceeds.
+	maxWatchSpread = 1500 * time.Millisecond
 	// endOfStreamFlag marks the last envelope of a Connect stream.
 	endOfStreamFlag = 0x02
 )
@@ -127,7 +129,7 @@ func (w *watcher) run(ctx context.Context) error {
 		}
 		// All watches of a node end together. Most of the call timeout is left for the attempts.
 		if worked {
-			sleep(ctx, jitter(min(t.liveness.spread(), t.callTimeout/4)))
+			sleep(ctx, jitter(min(t.liveness.spread(), maxWatchSpread, t.callTimeout/4)))
 		}
 		if failure.cause != errMoved {
 			pause(ctx, watchPause)

@@ -36,6 +36,8 @@ export interface ObservePorts {
 /** The pause between attempts in milliseconds, with ±50 % jitter. It doubles after each round of failed endpoints. */
 const PAUSE_MS = 50;
 const MAX_PAUSE_MS = 2_000;
+/** A node forgets its changes when it restarts, so a watch must resume faster than a rolling restart proceeds. */
+const MAX_SPREAD_MS = 1_500;
 
 /** The observer's position in the stream of changes. */
 interface Position {
@@ -185,7 +187,7 @@ class FailedAttempts {
     const rounds = Math.floor(this.#attempts / this.#ports.endpoints.length);
     const { liveness, giveUpMs, runtime } = this.#ports;
     // All watches of a node end together. Most of the time before the watch gives up is left for its attempts.
-    const spreadMs = this.#attempts === 1 ? Math.min(liveness.spreadMs, giveUpMs / 4) : 0;
+    const spreadMs = this.#attempts === 1 ? Math.min(liveness.spreadMs, MAX_SPREAD_MS, giveUpMs / 4) : 0;
     const backoffMs = Math.min(PAUSE_MS * 2 ** Math.min(rounds, 10), MAX_PAUSE_MS);
     return backoffMs / 2 + (backoffMs + spreadMs) * runtime.random();
   }

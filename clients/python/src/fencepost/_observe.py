@@ -20,6 +20,8 @@ _PAGE_SIZE = 1_000
 # The pause between attempts, in seconds. It doubles after each round of failed endpoints.
 _PAUSE = 0.075
 _MAX_PAUSE = 2.0
+# A node forgets its changes when it restarts, so a watch must resume faster than a rolling restart proceeds.
+_MAX_SPREAD = 1.5
 # Unread messages would delay the connection's renewals. So the watch of a slow reader ends at this many unread changes
 # and items, and resumes when the reader has taken them.
 _MAX_UNREAD = 10_000
@@ -79,7 +81,7 @@ class Watch:
                 untrack()
             if failures == 1:
                 # All watches of a node end together. Most of the call timeout is left for the attempts.
-                await spread(min(self._engine.transport.liveness.spread(), self._engine.call_timeout / 4))
+                await spread(min(self._engine.transport.liveness.spread(), _MAX_SPREAD, self._engine.call_timeout / 4))
             await pause(min(_PAUSE * 2 ** min(failures // len(self._endpoints), 10), _MAX_PAUSE))
 
     def _raise_if_hopeless(self, error: FencepostError, failing_for: float) -> None:

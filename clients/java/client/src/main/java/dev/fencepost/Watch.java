@@ -23,6 +23,8 @@ public final class Watch implements AutoCloseable {
   private static final long FIRST_MESSAGE_MS = 2_000;
   private static final long PAUSE_MS = 100;
   private static final long MAX_PAUSE_MS = 2_000;
+  /** A node forgets its changes when it restarts, so a watch must resume faster than a rolling restart proceeds. */
+  private static final long MAX_SPREAD_MS = 1_500;
 
   /**
    * The changes since the previous observation, oldest first.
@@ -101,7 +103,8 @@ public final class Watch implements AutoCloseable {
         givesUpAt = Math.min(givesUpAt, Clock.ms() + settings.callTimeoutMs);
         if (Clock.ms() >= givesUpAt) throw error;
         // All watches of a node end together. Most of the call timeout is left for the attempts.
-        if (failures == 0) scope.spread(Math.min(endpoints.liveness.spreadMs(), settings.callTimeoutMs / 4));
+        long spreadMs = Math.min(endpoints.liveness.spreadMs(), MAX_SPREAD_MS);
+        if (failures == 0) scope.spread(Math.min(spreadMs, settings.callTimeoutMs / 4));
         scope.pause(Math.min(rounds * PAUSE_MS, MAX_PAUSE_MS));
       }
     }
