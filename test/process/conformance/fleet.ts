@@ -21,7 +21,8 @@ export async function largeFleet(subjects: readonly Subject[]): Promise<void> {
   await crowd.acquire('crowd', HOUR);
   for (let n = 0; n < WAITERS; n++) crowd.acquire('crowd', HOUR).catch(() => undefined);
   await until('the waiters', async () => (await crowd.get('crowd')).queueLength === WAITERS);
-  for (const { apiAddress } of cluster.nodes) for (let n = 0; n < WATCHES; n++) await watchAt(apiAddress);
+  for (const { apiAddress } of cluster.nodes)
+    await Promise.all(Array.from({ length: WATCHES }, () => watchAt(apiAddress)));
 
   await Promise.all(
     subjects.map(async (subject) => {
