@@ -53,6 +53,11 @@ export class CallAccount {
     backlog.addCall(account, 1);
   }
 
+  /** Identifies the call's connection. */
+  get connection(): object {
+    return this.#account;
+  }
+
   get closed(): boolean {
     return this.#closed;
   }

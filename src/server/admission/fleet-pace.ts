@@ -17,6 +17,8 @@ const GATHER_FROM_PACE_MS = 2_000;
 /** A renewal waits for at most this share of its timeout, and well below the alert for slow calls. */
 const GATHER_SHARE = 1 / 50;
 const MAX_GATHER_MS = 180;
+/** A renewal this soon after its connection's last one never waits. A program may renew many leases one after another. */
+const SERIES_MS = 500;
 
 /** The pace of one node's clients. */
 export class FleetPace {
@@ -24,6 +26,7 @@ export class FleetPace {
   readonly #clock: Clock;
   readonly #msPerCheck: number;
   readonly #gathered: (() => void)[] = [];
+  readonly #renewedAtMs = new WeakMap<object, number>();
   #gathering: { readonly untilMs: number; readonly cancel: () => void } | undefined;
   /** The time up to which the checks so far have used the budget. */
   #usedUntilMs = -Infinity;
@@ -62,9 +65,12 @@ export class FleetPace {
     return turnAtMs <= nowMs || this.ms === 0 ? 0 : Math.ceil(turnAtMs / BATCH_MS) * BATCH_MS - nowMs;
   }
 
-  /** Whether the call should start through {@link gather}. */
-  gathers({ type }: Call): boolean {
-    return type === 'renew' && this.ms >= GATHER_FROM_PACE_MS;
+  /** Records a call of `connection`, and returns whether it should start through {@link gather}. */
+  gathers({ type }: Call, connection: object | undefined): boolean {
+    if (type !== 'renew' || connection === undefined || this.ms < GATHER_FROM_PACE_MS) return false;
+    const [nowMs, lastMs = -Infinity] = [this.#clock.nowMs(), this.#renewedAtMs.get(connection)];
+    this.#renewedAtMs.set(connection, nowMs);
+    return nowMs - lastMs >= SERIES_MS;
   }
 
   /** Starts a renewal together with the next ones, so that they share a ReadIndex round. */

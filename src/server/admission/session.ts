@@ -108,7 +108,7 @@ export class Session {
   open(call: Call, timeoutMs: number, receiver: ResultReceiver): CallId | Failure {
     const { calls } = this.#context;
     if (!calls.attached) return notFormed(this.#context);
-    const defer = this.#pace?.gathers(call) === true ? this.#pace.gather : undefined;
+    const defer = this.#pace?.gathers(call, this.#account?.connection) === true ? this.#pace.gather : undefined;
     return calls.open(this.principal, timeoutMs, call, receiver, defer);
   }
 

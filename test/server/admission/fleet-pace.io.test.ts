@@ -45,7 +45,11 @@ it('only checks far above the budget wait, and never until their client gives up
 it('the renewals of a large fleet reach the replica together, unless they are cancelled', async () => {
   const [time, calls, renewal] = [new FakeTime(), new CallTable(), renewOf('d')];
   const pace = paceOf(1_000, time);
-  expect([pace.gathers(renewal), pace.gathers(verify(1)), paceOf(100).gathers(renewal)]).toEqual([true, false, false]);
+  expect([pace.gathers(renewal, {}), pace.gathers(verify(1), {}), paceOf(100).gathers(renewal, {})]).toEqual([
+    true,
+    false,
+    false,
+  ]);
   const events: Event[] = [];
   calls.attach((event) => events.push(event));
   const open = (timeoutMs = 10_000) =>
@@ -56,6 +60,16 @@ it('the renewals of a large fleet reach the replica together, unless they are ca
   calls.cancel(open());
   await time.run(10);
   expect(events).toMatchObject([{ type: 'cancel' }, { id: 1, timeoutMs: 9_920 }, { id: 2 }]);
+});
+
+it('only the first of a series of renewals on one connection waits', () => {
+  const [time, connection] = [new FakeTime(), {}];
+  const pace = paceOf(1_000, time);
+  const waits = [0, 200, 400, 5_000].map((gapMs) => {
+    time.stall(gapMs);
+    return pace.gathers(renewOf('d'), connection);
+  });
+  expect(waits).toEqual([true, false, false, true]);
 });
 
 it('JSON has the pace and the slack only on request, because a strict client rejects unknown fields', async () => {
