@@ -1,5 +1,6 @@
 /** Completes the options of `connect` from the environment, and brings the endpoints into the form `host:port`. */
 import { DEFAULT_ENDPOINTS, ENDPOINT_FORM, ENDPOINTS_VARIABLE, parseEndpoints } from '../base/endpoints.js';
+import { FOLDER_VARIABLE, nameInFolder, readClientFolder } from './client-folder.js';
 import { type ConnectOptions, requireObject, throwIfInvalid } from './options.js';
 import { bearerProblems } from './rpc/bearer-source.js';
 import { tlsFileProblems } from './rpc/tls-files.js';
@@ -40,21 +41,31 @@ export function resolveOptions(options: ConnectOptions, environment: Environment
 
 function fromEnvironment(options: ConnectOptions, environment: Environment): ConnectOptions {
   const read = (option: keyof typeof VARIABLES): string | undefined => readVariable(environment, VARIABLES[option]);
-  const nameOf = (option: keyof typeof VARIABLES): string => VARIABLES[option];
-  const endpoints = readVariable(environment, ENDPOINTS_VARIABLE) ?? DEFAULT_ENDPOINTS.join(',');
+  const listed = readVariable(environment, ENDPOINTS_VARIABLE);
+  // An empty path is an error here, because ignoring it could turn TLS off.
+  const { [VARIABLES.caFile]: caFile, [VARIABLES.certFile]: certFile, [VARIABLES.keyFile]: keyFile } = environment;
+  const hasToken = options.bearerToken !== undefined || options.bearerTokenFile !== undefined;
+  const folder = readClientFolder(environment[FOLDER_VARIABLE], '.', {
+    endpoints: listed !== undefined,
+    ca: caFile !== undefined,
+    certificate: (options.tls?.certFile ?? certFile ?? keyFile) !== undefined,
+    token: hasToken || (read('bearerToken') ?? read('bearerTokenFile')) !== undefined,
+  });
+  const nameOf = (option: keyof typeof VARIABLES): string => nameInFolder(folder, option) ?? VARIABLES[option];
+  const endpoints = listed ?? folder.endpoints ?? DEFAULT_ENDPOINTS.join(',');
   const problems = parseEndpoints(endpoints).invalid.map(
     (item) => `${ENDPOINTS_VARIABLE}: ${JSON.stringify(item)} must be ${ENDPOINT_FORM}`,
   );
-  // An empty path is an error here, because ignoring it could turn TLS off.
+  problems.push(...folder.problems);
   const files = {
-    caFile: environment[VARIABLES.caFile],
-    certFile: environment[VARIABLES.certFile],
-    keyFile: environment[VARIABLES.keyFile],
+    caFile: caFile ?? folder.caFile,
+    certFile: certFile ?? folder.certFile,
+    keyFile: keyFile ?? folder.keyFile,
   };
   const useFiles = options.tls === undefined && Object.values(files).some((path) => path !== undefined);
   if (useFiles) problems.push(...tlsFileProblems(files, nameOf));
-  const hasToken = options.bearerToken !== undefined || options.bearerTokenFile !== undefined;
-  const bearer = hasToken ? {} : { bearerToken: read('bearerToken'), bearerTokenFile: read('bearerTokenFile') };
+  const bearerTokenFile = read('bearerTokenFile') ?? folder.bearerTokenFile;
+  const bearer = hasToken ? {} : { bearerToken: read('bearerToken'), bearerTokenFile };
   problems.push(...bearerProblems(bearer, [], nameOf));
   throwIfInvalid('connect', problems);
   return { ...options, ...bearer, endpoints, tls: useFiles ? files : options.tls };

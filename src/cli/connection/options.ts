@@ -2,6 +2,7 @@
 import { resolve } from 'node:path';
 import type { Freshness } from '../../base/api.js';
 import { DEFAULT_ENDPOINTS, ENDPOINT_FORM, ENDPOINTS_VARIABLE, parseEndpoints } from '../../base/endpoints.js';
+import { type ClientFolder, FOLDER_VARIABLE, nameInFolder, readClientFolder } from '../../client/client-folder.js';
 import { readVariable, VARIABLES } from '../../client/environment.js';
 import { type BearerOptions, bearerProblems } from '../../client/rpc/bearer-source.js';
 import { tlsFileProblems, type TlsOptions } from '../../client/rpc/tls-files.js';
@@ -25,14 +26,15 @@ const TLS_OPTIONS: readonly OptionSpec[] = Object.values(TLS_FILES).map(({ flag,
 }));
 
 /** Reads {@link TLS_OPTIONS} and validates their files. Returns undefined if none is given. */
-function readTls(input: Input, io: Io): TlsOptions | undefined {
+function readTls(input: Input, io: Io, folder: ClientFolder): TlsOptions | undefined {
   const pathOf = (option: keyof TlsOptions): string | undefined => {
-    const path = input.text(TLS_FILES[option].flag) ?? io.environment[TLS_FILES[option].variable];
+    const path = input.text(TLS_FILES[option].flag) ?? io.environment[TLS_FILES[option].variable] ?? folder[option];
     return path && resolve(io.folder, path);
   };
   const originOf = (option: keyof TlsOptions): string => {
     const { flag, variable } = TLS_FILES[option];
-    return !input.has(flag) && io.environment[variable] !== undefined ? variable : `--${flag}`;
+    if (!input.has(flag) && io.environment[variable] !== undefined) return variable;
+    return nameInFolder(folder, option) ?? `--${flag}`;
   };
   const tls = { caFile: pathOf('caFile'), certFile: pathOf('certFile'), keyFile: pathOf('keyFile') };
   if (Object.values(tls).every((path) => path === undefined)) return undefined;
@@ -52,19 +54,34 @@ const BEARER_OPTION: OptionSpec = {
 };
 
 /** Reads and validates the token. The flag overrides both variables. `plaintext` lists the endpoints without TLS. */
-function readBearer(input: Input, io: Io, plaintext: readonly string[]): BearerOptions {
+function readBearer(input: Input, io: Io, folder: ClientFolder, plaintext: readonly string[]): BearerOptions {
   const flag = input.text(BEARER_FLAG);
-  const path = flag ?? readVariable(io.environment, FILE_VARIABLE);
+  const path = flag ?? readVariable(io.environment, FILE_VARIABLE) ?? folder.bearerTokenFile;
   const bearer = {
     bearerToken: flag === undefined ? readVariable(io.environment, TOKEN_VARIABLE)?.trim() : undefined,
     bearerTokenFile: path && resolve(io.folder, path),
   };
   const names = {
     bearerToken: TOKEN_VARIABLE,
-    bearerTokenFile: flag === undefined ? FILE_VARIABLE : `--${BEARER_FLAG}`,
+    bearerTokenFile:
+      flag === undefined ? (nameInFolder(folder, 'bearerTokenFile') ?? FILE_VARIABLE) : `--${BEARER_FLAG}`,
   };
   for (const problem of bearerProblems(bearer, plaintext, (option) => names[option])) input.addProblem(problem);
   return bearer;
+}
+
+/** Reads the settings that no flag and no other variable gives from the client's folder. */
+function readFolder(input: Input, io: Io, hasEndpoints: boolean): ClientFolder {
+  const has = (option: keyof TlsOptions): boolean =>
+    input.has(TLS_FILES[option].flag) || io.environment[TLS_FILES[option].variable] !== undefined;
+  const folder = readClientFolder(io.environment[FOLDER_VARIABLE], io.folder, {
+    endpoints: hasEndpoints,
+    ca: has('caFile'),
+    certificate: has('certFile') || has('keyFile'),
+    token: input.has(BEARER_FLAG) || [FILE_VARIABLE, TOKEN_VARIABLE].some((name) => readVariable(io.environment, name)),
+  });
+  for (const problem of folder.problems) input.addProblem(problem);
+  return folder;
 }
 
 const DEFAULT_TIMEOUT_MS = 10_000;
@@ -78,7 +95,7 @@ export const CLUSTER_OPTIONS: readonly OptionSpec[] = [
   {
     flag: 'endpoints',
     value: 'HOST:PORT,…',
-    about: `client addresses of the nodes (default ${ENDPOINTS_VARIABLE}, else ${DEFAULT_ENDPOINTS.join(',')})`,
+    about: `client addresses of the nodes (default ${ENDPOINTS_VARIABLE}, else the folder in ${FOLDER_VARIABLE}, else ${DEFAULT_ENDPOINTS.join(',')})`,
   },
   { flag: 'timeout-ms', value: 'MS', about: `give up on a call after this long (default ${DEFAULT_TIMEOUT_MS})` },
   ...TLS_OPTIONS,
@@ -97,14 +114,16 @@ export interface ConnectionSettings {
 /** Reads {@link CLUSTER_OPTIONS}. Call `input.finish` before passing the result to {@link withCluster}. */
 export function readEndpoints(input: Input, io: Io): ConnectionSettings {
   const flag = input.text('endpoints');
-  const text = flag ?? readVariable(io.environment, ENDPOINTS_VARIABLE) ?? DEFAULT_ENDPOINTS.join(',');
+  const listed = flag ?? readVariable(io.environment, ENDPOINTS_VARIABLE);
+  const folder = readFolder(input, io, listed !== undefined);
+  const text = listed ?? folder.endpoints ?? DEFAULT_ENDPOINTS.join(',');
   const { addresses: endpoints, invalid, secure } = parseEndpoints(text);
   const origin = flag === undefined ? ENDPOINTS_VARIABLE : '--endpoints';
   for (const item of endpoints.length + invalid.length === 0 ? [text] : invalid)
     input.addProblem(`${origin}: ${JSON.stringify(item)} must be ${ENDPOINT_FORM}`);
   const timeoutMs = input.integer('timeout-ms', 1, MAX_TIMEOUT_MS) ?? DEFAULT_TIMEOUT_MS;
-  const tls = readTls(input, io) ?? (secure ? {} : undefined);
-  return { endpoints, timeoutMs, tls, bearer: readBearer(input, io, tls === undefined ? endpoints : []) };
+  const tls = readTls(input, io, folder) ?? (secure ? {} : undefined);
+  return { endpoints, timeoutMs, tls, bearer: readBearer(input, io, folder, tls === undefined ? endpoints : []) };
 }
 
 /** Calls `use` with a connection to the cluster, and always closes the connection. */

@@ -12,6 +12,7 @@ const KUBERNETES_PORT = /^(tcp|udp|sctp):\/\//;
 
 /** Variables of the CLI's client commands. Each is harmless if the node's corresponding setting has a value. */
 const CLIENT_VARIABLES: Readonly<Record<string, keyof NodeConfig>> = {
+  FENCEPOST_CLIENT_DIR: 'clientAddress',
   FENCEPOST_ENDPOINTS: 'clientAddress',
   FENCEPOST_API_ENDPOINTS: 'apiAddress',
   FENCEPOST_CA_FILE: 'clientCaFile',

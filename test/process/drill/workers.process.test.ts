@@ -12,6 +12,7 @@ import { commandOf, fencepost, ROOT } from '../harness/package.js';
 const INHERITED = {
   FENCEPOST_ENDPOINTS: 'not an address',
   FENCEPOST_API_ENDPOINTS: 'not an address',
+  FENCEPOST_CLIENT_DIR: '/missing',
   FENCEPOST_CA_FILE: '/missing',
   FENCEPOST_BEARER_TOKEN_FILE: '/missing',
   FENCEPOST_ACCESS_FILE: '/missing',
