@@ -177,6 +177,8 @@ export interface GetStatusCall {
   readonly type: 'getStatus';
   /** Also asks the other members for their status. */
   readonly allMembers?: boolean;
+  /** Also returns the warnings. */
+  readonly includeWarnings?: boolean;
 }
 /** Reads a digest of this node's state. The call is never forwarded and needs no leader. */
 export interface GetStateHashCall {
@@ -354,6 +356,8 @@ export interface GetStatusAnswer {
   readonly members: readonly MemberView[];
   /** One line for each current problem, with the next step. */
   readonly alarms: readonly string[];
+  /** The node's warnings, if `includeWarnings` was set. Absent or empty if there are none or the server is older. */
+  readonly warnings?: readonly NodeWarning[];
   /**
    * The limits at `appliedRevision`. Undefined before the node has bootstrapped or joined a cluster, and if the server
    * is older than this field.
@@ -373,6 +377,13 @@ export interface GetStatusAnswer {
     /** One line for each of its bearer tokens that expires soon or has expired. An operator gets everyone's. */
     readonly warnings: readonly string[];
   };
+}
+/** A risk that needs an operator's attention. Unlike an alarm, it leaves the node healthy. */
+export interface NodeWarning {
+  /** One line, with the next step. */
+  readonly message: string;
+  /** The principal that the warning concerns. If it is not empty, only that principal and the operators get the warning. */
+  readonly principal?: string;
 }
 /** The status of another member, as the responding node obtained it. */
 export type PeerStatus =

@@ -206,6 +206,7 @@ export class Node {
     this.#directory =
       found.type === 'member' ? found.identity.directory : await this.#ports.prepareDirectory(path, expected);
     this.#issuers?.start(path);
+    this.#timers.push(this.#monitor.warnings.keepLogging(this.#log));
     this.#bootstrap = this.#createBootstrapDriver(this.#directory, found.restored);
     this.#bootstrap.start();
   }

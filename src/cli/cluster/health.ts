@@ -11,10 +11,10 @@ import {
   type ClusterStatus,
   leaderOf,
   membersOf,
+  nodeWarningsOf,
   noLeader,
   olderVersion,
   queryCluster,
-  tokenWarningsOf,
   withNextStep,
 } from './survey.js';
 
@@ -89,7 +89,7 @@ function warningsOf(status: ClusterStatus): string[] {
   const { fromLeader, members } = membersOf(nodes, relayed);
   const seen = new Set([...answersOf(status), ...relayed].map(({ node }) => node));
   return [
-    ...tokenWarningsOf(status),
+    ...nodeWarningsOf(status),
     ...nodes.flatMap((node) => ('error' in node ? [`${node.endpoint} did not respond: ${node.error}`] : [])),
     ...relayed.flatMap((peer) => (peer.type === 'unsupported' ? [olderVersion(peer.node)] : [])),
     ...members

@@ -12,11 +12,11 @@ import {
   type ClusterStatus,
   leaderOf,
   membersOf,
+  nodeWarningsOf,
   noLeader,
   olderVersion,
   queryCluster,
   responsesOf,
-  tokenWarningsOf,
   withNextStep,
 } from './survey.js';
 import { membersAsJson, memberTable } from './views.js';
@@ -71,7 +71,7 @@ function show(status: ClusterStatus, leader: NodeId | undefined, io: Io): void {
     ...(leader === undefined ? [noLeader(status)] : []),
   ];
   for (const line of problems) io.out(toned(line, 'bad', io.colour));
-  for (const warning of tokenWarningsOf(status)) io.out(toned(`warning: ${warning}`, 'plain', io.colour));
+  for (const warning of nodeWarningsOf(status)) io.out(toned(`warning: ${warning}`, 'plain', io.colour));
   for (const peer of relayed)
     if (peer.type === 'unsupported') io.out(toned(olderVersion(peer.node), 'plain', io.colour));
 }
@@ -164,6 +164,7 @@ function nodeAsJson(answer: GetStatusAnswer, version = ''): object {
     committedRevision: String(answer.committedRevision),
     appliedRevision: String(answer.appliedRevision),
     alarms: answer.alarms,
+    warnings: answer.warnings?.map(({ message }) => message),
     accessDigest: answer.accessDigest,
     caller: answer.caller,
   };

@@ -38,7 +38,11 @@ export async function queryCluster(cluster: Cluster): Promise<ClusterStatus> {
   const relay = nodes.find((node) => 'answered' in node && node.answered.answer === best);
   if (relay === undefined || best === undefined || best.members.every(({ node }) => responding.has(node)))
     return { nodes, relayed: [] };
-  const all = await queryStatus(cluster, relay.endpoint, { type: 'getStatus', allMembers: true });
+  const all = await queryStatus(cluster, relay.endpoint, {
+    type: 'getStatus',
+    allMembers: true,
+    includeWarnings: true,
+  });
   if ('error' in all) return { nodes: nodes.map((node) => (node === relay ? all : node)), relayed: [] };
   const peers = (all.answered.answer.peers ?? []).filter(({ node }) => !responding.has(node));
   return { nodes, relayed: peers.map((peer) => ({ ...peer, via: best.node })) };
@@ -53,7 +57,7 @@ export function queryEndpoints(cluster: Cluster): Promise<NodeStatus[]> {
 export async function queryStatus(
   cluster: Cluster,
   endpoint: string,
-  call: GetStatusCall = { type: 'getStatus' },
+  call: GetStatusCall = { type: 'getStatus', includeWarnings: true },
 ): Promise<NodeStatus> {
   try {
     return { endpoint, answered: await cluster.ask(endpoint, call) };
@@ -97,9 +101,16 @@ export function alarmsOf(status: ClusterStatus): string[] {
   return [...lines, `the members enforce different access files (${each.join(', ')}); give all the same file`];
 }
 
-/** Returns the warnings about bearer tokens that the endpoints have for this caller. */
-export function tokenWarningsOf(status: ClusterStatus): string[] {
-  return [...new Set(answersOf(status).flatMap(({ caller }) => caller?.warnings ?? []))];
+/** Returns the warnings that the nodes have for this caller. A warning that several nodes share takes one line. */
+export function nodeWarningsOf(status: ClusterStatus): string[] {
+  const answers = answersOf(status);
+  const sources = new Map<string, Set<NodeId>>();
+  for (const { node, warnings = [] } of answers)
+    for (const { message } of warnings) sources.set(message, (sources.get(message) ?? new Set<NodeId>()).add(node));
+  return [
+    ...[...sources].map(([message, nodes]) => `${[...nodes].sort().join(', ')}: ${message}`),
+    ...new Set(answers.flatMap(({ caller }) => caller?.warnings ?? [])),
+  ];
 }
 
 /** Returns the view of the leader with the highest term, or else of a node that knows a leader or the members. */

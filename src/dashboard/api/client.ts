@@ -48,7 +48,7 @@ export class Api {
   }
 
   status(allMembers: boolean, signal: AbortSignal): Promise<Status> {
-    return this.#json('fencepost.v1.ClusterService/GetStatus', { allMembers }, signal);
+    return this.#json('fencepost.v1.ClusterService/GetStatus', { allMembers, includeWarnings: true }, signal);
   }
 
   activity(signal: AbortSignal): Promise<Activity> {

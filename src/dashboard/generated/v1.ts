@@ -44,6 +44,7 @@ export interface SaveSnapshotResponse {
 
 export interface GetStatusRequest {
   readonly allMembers?: boolean;
+  readonly includeWarnings?: boolean;
 }
 
 export interface GetStatusResponse {
@@ -67,6 +68,12 @@ export interface GetStatusResponse {
   readonly maxClusterVersion?: number;
   readonly accessDigest?: string;
   readonly caller?: Caller;
+  readonly warnings?: readonly Warning[];
+}
+
+export interface Warning {
+  readonly message?: string;
+  readonly principal?: string;
 }
 
 export interface Caller {

@@ -48,8 +48,23 @@ export function memberRows(status: Status): MemberRow[] {
   });
 }
 
+/** An alarm or a warning, and the nodes that report it. */
+export interface Notice {
+  readonly node: string;
+  readonly text: string;
+}
+
+/** Lists the warnings of all members. A warning that several members share is listed once. */
+export function warningsOf(status: Status): Notice[] {
+  const sources = new Map<string, string[]>();
+  for (const { nodeId, warnings = [], caller } of statusesOf(status))
+    for (const text of [...warnings.map(({ message = '' }) => message), ...(caller?.warnings ?? [])])
+      sources.set(text, [...(sources.get(text) ?? []), nodeId]);
+  return [...sources].map(([text, nodes]) => ({ node: nodes.sort().join(', '), text }));
+}
+
 /** Lists the alarms of all members, and the reason why a member gave no status. */
-export function alarmsOf(status: Status): { readonly node: string; readonly text: string }[] {
+export function alarmsOf(status: Status): Notice[] {
   return [
     ...statusesOf(status).flatMap(({ nodeId, alarms = [] }) => alarms.map((text) => ({ node: nodeId, text }))),
     ...(status.peers ?? []).flatMap(({ nodeId, error = '' }) =>

@@ -1,13 +1,13 @@
-/** The top of the page: health, banner, totals, members and alarms. */
+/** The top of the page: health, banner, totals, members, alarms and warnings. */
 import type { Activity } from '../../base/activity.js';
 import type { Status } from '../api/types.js';
-import { alarmsOf, type Cluster, leaderOf, memberRows } from '../model/cluster.js';
+import { alarmsOf, type Cluster, leaderOf, memberRows, type Notice, warningsOf } from '../model/cluster.js';
 import { clock, count, duration } from '../model/format.js';
 import { byId, type Child, h, render } from './dom.js';
 import { badge, blank, sentence, token } from './parts.js';
 
-/** A member can have many alarms. `fencepost status` lists them all. */
-const MAX_ALARMS = 20;
+/** A member can have many alarms or warnings. `fencepost status` lists them all. */
+const MAX_NOTICES = 20;
 
 export function renderCluster(cluster: Cluster): void {
   const { status, activity, health } = cluster;
@@ -27,12 +27,16 @@ export function renderCluster(cluster: Cluster): void {
     h('span', {}, 'revision ', token(status.appliedRevision ?? '0')),
   );
   render('members', ...members(status));
-  const alarms = alarmsOf(status);
-  byId('alarms').hidden = alarms.length === 0;
+  renderNotices('alarms', 'alarm-list', alarmsOf(status));
+  renderNotices('warnings', 'warning-list', warningsOf(status));
+}
+
+function renderNotices(section: string, list: string, notices: readonly Notice[]): void {
+  byId(section).hidden = notices.length === 0;
   render(
-    'alarm-list',
-    ...alarms.slice(0, MAX_ALARMS).map(({ node, text }) => h('li', {}, h('b', {}, node), ' ', text)),
-    alarms.length > MAX_ALARMS && h('li', {}, `fencepost status lists ${alarms.length - MAX_ALARMS} more.`),
+    list,
+    ...notices.slice(0, MAX_NOTICES).map(({ node, text }) => h('li', {}, h('b', {}, node), ' ', text)),
+    notices.length > MAX_NOTICES && h('li', {}, `fencepost status lists ${notices.length - MAX_NOTICES} more.`),
   );
 }
 

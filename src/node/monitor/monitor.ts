@@ -23,6 +23,7 @@ import { PeerStatuses } from './peer-status.js';
 import { notReadyReasons, notVotingReasons } from './readiness.js';
 import { StateComparison } from './state-comparison.js';
 import { HASH_FORMAT, StateHasher } from './state-hasher.js';
+import { Warnings } from './warnings.js';
 
 /** The node's current state outside its replica. */
 export interface NodeView {
@@ -52,6 +53,8 @@ const OK: Page = { status: 200, body: 'ok\n' };
 export class Monitor {
   /** The metrics of `/metrics`. Each node has its own registry, because a process may run several nodes. */
   readonly registry = new Registry();
+  /** The node's warnings. Each part of the node adds its own source. */
+  readonly warnings = new Warnings();
   /** The totals behind the dashboard's chart of leases. */
   readonly changes = new ChangeCounts();
   /** The meter that the replica reports to. */
@@ -146,11 +149,16 @@ export class Monitor {
     comparison.start();
   }
 
-  /** Adds the state of the node's files and of the comparison to the replica's status. */
+  /** Adds the warnings, and the state of the node's files and of the comparison, to the replica's status. */
   completeStatus(status: GetStatusAnswer): GetStatusAnswer {
     const { alarms = [], accessDigest = 'none' } = this.#view();
     const unchecked = this.#attached?.comparison.unchecked.alarms ?? [];
-    return { ...status, alarms: [...status.alarms, ...alarms, ...unchecked], accessDigest };
+    return {
+      ...status,
+      alarms: [...status.alarms, ...alarms, ...unchecked],
+      warnings: this.warnings.current,
+      accessDigest,
+    };
   }
 
   /** Returns a `dispatch` for client calls that serves GetStatus for all members itself, and passes on all else. */

@@ -1,5 +1,5 @@
 /** Decides what a principal sees of a node's status. */
-import type { GetStatusAnswer } from '../../base/api.js';
+import type { GetStatusAnswer, NodeWarning } from '../../base/api.js';
 import type { Policy } from './policy.js';
 
 /** The alert rules warn equally early, about tokens and about certificates. */
@@ -18,15 +18,30 @@ export function expiryWarnings({ tokens }: Policy, only?: string): string[] {
     );
 }
 
-/** Adds the caller to `status`, and removes the prefixes of other teams. */
+/** Adds the caller to `status`, and removes the prefixes and warnings of other teams. */
 export function statusFor(policy: Policy, principal: string, status: GetStatusAnswer): GetStatusAnswer {
   // The principal may have been removed while its call was in flight.
   const { operator = false, holder = [], reader = [] } = policy.roles.get(principal) ?? {};
   const granted = operator ? [''] : [...new Set([...holder, ...reader])].sort();
   const readablePrefixes = granted.filter((own) => !granted.some((other) => other !== own && own.startsWith(other)));
+  const shown = filterWarnings(status, ({ principal: about = '' }) => operator || about === '' || about === principal);
   return {
-    ...(granted.includes('') ? status : restricted(status, readablePrefixes)),
+    ...(granted.includes('') ? shown : restricted(shown, readablePrefixes)),
     caller: { principal, readablePrefixes, warnings: expiryWarnings(policy, operator ? undefined : principal) },
+  };
+}
+
+/** Keeps only the warnings that pass `keep`, in `status` and in its peers. */
+export function filterWarnings(status: GetStatusAnswer, keep: (warning: NodeWarning) => boolean): GetStatusAnswer {
+  const { warnings, peers } = status;
+  return {
+    ...status,
+    ...(warnings && { warnings: warnings.filter(keep) }),
+    ...(peers && {
+      peers: peers.map((peer) =>
+        peer.type === 'answered' ? { ...peer, status: filterWarnings(peer.status, keep) } : peer,
+      ),
+    }),
   };
 }
 

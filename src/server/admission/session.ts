@@ -12,6 +12,7 @@ import type { WireRequest } from '../../wire/public/messages.js';
 import type { AccessControl } from '../access/access-control.js';
 import type { Identity } from '../access/identity.js';
 import type { Action } from '../access/policy.js';
+import { filterWarnings } from '../access/status.js';
 import type { CallAccount } from './account.js';
 import type { CallTable } from './call-table.js';
 import type { IncomingCall, ResultReceiver } from './call.js';
@@ -142,9 +143,13 @@ export class Session {
   }
 
   /** Builds a unary response. A status shows only what this caller may see. */
-  responseOf(header: Header, answer: Answer): PublicResponse {
+  responseOf(call: Call, header: Header, answer: Answer): PublicResponse {
     const { access, completeStatus, version } = this.#context;
-    const shown = answer.type === 'getStatus' ? access.statusFor(this.#identity, completeStatus(answer)) : answer;
+    if (answer.type !== 'getStatus') return { header: this.headerFor(header), answer, version };
+    const status = access.statusFor(this.#identity, completeStatus(answer));
+    // A strict JSON client of an earlier release would reject the field.
+    const shown =
+      call.type === 'getStatus' && call.includeWarnings === true ? status : filterWarnings(status, () => false);
     return { header: this.headerFor(header), answer: shown, version };
   }
 

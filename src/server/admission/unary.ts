@@ -106,7 +106,7 @@ class OpenCall {
       // This runs inside the replica's step. A response that cannot be sent must fail only its call.
       const shown = session.resultFor(call, result);
       this.#guarded(() => {
-        if (shown.type === 'answer') this.#respond(session, header, shown.answer);
+        if (shown.type === 'answer') this.#respond(session, call, header, shown.answer);
         // An earlier poll has queued the request, so no error may claim that the call had no effect.
         else this.fail(this.#cancelPause === undefined ? shown.failure : { ...shown.failure, outcome: 'unknown' });
       });
@@ -114,7 +114,7 @@ class OpenCall {
     const opened = session.open(call, this.#timeLeftMs(), { onResult });
     if (typeof opened === 'number') this.#id = opened;
     else if (call.type === 'getStatus')
-      this.#respond(session, session.defaultHeader(), session.statusBeforeBootstrap());
+      this.#respond(session, call, session.defaultHeader(), session.statusBeforeBootstrap());
     else this.fail(opened);
   }
 
@@ -126,8 +126,8 @@ class OpenCall {
     });
   }
 
-  #respond(session: Session, header: Header, answer: Answer): void {
-    const response = session.responseOf(header, answer);
+  #respond(session: Session, call: Call, header: Header, answer: Answer): void {
+    const response = session.responseOf(call, header, answer);
     this.#ended(undefined);
     this.#incoming.respond(response);
   }

@@ -378,6 +378,7 @@ export const OPENAPI: object = {
               "Also asks the other members for their status, over the peer connections. A member that does not respond delays the\nresponse by two seconds, or by half of the call's remaining time if that is less.",
             type: 'boolean',
           },
+          includeWarnings: { description: 'Also returns the warnings.', type: 'boolean' },
         },
         additionalProperties: false,
       },
@@ -463,6 +464,12 @@ export const OPENAPI: object = {
             description:
               'The sender of this call. Unset within peers, and if the node has no access file or is older than this field.',
             allOf: [{ $ref: '#/components/schemas/Caller' }],
+          },
+          warnings: {
+            description:
+              "The node's warnings, if include_warnings was set. A server that is older than this field returns none.",
+            type: 'array',
+            items: { $ref: '#/components/schemas/Warning' },
           },
         },
       },
@@ -1099,6 +1106,18 @@ export const OPENAPI: object = {
               "One line for each of its bearer tokens that expires within 14 days or has expired. An operator gets everyone's.",
             type: 'array',
             items: { type: 'string' },
+          },
+        },
+      },
+      Warning: {
+        description: "A risk that needs an operator's attention. Unlike an alarm, it leaves the node healthy.",
+        type: 'object',
+        properties: {
+          message: { description: 'One line, with the next step.', type: 'string' },
+          principal: {
+            description:
+              'The principal that the warning concerns, if any. With an access file, only it and the operators get the warning.',
+            type: 'string',
           },
         },
       },

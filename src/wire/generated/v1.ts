@@ -157,33 +157,42 @@ function writeSaveSnapshotResponse(to: FieldWriter, message: runtime.Init<SaveSn
 
 export interface GetStatusRequest {
   readonly allMembers: boolean;
+  readonly includeWarnings: boolean;
 }
 
 export const GetStatusRequest: runtime.MessageType<GetStatusRequest> = {
   name: 'fencepost.v1.GetStatusRequest',
-  fields: [{ id: 1, name: 'allMembers', protoName: 'all_members', kind: 'bool' }],
+  fields: [
+    { id: 1, name: 'allMembers', protoName: 'all_members', kind: 'bool' },
+    { id: 2, name: 'includeWarnings', protoName: 'include_warnings', kind: 'bool', omitDefault: true },
+  ],
   read: readGetStatusRequest,
   write: writeGetStatusRequest,
 };
 
 function readGetStatusRequest(from: FieldReader, outer: number): GetStatusRequest {
   let $allMembers: boolean = false;
+  let $includeWarnings: boolean = false;
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
         $allMembers = from.bool();
         break;
+      case 2:
+        $includeWarnings = from.bool();
+        break;
       default:
         from.skipType(tag & 7);
     }
   }
   from.leave(outer);
-  return { allMembers: $allMembers };
+  return { allMembers: $allMembers, includeWarnings: $includeWarnings };
 }
 
 function writeGetStatusRequest(to: FieldWriter, message: runtime.Init<GetStatusRequest>): void {
   if (message.allMembers !== undefined && message.allMembers !== false) to.bool(1, message.allMembers);
+  if (message.includeWarnings !== undefined && message.includeWarnings !== false) to.bool(2, message.includeWarnings);
 }
 
 export interface GetStatusResponse {
@@ -207,6 +216,7 @@ export interface GetStatusResponse {
   readonly maxClusterVersion: number;
   readonly accessDigest: string;
   readonly caller: Caller | undefined;
+  readonly warnings: readonly Warning[];
 }
 
 export const GetStatusResponse: runtime.MessageType<GetStatusResponse> = {
@@ -232,6 +242,15 @@ export const GetStatusResponse: runtime.MessageType<GetStatusResponse> = {
     { id: 18, name: 'maxClusterVersion', protoName: 'max_cluster_version', kind: 'uint32' },
     { id: 19, name: 'accessDigest', protoName: 'access_digest', kind: 'string' },
     { id: 20, name: 'caller', protoName: 'caller', kind: 'message', type: () => Caller },
+    {
+      id: 21,
+      name: 'warnings',
+      protoName: 'warnings',
+      kind: 'message',
+      type: () => Warning,
+      many: 'list',
+      omitDefault: true,
+    },
   ],
   read: readGetStatusResponse,
   write: writeGetStatusResponse,
@@ -258,6 +277,7 @@ function readGetStatusResponse(from: FieldReader, outer: number): GetStatusRespo
   let $maxClusterVersion: number = 0;
   let $accessDigest: string = '';
   let $caller: Caller | undefined;
+  let $warnings: Warning[] | undefined;
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
@@ -321,6 +341,9 @@ function readGetStatusResponse(from: FieldReader, outer: number): GetStatusRespo
       case 20:
         $caller = readCaller(from, from.enter());
         break;
+      case 21:
+        ($warnings ??= []).push(readWarning(from, from.enter()));
+        break;
       default:
         from.skipType(tag & 7);
     }
@@ -347,6 +370,7 @@ function readGetStatusResponse(from: FieldReader, outer: number): GetStatusRespo
     maxClusterVersion: $maxClusterVersion,
     accessDigest: $accessDigest,
     caller: $caller,
+    warnings: $warnings ?? runtime.EMPTY,
   };
 }
 
@@ -393,6 +417,51 @@ function writeGetStatusResponse(to: FieldWriter, message: runtime.Init<GetStatus
     writeCaller(to, message.caller);
     to.end(begun);
   }
+  for (const value of message.warnings ?? runtime.EMPTY) {
+    const begun = to.begin(21);
+    writeWarning(to, value);
+    to.end(begun);
+  }
+}
+
+export interface Warning {
+  readonly message: string;
+  readonly principal: string;
+}
+
+export const Warning: runtime.MessageType<Warning> = {
+  name: 'fencepost.v1.Warning',
+  fields: [
+    { id: 1, name: 'message', protoName: 'message', kind: 'string', omitDefault: true },
+    { id: 2, name: 'principal', protoName: 'principal', kind: 'string', omitDefault: true },
+  ],
+  read: readWarning,
+  write: writeWarning,
+};
+
+function readWarning(from: FieldReader, outer: number): Warning {
+  let $message: string = '';
+  let $principal: string = '';
+  while (from.pos < from.len) {
+    const tag = from.uint32();
+    switch (tag >>> 3) {
+      case 1:
+        $message = from.string();
+        break;
+      case 2:
+        $principal = from.string();
+        break;
+      default:
+        from.skipType(tag & 7);
+    }
+  }
+  from.leave(outer);
+  return { message: $message, principal: $principal };
+}
+
+function writeWarning(to: FieldWriter, message: runtime.Init<Warning>): void {
+  if (message.message !== undefined && message.message !== '') to.string(1, message.message);
+  if (message.principal !== undefined && message.principal !== '') to.string(2, message.principal);
 }
 
 export interface Caller {

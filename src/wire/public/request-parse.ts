@@ -115,7 +115,11 @@ function callOf(request: ReadableRequest, limits: TtlLimits, problems: string[])
     case 'transferLeadership':
       return { type: request.type, to: member(request.message.toNodeId, problems) };
     case 'getStatus':
-      return { type: request.type, ...(request.message.allMembers && { allMembers: true }) };
+      return {
+        type: request.type,
+        ...(request.message.allMembers && { allMembers: true }),
+        ...(request.message.includeWarnings && { includeWarnings: true }),
+      };
     case 'getStateHash':
       return { type: request.type };
   }

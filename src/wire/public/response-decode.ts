@@ -242,6 +242,7 @@ export function readStatus(message: v1.GetStatusResponse): PublicResponse & { re
       appliedRevision,
       members: message.members.map(readMember),
       alarms: message.alarms,
+      ...(message.warnings.length > 0 && { warnings: message.warnings }),
       limits: message.limits,
       ...(message.clusterVersion > 0 && {
         clusterVersion: { current: message.clusterVersion, max: message.maxClusterVersion },

@@ -71,6 +71,13 @@ it.each(['status', 'health'])('%s reports access files that differ, and tokens t
   expect([same.code, different.code]).toEqual([0, command === 'health' ? 1 : 0]);
 });
 
+it.each(['status', 'health', 'health --json'])('%s prints each warning once, and exits with 0', async (command) => {
+  const warnings = [{ message: 'renew it' }];
+  const replies = through([up('n2'), up('n3', { warnings })], status('n1', { warnings }));
+  const { code, out } = await run(`${command} --endpoints a:1`, replies);
+  expect([code, out]).toEqual([0, expect.stringContaining('n1, n3: renew it')]);
+});
+
 describe('status without a leader', () => {
   const lost = { leader: undefined, role: 'follower' } as const;
   const empty = (node: string) => up(node, { ...lost, members: [] });
