@@ -3,17 +3,7 @@
  * address and a folder. The scripts in `hosts` stand in for scp, ssh and systemctl.
  */
 import { spawnSync } from 'node:child_process';
-import {
-  appendFileSync,
-  chmodSync,
-  cpSync,
-  existsSync,
-  mkdirSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs';
+import { appendFileSync, cpSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { pathWithoutNode, serverArchive } from '../package/release-tools.js';
@@ -22,6 +12,7 @@ import { POSTGRES, PostgresServer } from '../servers/postgres.js';
 import { temporaryFolder } from '../support/cleanup.js';
 import { loopbackNetwork } from '../support/loopback.js';
 import { until } from '../support/until.js';
+import { Host, installStandIns } from './host.js';
 
 const NETWORK = loopbackNetwork();
 const PAGE = readFileSync('docs/operations/deploy.md', 'utf8')
@@ -31,44 +22,30 @@ const [INSTALL = '', WRITE = '', BACK_UP = '', ADD_CLIENT = '', ...UNTESTED] = [
   ...PAGE.matchAll(/^```sh\n(.*?)^```/gms),
 ].map(([, code]) => code);
 
-function emptyHost(hosts: string, number: number) {
-  const path = (name: string): string => join(hosts, `${NETWORK}${number}`, name);
-  for (const folder of ['root', 'opt', 'usr/local/bin', 'var/lib', 'etc/systemd/system'])
-    mkdirSync(path(folder), { recursive: true });
-  writeFileSync(path('etc/passwd'), 'root:x:0:0::/root:/bin/sh\n');
-  writeFileSync(path('etc/group'), 'root:x:0:\n');
-  for (const file of ['etc/login.defs', 'log']) writeFileSync(path(file), '');
-  const kill = (): void => {
-    if (existsSync(path('pid'))) spawnSync('sh', ['-c', 'kill -9 $(cat "$0")', path('pid')]);
-    rmSync(path('pid'), { force: true });
-  };
-  onTestFinished(kill);
-  return { path, kill, log: () => readFileSync(path('log'), 'utf8') };
-}
-
 test('the deployment page leads from three empty hosts to a fenced write and a backup', async (context) => {
   const [kind] = POSTGRES;
   if (kind?.bin === undefined) return context.skip('needs PostgreSQL');
   context.skip(spawnSync('unshare', ['--mount', 'true']).status !== 0, 'needs root and unshare');
   await using postgres = await PostgresServer.start(kind);
   const cwd = temporaryFolder();
-  // The nodes' user searches the path too.
-  chmodSync(cwd, 0o755);
-  cpSync('test/deploy/hosts', join(cwd, 'stand-ins'), { recursive: true });
-  const hosts = [1, 2, 3, 4].map((number) => emptyHost(cwd, number));
+  const standIns = installStandIns(cwd);
+  const hosts = [1, 2, 3, 4].map((number) => new Host(join(cwd, `${NETWORK}${number}`)));
+  onTestFinished(() => {
+    for (const host of hosts) host.powerOff();
+  });
   const archive = await serverArchive();
   cpSync(archive, join(cwd, basename(archive)));
-  symlinkSync(join(kind.bin, 'psql'), join(cwd, 'stand-ins/psql'));
+  symlinkSync(join(kind.bin, 'psql'), join(standIns, 'psql'));
   const env = {
-    PATH: `${cwd}/stand-ins:${pathWithoutNode(cwd)}:/usr/sbin`,
+    PATH: `${standIns}:${pathWithoutNode(cwd)}:/usr/sbin`,
     HOSTS: cwd,
     DATABASE_URL: `postgres://postgres@127.0.0.1:${postgres.connection.port}/postgres`,
   };
   const start = (script: string): Child => new Child('sh', ['-ec', script], { cwd, env });
   const sh = async (script: string): Promise<string> => (await start(script).success()).stdout;
   const untilLogged = (text: string, count: number): Promise<boolean> =>
-    until(text, () => hosts.slice(0, 3).every(({ log }) => log().split(text).length > count), {
-      more: () => hosts.map(({ log }) => log()).join(''),
+    until(text, () => hosts.slice(0, 3).every(({ log }) => log.split(text).length > count), {
+      more: () => hosts.map(({ log }) => log).join(''),
     });
 
   expect([UNTESTED, INSTALL.match(/^\S/gm)?.length, await sh('command -v node || true')]).toEqual([[], 8, '']);
@@ -98,7 +75,7 @@ test('the deployment page leads from three empty hosts to a fenced write and a b
     const { stdout } = await start('. shop/admin/env; fencepost status --json').result();
     return /"leader": ?"n(\d)"/.exec(stdout)?.[1];
   });
-  hosts[Number(leader) - 1]?.kill();
+  hosts[Number(leader) - 1]?.powerOff();
   await sh(`. shop/billing/env\n${WRITE.slice(WRITE.indexOf('fencepost run'))}`);
   expect((await database.query('select amount from invoices')).rows).toEqual([{ amount: 100 }, { amount: 100 }]);
   expect(await sh('. shop/orders/env; fencepost get orders/eu')).toContain('survivor');
@@ -108,7 +85,7 @@ test('the deployment page leads from three empty hosts to a fenced write and a b
   await sh(
     `scp -r shop/n${leader} *.tar.gz root@${NETWORK}4:; ssh root@${NETWORK}4 sh n${leader}/install.sh --no-start *.tar.gz`,
   );
-  expect(existsSync(join(cwd, `${NETWORK}4/pid`))).toBe(false);
+  expect(hosts[3]?.runsNode).toBe(false);
   expect(await sh(`stat -c %a ${NETWORK}4/etc/fencepost/keys.json ${NETWORK}4/var/lib/fencepost`)).toBe('640\n700\n');
   await sh(`ssh root@${NETWORK}4 systemctl enable --now fencepost`);
   await sh(`. shop/admin/env\n${/fencepost member replace.*/.exec(steps)?.[0] ?? 'false'}`);
