@@ -1,7 +1,10 @@
+import { performance } from 'node:perf_hooks';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { MemberView } from '../../base/api.js';
 import type { NodeId } from '../../base/ids.js';
+import { FencepostError } from '../../client/errors.js';
 import type { CommandSpec } from '../arguments/command.js';
-import { CLUSTER_OPTIONS, runOnCluster } from '../connection/options.js';
+import { CLUSTER_OPTIONS, readEndpoints, withCluster } from '../connection/options.js';
 import { EXIT } from '../io.js';
 import { printableJson } from '../output/printable.js';
 import { toned } from '../output/table.js';
@@ -18,15 +21,24 @@ import {
   withNextStep,
 } from './survey.js';
 
+const POLL_MS = 500;
+const MAX_WAIT_MS = 86_400_000;
+
 /** `fencepost health`. */
 export const spec: CommandSpec = {
   operands: '',
-  options: CLUSTER_OPTIONS,
+  options: [
+    { flag: 'wait-ms', value: 'MS', about: 'wait up to this long for the cluster to become healthy (default 0)' },
+    ...CLUSTER_OPTIONS,
+  ],
   notes: 'Checks all members, even through one endpoint, and prints one line for each problem.',
   exitCodes:
     'Exit codes: 0 there is a leader, every member is up, and no node has an alarm; 1 a member is down, a node has an\nalarm, or the access files differ; 2 usage error; 3 no endpoint knows a leader, or an endpoint denied the call.',
   async run(input, io) {
-    const status = await runOnCluster(input, io, queryCluster);
+    const waitMs = input.integer('wait-ms', 0, MAX_WAIT_MS) ?? 0;
+    const connection = readEndpoints(input, io);
+    input.finish();
+    const status = await untilHealthy(waitMs, () => withCluster(io, connection, queryCluster));
     const leader = leaderOf(status.nodes);
     const problems = problemsOf(status, leader);
     const warnings = warningsOf(status);
@@ -42,6 +54,19 @@ export const spec: CommandSpec = {
     return healthy ? EXIT.ok : EXIT.no;
   },
 };
+
+/** Returns the first healthy status, or the one after `waitMs`. A node denies a new token until it has reloaded. */
+async function untilHealthy(waitMs: number, query: () => Promise<ClusterStatus>): Promise<ClusterStatus> {
+  for (const end = performance.now() + waitMs; performance.now() < end; await sleep(POLL_MS)) {
+    try {
+      const status = await query();
+      if (problemsOf(status, leaderOf(status.nodes)).length === 0) return status;
+    } catch (error) {
+      if (!(error instanceof FencepostError)) throw error;
+    }
+  }
+  return await query();
+}
 
 function problemsOf(status: ClusterStatus, leader: NodeId | undefined): string[] {
   const { fromLeader, members } = membersOf(status.nodes, status.relayed);
