@@ -27,7 +27,7 @@ export function checkHeadroom(context: Context, { revisions }: Leadership): void
   // The revision was set from other members' clocks, which may be a little ahead of this one.
   const toleranceUs = MAX_BOOTSTRAP_CLOCK_SPREAD_MS * 1_000;
   const justSet = Math.abs(sinceUs) < toleranceUs && headroomUs > -toleranceUs;
-  const { floor = 0 } = context.options;
+  const floor = acknowledgedRevision(context);
   // The cause lasts until the clock is well past the floor.
   const acknowledged = floor + 2 * MIN_REVISION_HEADROOM_US >= nowUs && nowUs - headroomUs < floor + RECOVERY_MARGIN_US;
   if (acknowledged || justSet || headroomUs >= MIN_REVISION_HEADROOM_US || headroomUs >= Math.abs(sinceUs) / 2) {
@@ -43,4 +43,11 @@ export function checkHeadroom(context: Context, { revisions }: Leadership): void
       ? `; to acknowledge this, restart each member with the setting floor "${context.lease.revision}"`
       : '');
   raiseAlarm(context, 'headroom', text);
+}
+
+/** An operator who has restored the cluster, or whose `floor` has decided its base, has asked for the base's margin. */
+function acknowledgedRevision({ options, genesis: { history, stateDigest } }: Context): number {
+  const floor = options.floor ?? 0;
+  const chosen = stateDigest !== '' || history.base <= floor + 2 * RECOVERY_MARGIN_US;
+  return chosen ? Math.max(floor, history.base) : floor;
 }
