@@ -13,10 +13,12 @@ import { CLUSTER_OPTIONS, type ConnectionSettings, JSON_OPTION, readEndpoints } 
 import type { Io } from '../io.js';
 import { printable } from '../output/printable.js';
 import { backupPath, readRestoreOptions, RESTORE_OPTIONS } from './options.js';
+import { MAX_KEPT, pathInSeries, pruneSeries } from './series.js';
 import { inspectedView, printOutcome, restoredView, savedView, sizeOf } from './views.js';
 
 const SAVE_OPTIONS: readonly OptionSpec[] = [
   { flag: 'local', about: "save the responding node's own state; needs no leader, but may be stale" },
+  { flag: 'keep', value: 'N', about: "put the time into the file's name, and then keep only the latest N such files" },
   ...CLUSTER_OPTIONS.filter(({ flag }) => flag !== 'timeout-ms' && flag !== JSON_OPTION.flag),
   { flag: 'timeout-ms', value: 'MS', about: 'give up on a node that sends nothing for this long (default 10000)' },
 ];
@@ -52,9 +54,15 @@ export const spec: CommandSpec = {
     const file = backupPath(input.operand('the file'), input, io);
     const connection = action === 'save' ? readEndpoints(input, io) : undefined;
     const options = action === 'restore' ? readRestoreOptions(input, io) : undefined;
+    const keep = input.integer('keep', 1, MAX_KEPT);
     input.finish();
     return await printOutcome(io, input.has('json'), 'snapshot', async () => {
-      if (connection !== undefined) return savedView(file, await saveBackup(io, file, connection, input.has('local')));
+      if (connection !== undefined) {
+        const path = keep === undefined ? file : pathInSeries(file);
+        const saved = await saveBackup(io, path, connection, input.has('local'));
+        if (keep !== undefined) await pruneSeries(file, path, keep);
+        return savedView(path, saved);
+      }
       if (options !== undefined) return restoredView(file, options.dataDir, await restoreBackup(file, options));
       return inspectedView(file, await inspectBackup(file));
     });
