@@ -25,6 +25,7 @@ export class Changes {
   readonly warnings: string[] = [];
   readonly #dir: string;
   readonly #files = new Map<string, { readonly text: string; readonly mode: number }>();
+  readonly #removed = new Set<string>();
 
   private constructor(dir: string) {
     this.#dir = dir;
@@ -62,16 +63,29 @@ export class Changes {
 
   /** Returns the pending or stored text, or undefined if there is none. */
   read(name: string): string | undefined {
+    if (this.#removed.has(name)) return undefined;
     return this.#files.get(name)?.text ?? (this.existed(name) ? readFileSync(this.path(name), 'utf8') : undefined);
   }
 
   write(name: string, text: string, mode = 0o644): void {
+    this.#removed.delete(name);
     this.#files.set(name, { text, mode });
+  }
+
+  /** Deletes a file, and its folder if nothing else is in it. */
+  remove(name: string): void {
+    this.#files.delete(name);
+    if (this.existed(name)) this.#removed.add(name);
+  }
+
+  /** The stored folders that have `file`. */
+  foldersWith(file: string): string[] {
+    return readdirSync(this.#dir).filter((folder) => this.read(`${folder}/${file}`) !== undefined);
   }
 
   /** Writes the file only if it does not exist. */
   create(name: string, text: string): void {
-    if (!this.existed(name)) this.write(name, text);
+    if (this.read(name) === undefined) this.write(name, text);
   }
 
   /** Writes all drafts before the first rename, so a full disk changes nothing and no node reads a partial file. */
@@ -92,6 +106,11 @@ export class Changes {
       throw error;
     }
     for (const [draft, path] of drafts) renameSync(draft, path);
+    for (const name of this.#removed) {
+      const folder = dirname(this.path(name));
+      rmSync(this.path(name));
+      if (readdirSync(folder).length === 0) rmSync(folder, { recursive: true });
+    }
   }
 
   /** A node that runs as another user must still read its files. A secret that everyone could read becomes private. */

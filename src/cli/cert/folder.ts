@@ -1,11 +1,13 @@
 /** The certificates in the directory of `cert` or `init`: one folder for the CAs, and one for each node and client. */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import { readdirSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { nodeUri } from '../../base/ids.js';
 import { createAuthority, issue, type CertificateSpec, type CertifiedKey } from './authority.js';
 import { Changes, SECRET } from './changes.js';
 import { CA_DIRECTORY, type NodeHosts } from './names.js';
+
+/** The common name of each CA, by the stem of its files. */
+export const CA_NAMES = { ca: 'Fencepost CA', 'peer-ca': 'Fencepost peer CA' };
 
 /** The CAs of the client port and of the peer port. */
 export interface Authorities {
@@ -25,12 +27,7 @@ export function writeCertificates(
   return Changes.apply(dir, async (changes) => {
     const authorities = await loadAuthorities(changes);
     for (const node of nodes) await certifyNode(changes, authorities, node);
-    for (const name of clients)
-      await certify(changes, authorities.ca, 'ca', 'client', {
-        commonName: name,
-        altNames: [],
-        usages: ['clientAuth'],
-      });
+    for (const name of clients) await certifyClient(changes, authorities, name);
     return changes.warnings;
   });
 }
@@ -38,8 +35,8 @@ export function writeCertificates(
 /** Loads the CAs, or creates them in a directory without certificates. Rejects if a CA is missing or is another one. */
 export async function loadAuthorities(changes: Changes): Promise<Authorities> {
   return {
-    ca: await loadOrCreateCa(changes, 'ca', 'Fencepost CA'),
-    peerCa: await loadOrCreateCa(changes, 'peer-ca', 'Fencepost peer CA'),
+    ca: await loadOrCreateCa(changes, 'ca'),
+    peerCa: await loadOrCreateCa(changes, 'peer-ca'),
   };
 }
 
@@ -55,6 +52,15 @@ export async function certifyNode(changes: Changes, { ca, peerCa }: Authorities,
     altNames: [{ type: 'url', value: nodeUri(node.name) }],
     usages: ['serverAuth', 'clientAuth'],
   });
+}
+
+export async function certifyClient(changes: Changes, { ca }: Authorities, name: string): Promise<void> {
+  await certify(changes, ca, 'ca', 'client', { commonName: name, altNames: [], usages: ['clientAuth'] });
+}
+
+/** Whether a CA of `cert` or `init` issued the certificate. */
+export function isOurs({ issuer }: X509Certificate): boolean {
+  return issuer.startsWith('CN=Fencepost ');
 }
 
 /** Keeps the roots and certificates of other CAs, which an operator has put there on purpose. */
@@ -80,14 +86,15 @@ async function certify(
 }
 
 /** A new CA would invalidate all certificates, and running nodes would lock their clients out. */
-async function loadOrCreateCa(changes: Changes, file: string, name: string): Promise<CertifiedKey> {
+async function loadOrCreateCa(changes: Changes, file: keyof typeof CA_NAMES): Promise<CertifiedKey> {
   const stem = `${CA_DIRECTORY}/${file}`;
-  const trusted = readdirSync(changes.path('.'))
+  const trusted = changes
+    .foldersWith(`${file}.pem`)
     .filter((folder) => folder !== CA_DIRECTORY)
     .flatMap((folder) => certificatesIn(changes.read(`${folder}/${file}.pem`)))
-    .filter(({ subject }) => subject.startsWith('CN=Fencepost '));
+    .filter(isOurs);
   if (trusted.length === 0 && !changes.existed(`${stem}.pem`) && !changes.existed(`${stem}-key.pem`))
-    writePair(changes, stem, await createAuthority(name));
+    writePair(changes, stem, await createAuthority(CA_NAMES[file]));
   try {
     const [cert, key] = [changes.read(`${stem}.pem`), changes.read(`${stem}-key.pem`)];
     if (cert === undefined || key === undefined) throw new Error('a file is missing');
@@ -102,7 +109,7 @@ async function loadOrCreateCa(changes: Changes, file: string, name: string): Pro
   }
 }
 
-function writePair(changes: Changes, stem: string, { cert, key }: CertifiedKey): void {
+export function writePair(changes: Changes, stem: string, { cert, key }: CertifiedKey): void {
   changes.write(`${stem}-key.pem`, key, SECRET);
   changes.write(`${stem}.pem`, cert);
 }
@@ -112,7 +119,7 @@ function includes(certificates: readonly X509Certificate[], { raw }: X509Certifi
 }
 
 /** Skips damaged certificates, so that a renewal repairs them. */
-function certificatesIn(text = ''): X509Certificate[] {
+export function certificatesIn(text = ''): X509Certificate[] {
   return (text.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? []).flatMap((pem) => {
     try {
       return [new X509Certificate(pem)];

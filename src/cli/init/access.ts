@@ -1,42 +1,37 @@
-/** Adds clients to the nodes' access files, and keeps the operator's entries and comments. */
+/** Changes the clients in the nodes' access files, and keeps the operator's entries and comments. */
 import { isDeepStrictEqual } from 'node:util';
-import { isSeq, parseDocument } from 'yaml';
-import { listsTokenName, parsePolicy } from '../../node/access/parse.js';
+import { isMap, isSeq, parseDocument, YAMLSeq } from 'yaml';
+import { listsTokenName, type ParsedPolicy, parsePolicy } from '../../node/access/parse.js';
 import type { Changes } from '../cert/changes.js';
+import type { ClientChanges } from './clients.js';
+import { type Client, isOperator } from './deployment.js';
 import type { Plan } from './plan.js';
 
 const EMPTY =
   '# The roles of the clients. Every node needs the same rules, and loads a change within a second.\nprincipals:\n';
 
-/** An entry of `principals`. */
-export interface Principal {
-  readonly name: string;
-  readonly tokenHashes: readonly string[];
-}
-
-/** Returns the problems. A new node gets the file of the first node. */
-export function writeAccess(changes: Changes, { before, after }: Plan, added: readonly Principal[]): string[] {
+/** Returns the problems. Without `edits`, it only checks the files. A new node gets the file of the first old one. */
+export function writeAccess(changes: Changes, { before, after, clients }: Plan, edits: boolean): string[] {
   const problems: string[] = [];
-  let first: { readonly path: string; readonly text: string; readonly policy: object } | undefined;
-  for (const { name } of after.nodes) {
-    const file = `${name}/access.yaml`;
+  const read = ({ name }: { name: string }): string | undefined => changes.read(`${name}/access.yaml`);
+  const model = before === undefined ? EMPTY : before.nodes.map(read).find((text) => text !== undefined);
+  let first: { readonly path: string; readonly policy: object } | undefined;
+  for (const node of after.nodes) {
+    const file = `${node.name}/access.yaml`;
     const path = changes.path(file);
-    const stored = changes.read(file) ?? (before === undefined && first === undefined ? EMPTY : undefined);
-    if (stored === undefined) {
-      if (first !== undefined) changes.write(file, first.text);
-      continue;
-    }
+    const stored = read(node) ?? model;
+    if (stored === undefined) continue;
     const current = parsePolicy(path, Buffer.from(stored));
-    const text = 'policy' in current && added.length > 0 ? withPrincipals(stored, added) : stored;
+    const editable = edits && 'policy' in current;
+    const text = editable ? edited(stored, clients) : stored;
     const parsed = parsePolicy(path, Buffer.from(text));
-    const listed = added.find((each) => listsTokenName(current, each.name));
-    if (listed !== undefined)
-      problems.push(`${path} already lists ${listed.name}: remove that entry, or choose another name`);
+    const conflict = editable ? conflictIn(current, clients) : undefined;
+    if (conflict !== undefined) problems.push(`${path} ${conflict}`);
     else if ('problems' in parsed) problems.push(...parsed.problems);
     else {
-      if (text !== stored) changes.write(file, text);
+      if (text !== read(node)) changes.write(file, text);
       if (first === undefined) changes.warnings.push(...parsed.warnings);
-      first ??= { path, text, policy: parsed.policy };
+      first ??= { path, policy: parsed.policy };
       if (!isDeepStrictEqual(parsed.policy, first.policy))
         changes.warnings.push(
           `${path} and ${first.path} have different rules: copy the right file to every node's folder`,
@@ -46,10 +41,47 @@ export function writeAccess(changes: Changes, { before, after }: Plan, added: re
   return problems;
 }
 
-function withPrincipals(text: string, added: readonly Principal[]): string {
+/** A rotation must not readmit a client that an edit has revoked. */
+function conflictIn(current: ParsedPolicy, { added, tokens }: ClientChanges): string | undefined {
+  for (const name of tokens.keys()) {
+    const isNew = added.some((client) => client.name === name);
+    if (isNew !== listsTokenName(current, name)) continue;
+    return isNew
+      ? `already lists ${name}: remove that entry, or choose another name`
+      : `no longer lists ${name}: give --revoke ${name}, and then add it again`;
+  }
+  return undefined;
+}
+
+function edited(text: string, { added, revoked, tokens, kept }: ClientChanges): string {
+  if (revoked.length + tokens.size + kept.size === 0) return text;
   const document = parseDocument(text);
-  const principals = document.get('principals');
-  if (isSeq(principals)) principals.items.push(...added.map((each) => document.createNode(each)));
-  else document.set('principals', document.createNode(added));
+  const principals = listOf(document.get('principals'));
+  document.set('principals', principals);
+  for (const client of added) principals.add(document.createNode({ name: client.name, ...rolesOf(client) }));
+  principals.items = principals.items.filter((entry) => !revoked.some(({ name }) => name === nameOf(entry)));
+  for (const entry of principals.items.filter(isMap)) {
+    const name = nameOf(entry);
+    const hash = kept.get(name) ?? tokens.get(name)?.hash;
+    if (hash === undefined) continue;
+    const hashes = listOf(kept.has(name) ? undefined : entry.get('tokenHashes'));
+    hashes.add(hash);
+    entry.set('tokenHashes', hashes);
+  }
   return document.toString({ lineWidth: 0, flowCollectionPadding: false });
+}
+
+/** A YAML list becomes null when its last item is deleted. */
+function listOf(value: unknown): YAMLSeq {
+  return isSeq(value) ? value : new YAMLSeq();
+}
+
+function nameOf(entry: unknown): string {
+  const name = isMap(entry) ? entry.get('name', true) : undefined;
+  return name?.source ?? name?.toString() ?? '';
+}
+
+function rolesOf(client: Client): object {
+  if (isOperator(client)) return { operator: true };
+  return client.role === 'backup' ? { backup: true } : { holder: client.prefixes };
 }

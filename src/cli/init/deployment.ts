@@ -6,8 +6,10 @@ import type { Changes } from '../cert/changes.js';
 import { isFolderName, isHost } from '../cert/names.js';
 
 export const RECORD = 'cluster.json';
-/** The client with the operator role. */
+/** The first operator. */
 export const ADMIN = 'admin';
+/** The client that saves the scheduled backups. */
+export const BACKUP = 'backup';
 
 const FIRST_PORTS = { client: 7101, peer: 7201, http: 7301, api: 7401 };
 
@@ -19,15 +21,40 @@ const node = z.object({
   hosts: z.tuple([host], host),
   /** Separates the ports of nodes that share a host. */
   portOffset: z.int().min(0).max(99),
-  /** False for the nodes that bootstrap the cluster. */
+  /** Whether 0.4.0 added the node later, and left it out of the other nodes' settings. Each run repairs that. */
   joins: z.boolean(),
 });
-const client = z.object({ name, prefixes: z.array(z.string()) });
-const deployment = z.object({ cluster: name, nodes: z.array(node).min(1), clients: z.array(client) });
+const client = z.object({
+  name,
+  prefixes: z.array(z.string()),
+  /** Absent for a holder of the prefixes, and for the first operator. */
+  role: z.enum(['operator', 'backup']).optional(),
+  /** The hash of the newest token, while older ones still work. */
+  rotatedTo: z.string().optional(),
+});
+const deployment = z.object({
+  cluster: name,
+  nodes: z.array(node).min(1),
+  clients: z.array(client),
+  /** Whether the cluster has run, so that empty nodes mean a loss and not a first start. */
+  started: z.boolean().optional(),
+  /** The floor of the latest restore or bootstrap. */
+  floor: z.int().positive().optional(),
+  /** The grant freeze of a bootstrap that is pending after a total loss. */
+  freezeMs: z.int().positive().optional(),
+  /** The flag of the latest stage of an unfinished change of the CAs. */
+  caChange: z.enum(['rotate-ca', 'switch-ca']).optional(),
+  backup: z.object({ host, everyMs: z.int().positive(), keep: z.int().positive() }).optional(),
+  /** The nodes whose hosts the latest run changed, as they were. That run can thus be repeated with another task. */
+  former: z.array(node).optional(),
+  /** The hash of each file as it was last written, which tells an outdated file from an edited one. */
+  written: z.record(z.string(), z.string()).optional(),
+});
 
 export type Node = z.infer<typeof node>;
 export type Client = z.infer<typeof client>;
 export type Deployment = z.infer<typeof deployment>;
+export type Schedule = NonNullable<Deployment['backup']>;
 
 /** Returns undefined before the first run. Throws if the record is invalid. */
 export function readDeployment(changes: Changes): Deployment | undefined {
@@ -44,6 +71,15 @@ export function readDeployment(changes: Changes): Deployment | undefined {
       cause,
     });
   }
+}
+
+export function isOperator(client: Client): boolean {
+  return client.name === ADMIN || client.role === 'operator';
+}
+
+/** Returns the nodes as the setting `members` lists them. */
+export function membersOf(nodes: readonly Node[]): string {
+  return nodes.map((each) => `${each.name}=${addressOf(each, 'peer')}`).join();
 }
 
 /** Whether only its own machine can reach the node. */

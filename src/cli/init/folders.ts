@@ -1,74 +1,104 @@
 /** Fills the folders of the nodes and the clients. */
 import { errorMessage } from '../../base/error-message.js';
-import { newBearerToken } from '../../node/access/new-token.js';
 import type { Input } from '../arguments/input.js';
 import { type Changes, SECRET } from '../cert/changes.js';
-import { certifyNode, loadAuthorities } from '../cert/folder.js';
+import { type Authorities, certifyNode, loadAuthorities } from '../cert/folder.js';
 import { isFolderName } from '../cert/names.js';
-import { type Principal, writeAccess } from './access.js';
-import { ADMIN, type Client, RECORD } from './deployment.js';
+import { writeAccess } from './access.js';
+import { enterStage } from './ca-change.js';
+import { RECORD } from './deployment.js';
 import type { Plan } from './plan.js';
-import { clientEnvironment, nodeConfig, systemdFiles } from './templates.js';
+import { isRebuild } from './task.js';
+import { clientEnvironment, clientFiles, nodeFiles, nodeSettings } from './templates.js';
+import { updateFile, updateLines, updateSettings } from './updates.js';
+
+const ROOTS = ['ca.pem', 'peer-ca.pem'];
+const OF_NODE = [...ROOTS, 'node.yaml', 'access.yaml', 'server.pem', 'server-key.pem', 'peer.pem', 'peer-key.pem'];
+const OF_CLIENT = ['ca.pem', 'env', 'token'];
 
 /** Records the plan's files in `changes`. Throws a usage error with the problems of the flags and of the directory. */
 export async function fillFolders(input: Input, changes: Changes, plan: Plan): Promise<void> {
-  const { before, after, certified, newClients } = plan;
   // The access file would repeat each problem of a flag.
-  const principals = input.problems.length > 0 ? [] : newClients.map((client) => createToken(changes, client));
-  for (const problem of [...folderProblems(changes, plan), ...writeAccess(changes, plan, principals)])
+  const valid = input.problems.length === 0;
+  for (const problem of [...folderProblems(changes, plan), ...writeAccess(changes, plan, valid)])
     input.addProblem(problem);
-  // A new client needs no CA key, so those keys can stay offline.
-  const authorities =
-    certified.length === 0
-      ? undefined
-      : await loadAuthorities(changes).catch((error: unknown): undefined => {
-          input.addProblem(errorMessage(error));
-        });
+  const authorities = await prepareAuthorities(changes, plan, valid).catch((error: unknown): undefined => {
+    input.addProblem(errorMessage(error));
+  });
   input.finish();
 
-  for (const [at, node] of after.nodes.entries()) {
-    if (authorities !== undefined && certified.includes(node)) await certifyNode(changes, authorities, node);
-    const earlier = before?.nodes[at];
-    update(changes, `${node.name}/node.yaml`, earlier && nodeConfig(before, earlier), nodeConfig(after, node));
-    for (const [name, text] of Object.entries(systemdFiles())) changes.create(`${node.name}/${name}`, text);
-  }
-  const roots = [...new Set(after.nodes.map(({ name }) => changes.read(`${name}/ca.pem`)))].join('');
-  for (const client of after.clients) {
-    // The folder may have been moved to its client.
-    if (!newClients.includes(client) && !changes.existed(client.name)) continue;
-    changes.create(`${client.name}/ca.pem`, roots);
-    update(changes, `${client.name}/env`, before && clientEnvironment(before), clientEnvironment(after));
-  }
-  changes.write(RECORD, `${JSON.stringify(after, undefined, 2)}\n`);
+  const written = { ...plan.before?.written };
+  await fillNodes(changes, plan, authorities, written);
+  fillClients(changes, plan, written);
+  removeFolders(changes, plan);
+  changes.write(RECORD, `${JSON.stringify({ ...plan.after, written }, undefined, 2)}\n`);
 }
 
-function folderProblems(changes: Changes, { before, newNodes, newClients }: Plan): string[] {
-  const taken = [...newNodes, ...newClients]
+/** Most tasks need no CA key, so those keys can stay offline. */
+async function prepareAuthorities(changes: Changes, plan: Plan, valid: boolean): Promise<Authorities | undefined> {
+  if (valid && plan.after.caChange !== plan.before?.caChange) await enterStage(changes, plan.after);
+  return plan.certified.length === 0 ? undefined : await loadAuthorities(changes);
+}
+
+async function fillNodes(
+  changes: Changes,
+  { before, after, certified, task }: Plan,
+  authorities: Authorities | undefined,
+  written: Record<string, string>,
+): Promise<void> {
+  // A new cluster would not start, or would start wrongly, with an earlier edit of these settings.
+  const overruled = isRebuild(task) ? ['members', 'form', 'floor', 'holdMs'] : [];
+  for (const node of after.nodes) {
+    if (before?.caChange !== undefined)
+      for (const file of ROOTS) changes.create(`${node.name}/${file}`, rootsOf(changes, before, file));
+    if (authorities !== undefined && certified.includes(node)) await certifyNode(changes, authorities, node);
+    const earlier = before?.nodes.find(({ name }) => name === node.name);
+    const old = before && earlier ? nodeSettings(before, earlier) : {};
+    updateSettings(changes, node, { before: old, after: nodeSettings(after, node), overruled });
+    for (const [name, text] of Object.entries(nodeFiles())) updateFile(changes, written, `${node.name}/${name}`, text);
+  }
+}
+
+function fillClients(changes: Changes, { before, after, clients }: Plan, written: Record<string, string>): void {
+  for (const client of after.clients) {
+    const { name } = client;
+    const token = clients.tokens.get(name)?.token;
+    if (token !== undefined) changes.write(`${name}/token`, `${token}\n`, SECRET);
+    else if (clients.given.includes(name) && !changes.existed(`${name}/token`))
+      changes.warnings.push(
+        `${name} got no new token, and its old one still works: to replace it, give --rotate ${name} --drop-old ${name}`,
+      );
+    // The folder may have been moved to its client.
+    if (token === undefined && !changes.existed(name)) continue;
+    changes.create(`${name}/ca.pem`, rootsOf(changes, after, 'ca.pem'));
+    updateLines(changes, `${name}/env`, before && clientEnvironment(before), clientEnvironment(after));
+    for (const [file, text] of Object.entries(clientFiles(after, client)))
+      updateFile(changes, written, `${name}/${file}`, text);
+  }
+}
+
+function rootsOf(changes: Changes, { nodes }: Plan['after'], file: string): string {
+  return [...new Set(nodes.map(({ name }) => changes.read(`${name}/${file}`)))].join('');
+}
+
+/** Deletes only what `init` wrote. A node that runs from its folder still has its data there. */
+function removeFolders(changes: Changes, { before, nodes, clients }: Plan): void {
+  if (before === undefined) return;
+  for (const { name } of nodes.removed)
+    for (const file of [...OF_NODE, ...Object.keys(nodeFiles())]) changes.remove(`${name}/${file}`);
+  for (const client of clients.revoked)
+    for (const file of [...OF_CLIENT, ...Object.keys(clientFiles(before, client))])
+      changes.remove(`${client.name}/${file}`);
+}
+
+function folderProblems(changes: Changes, { before, nodes, clients }: Plan): string[] {
+  const taken = [...nodes.added, ...clients.added]
     .filter(({ name }) => isFolderName(name))
     .filter(({ name }) => changes.existed(name) || before?.clients.some((client) => client.name === name) === true)
     .map(({ name }) => `${changes.path(name)} is already in use: choose another name, or give a new --dir`);
-  const missing = (before?.nodes ?? [])
+  const missing = nodes.all
+    .filter((node) => !nodes.added.includes(node))
     .flatMap(({ name }) => [name, `${name}/access.yaml`, `${name}/ca.pem`].find((file) => !changes.existed(file)) ?? [])
-    .map((file) => `${changes.path(file)} is missing: copy it back, or delete a removed member from ${RECORD}`);
+    .map((file) => `${changes.path(file)} is missing: copy it back, or give --remove for a removed member`);
   return [...taken, ...missing];
-}
-
-function createToken(changes: Changes, { name, prefixes }: Client): Principal {
-  const { token, hash } = newBearerToken();
-  changes.write(`${name}/token`, `${token}\n`, SECRET);
-  return { name, ...(name === ADMIN ? { operator: true } : { holder: prefixes }), tokenHashes: [hash] };
-}
-
-/** Creates a file, or replaces the lines that differ between two versions of its template. An edited line stays. */
-function update(changes: Changes, file: string, before: string | undefined, after: string): void {
-  changes.create(file, after);
-  const lines = changes.read(file)?.split('\n') ?? [];
-  for (const [at, line] of after.split('\n').entries()) {
-    const old = before?.split('\n')[at];
-    if (old === undefined || old === line || lines.includes(line)) continue;
-    if (lines.includes(old)) {
-      lines[lines.indexOf(old)] = line;
-      changes.write(file, lines.join('\n'));
-    } else changes.warnings.push(`${changes.path(file)} has an edit, which was kept; the new line would be: ${line}`);
-  }
 }

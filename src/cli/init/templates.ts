@@ -1,20 +1,26 @@
-/** The texts that `init` writes. Each keeps its number of lines as the cluster grows, so a later run can update a line. */
+/** The texts that `init` writes. */
 import { readFileSync } from 'node:fs';
 import { stringify } from 'yaml';
 import { CONFIG_DIR } from '../../node/config/sources.js';
-import { addressOf, type Deployment, isLocal, type Node } from './deployment.js';
+import { addressOf, type Client, type Deployment, isLocal, membersOf, type Node } from './deployment.js';
 
-/** Returns `node.yaml`. */
-export function nodeConfig({ cluster, nodes }: Deployment, node: Node): string {
+/** A setting that is undefined is left out of the file. */
+export type Settings = Readonly<Record<string, string | number | boolean | undefined>>;
+
+/**
+ * Returns the settings of `node.yaml`. A bootstrap needs all `members` to be empty, so none can start beside a live
+ * member. Nothing on an empty host tells a first start from a total loss, so `requireHold` carries that fact.
+ */
+export function nodeSettings({ cluster, nodes, started, floor, freezeMs }: Deployment, node: Node): Settings {
   const members = node.joins ? [node] : nodes.filter(({ joins }) => !joins);
   const [host] = node.hosts;
   // A host's own name may resolve to a loopback address there, and a public address may be on no interface.
   const anywhere = host.includes(':') ? '::' : '0.0.0.0';
   const [open, closed] = isLocal(node) ? [host, host] : [anywhere, '127.0.0.1'];
-  const settings = {
+  return {
     cluster,
     nodeId: node.name,
-    members: members.map((each) => `${each.name}=${addressOf(each, 'peer')}`).join(),
+    members: membersOf(members),
     form: !node.joins,
     clientAddress: addressOf(node, 'client', open),
     peerAddress: addressOf(node, 'peer', open),
@@ -27,30 +33,58 @@ export function nodeConfig({ cluster, nodes }: Deployment, node: Node): string {
     peerCaFile: `${CONFIG_DIR}/peer-ca.pem`,
     peerCertFile: `${CONFIG_DIR}/peer.pem`,
     peerKeyFile: `${CONFIG_DIR}/peer-key.pem`,
+    requireHold: started === true ? true : undefined,
+    floor: floor?.toString(),
+    holdMs: freezeMs,
   };
+}
+
+/** Returns `node.yaml`. */
+export function nodeConfig(settings: Settings): string {
   return `# \`fencepost start --help\` lists all settings. ${CONFIG_DIR} is the folder of this file.
 # httpAddress serves probes and metrics without TLS. Open it only to your monitoring.
 ${stringify(settings, { lineWidth: 0 })}`;
 }
 
 /** Returns the files that install a node under systemd, by name. */
-export function systemdFiles(): Record<string, string> {
-  const read = (name: string): string =>
-    readFileSync(new URL(`../../../cluster/systemd/${name}`, import.meta.url), 'utf8');
+export function nodeFiles(): Record<string, string> {
   return {
-    'fencepost.service': read('fencepost.service').replaceAll('node.json', 'node.yaml'),
-    'install.sh': read('install.sh'),
+    'fencepost.service': systemdFile('fencepost.service').replaceAll('node.json', 'node.yaml'),
+    'install.sh': systemdFile('install.sh'),
   };
 }
 
-/** Returns a client's `env`. A POSIX shell does not tell a sourced file its path, but Linux lists it as an open file. */
+/** Returns a client's lists of endpoints, and the files that install the scheduled backups, by name. */
+export function clientFiles({ cluster, nodes, backup }: Deployment, { role }: Client): Record<string, string> {
+  const all = (port: 'client' | 'api'): string => nodes.map((node) => `${addressOf(node, port)}\n`).join('');
+  const lists = { endpoints: all('client'), 'api-endpoints': all('api') };
+  if (role !== 'backup' || backup === undefined) return lists;
+  return {
+    ...lists,
+    'fencepost-backup.service': systemdFile('fencepost-backup.service').replace(
+      /fencepost\.backup --keep \d+/,
+      `${cluster}.backup --keep ${backup.keep}`,
+    ),
+    'fencepost-backup.timer': systemdFile('fencepost-backup.timer').replace('=1h', `=${backup.everyMs / 1_000}s`),
+    'install.sh': systemdFile('install.sh'),
+  };
+}
+
+function systemdFile(name: string): string {
+  return readFileSync(new URL(`../../../cluster/systemd/${name}`, import.meta.url), 'utf8');
+}
+
+/**
+ * Returns a client's `env`. It keeps its number of lines as the cluster grows, so a later run can update a line. A POSIX
+ * shell does not tell a sourced file its path, but Linux lists it as an open file.
+ */
 export function clientEnvironment({ nodes }: Deployment): string {
   const all = (port: 'client' | 'api'): string => nodes.map((node) => addressOf(node, port)).join();
   return `# Load this file into a shell with: . /path/to/env
 # The fencepost command and the clients of all languages read these variables.
 export FENCEPOST_ENDPOINTS='${all('client')}'
 export FENCEPOST_API_ENDPOINTS='${all('api')}'
-unset FENCEPOST_BEARER_TOKEN FENCEPOST_CERT_FILE FENCEPOST_KEY_FILE
+unset FENCEPOST_BEARER_TOKEN FENCEPOST_BEARER_TOKEN_COMMAND FENCEPOST_CERT_FILE FENCEPOST_KEY_FILE FENCEPOST_CLIENT_DIR
 
 # The credentials are beside this file, wherever it is.
 _fencepost=\${BASH_SOURCE:-\${ZSH_VERSION:+$0}}

@@ -69,12 +69,16 @@ export async function restoreBackup(path: string, options: RestoreOptions): Prom
   const { dataDir, floor, freezeMs } = options;
   await checkRestoreTarget(dataDir, nodeFiles);
   const backup = await inspectBackup(path);
-  // Bootstrap decides with the clocks of all members. This check only tells the operator sooner.
-  const problem = baseProblem(Date.now() * 1_000, floor, backup.state);
+  const problem = floorProblem(floor, backup);
   if (problem !== undefined) throw new BackupRefused(path, problem, 'Nothing was restored');
   const state = { ...backup.state, floor: floor ?? ZERO_REVISION, freezeMs: freezeMs ?? backup.state.freezeMs };
   await writeRestore(dataDir, state, nodeFiles);
   return { ...backup, state };
+}
+
+/** Bootstrap decides with the clocks of all members. This check only tells the operator sooner. */
+export function floorProblem(floor: Revision | undefined, backup: InspectedBackup | undefined): string | undefined {
+  return baseProblem(Date.now() * 1_000, floor, backup?.state);
 }
 
 /** Loads the state as the first members will. Records that contradict each other would stop all of them at once. */

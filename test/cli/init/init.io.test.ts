@@ -113,7 +113,9 @@ describe('a later run', () => {
     expect(changed).toEqual([
       'cluster.json',
       ...NODES.map((node) => `${node}/access.yaml`),
+      'orders/api-endpoints',
       'orders/ca.pem',
+      'orders/endpoints',
       'orders/env',
       'orders/token',
     ]);
@@ -122,12 +124,12 @@ describe('a later run', () => {
     expect(err).toMatch(/^warning: \S+n2\/access.yaml and \S+ have different rules[^\n]*$/);
   });
 
-  it('adds a node that joins, and updates the endpoints unless they were edited', async () => {
+  it('lists a new node in every folder, and updates the endpoints unless they were edited', async () => {
     const { path, init, edit, read } = await deployed();
     edit('billing/env', /ENDPOINTS='.*/, 'ENDPOINTS=locks.test:7101');
-    const { changed, out, err } = await init('--node n4=d.test');
-    expect(changed.filter((name) => !name.startsWith('n4/'))).toEqual(['admin/env', 'billing/env', 'cluster.json']);
-    expect(configAt(path('n4'))).toMatchObject({ form: false, members: [{ peerAddress: 'd.test:7201' }] });
+    const { out, err } = await init('--node n4=d.test');
+    for (const node of ['n1', 'n4']) expect(configAt(path(node)).members).toHaveLength(4);
+    expect(read('admin/endpoints')).toBe('a.test:7101\nb.test:7101\nc.test:7101\nd.test:7101\n');
     expect(read('n4/access.yaml')).toBe(read('n1/access.yaml'));
     expect(read('billing/env')).toMatch(/=locks.test:7101\n.*,d.test:7401/);
     expect(out).toContain('fencepost member add n4 d.test:7201');

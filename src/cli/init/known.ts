@@ -1,0 +1,15 @@
+import type { Input } from '../arguments/input.js';
+
+/** Returns the nodes or clients that a flag names, and reports each name that is not `known`. */
+export function readKnown<T extends { readonly name: string }>(
+  input: Input,
+  flag: string,
+  known: readonly T[],
+  given = input.texts(flag),
+): T[] {
+  const names = known.map(({ name }) => name);
+  for (const name of given)
+    if (!names.includes(name) && names.length > 0)
+      input.addProblem(`--${flag} must be one of ${names.join(', ')}, not ${JSON.stringify(name)}`);
+  return known.filter(({ name }) => given.includes(name));
+}

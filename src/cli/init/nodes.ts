@@ -1,0 +1,84 @@
+/** Validates the flags of `init` that add, replace and remove nodes. */
+import { isIP } from 'node:net';
+import { MAX_MEMBERS } from '../../base/limits.js';
+import type { Input } from '../arguments/input.js';
+import { type NodeHosts, readNode } from '../cert/names.js';
+import { type Deployment, isLocal, type Node } from './deployment.js';
+import { readKnown } from './known.js';
+
+/** What one run does to the nodes. */
+export interface NodeChanges {
+  readonly all: Node[];
+  /** The names in `--node`. */
+  readonly given: readonly string[];
+  readonly added: readonly Node[];
+  /** The nodes that are new, or have new hosts. */
+  readonly changed: readonly Node[];
+  /** The nodes that leave their hosts, as they were. */
+  readonly former: Node[];
+  /** The nodes that get a new data directory. */
+  readonly emptied: readonly Node[];
+  readonly removed: readonly Node[];
+}
+
+/** With `repeats`, a `--node` that the latest run has already recorded still counts as a change of the host. */
+export function readNodes(input: Input, before: Deployment | undefined, repeats: boolean): NodeChanges {
+  const known = (before?.nodes ?? []).map((node) => ({ ...node, joins: false }));
+  const flags = input.texts('node').map((text) => readNode(input, text));
+  const given = flags.map(({ name }) => name);
+  const removed = readKnown(input, 'remove', known);
+  const all = flags.reduce(withNode, known).filter((node) => !removed.includes(node));
+  const emptied = readKnown(input, 'replace', all);
+  for (const { name } of removed)
+    if (given.includes(name)) input.addProblem(`--node and --remove both name ${name}: give one of them`);
+  if (removed.length > 0 && removed.length === known.length && !repeats)
+    input.addProblem('--remove names every node: keep one, and remove it after its successors have joined');
+  else checkNodes(input, all);
+  const former = all.flatMap(({ name, hosts: [host] }) => {
+    const earlier = [...known, ...(repeats && given.includes(name) ? (before?.former ?? []) : [])];
+    return earlier.find((node) => node.name === name && node.hosts[0] !== host) ?? [];
+  });
+  const added = all.filter(({ name }) => !known.some((node) => node.name === name));
+  return { all, given, added, changed: all.filter((node) => !known.includes(node)), former, emptied, removed };
+}
+
+/** Returns the node as it was before the run. */
+export function formerly({ former }: NodeChanges, node: Node): Node {
+  return former.find(({ name }) => name === node.name) ?? node;
+}
+
+/** Adds or updates a node. An unchanged node stays the same object. Earlier hosts stay, because clients may dial them. */
+function withNode(nodes: Node[], { name, hosts: [first = '', ...more] }: NodeHosts): Node[] {
+  const known = nodes.find((node) => node.name === name);
+  const aliases = [...new Set([...(known?.hosts ?? []), ...more])].filter((host) => host !== first);
+  const hosts: Node['hosts'] = [first, ...aliases];
+  if (known?.hosts.join() === hosts.join()) return nodes;
+  const neighbours = nodes.filter((node) => node !== known && machineOf(node.hosts) === machineOf(hosts));
+  let portOffset = known?.portOffset ?? 0;
+  while (neighbours.some((node) => node.portOffset === portOffset)) portOffset++;
+  if (known === undefined) return [...nodes, { name, hosts, portOffset, joins: false }];
+  return nodes.map((node) => (node === known ? { ...known, hosts, portOffset } : node));
+}
+
+function machineOf([host]: Node['hosts']): string {
+  return host === 'localhost' ? '127.0.0.1' : host.toLowerCase();
+}
+
+function checkNodes(input: Input, nodes: readonly Node[]): void {
+  if (nodes.length === 0)
+    input.addProblem('--node is missing: give three nodes as --node ID=HOST, or the --dir of an earlier run');
+  if (nodes.length > MAX_MEMBERS)
+    input.addProblem(`a cluster has at most ${MAX_MEMBERS} nodes, not ${nodes.length}: use three or five`);
+  for (const { name, hosts } of nodes) {
+    const [host] = hosts;
+    if (/^[*-]|^[0.:]+$|%/.test(host) || (/^[\d.]+$/.test(host) && isIP(host) === 0))
+      input.addProblem(
+        `--node ${name}: the other nodes cannot dial ${JSON.stringify(host)}; give the host's own address`,
+      );
+  }
+  const local = nodes.find(isLocal);
+  if (local !== undefined && nodes.some((node) => !isLocal(node) && node.hosts[0] !== ''))
+    input.addProblem(
+      `--node ${local.name}: other hosts cannot reach ${local.hosts[0]}; give loopback addresses to all nodes or none`,
+    );
+}

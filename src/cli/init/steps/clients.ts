@@ -1,0 +1,65 @@
+/** The steps that give the clients, and the host of the backups, their new files. */
+import { isLoopback } from '../../../base/address.js';
+import { ADMIN, BACKUP, type Schedule } from '../deployment.js';
+import type { Plan } from '../plan.js';
+import { install, ssh } from './systemd.js';
+import { namesOf, type Path, shellWord, step } from './text.js';
+
+export function clientSteps(plan: Plan, path: Path): string[] {
+  const { before, nodes, clients, task } = plan;
+  const withToken = clients.all.filter(({ name, role }) => clients.tokens.has(name) && role !== 'backup');
+  const added = withToken.filter((client) => clients.added.includes(client) && client.name !== ADMIN);
+  const rotated = withToken.filter((client) => !clients.added.includes(client));
+  const endpoints = before !== undefined && [...nodes.added, ...nodes.former, ...nodes.removed].length > 0;
+  const roots = task?.type === 'rotate-ca' || task?.type === 'drop-old ca';
+  const lockedOut = [...clients.revoked, ...rotated.filter(({ name }) => clients.kept.has(name))];
+  const steps: string[] = [];
+  if (added.length > 0)
+    steps.push(`Give each client its own folder, and set FENCEPOST_CLIENT_DIR to its path: ${namesOf(added)}.`);
+  if (rotated.length > 0) steps.push(`Give each client with a new token its folder again: ${namesOf(rotated)}.`);
+  if (endpoints)
+    steps.push(
+      'Give each client its folder again, and restart it. The files endpoints, api-endpoints and env changed.',
+    );
+  if (roots)
+    steps.push('Give each client its folder again, and each browser the new ca.pem. All have the same ca.pem.');
+  return [
+    ...steps,
+    ...step(
+      'Leases outlive a revoked token until their TTL ends. Look for them, and end any with "fencepost force-release":',
+      lockedOut.flatMap(({ prefixes }) =>
+        prefixes.map((prefix) => `fencepost list ${prefix.startsWith('-') ? '-- ' : ''}${shellWord(prefix)}`),
+      ),
+    ),
+    ...backupSteps(plan, path, endpoints || roots || clients.tokens.has(BACKUP)),
+  ];
+}
+
+function backupSteps({ before, after, task, schedules }: Plan, path: Path, changed: boolean): string[] {
+  const [old, { backup }] = [before?.backup, after];
+  const stop = old === undefined || old.host === backup?.host ? [] : stopBackups(old);
+  const program = schedules || task?.type === 'upgrade';
+  if (backup === undefined || !(isHere(backup) ? schedules : changed || program)) return stop;
+  const what = `a backup now and every ${backup.everyMs / 60_000} minutes`;
+  return [
+    ...stop,
+    ...(isHere(backup)
+      ? step(`Save ${what}. Give this command to your scheduler, or run ${path(`${BACKUP}/install.sh`)} as root:`, [
+          `(. ${path(`${BACKUP}/env`)} && fencepost snapshot save ${path(`${after.cluster}.backup`)} --keep ${backup.keep})`,
+        ])
+      : step(`Save ${what}, and keep the latest ${backup.keep} in /var/lib/fencepost-backup:`, [
+          install(path, { name: BACKUP, hosts: [backup.host] }, { program }),
+        ])),
+  ];
+}
+
+function stopBackups(old: Schedule): string[] {
+  if (isHere(old)) return ['Stop the scheduled backups on this machine.'];
+  return step('Stop the scheduled backups on their old host:', [
+    `${ssh({ name: BACKUP, hosts: [old.host] })} systemctl disable --now fencepost-backup.timer`,
+  ]);
+}
+
+function isHere({ host }: Schedule): boolean {
+  return isLoopback({ host, port: 0 });
+}

@@ -1,0 +1,21 @@
+import type { Node } from '../deployment.js';
+
+/** Where a stopped node gets its new data directory. The old one is set aside. `flags` are words, not yet quoted. */
+export type Source =
+  | { readonly type: 'empty' }
+  /** `file` is on the operator's machine. A recovery creates it. */
+  | { readonly type: 'restore' | 'recover'; readonly file: string; readonly flags: readonly string[] }
+  /** `from` is the node on the machine that has its data. */
+  | { readonly type: 'move'; readonly from: Node; readonly flags: readonly string[] };
+
+/** The steps for one way to run the nodes. No nodes yield no step. */
+export interface Hosts {
+  /** Gives running nodes their new files. */
+  update(nodes: readonly Node[]): string[];
+  start(nodes: readonly Node[]): string[];
+  startFrom(sources: readonly (readonly [Node, Source])[]): string[];
+  /** `title` is a sentence that starts with "Stop". */
+  stop(title: string, nodes: readonly Node[]): string[];
+  /** Restarts one node at a time with its new files, and with this version of the program if `upgrades`. */
+  restart(nodes: readonly Node[], upgrades: boolean): string[];
+}

@@ -1,0 +1,41 @@
+/** The steps for nodes that share a machine, where each runs from its folder. */
+import type { Node } from '../deployment.js';
+import type { Hosts, Source } from './hosts.js';
+import { namesOf, type Path, pathWord, shellWord, step, WAIT } from './text.js';
+
+/** `stamp` makes the names of this run's files unique. */
+export function processHosts(path: Path, stamp: string): Hosts {
+  const start = (nodes: readonly Node[]): string[] =>
+    step(
+      'Start each node on its host:',
+      nodes.map(({ name }) => `fencepost start --config ${path(`${name}/node.yaml`)}`),
+    );
+  const fill = ([{ name }, source]: readonly [Node, Source]): string[] => {
+    const [data, old] = [path(`${name}/data`), path(`${name}/data.old-${stamp}`)];
+    const setAside = `[ ! -e ${data} ] || mv ${data} ${old}`;
+    if (source.type === 'empty') return [setAside];
+    const flags = `--data-dir ${data} ${source.flags.map(shellWord).join(' ')}`;
+    if (source.type === 'move') return [setAside, `fencepost move --from ${old} ${flags}`];
+    const command = source.type === 'restore' ? 'snapshot restore' : `recover --from ${old} --save`;
+    return [setAside, `fencepost ${command} ${pathWord(source.file)} ${flags}`];
+  };
+  const update = (nodes: readonly Node[]): string[] =>
+    nodes.length === 0 ? [] : [`If a node runs from a copy of its folder, update that copy: ${namesOf(nodes)}.`];
+  return {
+    update,
+    start,
+    startFrom: (sources) => [
+      ...step('Set any old data aside, and prepare the new:', sources.flatMap(fill)),
+      ...start(sources.map(([node]) => node)),
+    ],
+    stop: (title, nodes) => (nodes.length === 0 ? [] : [title]),
+    restart: (nodes) => [
+      ...update(nodes),
+      ...nodes.flatMap((node) => [
+        ...step('Go on only while the cluster is healthy:', [WAIT]),
+        `Stop ${node.name}.`,
+        ...start([node]),
+      ]),
+    ],
+  };
+}

@@ -1,0 +1,24 @@
+/** The wording that all printed steps share. */
+
+/** Returns the path of a file in the directory, as a word for the shell. */
+export type Path = (name: string) => string;
+
+export const WAIT = 'fencepost health --wait 2m';
+
+/** Returns a step with one command on each line, or no step if there is no command. */
+export function step(title: string, commands: readonly string[]): string[] {
+  return commands.length === 0 ? [] : [[title, ...commands].join('\n     ')];
+}
+
+export function namesOf(named: readonly { readonly name: string }[]): string {
+  return named.map(({ name }) => name).join(', ');
+}
+
+export function shellWord(text: string): string {
+  return /^[\w@:./=,-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;
+}
+
+/** A command would take a leading dash for a flag, and scp a colon for the end of a host's name. */
+export function pathWord(path: string): string {
+  return shellWord(/^-|^[^/]*:/.test(path) ? `./${path}` : path);
+}
