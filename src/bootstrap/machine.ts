@@ -13,9 +13,10 @@ import { LATEST_CLUSTER_VERSION } from '../base/cluster-version.js';
 import type { DirectoryId, Incarnation, NodeId } from '../base/ids.js';
 import { sameMember } from '../raft/member.js';
 import type { Member, MemberAddress } from '../raft/types.js';
-import type { FormRequest, FormResponse, Genesis, ListedMember, Time } from '../replica/types.js';
+import type { FormRequest, FormResponse, Genesis, Hello, ListedMember, Time } from '../replica/types.js';
 import { decideGenesis, disagreement, termsOf } from './agreement.js';
 import {
+  dialledByMember,
   freezeRequired,
   notAddedYet,
   notAdmitted,
@@ -43,6 +44,8 @@ export type BootstrapEvent =
   | { readonly type: 'unreachable'; readonly peer: MemberAddress }
   /** A peer sent a request. It gets exactly one `respond` effect with the same id. */
   | { readonly type: 'asked'; readonly id: number; readonly request: FormRequest }
+  /** A member of some cluster tried to open a stream to this node. */
+  | { readonly type: 'dialled'; readonly hello: Hello }
   /** The record is durable, and the directory now belongs to a member. */
   | { readonly type: 'stored' }
   /** The members of the current Raft configuration. Occurs only after `formed`. */
@@ -86,6 +89,10 @@ interface Machine {
   listed: readonly Member[];
   /** A request from a member of an existing cluster with the same name, which this node's settings do not list. */
   unlistedMember: FormRequest | undefined;
+  /** Such a member that has only dialled this node. It sends no request to a node that once held the record. */
+  caller: Hello | undefined;
+  /** The time of the first step. */
+  startedAt: number | undefined;
   state:
     | { readonly type: 'seeking' }
     | { readonly type: 'storing'; readonly genesis: Genesis }
@@ -107,6 +114,8 @@ export function createBootstrap(options: BootstrapOptions): Bootstrap {
     former: formerPeers(options),
     listed: genesis?.members ?? [],
     unlistedMember: undefined,
+    caller: undefined,
+    startedAt: undefined,
     state: genesis === undefined ? { type: 'seeking' } : { type: 'member', genesis },
     waiting: [],
     lastLog: undefined,
@@ -117,6 +126,7 @@ export function createBootstrap(options: BootstrapOptions): Bootstrap {
   return {
     step(time, events) {
       machine.time = time;
+      machine.startedAt ??= time.nowMs;
       for (const event of events) handleEvent(machine, event);
       const { out } = machine;
       machine.out = [];
@@ -163,6 +173,9 @@ function handleEvent(machine: Machine, event: BootstrapEvent): void {
       return;
     case 'asked':
       onRequest(machine, event.id, event.request);
+      return;
+    case 'dialled':
+      if (isUnlistedHolder(machine, event)) machine.caller = event.hello;
       return;
     case 'stored': {
       const { state } = machine;
@@ -215,12 +228,11 @@ function tick(machine: Machine): void {
 
 /** Handles a peer's request, which may offer a record. */
 function onRequest(machine: Machine, id: number, request: FormRequest): void {
-  const { genesis, hello } = request;
+  const { genesis } = request;
   if (machine.state.type === 'seeking') {
     if (genesis !== undefined && mayAccept(machine, genesis, request)) store(machine, genesis);
     // This node never asks an unlisted node, so the request is its only chance to learn that the cluster exists.
-    else if (isHolder(machine, request) && !machine.peers.some(({ address }) => address.node === hello.node))
-      machine.unlistedMember = request;
+    else if (isUnlistedHolder(machine, request)) machine.unlistedMember = request;
   }
   if (machine.state.type === 'storing') machine.waiting.push({ id, request });
   else respond(machine, id, request);
@@ -230,7 +242,7 @@ function respond(machine: Machine, id: number, { hello, stateDigest }: FormReque
   const { state, options, former } = machine;
   // A version without restores ignores this node's digest. Only this flag keeps it from creating an empty cluster.
   const agrees = stateDigest === ownDigest(machine) && former.every(({ tried }) => tried);
-  const bootstrapping = state.type === 'seeking' && options.form && agrees && holderOf(machine) === undefined;
+  const bootstrapping = state.type === 'seeking' && options.form && agrees && isAlone(machine);
   machine.out.push({
     type: 'respond',
     id,
@@ -286,7 +298,23 @@ function holderOf(machine: Machine, except?: Incarnation): FormRequest | undefin
   return known.find((each) => each !== undefined && isHolder(machine, each) && each.hello.incarnation !== except);
 }
 
-function isHolder({ options }: Machine, { hello }: FormRequest): boolean {
+/**
+ * Whether no cluster with this name seems to run. The settings of a founder do not list the members that joined later,
+ * but those keep dialling it, so it listens for them first.
+ */
+function isAlone(machine: Machine): boolean {
+  return hasListened(machine) && machine.caller === undefined && holderOf(machine) === undefined;
+}
+
+function hasListened({ options: { formDelayMs = 0 }, time, startedAt = time.nowMs }: Machine): boolean {
+  return time.nowMs - startedAt >= formDelayMs;
+}
+
+function isUnlistedHolder(machine: Machine, sender: Pick<FormRequest, 'hello'>): boolean {
+  return isHolder(machine, sender) && !machine.peers.some(({ address }) => address.node === sender.hello.node);
+}
+
+function isHolder({ options }: Machine, { hello }: Pick<FormRequest, 'hello'>): boolean {
   return hello.cluster === options.cluster && hello.incarnation !== '';
 }
 
@@ -321,7 +349,7 @@ function evaluateResponses(machine: Machine): void {
     return;
   }
   const smallest = peers.every(({ address }) => options.self.node < address.node);
-  if (!options.form || !smallest || holderOf(machine) !== undefined) return;
+  if (!options.form || !smallest || !isAlone(machine)) return;
   if (responses.length === peers.length && responses.every(({ bootstrapping }) => bootstrapping))
     createGenesis(machine, responses);
 }
@@ -334,7 +362,9 @@ function responseProblem(machine: Machine, response: FormResponse): string | und
     return `${hello.node} belongs to cluster "${hello.cluster}", but this node belongs to "${options.cluster}": correct "cluster" or "members" in the configuration`;
   }
   // The remaining checks apply only to members that create an incarnation together.
-  return options.form && holderOf(machine) === undefined ? disagreement(options, time, response) : undefined;
+  return options.form && machine.caller === undefined && holderOf(machine) === undefined
+    ? disagreement(options, time, response)
+    : undefined;
 }
 
 /** Creates the Genesis record, once all initial members have responded, hold no record and agree. */
@@ -366,8 +396,12 @@ function waitReason(machine: Machine): string {
     const isOld = options.restored !== undefined && holder.genesis?.stateDigest !== options.restored.digest;
     return isOld ? oldClusterAlive(holder) : notAdmitted(options, holder, responsesOf(machine));
   }
+  const { caller: hello } = machine;
+  if (hello !== undefined)
+    return options.restored === undefined ? dialledByMember(options, hello) : oldClusterAlive({ hello });
   if (lacksFreeze(options)) return freezeRequired();
   if (!options.form) return options.restored === undefined ? notAddedYet(options) : restoredWithoutForm();
+  if (!hasListened(machine)) return '';
   return waitingForPeers(
     peers.filter(({ response }) => response === undefined).map(({ address }) => address.node),
     peers.filter(({ response }) => response?.bootstrapping === false).map(({ address }) => address.node),

@@ -2,7 +2,7 @@
 import type { Incarnation, NodeId } from '../base/ids.js';
 import { MAX_BOOTSTRAP_CLOCK_SPREAD_MS } from '../base/limits.js';
 import type { Member, MemberAddress } from '../raft/types.js';
-import type { FormRequest, Genesis } from '../replica/types.js';
+import type { FormRequest, Genesis, Hello } from '../replica/types.js';
 
 /** The settings of the waiting node. */
 export interface WaitingNode {
@@ -31,10 +31,18 @@ export function statesDiffer(peer: NodeId, peerDigest: string, ownDigest: string
 }
 
 /** Explains the wait of a restored node that has found a member of a running cluster with its name. */
-export function oldClusterAlive({ hello: { node, cluster, incarnation } }: FormRequest): string {
+export function oldClusterAlive({ hello: { node, cluster, incarnation } }: Pick<FormRequest, 'hello'>): string {
   return (
     `this node holds a restored backup, but ${node} still runs cluster "${cluster}" (incarnation ${incarnation}), and two clusters would grant the same domains. ` +
     'Stop every member of that cluster for good. Restart this node if it then keeps waiting'
+  );
+}
+
+/** Explains the wait of an empty node that a running cluster still takes for its member. */
+export function dialledByMember({ self }: WaitingNode, { node, cluster, incarnation }: Hello): string {
+  return (
+    `the data directory is empty, but ${node} runs cluster "${cluster}" (incarnation ${incarnation}) and dials this node. ` +
+    `This node waits to replace the lost member: run "fencepost member replace ${self.node}" against any running member, or put the old disk back`
   );
 }
 
@@ -45,7 +53,7 @@ export function restoredWithoutForm(): string {
 
 /** Explains why an empty directory does not bootstrap a cluster that has existed before. */
 export function freezeRequired(): string {
-  return 'the data directory is empty and no member with data responds, but requireHold says that the cluster has existed, so its holders may still run. If all disks are lost, restore a backup, or start all members with --form and with --hold-ms (FENCEPOST_HOLD_MS) set to the longest TTL in use';
+  return 'the data directory is empty and no member with data responds, but requireHold says that the cluster has existed, so its holders may still run. If all disks are lost, restore a backup, or start all members with --form and with --hold-ms (FENCEPOST_HOLD_MS) set to the longest TTL in use. For the folders of fencepost init, its flags --restore and --bootstrap print the steps';
 }
 
 /**
@@ -106,7 +114,9 @@ function fewHolders(
 export function waitingForPeers(unresponsive: readonly NodeId[], notBootstrapping: readonly NodeId[]): string {
   const waits = [
     ...(unresponsive.length > 0 ? [`for ${unresponsive.join(', ')} to respond`] : []),
-    ...(notBootstrapping.length > 0 ? [`for ${notBootstrapping.join(', ')} to be started with --form`] : []),
+    ...(notBootstrapping.length > 0
+      ? [`for ${notBootstrapping.join(', ')} to be started with --form, and to find no running cluster`]
+      : []),
   ];
   return waits.length === 0 ? '' : `bootstrap is waiting ${waits.join(' and ')}`;
 }

@@ -20,6 +20,8 @@ export interface BootstrapOptions {
   readonly freezeMs: number;
   /** Whether the cluster has existed before, so that holders of its leases may still run. */
   readonly requireHold?: boolean;
+  /** How long an empty directory listens for a running cluster before it takes part in a bootstrap. */
+  readonly formDelayMs?: number;
   readonly limits: StateLimits;
   /** A random id, used only if this member creates the Genesis record. */
   readonly incarnation: Incarnation;

@@ -1,6 +1,6 @@
 import type { Bootstrap, BootstrapEffect, BootstrapEvent } from '../bootstrap/machine.js';
 import type { MemberAddress } from '../raft/types.js';
-import type { FormRequest, FormResponse, Genesis, ListedMember, Time } from '../replica/types.js';
+import type { FormRequest, FormResponse, Genesis, Hello, ListedMember, Time } from '../replica/types.js';
 
 /** The dependencies of a {@link BootstrapDriver}. */
 export interface BootstrapPorts {
@@ -54,6 +54,11 @@ export class BootstrapDriver {
       this.#pending.set(this.#lastRequestId, resolve);
       this.#step({ type: 'asked', id: this.#lastRequestId, request });
     });
+  }
+
+  /** Reports a peer that tried to open a stream before this node had joined. */
+  dialled(hello: Hello): void {
+    this.#step({ type: 'dialled', hello });
   }
 
   /** Reports the members of the current Raft configuration. */

@@ -155,6 +155,7 @@ function configOf(cluster: string): NodeConfig {
     floor: ZERO_REVISION,
     holdMs: 0,
     requireHold: false,
+    formDelayMs: 0,
     maxClusterVersion: LATEST_CLUSTER_VERSION,
     clientCertFile: '',
     clientKeyFile: '',

@@ -27,6 +27,7 @@ import { checkForwarded } from './access/forwarded.js';
 import type { Issuers } from './access/jwt/issuers.js';
 import { loadAccess } from './access/node-access.js';
 import { backupSource } from './backup/source.js';
+import { BootstrapRisk, type SettingsFile } from './bootstrap-risk.js';
 import { BootstrapDriver } from './bootstrap.js';
 import type { PolledFiles } from './config/polled-files.js';
 import { addressesOf, limitsOf, replicaOptions } from './config/replica-options.js';
@@ -75,6 +76,7 @@ export class Node {
   readonly #transport: Transport;
   readonly #monitor: Monitor;
   readonly #files: readonly PolledFiles[];
+  readonly #risk: BootstrapRisk;
   readonly #issuers: Issuers | undefined;
   #directory: DirectoryId | undefined;
   #bootstrap: BootstrapDriver | undefined;
@@ -103,6 +105,7 @@ export class Node {
     log: Log,
     end: (ending: Ending) => void,
     ports: NodePorts = systemPorts,
+    settingsFile?: SettingsFile,
   ) {
     this.#config = config;
     this.#ports = ports;
@@ -118,7 +121,8 @@ export class Node {
     const tls = loadTls(config, log);
     const access = loadAccess(config, log);
     this.#issuers = access.file?.issuers;
-    this.#files = [...tls.certificates, access.file].filter((each) => each !== undefined);
+    this.#risk = new BootstrapRisk(config, settingsFile);
+    this.#files = [...tls.certificates, access.file, this.#risk].filter((each) => each !== undefined);
     const connections = new Connections(log);
     this.#monitor = new Monitor(config.httpAddress, connections.pools.http, version, log, () => ({
       waitingFor: this.#waitingFor,
@@ -156,6 +160,8 @@ export class Node {
     addCertificateGauges(this.#monitor.registry, tls.certificates);
     addConnectionMetrics(this.#monitor.registry, connections, this.#server.backlog);
     this.#timers.push(tls.watch(), access.start(this.#monitor.registry));
+    this.#monitor.warnings.add(() => this.#risk.warnings);
+    this.#timers.push(this.#risk.watch(log));
     const dispatchIfAllowed = checkForwarded(access.control, {
       leadership: () => this.#replica?.context.leadership,
       peers: () => this.#transport,
@@ -173,6 +179,7 @@ export class Node {
       reporter: this.#monitor.reporter,
       lastCallAt: () => this.#lastCallAt,
       onForm: (request) => this.#bootstrap?.respond(request) ?? Promise.reject(new Error('this node is starting')),
+      onEarlyHello: (hello) => this.#bootstrap?.dialled(hello),
       openSnapshot: () => {
         if (this.#store === undefined) throw new Error('a snapshot was requested before the store was opened');
         return this.#store.openSnapshot();
@@ -250,7 +257,7 @@ export class Node {
   }
 
   #createBootstrapDriver(directory: DirectoryId, restored: BootstrapOptions['restored']): BootstrapDriver {
-    const { cluster, nodeId: node, dataDir, form, floor, holdMs, requireHold } = this.#config;
+    const { cluster, nodeId: node, dataDir, form, floor, holdMs, requireHold, formDelayMs } = this.#config;
     const machine = createBootstrap({
       self: { node, directory },
       boot: this.#boot,
@@ -260,6 +267,7 @@ export class Node {
       floor: floor === 0 ? undefined : floor,
       freezeMs: holdMs,
       requireHold,
+      formDelayMs,
       limits: limitsOf(this.#config),
       incarnation: hexId() as Incarnation,
       genesis: this.#store?.loaded.genesis,
@@ -332,6 +340,7 @@ export class Node {
         },
         configured: (members) => {
           this.#bootstrap?.configured(members);
+          this.#risk.members = members.map(({ node: name }) => name);
           this.#compareMembers(members);
         },
         stopped: () => {

@@ -40,6 +40,8 @@ export interface PeerServerOptions {
   readonly admitted: (incoming: Incoming, hello: Hello) => StreamHandler;
   /** Handles a bootstrap request. A rejection reaches the caller as FAILED_PRECONDITION with the error's message. */
   readonly onForm: (request: FormRequest) => Promise<FormResponse>;
+  /** Gets the hello of each authenticated peer that dials before this node has joined a cluster. */
+  readonly onEarlyHello?: ((hello: Hello) => void) | undefined;
   readonly reporter: MemberReporter;
   readonly log: Log;
 }
@@ -161,6 +163,8 @@ export class PeerServer implements IncomingOwner {
 
   onHello(incoming: Incoming, hello: Hello): void {
     const self = this.#self;
+    if (self === undefined && this.#identityProblem(incoming.certificate, hello) === undefined)
+      this.#options.onEarlyHello?.(hello);
     if (self === undefined || this.#closing) {
       incoming.reject(grpc.status.UNAVAILABLE, this.#closing ? 'this node is stopping' : 'not bootstrapped yet');
       return;

@@ -44,6 +44,8 @@ export interface TransportOptions {
   readonly listener: (event: Event) => void;
   /** Handles a bootstrap request, before or after {@link Transport.activate}. The caller gets a rejection's message. */
   readonly onForm: (request: FormRequest) => Promise<FormResponse>;
+  /** Gets the hello of each authenticated peer that dials before this node has joined a cluster. */
+  readonly onEarlyHello?: ((hello: Hello) => void) | undefined;
   /** Reports this node's status and state hash to other members. It is called only after {@link Transport.activate}. */
   readonly reporter: MemberReporter;
   /** Opens the latest durable snapshot for a follower. */
@@ -109,6 +111,7 @@ class GrpcTransport implements Transport {
       tls: options.tls,
       admitted: (incoming, hello) => this.#admitted(incoming, hello),
       onForm: options.onForm,
+      onEarlyHello: options.onEarlyHello,
       reporter: options.reporter,
       log: options.log,
     });

@@ -35,6 +35,15 @@ describe('bootstrap', () => {
     expect(new Set(records(fixture)).size).toBe(1);
   });
 
+  it.each(['n1', 'n3'])('waits until %s has listened for a running cluster', (name) => {
+    const fixture = new BootstrapFixture();
+    fixture.add(name, ['n1', 'n2', 'n3'], { formDelayMs: 3_000 });
+    fixture.run(2_900);
+    expect(records(fixture)).toEqual([undefined, undefined, undefined]);
+    fixture.run(1_000);
+    expect(fixture.agreedGenesis().members).toHaveLength(3);
+  });
+
   it('does not include a node without --form, which waits to be added', () => {
     const fixture = new BootstrapFixture(['n1', 'n2']);
     const third = fixture.add('n3', ['n1', 'n2', 'n3'], { form: false });

@@ -116,3 +116,18 @@ it('a node that lists only itself is added, rejoins after a restart, loses its d
   await one.change({ type: 'promote', node }, 'n1 n2');
   await until('it votes', () => two.members === 'n1 n2');
 });
+
+it('an emptied founder that lists only itself hears the member that joined later, and waits', async () => {
+  const one = await nodeCalled('n1');
+  const two = await nodeCalled('n2');
+  const { nodeId: node, peerAddress } = two.config;
+  await one.start();
+  await two.start({ form: false });
+  await one.change({ type: 'add', node, peerAddress }, 'n1 (n2)');
+  await one.change({ type: 'promote', node }, 'n1 n2');
+  await one.stop();
+  await rm(one.config.dataDir, { recursive: true });
+  await one.start({ formDelayMs: 3_600_000 });
+  await until('it says what it waits for', () => one.log.includes('fencepost member replace n1'));
+  expect(one.replica).toBeUndefined();
+});

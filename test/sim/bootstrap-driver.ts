@@ -1,7 +1,7 @@
 import type { Incarnation, NodeId } from '../../src/base/ids.js';
 import type { Bootstrap, BootstrapEffect, BootstrapEvent } from '../../src/bootstrap/machine.js';
 import type { Store } from '../../src/replica/ports.js';
-import type { FormRequest, FormResponse, Genesis, ListedMember, Time } from '../../src/replica/types.js';
+import type { FormRequest, FormResponse, Genesis, Hello, ListedMember, Time } from '../../src/replica/types.js';
 import type { SimNetwork } from './network/network.js';
 import type { Disk, BootstrapEndpoint } from './ports.js';
 
@@ -59,6 +59,10 @@ export class SimBootstrap implements BootstrapEndpoint {
     const id = ++this.#asks;
     this.#asked.set(id, respond);
     this.#step({ type: 'asked', id, request });
+  }
+
+  dialled(hello: Hello): void {
+    this.#step({ type: 'dialled', hello });
   }
 
   /** Tells the state machine which members the current configuration lists. */

@@ -59,6 +59,8 @@ export class SimMember implements Server {
   mayBootstrap: boolean;
   /** The `requireHold` setting of the next process. */
   requireHold = false;
+  /** The `formDelayMs` setting of the next process. */
+  formDelayMs = 0;
   /** The `members` setting of the next process. */
   addresses: readonly MemberAddress[];
   /** The `--floor` of the next process. */
@@ -255,6 +257,7 @@ export class SimMember implements Server {
       floor: this.floor,
       freezeMs: parameters.freezeMs,
       requireHold: this.requireHold,
+      formDelayMs: this.formDelayMs,
       limits: parameters.limits,
       incarnation: hexId(this.streams('incarnations')) as Incarnation,
       genesis: state.store?.loaded.genesis,

@@ -5,7 +5,15 @@ import type { Random } from '../../src/base/random.js';
 import type { WatchCall } from '../../src/base/watch.js';
 import type { Member } from '../../src/raft/types.js';
 import type { SnapshotReader, Store } from '../../src/replica/ports.js';
-import type { CallResult, Event, FormRequest, FormResponse, Genesis, Principal } from '../../src/replica/types.js';
+import type {
+  CallResult,
+  Event,
+  FormRequest,
+  FormResponse,
+  Genesis,
+  Hello,
+  Principal,
+} from '../../src/replica/types.js';
 import type { WatchSink } from '../../src/server/admission/watch-table.js';
 import type { RestoredState } from '../../src/storage/format/restore.js';
 import type { RestoreInfo } from '../../src/storage/restore.js';
@@ -94,6 +102,8 @@ export interface Endpoint {
 /** The peer listener that serves bootstrap requests, during and after the bootstrap. */
 export interface BootstrapEndpoint {
   answer(request: FormRequest, respond: (response: FormResponse) => void): void;
+  /** A peer tried to open a stream before this process had joined. */
+  dialled?(hello: Hello): void;
 }
 
 /** A process's client listener. */

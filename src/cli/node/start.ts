@@ -1,3 +1,4 @@
+import { statSync } from 'node:fs';
 import { runNode } from '../../node/process/main.js';
 import type { CommandSpec } from '../arguments/command.js';
 import { readSettings, SETTING_NOTES, SETTING_OPTIONS } from './settings.js';
@@ -9,7 +10,14 @@ export const spec: CommandSpec = {
   notes: `${SETTING_NOTES}\nfencepost config check prints the effective settings without starting a node.`,
   exitCodes: `Exit codes: 0 clean shutdown; 1 the data directory was rejected, or the other members rejected this node;\n2 invalid configuration or a port in use; 70 internal error; 74 full disk or failed write.`,
   async run(input, io) {
-    const { config, warnings } = readSettings(input.text('config'), input, io);
-    return await runNode(config, warnings);
+    const path = input.text('config');
+    const { config, warnings } = readSettings(path, input, io);
+    // A pipe cannot be read again.
+    const isFile = path !== undefined && statSync(path, { throwIfNoEntry: false })?.isFile() === true;
+    return await runNode(
+      config,
+      warnings,
+      isFile ? { path, load: () => readSettings(path, input, io).config } : undefined,
+    );
   },
 };

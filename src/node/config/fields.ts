@@ -164,6 +164,13 @@ export const FIELDS: { readonly [K in keyof NodeConfig]: Field<NodeConfig[K]> } 
     fallback: false,
     about: 'allow a node with an empty data directory to bootstrap a new cluster with the other members',
   },
+  formDelayMs: {
+    kind: 'duration',
+    schema: integer(0, DAY_MS),
+    // A member dials a lost peer again after at most 1 s, and gives up a dial after 2 s.
+    fallback: 3_000,
+    about: 'before a bootstrap, listen this long for members of a running cluster; 0 suits only tests',
+  },
   floor: {
     kind: 'text',
     schema: revision,

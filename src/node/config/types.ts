@@ -41,6 +41,8 @@ export interface NodeConfig {
   readonly members: readonly MemberConfig[];
   /** Whether a node with an empty data directory may bootstrap a new cluster. Default false. */
   readonly form: boolean;
+  /** How long an empty node listens for a running cluster before a bootstrap. From 0 to one day. Default 3 000. */
+  readonly formDelayMs: number;
   /** At bootstrap: all tokens will be higher than this revision. A string in JSON. Default 0, no floor. */
   readonly floor: Revision;
   /** At bootstrap: the length of the grant freeze in milliseconds, 0–86 400 000. Default 0. */

@@ -6,6 +6,7 @@ import { seedHashes } from '../../base/collections/hash.js';
 import { isDiskFull } from '../../storage/database.js';
 import { CHECK_DISK, DirectoryRefused, START_NEWER_VERSION } from '../../storage/refused.js';
 import { NewerFormat } from '../../wire/codec/corrupt.js';
+import type { SettingsFile } from '../bootstrap-risk.js';
 import type { NodeConfig } from '../config/types.js';
 import { formatMembers, formatQuotas } from '../config/values.js';
 import { createLog, type Log } from '../log/log.js';
@@ -34,7 +35,7 @@ const NO_ACCESS = 'this user may not read and write the data directory';
  *
  * @throws `UsageError` if an address cannot be bound or the certificate files cannot be used.
  */
-export async function runNode(config: NodeConfig, warnings: readonly string[]): Promise<never> {
+export async function runNode(config: NodeConfig, warnings: readonly string[], file?: SettingsFile): Promise<never> {
   // grpc-js would write plain text between our JSON lines. Its callbacks report the same errors.
   setLogVerbosity(logVerbosity.NONE);
   seedHashes(randomInt(2 ** 32));
@@ -57,7 +58,7 @@ export async function runNode(config: NodeConfig, warnings: readonly string[]): 
     }
     finish(ending);
   };
-  const node = new Node(config, ownVersion(), log, end);
+  const node = new Node(config, ownVersion(), log, end, undefined, file);
   onReloadSignals(log, () => node.reload());
   log.info('starting', {
     ...config,

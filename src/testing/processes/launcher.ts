@@ -13,7 +13,8 @@ export function spawnNode(root: string, words: readonly string[], environment: N
     detached: true,
     windowsHide: true,
     stdio: ['ignore', 'ignore', 'pipe'],
-    env: withoutSettings(environment),
+    // All members of a local cluster list each other, so none needs to listen for others.
+    env: { ...withoutSettings(environment), FENCEPOST_FORM_DELAY_MS: '0' },
   });
 }
 

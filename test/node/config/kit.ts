@@ -19,6 +19,7 @@ export function configOf(nodeId: NodeId, dataDir: string, peerAddress: string, c
     floor: ZERO_REVISION,
     holdMs: 0,
     requireHold: false,
+    formDelayMs: 0,
     maxClusterVersion: 6,
     clientCertFile: '',
     clientKeyFile: '',

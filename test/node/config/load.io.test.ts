@@ -53,6 +53,7 @@ describe('a valid configuration', () => {
       floor: 0,
       holdMs: 0,
       requireHold: false,
+      formDelayMs: 3_000,
       maxClusterVersion: 6,
       clientCertFile: '',
       clientKeyFile: '',

@@ -207,6 +207,7 @@ export class SimNetwork implements Network {
       if (host.poweredOff) return;
       acceptor = host.processes[0]?.peers;
       if (isRefusing(host) || acceptor === undefined) {
+        if (!isRefusing(host) && stream.isOpen('dialer')) host.processes[0]?.listener?.dialled?.(hello());
         stream.refuse(isRefusing(host) ? 'connection refused' : 'not bootstrapped yet');
         return;
       }

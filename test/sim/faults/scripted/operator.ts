@@ -60,6 +60,16 @@ export const OPERATOR_SCENARIOS: readonly Scenario[] = [
       spare.requireHold = true;
       spare.start();
       await stage.wait(TTL_MS);
+      // A founder that lists only itself has no such setting. It must hear the members that joined later.
+      const founder = stage.other(leader, spare);
+      const { addresses } = founder;
+      founder.addresses = addresses.filter(({ node }) => node === founder.node);
+      founder.formDelayMs = 3_000;
+      stage.lostDisks.wipe(founder);
+      await stage.wait(4_000);
+      founder.kill(POWER_LOSS);
+      founder.addresses = addresses;
+      founder.start();
     },
   },
   {
