@@ -18,7 +18,7 @@ const NETWORK = loopbackNetwork();
 const PAGE = readFileSync('docs/operations/deploy.md', 'utf8')
   .replaceAll('192.0.2.', NETWORK)
   .replaceAll('linux-x64', `linux-${process.arch}`);
-const [INSTALL = '', WRITE = '', BACK_UP = '', ADD_CLIENT = '', ...UNTESTED] = [
+const [INSTALL = '', STARTED = '', WRITE = '', BACK_UP = '', ...UNTESTED] = [
   ...PAGE.matchAll(/^```sh\n(.*?)^```/gms),
 ].map(([, code]) => code);
 
@@ -50,7 +50,7 @@ test('the deployment page leads from three empty hosts to a fenced write and a b
 
   expect([UNTESTED, INSTALL.match(/^\S/gm)?.length, await sh('command -v node || true')]).toEqual([[], 8, '']);
   await sh(INSTALL);
-  await sh(WRITE + BACK_UP);
+  await sh(STARTED + WRITE + BACK_UP);
   env.PATH = `${cwd}/${basename(archive, '.tar.gz')}/bin:${env.PATH}`;
   const database = postgres.pool();
   await expect(database.query('insert into invoices values (1)')).rejects.toThrow('billing/run');
@@ -58,10 +58,20 @@ test('the deployment page leads from three empty hosts to a fenced write and a b
   await expect(sh('. shop/billing/env; fencepost acquire orders/eu')).rejects.toThrow('PERMISSION_DENIED');
   expect(await sh(`curl -fsS --cacert shop/admin/ca.pem https://${NETWORK}1:7401/`)).toContain('<title>');
 
-  await sh(`fencepost init --dir shop\n${ADD_CLIENT}`);
+  await sh(`fencepost init --dir shop\n${STARTED.replace('--started', '--client orders=orders/')}`);
   await untilLogged('certificates reloaded', 1);
   await untilLogged('access file loaded', 2);
   await sh('. shop/orders/env; fencepost acquire orders/eu --ttl 1h --holder survivor');
+
+  const [corrected, first] = ['corrected.tgz', `root@${NETWORK}1`];
+  const program = (): Promise<string> => sh(`ssh ${first} readlink /usr/local/bin/fencepost`);
+  const original = await program();
+  expect(await sh(`ssh ${first} sh n1/install.sh`)).not.toContain('systemctl restart');
+  await sh(`gzip </dev/null | cat ${basename(archive)} - >${corrected}; scp -r ${corrected} ${first}:`);
+  for (const words of [corrected, ''])
+    expect(await sh(`ssh ${first} sh n1/install.sh ${words}`)).toContain('systemctl restart');
+  expect(await program()).not.toBe(original);
+  await expect(sh(`ssh ${first} sh n1/install.sh --empty`)).rejects.toThrow('The node is running');
 
   const install = (folder: string): Promise<string> =>
     sh(`scp -r ${folder} root@${NETWORK}1:; ssh root@${NETWORK}1 sh ${basename(folder)}/install.sh`);

@@ -166,3 +166,14 @@ n3 did not respond to n1: ECONNREFUSED; start the node`);
     });
   });
 });
+
+it('health --wait outlasts a denial and a member that is down, and reports the last status at its limit', async () => {
+  const rounds = [() => errorWith('UNAUTHENTICATED', 'unknown token'), through([up('n2'), DOWN])];
+  let current: Replies;
+  const recovering: Replies = (call, endpoint) => {
+    if (!('allMembers' in call)) current = rounds.shift() ?? through([up('n2'), up('n3')]);
+    return current(call, endpoint);
+  };
+  expect((await run('health --endpoints a:1 --wait 1m', recovering)).code).toBe(0);
+  expect((await run('health --endpoints a:1 --wait 1ms', through([up('n2'), DOWN]))).code).toBe(1);
+});

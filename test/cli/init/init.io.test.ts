@@ -1,49 +1,13 @@
 /** Tests the files of `fencepost init`. `test/deploy/three-hosts.system.test.ts` runs a cluster from them. */
 import { X509Certificate } from 'node:crypto';
-import {
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  statSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs';
+import { mkdirSync, readdirSync, renameSync, rmSync, statSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { loadConfig } from '../../../src/node/config/load.js';
 import { checkNamedFiles } from '../../../src/node/config/named-files.js';
 import { execute } from '../../process/harness/child.js';
 import { temporaryFolder } from '../../support/cleanup.js';
 import { NOTHING, run } from '../kit.js';
-
-const FIRST = '--node n1=a.test --node n2=b.test --node n3=c.test --client billing=billing/';
-const NODES = ['n1', 'n2', 'n3'];
-
-const configAt = (folder: string) => loadConfig({ file: join(folder, 'node.yaml'), environment: {}, flags: {} });
-
-async function deployed(flags = FIRST) {
-  const folder = temporaryFolder();
-  const path = (name: string): string => join(folder, name);
-  const read = (name: string): string => readFileSync(path(name), 'utf8');
-  const names = (): string[] =>
-    readdirSync(folder, { recursive: true, encoding: 'utf8' })
-      .filter((name) => statSync(path(name), { throwIfNoEntry: false })?.isFile())
-      .sort();
-  const init = async (more: string) => {
-    const before = new Map(names().map((name) => [name, read(name)]));
-    const result = await run(`init --dir . ${more}`.trim(), NOTHING, { folder });
-    return { ...result, changed: names().filter((name) => before.get(name) !== read(name)) };
-  };
-  const edit = (name: string, from: string | RegExp, to: string): void => {
-    expect(read(name)).toMatch(from);
-    writeFileSync(path(name), read(name).replace(from, to));
-  };
-  const first = await init(flags);
-  expect(first.code, first.err).toBe(0);
-  return { folder, path, read, names, init, edit, first };
-}
+import { configAt, deployed, FIRST, NODES } from './kit.js';
 
 describe('the first run', () => {
   it('stores each secret once, for its owner only, and prints none', async () => {
@@ -88,7 +52,7 @@ describe('the first run', () => {
     const folder = temporaryFolder();
     const flags = '--node n1 --node n2=0.0.0.0 --node n3=localhost --client b= --client c=c/* --client admin=a/';
     const { code, err } = await run(`init --dir a/b ${flags}`, NOTHING, { folder });
-    expect(err).toMatch(/6 problems.*ID=HOST.*NAME=PREFIX.*"c\/\*".*creates admin.*cannot dial.*cannot reach/s);
+    expect(err).toMatch(/6 problems.*ID=HOST.*cannot dial.*cannot reach.*NAME=PREFIX.*"c\/\*".*creates admin/s);
     expect([code, readdirSync(folder)]).toEqual([2, []]);
   });
 });

@@ -1,0 +1,124 @@
+/** Tests what the tasks of `init` write and reject. `test/deploy/year` follows their steps. */
+import { createHash, X509Certificate } from 'node:crypto';
+import { existsSync, rmSync, writeFileSync } from 'node:fs';
+import { describe, expect, it } from 'vitest';
+import { checkNamedFiles } from '../../../src/node/config/named-files.js';
+import { configAt, deployed, NODES } from './kit.js';
+
+const DAY_US = 86_400_000_000;
+const sha256 = (text: string): string => createHash('sha256').update(text).digest('hex');
+
+describe('bootstrap settings', () => {
+  it('allow a first start after several runs, until --started', async () => {
+    const { init, path } = await deployed();
+    for (const flags of ['', '--client a=a/', '--node n4=d.test'])
+      expect((await init(flags)).out).toContain('--started');
+    expect(configAt(path('n1')).requireHold).toBe(false);
+    expect((await init('--started')).out).not.toContain('--started');
+    await init('--node n5=e.test');
+    for (const node of ['n1', 'n5']) expect(configAt(path(node)).requireHold).toBe(true);
+  });
+
+  it('are repaired in a directory that 0.4.0 has grown, beside an edit', async () => {
+    const { init, edit, path, read } = await deployed('--node n1=a.test --node n2=b.test');
+    edit('cluster.json', /(b\.test.*"joins": )false/s, '$1true');
+    edit('n1/node.yaml', ',n2=b.test:7201', '\nlogLevel: warn # quiet');
+    edit('n2/node.yaml', /n1=a.test:7201,(.*\nform:) true/, '$1 false');
+    await init('--started');
+    for (const node of ['n1', 'n2'])
+      expect(configAt(path(node))).toMatchObject({ form: true, requireHold: true, members: [{}, {}] });
+    expect(read('n1/node.yaml')).toContain('logLevel: warn # quiet');
+  });
+
+  it('get a floor above the base of every earlier attempt, and above an edited floor', async () => {
+    const { init, edit, path } = await deployed();
+    const edited = Date.now() * 1_000 + 30 * DAY_US;
+    edit('n2/node.yaml', 'form: true', `form: false\nfloor: "${edited}"`);
+    for (const days of [2, 4]) {
+      await init('--bootstrap --grant-freeze 1m');
+      for (const node of NODES)
+        expect(configAt(path(node))).toMatchObject({ form: true, floor: edited + days * DAY_US, holdMs: 60_000 });
+    }
+    await init('--started');
+    expect(configAt(path('n1'))).toMatchObject({ holdMs: 0, requireHold: true });
+  });
+
+  it('are not installed on new hosts for a majority, and a move still knows the old hosts', async () => {
+    const { init } = await deployed('--node n1=a.test');
+    const { out } = await init('--node n1=b.test');
+    expect(out).toContain('--move');
+    expect(out).not.toContain('install.sh');
+    expect((await init('--node n1=b.test --move')).out).toMatch(/root@a.test tar .* ssh root@b.test/);
+  });
+});
+
+it('updates an outdated installer, and names one that has an edit', async () => {
+  const { init, edit, path, read } = await deployed();
+  edit('cluster.json', /(n[12]\/install.sh": ")\w+/g, `$1${sha256('old').slice(0, 16)}`);
+  writeFileSync(path('n1/install.sh'), 'old');
+  writeFileSync(path('n2/install.sh'), 'old, edited');
+  expect((await init('')).err).toMatch(/^warning: \S+n2\/install.sh is outdated[^\n]*$/);
+  expect([read('n1/install.sh'), read('n2/install.sh')]).toEqual([read('n3/install.sh'), 'old, edited']);
+});
+
+describe('credentials', () => {
+  it('overlap during a rotation, also if the folder is with its client', async () => {
+    const { init, path, read } = await deployed();
+    const hashes = [sha256(read('billing/token').trim())];
+    const listed = (): boolean[] => hashes.map((hash) => read('n2/access.yaml').includes(hash));
+    rmSync(path('billing'), { recursive: true });
+    expect((await init('--client billing=billing/')).err).toContain('its old one still works');
+    await init('--rotate billing');
+    hashes.push(sha256(read('billing/token').trim()));
+    rmSync(path('billing'), { recursive: true });
+    expect(listed()).toEqual([true, true]);
+    await init('--drop-old billing');
+    expect(listed()).toEqual([false, true]);
+    await init('--rotate billing --drop-old billing');
+    hashes.push(sha256(read('billing/token').trim()));
+    expect(listed()).toEqual([false, false, true]);
+  });
+
+  it('of a named operator take the place of the first one', async () => {
+    const { init, path, read } = await deployed();
+    expect((await init('--operator ann --revoke admin')).out).toContain('. ann/env');
+    expect(read('n1/access.yaml')).toMatch(/name: ann\n +operator: true/);
+    expect([read('n1/access.yaml').includes('admin'), existsSync(path('admin'))]).toEqual([false, false]);
+  });
+
+  it('come from new CAs without the old keys, also for a node that is added between the stages', async () => {
+    const { init, path, read } = await deployed();
+    const old = read('billing/ca.pem');
+    rmSync(path('ca'), { recursive: true });
+    for (const flags of ['--rotate-ca', '--rotate-ca', '--switch-ca', '--node n4=d.test'])
+      expect(await init(flags)).toMatchObject({ code: 0, err: '' });
+    for (const name of ['billing', 'n4']) expect(read(`${name}/ca.pem`)).toBe(old + read('ca/ca.pem'));
+    await init('--drop-old ca');
+    expect([read('billing/ca.pem'), read('n4/peer-ca.pem')]).toEqual([read('ca/ca.pem'), read('ca/peer-ca.pem')]);
+    expect(new X509Certificate(read('n1/server.pem')).checkIssued(new X509Certificate(read('ca/ca.pem')))).toBe(true);
+    expect(checkNamedFiles(configAt(path('n1')))).toEqual({ problems: [], warnings: [] });
+  });
+});
+
+it('rejects a wrong task with the next step, and changes nothing', async () => {
+  const { init } = await deployed();
+  for (const [flags, problem] of Object.entries({
+    '--remove n9': 'must be one of n1, n2, n3',
+    '--remove n1 --remove n2 --remove n3': 'keep one',
+    '--revoke admin': 'no operator',
+    '--drop-old billing': 'add --rotate billing',
+    '--drop-old ca': 'is --rotate-ca',
+    '--backup-keep 3': '--backup is missing',
+    '--upgrade --rotate-ca': 'two tasks',
+    '--upgrade --node n4=d.test': 'cannot also change the members',
+    '--move': 'give --node',
+    '--recover n1': '--grant-freeze is missing',
+    '--recover n1 --node n1=d.test --grant-freeze 1m': 'must be one of n2, n3',
+    '--restore cluster.json --grant-freeze 1m': '--restore: ',
+    '--bootstrap --grant-freeze 1m --floor 9000000000000000': '20 years',
+  })) {
+    const { code, err, changed } = await init(flags);
+    expect(err, flags).toContain(problem);
+    expect([code, changed], flags).toEqual([2, []]);
+  }
+});
