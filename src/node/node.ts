@@ -8,6 +8,8 @@ import type { BootId, DirectoryId, Incarnation } from '../base/ids.js';
 import { MAX_TTL_MS } from '../base/limits.js';
 import { type BootstrapOptions, createBootstrap } from '../bootstrap/machine.js';
 import { findRequest } from '../lease/lookup.js';
+import { lastPosition } from '../raft/log.js';
+import { outranks } from '../raft/replacement.js';
 import { RolledBack } from '../raft/rollback.js';
 import { limitsAlarm } from '../replica/limits.js';
 import type { Store } from '../replica/ports.js';
@@ -43,6 +45,7 @@ import { addCertificateGauges } from './metrics/certificates.js';
 import { addConnectionMetrics } from './metrics/connections.js';
 import { Monitor } from './monitor/monitor.js';
 import { type NodePorts, systemPorts } from './ports.js';
+import { watchReplacement } from './replacement-watch.js';
 import { startTicker } from './ticker.js';
 import { loadTls } from './tls/node-tls.js';
 
@@ -177,6 +180,9 @@ export class Node {
         dispatchIfAllowed(event);
       },
       reporter: this.#monitor.reporter,
+      outranks: (caller, admitted) =>
+        this.#replica !== undefined && outranks(this.#replica.context.raft, caller, admitted),
+      lastPosition: () => this.#replica && lastPosition(this.#replica.context.raft.log),
       lastCallAt: () => this.#lastCallAt,
       onForm: (request) => this.#bootstrap?.respond(request) ?? Promise.reject(new Error('this node is starting')),
       onEarlyHello: (hello) => this.#bootstrap?.dialled(hello),
@@ -373,6 +379,7 @@ export class Node {
     this.#ports.onReplicaStarted(replica, dispatch);
     this.#watches.attach(dispatch);
     this.#timers.push(ticker.stop, watchDisk(this.#config.dataDir, this.#ports, this.#log, dispatch, this.#end));
+    this.#timers.push(watchReplacement(replica.context, this.#transport.monitor, this.#retire.bind(this)));
     const { base } = genesis.history;
     this.#log.audit('started as a cluster member', { cluster, incarnation: genesis.incarnation, base, directory });
   }

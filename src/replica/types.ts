@@ -160,7 +160,7 @@ export type Event =
   /** The result of the `identify` effect with the same node and address. */
   | { readonly type: 'identified'; readonly node: NodeId; readonly peerAddress: string; readonly outcome: Identity }
   /** The handshake of a new stream from `node`. */
-  | ({ readonly type: 'hello' } & Omit<Hello, 'cluster' | 'incarnation'>)
+  | ({ readonly type: 'hello' } & Omit<Hello, 'cluster' | 'incarnation' | 'last'>)
   /** The log write with this number is durable. */
   | { readonly type: 'written'; readonly seq: number }
   /** The snapshot at this applied index is durable. */

@@ -7,6 +7,7 @@ import type { GetStatusAnswer } from '../base/api.js';
 import { assert } from '../base/assert.js';
 import type { HashStateRequest, HashStateResponse, ReportDivergenceRequest } from '../base/generated/internal.js';
 import { handshakeProblemIn } from '../base/handshake.js';
+import type { CommittedMembers } from '../raft/replacement.js';
 import type { MemberAddress } from '../raft/types.js';
 import type { Hello } from '../replica/types.js';
 import { decode, decodeInternal, encode } from '../wire/codec/message.js';
@@ -31,6 +32,8 @@ export interface MemberReport {
   readonly version: string;
   /** Names the member's hash function. Only hashes of equal schemes can be compared. */
   readonly hashScheme: string;
+  /** Undefined if the member runs an older release. */
+  readonly committed?: CommittedMembers | undefined;
 }
 
 /** Asks for the hash of the state after the entry at a Raft index. */
@@ -72,9 +75,9 @@ type Greet = (caller: Hello) => Hello;
 /** Returns the response to a GetMemberStatus request. Throws if the request is malformed or rejected. */
 export function respondWithStatus(reporter: MemberReporter, request: Uint8Array, greet: Greet): Uint8Array {
   const hello = greet(decodeInternal(proto.GetMemberStatusRequest, request, 'member status request').hello);
-  const { status: answer, version, hashScheme } = reporter.status();
+  const { status: answer, version, hashScheme, committed } = reporter.status();
   const status = METHOD_OF.getStatus.responseSerialize({ header: undefined, answer, version });
-  return encode(proto.GetMemberStatusResponse, { hello, status, hashScheme });
+  return encode(proto.GetMemberStatusResponse, { hello, status, hashScheme, committed });
 }
 
 /** Resolves with the response to a HashState request. Rejects if the request is malformed or cannot be served. */
@@ -110,7 +113,7 @@ export class MonitorClient implements PeerMonitor {
   }
 
   async status(peer: MemberAddress): Promise<Identified<MemberReport>> {
-    const { hello, status, hashScheme } = await this.#ask(
+    const { hello, status, hashScheme, committed } = await this.#ask(
       peer,
       PATHS.memberStatus,
       MEMBER_STATUS_MS,
@@ -118,7 +121,7 @@ export class MonitorClient implements PeerMonitor {
       (bytes) => decodeInternal(proto.GetMemberStatusResponse, bytes, 'member status response'),
     );
     const { answer, version } = readStatus(decode(GetStatusResponse, status));
-    return { hello, status: answer, version, hashScheme };
+    return { hello, status: answer, version, hashScheme, committed };
   }
 
   hash(peer: MemberAddress, request: HashRequest): Promise<Identified<StateHash>> {

@@ -42,6 +42,8 @@ export interface PeerServerOptions {
   readonly onForm: (request: FormRequest) => Promise<FormResponse>;
   /** Gets the hello of each authenticated peer that dials before this node has joined a cluster. */
   readonly onEarlyHello?: ((hello: Hello) => void) | undefined;
+  /** Whether `caller` should displace `admitted`, a connected process with the same node id. */
+  readonly outranks: (caller: Hello, admitted: Hello) => boolean;
   readonly reporter: MemberReporter;
   readonly log: Log;
 }
@@ -175,8 +177,13 @@ export class PeerServer implements IncomingOwner {
       return;
     }
     const rivals = this.#rivals(hello);
-    if (rivals.length === 0) this.#admit(self, incoming, hello);
-    else this.#challenge(incoming, hello, rivals);
+    if (rivals.some(({ liveHello }) => liveHello !== undefined && !this.#options.outranks(hello, liveHello))) {
+      this.#challenge(incoming, hello, rivals);
+      return;
+    }
+    for (const rival of rivals)
+      rival.reject(grpc.status.ABORTED, `displaced by the process with the data directory ${hello.directory}`);
+    this.#admit(self, incoming, hello);
   }
 
   closed(incoming: Incoming): void {

@@ -1,7 +1,7 @@
 import { assert } from '../base/assert.js';
-import type { NodeId } from '../base/ids.js';
+import type { DirectoryId, NodeId } from '../base/ids.js';
 import { MAX_PARKED_CALLS, MAX_INFLIGHT_BYTES } from '../base/limits.js';
-import type { Message } from '../raft/types.js';
+import type { Message, Position } from '../raft/types.js';
 import type { CallId, Effect, Event, Hello } from '../replica/types.js';
 import { decodeForwardedResult, encodeForwardedCall } from '../wire/peer/forward.js';
 import { decodeFrame, helloFrame, numberFrame, partFrame } from '../wire/peer/frames.js';
@@ -26,6 +26,13 @@ const LIMITS: Readonly<Record<StreamKind, SendQueueLimits>> = {
 
 type Forward = Extract<Effect, { readonly type: 'forward' }>;
 
+/** The options of the transport that a {@link Peer} uses. */
+interface PeerOptions {
+  readonly log: Log;
+  readonly tls?: PeerTls | undefined;
+  readonly lastPosition: () => Position | undefined;
+}
+
 /**
  * The three outgoing streams to one peer, and the events that they report. The object lasts for the life of the
  * process, even if the peer changes its address or leaves the configuration.
@@ -34,8 +41,7 @@ export class Peer {
   readonly #self: Hello;
   readonly #node: NodeId;
   readonly #emit: (event: Event) => void;
-  readonly #log: Log;
-  readonly #tls: PeerTls | undefined;
+  readonly #options: PeerOptions;
   readonly #links: Readonly<Record<StreamKind, PeerLink>>;
   readonly #forwarded: ForwardIds;
   #address: string | undefined;
@@ -44,13 +50,12 @@ export class Peer {
   /** Replaced when the address changes, because failures at the old address say nothing about the new one. */
   #outages: OutageLog | undefined;
 
-  constructor(self: Hello, node: NodeId, emit: (event: Event) => void, log: Log, tls: PeerTls | undefined) {
+  constructor(self: Hello, node: NodeId, emit: (event: Event) => void, options: PeerOptions) {
     this.#self = self;
     this.#node = node;
     this.#forwarded = new ForwardIds(self.boot);
     this.#emit = emit;
-    this.#log = log;
-    this.#tls = tls;
+    this.#options = options;
     this.#links = { control: this.#link('control'), append: this.#link('append'), forward: this.#link('forward') };
   }
 
@@ -59,16 +64,16 @@ export class Peer {
     return this.#address;
   }
 
-  /** Whether this node's control stream to the peer is open. */
-  get connected(): boolean {
-    return this.#links.control.phase === 'open';
+  /** The directory of the process to which this node's control stream is open, if it is. */
+  get connectedTo(): DirectoryId | undefined {
+    return this.#links.control.phase === 'open' ? this.#other?.directory : undefined;
   }
 
   /** Dials a new address, or stops dialling if it is undefined. Messages to the old address are reported as lost. */
   moveTo(address: string | undefined): void {
     if (address === this.#address) return;
     this.#address = address;
-    this.#outages = address === undefined ? undefined : new OutageLog(this.#log, this.#node, address);
+    this.#outages = address === undefined ? undefined : new OutageLog(this.#options.log, this.#node, address);
     for (const link of Object.values(this.#links)) link.suspend();
     if (address !== undefined) for (const link of Object.values(this.#links)) link.start();
   }
@@ -110,9 +115,9 @@ export class Peer {
     const owner: LinkOwner = {
       connection: () => {
         assert(this.#address !== undefined, () => `node ${node} is dialled without an address`);
-        return new Connection({ node, peerAddress: this.#address }, this.#tls);
+        return new Connection({ node, peerAddress: this.#address }, this.#options.tls);
       },
-      hello: () => helloFrame(encodeHello(this.#self)),
+      hello: () => helloFrame(encodeHello({ ...this.#self, last: this.#options.lastPosition() })),
       accepted: (frame) => {
         const { hello } = decodeFrame(frame, 'first response');
         if (hello === undefined) throw new Error('the first response carries no hello');

@@ -10,7 +10,7 @@ import type { ConnectionPool } from '../base/connection-pool.js';
 import { errorMessage } from '../base/error-message.js';
 import { failure } from '../base/errors.js';
 import type { NodeId } from '../base/ids.js';
-import type { Member, MemberAddress, Message } from '../raft/types.js';
+import type { Member, MemberAddress, Message, Position } from '../raft/types.js';
 import type { PeerEffect, PeerPort, SnapshotReader } from '../replica/ports.js';
 import type { Event, FormRequest, FormResponse, Hello, Identity } from '../replica/types.js';
 import { parsePeerAddress } from './address.js';
@@ -48,6 +48,10 @@ export interface TransportOptions {
   readonly onEarlyHello?: ((hello: Hello) => void) | undefined;
   /** Reports this node's status and state hash to other members. It is called only after {@link Transport.activate}. */
   readonly reporter: MemberReporter;
+  /** Whether `caller` should displace `admitted`, a connected process with the same node id. */
+  readonly outranks: (caller: Hello, admitted: Hello) => boolean;
+  /** Returns the end of this node's log. It is called for each dial. */
+  readonly lastPosition: () => Position | undefined;
   /** Opens the latest durable snapshot for a follower. */
   readonly openSnapshot: () => SnapshotReader;
   /** Returns the `performance.now()` of this node's last client call. A paced snapshot yields only to recent calls. */
@@ -112,6 +116,7 @@ class GrpcTransport implements Transport {
       admitted: (incoming, hello) => this.#admitted(incoming, hello),
       onForm: options.onForm,
       onEarlyHello: options.onEarlyHello,
+      outranks: options.outranks,
       reporter: options.reporter,
       log: options.log,
     });
@@ -263,8 +268,7 @@ class GrpcTransport implements Transport {
     assert(self !== undefined, 'the transport dialled peers before it was activated');
     const addresses = new Map(peers.map(({ node, peerAddress }) => [node, peerAddress]));
     for (const node of addresses.keys())
-      if (!this.#peers.has(node))
-        this.#peers.set(node, new Peer(self, node, this.#emit, this.#options.log, this.#options.tls));
+      if (!this.#peers.has(node)) this.#peers.set(node, new Peer(self, node, this.#emit, this.#options));
     for (const [node, peer] of this.#peers) {
       const address = addresses.get(node);
       if (address !== peer.address) this.#senders.get(node)?.fail('the node is no longer listed at this address');
@@ -273,9 +277,10 @@ class GrpcTransport implements Transport {
   }
 
   #send(message: Message): void {
-    const { node } = message.to;
+    const { node, directory } = message.to;
     const peer = this.#peers.get(node);
-    const caller = peer?.connected !== true && isReply(message) ? this.#callers.get(node) : undefined;
+    // An outdated address may reach a replaced process, which would drop the replies to its replacement.
+    const caller = peer?.connectedTo !== directory && isReply(message) ? this.#callers.get(node) : undefined;
     if (caller === undefined) peer?.send(message);
     else caller.sendReply(message);
   }

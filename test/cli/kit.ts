@@ -45,7 +45,11 @@ export interface Run {
   readonly closed: number;
 }
 
-export type Replies = (call: Call, endpoint: string | undefined) => Answer | FencepostError;
+/** Produces the responses of a fake cluster. Their header is {@link HEADER}, unless they have their own. */
+export type Replies = (
+  call: Call,
+  endpoint: string | undefined,
+) => (Answer & { readonly header?: Header }) | FencepostError;
 export const NOTHING: Replies = () => errorWith('UNREACHABLE', 'nobody there');
 
 /** Produces the events of a watch. */
@@ -75,7 +79,7 @@ export async function run(
         calls.push(call);
         const reply = replies(call, endpoint);
         if (reply instanceof Error) return Promise.reject(reply);
-        return Promise.resolve({ answer: reply as ResponseTo<C>, header: HEADER, version: '1.2.3' });
+        return Promise.resolve({ answer: reply as ResponseTo<C>, header: reply.header ?? HEADER, version: '1.2.3' });
       };
       return {
         endpoints,

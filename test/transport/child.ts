@@ -18,6 +18,8 @@ const transport = createTransport({
     throw new Error('has no snapshot');
   },
   reporter: NO_REPORTS,
+  outranks: () => false,
+  lastPosition: () => undefined,
   lastCallAt: () => -Infinity,
   log: () => undefined,
 });

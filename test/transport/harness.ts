@@ -1,7 +1,7 @@
 /** Transports on the loopback interface that record their events and log lines. */
 import type { ConnectionPool } from '../../src/base/connection-pool.js';
 import type { BootId, DirectoryId, Incarnation, NodeId } from '../../src/base/ids.js';
-import type { Heartbeat, Member, MemberAddress, Message } from '../../src/raft/types.js';
+import type { Heartbeat, Member, MemberAddress, Message, Position } from '../../src/raft/types.js';
 import type { SnapshotReader } from '../../src/replica/ports.js';
 import type { Event, FormRequest, FormResponse, Hello } from '../../src/replica/types.js';
 import type { MemberReporter } from '../../src/transport/monitor.js';
@@ -42,6 +42,8 @@ export interface TestNodeOptions {
   readonly onForm?: (request: FormRequest) => Promise<FormResponse>;
   readonly openSnapshot?: () => SnapshotReader;
   readonly reporter?: MemberReporter;
+  readonly outranks?: (caller: Hello, admitted: Hello) => boolean;
+  readonly last?: Position;
   readonly lastCallAt?: () => number;
   readonly onEvent?: (event: Event) => void;
 }
@@ -99,6 +101,8 @@ export class TestNode {
           throw new Error('has no snapshot');
         }),
       reporter: options.reporter ?? NO_REPORTS,
+      outranks: options.outranks ?? (() => false),
+      lastPosition: () => options.last,
       lastCallAt: options.lastCallAt ?? (() => -Infinity),
       log: (level, message, fields) => this.lines.push({ level, message, fields }),
     });

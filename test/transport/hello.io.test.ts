@@ -157,6 +157,20 @@ describe('a second process of a node', () => {
     expect(status.details).toContain('two processes run with the node id n2');
   });
 
+  test('displaces a first process that it outranks, and gets its replies although the old address is dialled', async () => {
+    const last = { index: 7, term: 2 };
+    const outranks = (caller: Hello) => caller.last?.index === last.index;
+    const [n1, old] = (await cluster(['n1', 'n2'], { n1: { outranks } })) as [TestNode, TestNode];
+    await old.reach(n1);
+    await n1.reach(old);
+    const list = redirect(await addresses('n1', 'n2'), 'n1', n1.bind);
+    const fresh = track(await new TestNode('n2', addressOf(list, 'n2'), list, { directory: 9, last }).start());
+    await until('its streams', () => n1.all('hello').filter(({ boot }) => boot === fresh.hello.boot).length === 3);
+    n1.send({ type: 'preVoteReply', from: n1.self, to: fresh.self, term: 3, granted: true, attempt: 1 });
+    await until('the reply', () => fresh.messages.length > 0);
+    await until('the first to be rejected', () => JSON.stringify(n1.lines).includes(`${old.hello.boot} is rejected`));
+  });
+
   test('is admitted after the first has stopped, and its boot id is reported', async () => {
     const list = await addresses('n1', 'n2');
     const n1 = track(await new TestNode('n1', addressOf(list, 'n1'), list).start());

@@ -44,6 +44,16 @@ export interface GetMemberStatusResponse {
   readonly status: Uint8Array;
   /** Names the responder's hash function. Only hashes of equal schemes can be compared. */
   readonly hashScheme: string;
+  /** Shows a caller that it has been replaced. Unset if the responder is older than this field. */
+  readonly committed: CommittedMembers | undefined;
+}
+
+/** The membership at a committed log entry. */
+export interface CommittedMembers {
+  /** The Raft index of the entry. */
+  readonly index: number;
+  /** All voters and learners of the configuration that applies there. */
+  readonly members: readonly Member[];
 }
 
 /** The request of HashState. */
@@ -113,6 +123,8 @@ export interface Hello {
   readonly memoryQuotaBytes?: number | undefined;
   /** Whether the sender understands a forwarded change of one prefix quota. */
   readonly editsQuotas?: boolean | undefined;
+  /** The end of the sender's log when it dialled. It helps to choose between two directories of one node. */
+  readonly last?: Position | undefined;
 }
 
 /**

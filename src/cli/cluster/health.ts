@@ -102,10 +102,21 @@ function memberProblem(
 
 /** Endpoints of different clusters would each hide the other's missing members. */
 function severalClusters({ nodes }: ClusterStatus): string[] {
-  const incarnations = new Set(nodes.map((node) => ('answered' in node ? node.answered.header?.incarnation : '')));
-  incarnations.delete('');
-  if (incarnations.size < 2) return [];
-  return [`the endpoints belong to different incarnations (${[...incarnations].join(', ')}); correct --endpoints`];
+  const names = new Set<string>();
+  const endpoints = new Map<string, string[]>();
+  for (const node of nodes) {
+    const header = 'answered' in node ? node.answered.header : undefined;
+    if (header === undefined || header.incarnation === '') continue;
+    names.add(header.cluster);
+    endpoints.set(header.incarnation, [...(endpoints.get(header.incarnation) ?? []), node.endpoint]);
+  }
+  if (endpoints.size < 2) return [];
+  const each = [...endpoints].map(([incarnation, at]) => `${incarnation} at ${at.join(', ')}`).join('; ');
+  const next =
+    names.size === endpoints.size
+      ? `they are the clusters ${[...names].join(', ')}, so correct --endpoints`
+      : 'they share a cluster name, and each can grant the same domains: unless they are separate on purpose, stop the nodes of all but one now (see docs/operations/troubleshooting.md#two-incarnations-run)';
+  return [`the endpoints belong to different incarnations (${each}); ${next}`];
 }
 
 /** An endpoint that does not respond is no problem in itself, because its member is checked through another one. */

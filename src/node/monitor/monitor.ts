@@ -2,6 +2,7 @@ import { Registry } from 'prom-client';
 import type { GetStatusAnswer } from '../../base/api.js';
 import { assert } from '../../base/assert.js';
 import type { ConnectionPool } from '../../base/connection-pool.js';
+import { committedMembers } from '../../raft/replacement.js';
 import type { Meter } from '../../replica/metrics.js';
 import type { ClientPort } from '../../replica/ports.js';
 import { statusResponse } from '../../replica/reads/responses.js';
@@ -92,7 +93,12 @@ export class Monitor {
     this.#hashScheme = hashScheme;
     this.calls = createCallMeter(this.registry, log);
     this.reporter = {
-      status: () => ({ status: this.completeStatus(statusResponse(this.#parts.context)), version, hashScheme }),
+      status: () => ({
+        status: this.completeStatus(statusResponse(this.#parts.context)),
+        version,
+        hashScheme,
+        committed: committedMembers(this.#parts.context.raft),
+      }),
       hash: (request) =>
         request.hashScheme === hashScheme
           ? this.#parts.hasher.hashAt(request.index)

@@ -62,8 +62,9 @@ export function handleHello(context: Context, hello: Extract<Event, { type: 'hel
 
 /** Returns an alarm for each member node that runs with a data directory which the configuration does not list. */
 export function directoryAlarms(context: Context): readonly string[] {
-  return [...context.peers.views].flatMap(([node, { directory }]) => {
-    const alarm = directory === undefined ? undefined : directoryAlarm(context, node, directory);
+  return [...context.peers.views].flatMap(([node, { directory, silentSince }]) => {
+    const alarm =
+      directory === undefined || silentSince !== undefined ? undefined : directoryAlarm(context, node, directory);
     return alarm === undefined ? [] : [alarm];
   });
 }
@@ -75,7 +76,7 @@ function directoryAlarm(context: Context, node: NodeId, directory: DirectoryId):
   const known = listed.filter((member) => member.node === node);
   if (known.length === 0 || known.some((member) => member.directory === directory)) return undefined;
   const others = known.map((member) => member.directory).join(', ');
-  return `node ${node} runs with data directory ${directory}, but the cluster lists ${others}: its votes are not counted. Run fencepost member replace ${node} to use the new directory`;
+  return `node ${node} runs with data directory ${directory}, but the cluster lists ${others}: its votes are not counted. Unless fencepost member list shows its directory by now, stop that process and start the listed one. If the listed directory is lost, start ${node} with an empty one and run fencepost member replace ${node}`;
 }
 
 /** Starts one connection attempt to `node`. */

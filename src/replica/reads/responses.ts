@@ -108,7 +108,7 @@ function notMemberAlarm({ raft, options }: Context): string | undefined {
   if (isMember(raft)) return undefined;
   return (
     `${node} is not a member with this data directory (${directory}): it does not vote and will stop serving. If it was ` +
-    `removed, stop it and delete the directory; if its disk was replaced, run fencepost member replace ${node}; ` +
+    `removed, stop it and delete the directory, and likewise if another host replaced it; if its disk is new, run fencepost member replace ${node}; ` +
     'if it was just added, it is waiting for the leader'
   );
 }

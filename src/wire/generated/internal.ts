@@ -80,6 +80,7 @@ function readGetMemberStatusResponse(from: FieldReader, outer: number): types.Ge
   let $hello: types.GetMemberStatusResponse['hello'] | undefined;
   let $status = runtime.NO_BYTES;
   let $hashScheme = '';
+  let $committed: types.GetMemberStatusResponse['committed'] | undefined;
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
@@ -95,6 +96,10 @@ function readGetMemberStatusResponse(from: FieldReader, outer: number): types.Ge
         rules.wireType(tag, 2, 'hashScheme');
         $hashScheme = from.string();
         break;
+      case 4:
+        rules.wireType(tag, 2, 'committed');
+        $committed = readCommittedMembers(from, from.enter());
+        break;
       case 0:
         throw new RangeError('a field has the number 0');
       default:
@@ -106,6 +111,7 @@ function readGetMemberStatusResponse(from: FieldReader, outer: number): types.Ge
     hello: $hello ?? rules.missing('hello'),
     status: $status,
     hashScheme: rules.name($hashScheme, 'hashScheme'),
+    committed: $committed,
   };
   return message;
 }
@@ -118,6 +124,50 @@ function writeGetMemberStatusResponse(to: FieldWriter, message: types.GetMemberS
   }
   to.bytes(2, message.status);
   to.cleanString(3, message.hashScheme, 'hashScheme');
+  if (message.committed !== undefined) {
+    const begun = to.begin(4);
+    writeCommittedMembers(to, message.committed);
+    to.end(begun);
+  }
+}
+
+export const CommittedMembers: runtime.Codec<types.CommittedMembers> = {
+  read: readCommittedMembers,
+  write: writeCommittedMembers,
+};
+
+function readCommittedMembers(from: FieldReader, outer: number): types.CommittedMembers {
+  let $index = 0;
+  let $members: types.CommittedMembers['members'][number][] | undefined;
+  while (from.pos < from.len) {
+    const tag = from.uint32();
+    switch (tag >>> 3) {
+      case 1:
+        rules.wireType(tag, 0, 'index');
+        $index = from.safeInteger('index');
+        break;
+      case 2:
+        rules.wireType(tag, 2, 'members');
+        ($members ??= []).push(readMember(from, from.enter()));
+        break;
+      case 0:
+        throw new RangeError('a field has the number 0');
+      default:
+        from.skipType(tag & 7);
+    }
+  }
+  from.leave(outer);
+  const message: runtime.Mutable<types.CommittedMembers> = { index: $index, members: $members ?? runtime.EMPTY };
+  return message;
+}
+
+function writeCommittedMembers(to: FieldWriter, message: types.CommittedMembers): void {
+  to.uint64(1, message.index, 'index');
+  for (const value of message.members) {
+    const begun = to.begin(2);
+    writeMember(to, value);
+    to.end(begun);
+  }
 }
 
 export const HashStateRequest: runtime.Codec<types.HashStateRequest> = {
@@ -357,6 +407,7 @@ function readHello(from: FieldReader, outer: number): types.Hello {
   let $format = 0;
   let $memoryQuotaBytes = 0;
   let $editsQuotas: boolean | undefined;
+  let $last: types.Hello['last'] | undefined;
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
@@ -392,6 +443,10 @@ function readHello(from: FieldReader, outer: number): types.Hello {
         rules.wireType(tag, 0, 'editsQuotas');
         $editsQuotas = from.bool();
         break;
+      case 9:
+        rules.wireType(tag, 2, 'last');
+        $last = readPosition(from, from.enter());
+        break;
       case 0:
         throw new RangeError('a field has the number 0');
       default:
@@ -409,6 +464,7 @@ function readHello(from: FieldReader, outer: number): types.Hello {
   };
   if ($memoryQuotaBytes !== 0) message.memoryQuotaBytes = $memoryQuotaBytes;
   if ($editsQuotas !== undefined) message.editsQuotas = $editsQuotas;
+  if ($last !== undefined) message.last = $last;
   return message;
 }
 
@@ -421,6 +477,11 @@ function writeHello(to: FieldWriter, message: types.Hello): void {
   to.uint32(6, message.format, 'format');
   to.uint64(7, message.memoryQuotaBytes ?? 0, 'memoryQuotaBytes');
   if (message.editsQuotas !== undefined) to.bool(8, message.editsQuotas);
+  if (message.last !== undefined) {
+    const begun = to.begin(9);
+    writePosition(to, message.last);
+    to.end(begun);
+  }
 }
 
 export const Frame: runtime.Codec<types.Frame> = { read: readFrame, write: writeFrame };

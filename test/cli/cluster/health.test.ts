@@ -2,10 +2,10 @@
 import { describe, expect, it } from 'vitest';
 import type { GetStatusAnswer, PeerStatus } from '../../../src/base/api.js';
 import { NOT_JOINED } from '../../../src/base/handshake.js';
-import type { NodeId } from '../../../src/base/ids.js';
+import type { Incarnation, NodeId } from '../../../src/base/ids.js';
 import type { Revision } from '../../../src/base/revision.js';
 import { errorWith } from '../../../src/client/errors.js';
-import { type Replies, run } from '../kit.js';
+import { HEADER, type Replies, run } from '../kit.js';
 
 const AT = 5 as Revision;
 const members = (unreachable = '') =>
@@ -127,6 +127,17 @@ describe('health', () => {
     const result = await run('health --endpoints a:1', replies);
     expect(result.out).toContain(text);
     expect([result.code, result.out.startsWith('healthy')]).toEqual([code, code === 0]);
+  });
+
+  it.each([
+    ['other', 'correct --endpoints'],
+    [HEADER.cluster, 'stop the nodes of all but one'],
+  ])('when a second incarnation is called %s', async (cluster, advice) => {
+    const header = { ...HEADER, cluster, incarnation: 'e'.repeat(32) as Incarnation };
+    const { code, out } = await run('health --endpoints a:1,b:2', (_, endpoint) =>
+      endpoint === 'a:1' ? status('n2') : { ...status('n1'), header },
+    );
+    expect([code, out]).toEqual([1, expect.stringMatching(`e at b:2.*${advice}`)]);
   });
 
   it('only warns of a wrong endpoint if all members are up, and prints one document with --json', async () => {

@@ -36,6 +36,7 @@ export interface Mutant extends Patch {
     | 'OVERTAKE'
     | 'MEMBER'
     | 'DIVERGED'
+    | 'RETIRED'
     | 'FORM'
     | 'IDLE'
     | 'DEFER'

@@ -13,6 +13,7 @@ import { hashState } from '../../../support/hash-state.js';
 import type { Observer, Process, Report, Step } from '../../observation.js';
 import { forgottenCall } from './forgotten.js';
 import { MembershipChecker } from './members.js';
+import { ReplacementChecker } from './replacement.js';
 import { ShadowDisk } from './shadow.js';
 
 /** Callbacks for the client-side checkers. They run when the first member applies an entry. */
@@ -45,6 +46,7 @@ export class SafetyChecker implements Observer {
   readonly #listener: LogListener;
   readonly #invariants = new Invariants();
   readonly #members: MembershipChecker;
+  readonly #replacement: ReplacementChecker;
   readonly #shadows = new Map<string, ShadowDisk>();
   #disks: readonly ShadowDisk[] = [];
   /** Each process's fingerprint at its previous check. */
@@ -60,6 +62,7 @@ export class SafetyChecker implements Observer {
     this.#report = report;
     this.#listener = listener;
     this.#members = new MembershipChecker(report);
+    this.#replacement = new ReplacementChecker(report);
   }
 
   started(process: Process, loaded: Loaded, context: Readonly<Context>): void {
@@ -93,7 +96,10 @@ export class SafetyChecker implements Observer {
     this.#observeApplied(step, before);
     let view: NodeView | undefined;
     const getView = (): NodeView => (view ??= viewOf(context.raft, { member, run, applied: context.applied }));
-    if (this.#hasChanged(step)) this.#invariants.observe([getView()], this.#disks);
+    if (this.#hasChanged(step)) {
+      this.#invariants.observe([getView()], this.#disks);
+      this.#replacement.stepped(step);
+    }
     for (const effect of effects) {
       if (effect.type === 'send' && DURABILITY_MESSAGES.has(effect.message.type)) {
         this.#invariants.sent(effect.message, shadow, getView());
@@ -172,6 +178,7 @@ export class SafetyChecker implements Observer {
       if (entry.index <= this.#seen) continue;
       this.#seen = entry.index;
       this.#members.committed(entry);
+      this.#replacement.committed(entry);
       const command = entry.kind === 'command' ? context.codec.decode(entry.payload) : undefined;
       const counted = revisionAt(genesis.history, entry.index, this.#skipped);
       const revision = command?.type === 'advance' && command.to > counted ? command.to : counted;
