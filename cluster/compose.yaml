@@ -6,7 +6,7 @@
 x-settings: &settings
   FENCEPOST_CLUSTER: compose
   FENCEPOST_MEMBERS: n1=n1:7201,n2=n2:7201,n3=n3:7201
-  # Does nothing once the cluster exists.
+  # Three empty volumes start a new cluster. To keep one for good, add FENCEPOST_REQUIRE_HOLD: 'true' once it runs.
   FENCEPOST_FORM: 'true'
   FENCEPOST_INSECURE: 'true'
   FENCEPOST_API_ADDRESS: 0.0.0.0:7401

@@ -35,6 +35,7 @@ target() {
 roots() { sed -n '/BEGIN CERTIFICATE/{n;p;}' "$1"; }
 # The settings of a bootstrap matter only to the next start, so their change needs no restart.
 settings() { grep -sEv '^(members|form|requireHold|holdMs):' "$1" || true; }
+same() { ! grep -qs "^$1:" $config/node.yaml || grep "^$1:" $config/node.yaml | grep -qFxf - "$here/node.yaml"; }
 running() { systemctl is-active --quiet fencepost; }
 move_contents() { find "$1/" -mindepth 1 -maxdepth 1 ! -name lost+found -exec mv -t "$2" {} +; }
 
@@ -72,14 +73,23 @@ for file in $files; do
   [ ! -e "$old" ] || cmp -s "$old" "$here/$file" || grep -qsFx "$(sha256sum "$old")" $config/installed.sha256 ||
     fail "$old was edited on this host. Make the same edit in the folder of fencepost init, and then delete $old."
 done
+# A second move would separate the node from its peers, and a second restore with one floor could lower the tokens.
+if [ "$new_data" = written ] && [ -n "$(ls $data 2>/dev/null)" ] && grep -qsFx -- "$*" $config/installed.command; then
+  echo 'This command has already written the data, which is kept. For a new attempt, run fencepost init again.'
+  new_data=
+fi
 if [ -n "$new_data" ]; then
   ! running || fail 'The node is running. If its data is really to be replaced, run: systemctl stop fencepost.'
+  for path in "$data".new-*; do
+    [ ! -e "$path" ] || fail "An interrupted run left $path. Delete it, unless $data is retired or incomplete: then it has the new data."
+  done
 else
   [ ! -e $config/peer-ca.pem ] || roots $config/peer-ca.pem | grep -qFf - "$here/peer-ca.pem" ||
     fail "This host runs a node with another CA. Use the directory of the first fencepost init. If the host has missed a change of the CAs, delete $config/peer-ca.pem."
-  [ ! -e $config/node.yaml ] || grep '^nodeId:' $config/node.yaml | grep -qFxf - "$here/node.yaml" ||
+  same nodeId ||
     fail "This host runs another node ($(grep '^nodeId:' $config/node.yaml)). Copy that node's folder. If it has left the cluster, stop it and add --empty."
 fi
+same cluster || fail "This host belongs to another $(grep '^cluster:' $config/node.yaml). If that one is gone, delete $config."
 
 program=$name
 if [ -n "$archive" ]; then
@@ -94,6 +104,8 @@ fi
 id $name >/dev/null 2>&1 || useradd --system --user-group --home-dir $data --shell /usr/sbin/nologin $name
 
 if [ -n "$new_data" ]; then
+  # A node that waits for its next restart does not count as running. A new host has no unit yet.
+  systemctl stop fencepost 2>/dev/null || true
   install -d -m 700 $data
   fresh=$(mktemp -d $data.new-XXXXXX) status=0
   [ $new_data = empty ] || (umask 077 && "$program" "$@" --data-dir "$fresh" >/dev/null) || status=$?
@@ -116,6 +128,7 @@ if [ -n "$archive" ]; then
   ln -sf "$folder/bin/fencepost" $link
 fi
 install -d $config
+printf '%s\n' "$*" >$config/installed.command
 [ -L $config/data ] || ln -sT $data $config/data
 needs_restart=
 for file in $files; do

@@ -27,7 +27,7 @@ export function baseOf(clockUs: number, floor: Revision | undefined, backup: Bac
 }
 
 /** Returns the revision that the backup's cluster is taken to have reached by now. */
-function reachedSince({ revision, latestUnixMs }: Backup, clockUs: number): number {
+export function reachedSince({ revision, latestUnixMs }: Backup, clockUs: number): number {
   const ageUs = clockUs - latestUnixMs * 1_000;
   // Either clock may be the wrong one. A single node's clock dates a backup, so that date must not become the base.
   if (ageUs < -SPREAD_US) return Math.max(revision, clockUs);

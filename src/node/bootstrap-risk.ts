@@ -32,14 +32,18 @@ export class BootstrapRisk implements PolledFiles {
 
   get warnings(): NodeWarning[] {
     if (this.members.length === 0 || !mayBootstrap(this.#config)) return [];
-    const { members, holdMs, formDelayMs, peerCertFile } = this.#config;
+    const { members, holdMs, floor, formDelayMs, peerCertFile } = this.#config;
     const unlisted = new Set(this.members.filter((name) => !members.some(({ nodeId }) => nodeId === name)));
     if (unlisted.size > 0) {
       const cause = `form is set and members lacks ${[...unlisted].join(', ')}`;
       return [{ message: `${cause}, so a lost disk can start a second cluster beside this one; ${FIX}` }];
     }
     // A cluster for tests is meant to start afresh. Without a file, as on Kubernetes, the next settings are unknown.
-    if (holdMs > 0 || formDelayMs === 0 || peerCertFile === '' || this.#file === undefined) return [];
+    if (formDelayMs === 0 || peerCertFile === '' || this.#file === undefined) return [];
+    if (holdMs > 0)
+      return floor === 0
+        ? []
+        : [{ message: `holdMs allows another bootstrap with the same floor, which can lower the tokens; ${FIX}` }];
     return [{ message: `form is set without requireHold, so the loss of all disks grants held leases again; ${FIX}` }];
   }
 

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import type { NodeId } from '../../src/base/ids.js';
+import type { Revision } from '../../src/base/revision.js';
 import { BootstrapRisk } from '../../src/node/bootstrap-risk.js';
 import { configOf } from './config/kit.js';
 
@@ -9,6 +10,7 @@ it.each([
   [{}, ['n1', 'n2', 'n3'], /members lacks n2, n3.*--started/],
   [{ requireHold: true, holdMs: 1 }, ['n1', 'n2'], /members lacks n2/],
   [{}, ['n1'], /without requireHold.*--started/],
+  [{ requireHold: true, holdMs: 1, floor: 1 as Revision }, ['n1'], /same floor/],
   [{}, [], /^$/],
   [{ requireHold: true }, ['n1', 'n2'], /^$/],
   [{ form: false }, ['n1', 'n2'], /^$/],

@@ -8,7 +8,6 @@ import { writeAccess } from './access.js';
 import { enterStage } from './ca-change.js';
 import { RECORD } from './deployment.js';
 import type { Plan } from './plan.js';
-import { isRebuild } from './task.js';
 import { clientEnvironment, clientFiles, nodeFiles, nodeSettings } from './templates.js';
 import { updateFile, updateLines, updateSettings } from './updates.js';
 
@@ -42,12 +41,10 @@ async function prepareAuthorities(changes: Changes, plan: Plan, valid: boolean):
 
 async function fillNodes(
   changes: Changes,
-  { before, after, certified, task }: Plan,
+  { before, after, certified, overruled }: Plan,
   authorities: Authorities | undefined,
   written: Record<string, string>,
 ): Promise<void> {
-  // A new cluster would not start, or would start wrongly, with an earlier edit of these settings.
-  const overruled = isRebuild(task) ? ['members', 'form', 'floor', 'holdMs'] : [];
   for (const node of after.nodes) {
     if (before?.caChange !== undefined)
       for (const file of ROOTS) changes.create(`${node.name}/${file}`, rootsOf(changes, before, file));

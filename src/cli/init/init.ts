@@ -9,7 +9,7 @@ import { DEFAULT_SCHEDULE } from './clients.js';
 import { ADMIN, readDeployment } from './deployment.js';
 import { fillFolders } from './folders.js';
 import { DEFAULT_CLUSTER, readPlan } from './plan.js';
-import { remainingSteps } from './steps/steps.js';
+import { remainingSteps, STEPS_LOG } from './steps/steps.js';
 
 function repeatable(flag: string, value: string, about: string): OptionSpec {
   return { flag, value, about: `${about}; may be repeated`, repeatable: true };
@@ -76,11 +76,13 @@ See docs/operations/deploy.md.`,
       await readPlan(input, undefined);
       input.finish();
     }
-    const { plan, warnings } = await Changes.apply(resolve(io.folder, dir), async (changes) => {
+    const { plan, steps, warnings } = await Changes.apply(resolve(io.folder, dir), async (changes) => {
       const before = readDeployment(changes);
       const planned = await readPlan(input, before && { before, changes, cwd: io.folder });
       await fillFolders(input, changes, planned);
-      return { plan: planned, warnings: changes.warnings };
+      const text = remainingSteps(changes, dir, planned);
+      changes.write(STEPS_LOG, `${changes.read(STEPS_LOG) ?? ''}# ${new Date().toISOString()}\n\n${text}\n\n`);
+      return { plan: planned, steps: text, warnings: changes.warnings };
     }).catch((error: unknown) => {
       throw error instanceof UsageError
         ? error
@@ -89,7 +91,7 @@ See docs/operations/deploy.md.`,
     const { nodes } = plan.after;
     if (nodes.length < 3 || nodes.some(({ portOffset }) => portOffset > 0))
       warnings.push('the loss of one host can stop this cluster; in production, give three or five nodes a host each');
-    io.out(remainingSteps(io.folder, dir, plan));
+    io.out(steps);
     for (const warning of warnings) io.err(`warning: ${warning}`);
     return EXIT.ok;
   },

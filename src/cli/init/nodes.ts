@@ -27,7 +27,9 @@ export function readNodes(input: Input, before: Deployment | undefined, repeats:
   const flags = input.texts('node').map((text) => readNode(input, text));
   const given = flags.map(({ name }) => name);
   const removed = readKnown(input, 'remove', known);
-  const all = flags.reduce(withNode, known).filter((node) => !removed.includes(node));
+  const listed = flags.reduce(withNode, known);
+  separatePorts(listed, known);
+  const all = listed.filter((node) => !removed.includes(node));
   const emptied = readKnown(input, 'replace', all);
   for (const { name } of removed)
     if (given.includes(name)) input.addProblem(`--node and --remove both name ${name}: give one of them`);
@@ -53,11 +55,20 @@ function withNode(nodes: Node[], { name, hosts: [first = '', ...more] }: NodeHos
   const aliases = [...new Set([...(known?.hosts ?? []), ...more])].filter((host) => host !== first);
   const hosts: Node['hosts'] = [first, ...aliases];
   if (known?.hosts.join() === hosts.join()) return nodes;
-  const neighbours = nodes.filter((node) => node !== known && machineOf(node.hosts) === machineOf(hosts));
-  let portOffset = known?.portOffset ?? 0;
-  while (neighbours.some((node) => node.portOffset === portOffset)) portOffset++;
-  if (known === undefined) return [...nodes, { name, hosts, portOffset, joins: false }];
+  if (known === undefined) return [...nodes, { name, hosts, portOffset: 0, joins: false }];
+  // A mistyped address must not leave a node with unusual ports on a host of its own.
+  const portOffset = isLocal(known) || machineOf(known.hosts) === machineOf(hosts) ? known.portOffset : 0;
   return nodes.map((node) => (node === known ? { ...known, hosts, portOffset } : node));
+}
+
+/** Runs after all flags, because a node may take the host that another one leaves. */
+function separatePorts(nodes: readonly Node[], unchanged: readonly Node[]): void {
+  const placed = nodes.filter((node) => unchanged.includes(node));
+  for (const node of nodes.filter((each) => !unchanged.includes(each))) {
+    const neighbours = placed.filter(({ hosts }) => machineOf(hosts) === machineOf(node.hosts));
+    while (neighbours.some(({ portOffset }) => portOffset === node.portOffset)) node.portOffset++;
+    placed.push(node);
+  }
 }
 
 function machineOf([host]: Node['hosts']): string {

@@ -25,6 +25,8 @@ export interface Plan {
   readonly task: Task | undefined;
   /** The nodes that get new certificates. */
   readonly certified: readonly Node[];
+  /** The settings that the task needs even against an edit. */
+  readonly overruled: readonly string[];
   /** Whether the run sets the schedule of the backups. */
   readonly schedules: boolean;
 }
@@ -55,7 +57,11 @@ export async function readPlan(input: Input, directory: Directory | undefined): 
   const schedules = SCHEDULE.some(has);
   const renews = nodes.changed.length + clients.added.length === 0 && !AFTER_FIRST_RUN.some(has) && !schedules;
   const certified = renews || task?.type === 'switch-ca' ? nodes.all : nodes.changed;
-  return { before, after, nodes, clients, task, certified, schedules };
+  const overruled = [
+    ...(isRebuild(task) ? ['members', 'form', 'floor'] : []),
+    ...(isRebuild(task) || has('started') || has('upgrade') ? ['requireHold', 'holdMs', 'grantFreezeMs'] : []),
+  ];
+  return { before, after, nodes, clients, task, certified, overruled, schedules };
 }
 
 function readCluster(input: Input, before: Deployment | undefined): string {

@@ -3,7 +3,7 @@ import { resolve } from 'node:path';
 import { errorMessage } from '../../base/error-message.js';
 import { MAX_TTL_MS, RECOVERY_MARGIN_US } from '../../base/limits.js';
 import type { Revision } from '../../base/revision.js';
-import { floorProblem, inspectBackup, type InspectedBackup } from '../../node/backup/restore.js';
+import { assumedRevision, floorProblem, inspectBackup, type InspectedBackup } from '../../node/backup/restore.js';
 import type { Input } from '../arguments/input.js';
 import type { Changes } from '../cert/changes.js';
 import { CA_DIRECTORY } from '../cert/names.js';
@@ -106,7 +106,7 @@ function readFloor(input: Input, { before, changes }: Directory, backup: Inspect
   const earlier = [before.floor, ...before.nodes.map((node) => storedSetting(changes, node, 'floor'))];
   const floor = Math.max(
     input.revision('floor') ?? 0,
-    backup?.state.revision ?? 0,
+    backup === undefined ? 0 : assumedRevision(backup),
     Date.now() * 1_000 + RECOVERY_MARGIN_US,
     ...earlier.map((each) => Number(each) + 2 * RECOVERY_MARGIN_US).filter(Number.isSafeInteger),
   );

@@ -36,6 +36,8 @@ export function nodeSettings({ cluster, nodes, started, floor, freezeMs }: Deplo
     requireHold: started === true ? true : undefined,
     floor: floor?.toString(),
     holdMs: freezeMs,
+    // An edit may have used this other name of holdMs.
+    grantFreezeMs: undefined,
   };
 }
 

@@ -1,6 +1,6 @@
 /** Inspects a backup file, and restores it into a data directory. */
 import { type Revision, ZERO_REVISION } from '../../base/revision.js';
-import { baseProblem } from '../../bootstrap/base.js';
+import { baseProblem, reachedSince } from '../../bootstrap/base.js';
 import { CorruptState } from '../../lease/load.js';
 import { type CarriedOver, CarryOver } from '../../storage/backup/carry-over.js';
 import {
@@ -74,6 +74,11 @@ export async function restoreBackup(path: string, options: RestoreOptions): Prom
   const state = { ...backup.state, floor: floor ?? ZERO_REVISION, freezeMs: freezeMs ?? backup.state.freezeMs };
   await writeRestore(dataDir, state, nodeFiles);
   return { ...backup, state };
+}
+
+/** Returns the revision that a bootstrap would now assume for the backup's cluster. */
+export function assumedRevision({ state }: InspectedBackup): number {
+  return reachedSince(state, Date.now() * 1_000);
 }
 
 /** Bootstrap decides with the clocks of all members. This check only tells the operator sooner. */

@@ -17,7 +17,7 @@ describe('the first run', () => {
     expect(secrets).toEqual(['admin/token', 'billing/token', 'ca/ca-key.pem', 'ca/peer-ca-key.pem', ...ofNodes]);
     expect(new Set(secrets.map(read)).size).toBe(secrets.length);
     expect(new Set(secrets.map((name) => statSync(path(name)).mode & 0o777))).toEqual(new Set([0o600]));
-    expect(first.out).toMatch(/ssh root@c.test sh n3\/install.sh .*https:\/\/a.test:7401\//s);
+    expect(first.out).toMatch(/ssh -n root@c.test sh n3\/install.sh .*https:\/\/a.test:7401\//s);
     expect(first.out + first.err).not.toMatch(/fpbt_|warning/);
   });
 

@@ -21,7 +21,7 @@ export async function deployed(flags = FIRST) {
   const init = async (more: string) => {
     const before = new Map(names().map((name) => [name, read(name)]));
     const result = await run(`init --dir . ${more}`.trim(), NOTHING, { folder });
-    return { ...result, changed: names().filter((name) => before.get(name) !== read(name)) };
+    return { ...result, changed: names().filter((name) => name !== 'steps.log' && before.get(name) !== read(name)) };
   };
   const edit = (name: string, from: string | RegExp, to: string): void => {
     expect(read(name)).toMatch(from);

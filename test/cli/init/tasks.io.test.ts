@@ -22,11 +22,11 @@ describe('bootstrap settings', () => {
   it('are repaired in a directory that 0.4.0 has grown, beside an edit', async () => {
     const { init, edit, path, read } = await deployed('--node n1=a.test --node n2=b.test');
     edit('cluster.json', /(b\.test.*"joins": )false/s, '$1true');
-    edit('n1/node.yaml', ',n2=b.test:7201', '\nlogLevel: warn # quiet');
+    edit('n1/node.yaml', ',n2=b.test:7201', '\nlogLevel: warn # quiet\ngrantFreezeMs: 1m');
     edit('n2/node.yaml', /n1=a.test:7201,(.*\nform:) true/, '$1 false');
     await init('--started');
     for (const node of ['n1', 'n2'])
-      expect(configAt(path(node))).toMatchObject({ form: true, requireHold: true, members: [{}, {}] });
+      expect(configAt(path(node))).toMatchObject({ form: true, requireHold: true, holdMs: 0, members: [{}, {}] });
     expect(read('n1/node.yaml')).toContain('logLevel: warn # quiet');
   });
 
@@ -50,6 +50,15 @@ describe('bootstrap settings', () => {
     expect(out).not.toContain('install.sh');
     expect((await init('--node n1=b.test --move')).out).toMatch(/root@a.test tar .* ssh root@b.test/);
   });
+});
+
+it('recovers from a mistyped address, and keeps the steps of each run', async () => {
+  const { init, read } = await deployed();
+  await init('--bootstrap --grant-freeze 1m --node n3=b.test');
+  const { out } = await init('--bootstrap --grant-freeze 1m --node n3=d.test');
+  expect(out).toMatch(/also named c.test.*root@d.test/s);
+  expect((await init('--move --node n1=b.test --node n2=e.test')).out).toContain('n1=b.test:7201');
+  expect(read('steps.log')).toContain(out);
 });
 
 it('updates an outdated installer, and names one that has an edit', async () => {

@@ -39,7 +39,7 @@ function backupSteps({ before, after, task, schedules }: Plan, path: Path, chang
   const [old, { backup }] = [before?.backup, after];
   const stop = old === undefined || old.host === backup?.host ? [] : stopBackups(old);
   const program = schedules || task?.type === 'upgrade';
-  if (backup === undefined || !(isHere(backup) ? schedules : changed || program)) return stop;
+  if (backup === undefined || !(changed || program)) return stop;
   const what = `a backup now and every ${backup.everyMs / 60_000} minutes`;
   return [
     ...stop,

@@ -2,7 +2,8 @@ import type { Node } from '../deployment.js';
 
 /** Where a stopped node gets its new data directory. The old one is set aside. `flags` are words, not yet quoted. */
 export type Source =
-  | { readonly type: 'empty' }
+  /** `onlyAfter` is a command that must succeed first. */
+  | { readonly type: 'empty'; readonly onlyAfter?: string }
   /** `file` is on the operator's machine. A recovery creates it. */
   | { readonly type: 'restore' | 'recover'; readonly file: string; readonly flags: readonly string[] }
   /** `from` is the node on the machine that has its data. */
@@ -10,8 +11,8 @@ export type Source =
 
 /** The steps for one way to run the nodes. No nodes yield no step. */
 export interface Hosts {
-  /** Gives running nodes their new files. */
-  update(nodes: readonly Node[]): string[];
+  /** Gives running nodes their new files. With `starts`, a node that has exited on an expired certificate starts again. */
+  update(nodes: readonly Node[], starts: boolean): string[];
   start(nodes: readonly Node[]): string[];
   startFrom(sources: readonly (readonly [Node, Source])[]): string[];
   /** `title` is a sentence that starts with "Stop". */

@@ -6,27 +6,35 @@ import { isRebuild, type Rebuild } from '../task.js';
 import type { Hosts, Source } from './hosts.js';
 import { namesOf, step } from './text.js';
 
+/** The wrong id in `--replace` must not empty a member that the quorum needs. */
+const QUORUM_READ = 'fencepost list quorum-check/';
+
 /** `stamp` makes the names of this run's files unique. */
-export function nodeSteps({ before, nodes, task }: Plan, hosts: Hosts, stamp: string): string[] {
+export function nodeSteps({ before, nodes, task, certified }: Plan, hosts: Hosts, stamp: string): string[] {
   if (before === undefined) return hosts.start(nodes.all);
   if (isRebuild(task)) return rebuild(task, nodes, hosts, stamp);
   const type = task?.type;
   if (type === 'move' || type === 'readdress') return move(type === 'move', nodes, hosts);
   // Only a restart ends the connections that a stolen key of the old CA has opened.
   if (type === 'upgrade' || type === 'drop-old ca') return hosts.restart(nodes.all, type === 'upgrade');
-  return changeMembers(nodes, hosts);
+  return changeMembers(nodes, hosts, certified.length === nodes.all.length);
 }
 
 /** The running nodes come first, so that their settings list a new member before it can hold the only data. */
-function changeMembers(nodes: NodeChanges, hosts: Hosts): string[] {
+function changeMembers(nodes: NodeChanges, hosts: Hosts, renews: boolean): string[] {
   const { all, added, emptied, removed } = nodes;
   const old = all.filter((node) => !added.includes(node));
   const replaced = old.filter((node) => emptied.includes(node) || formerly(nodes, node) !== node);
   return [
-    ...hosts.update(old.filter((node) => !replaced.includes(node))),
+    ...hosts.update(
+      old.filter((node) => !replaced.includes(node)),
+      renews,
+    ),
     ...replaced.flatMap((node) => [
       ...hosts.stop(`Stop ${node.name}, if it still runs.`, [formerly(nodes, node)]),
-      ...(emptied.includes(node) ? hosts.startFrom([[node, { type: 'empty' }]]) : hosts.start([node])),
+      ...(emptied.includes(node)
+        ? hosts.startFrom([[node, { type: 'empty', onlyAfter: QUORUM_READ }]])
+        : hosts.start([node])),
       ...step('Replace the member:', [`fencepost member replace ${node.name} ${addressOf(node, 'peer')}`]),
     ]),
     ...hosts.start(added),
@@ -69,7 +77,10 @@ function move(copies: boolean, nodes: NodeChanges, hosts: Hosts): string[] {
 
 function stopAll(hosts: Hosts, nodes: readonly Node[]): string[] {
   const why = 'A host that you cannot reach must never start its node again, or two clusters may grant the same lease.';
-  return hosts.stop(`Stop ${namesOf(nodes)}. ${why}`, nodes);
+  // Those hosts get no command, because they may have run another cluster for months.
+  const earlier = new Set(nodes.flatMap((node) => node.hosts.slice(1)));
+  const advice = `Earlier runs also named ${[...earlier].join(', ')}. If this cluster still has a node there, stop that one too.`;
+  return [...hosts.stop(`Stop ${namesOf(nodes)}. ${why}`, nodes), ...(earlier.size > 0 ? [advice] : [])];
 }
 
 /** Returns advice in place of the steps, if so many members are replaced that the others have no quorum. */

@@ -1,7 +1,7 @@
 /** The steps for nodes that share a machine, where each runs from its folder. */
 import type { Node } from '../deployment.js';
 import type { Hosts, Source } from './hosts.js';
-import { namesOf, type Path, pathWord, shellWord, step, WAIT } from './text.js';
+import { chain, namesOf, type Path, pathWord, shellWord, step, WAIT } from './text.js';
 
 /** `stamp` makes the names of this run's files unique. */
 export function processHosts(path: Path, stamp: string): Hosts {
@@ -12,8 +12,8 @@ export function processHosts(path: Path, stamp: string): Hosts {
     );
   const fill = ([{ name }, source]: readonly [Node, Source]): string[] => {
     const [data, old] = [path(`${name}/data`), path(`${name}/data.old-${stamp}`)];
-    const setAside = `[ ! -e ${data} ] || mv ${data} ${old}`;
-    if (source.type === 'empty') return [setAside];
+    const setAside = `if [ -e ${data} ]; then mv ${data} ${old}; fi`;
+    if (source.type === 'empty') return [chain(source.onlyAfter, setAside)];
     const flags = `--data-dir ${data} ${source.flags.map(shellWord).join(' ')}`;
     if (source.type === 'move') return [setAside, `fencepost move --from ${old} ${flags}`];
     const command = source.type === 'restore' ? 'snapshot restore' : `recover --from ${old} --save`;

@@ -1,8 +1,8 @@
 /** Tells the operator what `init` did, and what remains to do. */
-import { existsSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { timeStamp } from '../../backup/series.js';
 import { VALID_DAYS } from '../../cert/authority.js';
+import type { Changes } from '../../cert/changes.js';
 import { CA_DIRECTORY } from '../../cert/names.js';
 import { flagAfter } from '../ca-change.js';
 import { addressOf, ADMIN, isLocal, isOperator } from '../deployment.js';
@@ -14,8 +14,11 @@ import { processHosts } from './processes.js';
 import { systemdHosts } from './systemd.js';
 import { namesOf, type Path, pathWord, step, WAIT } from './text.js';
 
-/** `dir` is the directory as the operator typed it, in the working directory `cwd`. */
-export function remainingSteps(cwd: string, dir: string, plan: Plan): string {
+/** A repeated command would find its change already made, so the steps of every run are kept. */
+export const STEPS_LOG = 'steps.log';
+
+/** `dir` is the directory as the operator typed it. */
+export function remainingSteps(changes: Changes, dir: string, plan: Plan): string {
   const advice = quorumAdvice(plan);
   if (advice !== undefined) return advice;
   const { before, after, certified, nodes, clients, task } = plan;
@@ -24,7 +27,7 @@ export function remainingSteps(cwd: string, dir: string, plan: Plan): string {
   // The unit runs one node for each host.
   const shared = after.nodes.some((node) => isLocal(node) || node.portOffset > 0);
   const operators = after.clients.filter(isOperator).map(({ name }) => name);
-  const operator = operators.find((name) => existsSync(resolve(cwd, dir, name, 'token'))) ?? operators[0] ?? ADMIN;
+  const operator = operators.find((name) => changes.read(`${name}/token`) !== undefined) ?? operators[0] ?? ADMIN;
   const steps = [
     ...step('Act as an operator:', [`. ${path(`${operator}/env`)}`]),
     ...nodeSteps(plan, (shared ? processHosts : systemdHosts)(path, stamp), stamp),
@@ -47,9 +50,13 @@ export function remainingSteps(cwd: string, dir: string, plan: Plan): string {
       'Renewed the certificates of',
       certified.filter((node) => !nodes.added.includes(node)),
     ),
+    ...(after.started === true && before?.started !== true
+      ? [`Empty nodes now wait for the cluster. If it has never run, delete ${path('.')} and begin again.`]
+      : []),
     ...steps.map((text, at) => `${at + 1}. ${text}`),
     ...dashboard,
-    `Keep ${path('.')} private and back it up. ${path(CA_DIRECTORY)} has the CA keys, and belongs on no node.
+    `${path(STEPS_LOG)} has the steps of every run.
+Keep ${path('.')} private and back it up. ${path(CA_DIRECTORY)} has the CA keys, and belongs on no node.
 Certificates are valid for ${VALID_DAYS} days. To renew them, run: fencepost init --dir ${path('.')}`,
   ].join('\n\n');
 }

@@ -3,7 +3,7 @@ import { basename } from 'node:path';
 import { ownVersion } from '../../../node/version.js';
 import type { Node } from '../deployment.js';
 import type { Hosts, Source } from './hosts.js';
-import { namesOf, type Path, pathWord, shellWord, step, WAIT } from './text.js';
+import { chain, namesOf, type Path, pathWord, shellWord, step, WAIT } from './text.js';
 
 const DATA = '/var/lib/fencepost';
 
@@ -23,10 +23,17 @@ export function systemdHosts(path: Path, stamp: string): Hosts {
   const copyOf = ({ name }: Node): string => `${name}-data-${stamp}`;
   const copy = ([node, source]: readonly [Node, Source]): string[] =>
     source.type === 'move' && source.from !== node
-      ? [`${ssh(source.from)} tar -cC ${DATA} . | ${ssh(node)} 'mkdir -p ${copyOf(node)} && tar -xC ${copyOf(node)}'`]
+      ? [
+          chain(
+            `${ssh(source.from)} tar -cC ${DATA} . | ssh root@${node.hosts[0]} 'mkdir -p ${copyOf(node)} && tar -xC ${copyOf(node)}'`,
+            // No node starts on a retired directory, and a repeated move cannot bring its outdated data back.
+            `${ssh(source.from)} 'echo it was moved to another host >${DATA}/RETIRED'`,
+          ),
+        ]
       : [];
   const startFrom = ([node, source]: readonly [Node, Source]): string[] => {
-    if (source.type === 'empty') return [install(path, node, { program: true, words: ['--empty'] })];
+    if (source.type === 'empty')
+      return [chain(source.onlyAfter, install(path, node, { program: true, words: ['--empty'] }))];
     const filled = (words: readonly string[], more: Installation = {}): string =>
       install(path, node, { program: true, words: ['--', ...words, ...source.flags], ...more });
     if (source.type === 'move') return [filled(['move', '--from', source.from === node ? DATA : copyOf(node)])];
@@ -35,10 +42,10 @@ export function systemdHosts(path: Path, stamp: string): Hosts {
     return [filled(['recover', '--from', DATA, '--save', file]), `scp ${remote(node, file)} ${file}`];
   };
   return {
-    update: (nodes) =>
+    update: (nodes, starts) =>
       step(
         'Give the running nodes their new files. No restart is needed:',
-        nodes.map((node) => install(path, node)),
+        nodes.map((node) => install(path, node, { words: starts ? [] : ['--no-start'] })),
       ),
     start: (nodes) =>
       step(
@@ -59,7 +66,7 @@ export function systemdHosts(path: Path, stamp: string): Hosts {
     restart: (nodes, program) =>
       step(
         'Restart one node at a time with its new files. Go on only while the cluster is healthy:',
-        nodes.flatMap((node) => [WAIT, install(path, node, { program, words: ['--restart'] })]),
+        nodes.map((node) => chain(WAIT, install(path, node, { program, words: ['--restart'] }))),
       ),
   };
 }
@@ -73,8 +80,9 @@ export function install(path: Path, target: Target, { program, file, words = [] 
   return `scp -r ${copied.join(' ')} ${remote(target, '')} && ${ssh(target)} sh ${command.join(' ')}`;
 }
 
+/** Without `-n`, ssh would swallow the pasted lines that follow. */
 export function ssh({ hosts: [host] }: Target): string {
-  return `ssh root@${host}`;
+  return `ssh -n root@${host}`;
 }
 
 function remote({ hosts: [host] }: Target, file: string): string {

@@ -10,6 +10,11 @@ export function step(title: string, commands: readonly string[]): string[] {
   return commands.length === 0 ? [] : [[title, ...commands].join('\n     ')];
 }
 
+/** Joins commands, so that a failure stops the next one even if the operator pastes a whole step. */
+export function chain(...commands: readonly (string | undefined)[]): string {
+  return commands.filter((command) => command !== undefined).join(' && ');
+}
+
 export function namesOf(named: readonly { readonly name: string }[]): string {
   return named.map(({ name }) => name).join(', ');
 }
