@@ -5,34 +5,37 @@ import type { Log } from './log/log.js';
 import type { NodePorts } from './ports.js';
 
 const POLL_MS = 1_000;
+const NEXT =
+  'If the original was only moved, move it back. Otherwise start this node with an empty directory, and run "fencepost member replace" (see docs/operations/troubleshooting.md#recovery). To start over, stop all nodes before you delete their directories';
 
-/** Reports the free space every second, and ends the node if its directory is deleted. Returns a function that stops. */
+/** Reports the free space every second, and ends the node if it has lost a file. Returns a function that stops. */
 export function watchDisk(
   dataDir: string,
-  ports: Pick<NodePorts, 'diskFree'>,
+  ports: Pick<NodePorts, 'diskFree' | 'lostFileCheck'>,
   log: Log,
   dispatch: (event: Event) => void,
   end: (ending: { readonly type: 'disk'; readonly error: Error }) => void,
 ): () => void {
-  const poll = (): void => {
-    ports.diskFree(dataDir).then(
-      (bytes) => {
-        dispatch({ type: 'diskFree', bytes });
-      },
-      (error: unknown) => {
-        // Writes and syncs to a deleted file still succeed, but the data would be gone after a restart.
-        if (error instanceof Error && 'code' in error && error.code === 'ENOENT') {
-          const next = 'to start over, stop all nodes before you delete their directories';
-          end({ type: 'disk', error: new Error(`${dataDir} no longer exists; ${next}`) });
-          return;
-        }
-        log.warn('the free space of the data directory cannot be read', { error: errorMessage(error) });
-      },
-    );
+  const findLostFile = ports.lostFileCheck(dataDir);
+  let stopped = false;
+  let timer: NodeJS.Timeout | undefined;
+  const poll = async (): Promise<void> => {
+    const [free, lost] = await Promise.allSettled([ports.diskFree(dataDir), findLostFile()]);
+    if (stopped) return;
+    if (lost.status === 'fulfilled' && lost.value !== undefined) {
+      end({ type: 'disk', error: new Error(`${lost.value}, so a restart would lose data. ${NEXT}`) });
+      return;
+    }
+    // An error such as a lack of file descriptors says nothing about the files.
+    if (lost.status === 'rejected')
+      log.warn('the files of the data directory cannot be checked', { error: errorMessage(lost.reason) });
+    if (free.status === 'fulfilled') dispatch({ type: 'diskFree', bytes: free.value });
+    else log.warn('the free space of the data directory cannot be read', { error: errorMessage(free.reason) });
+    timer = setTimeout(() => void poll(), POLL_MS);
   };
-  poll();
-  const timer = setInterval(poll, POLL_MS);
+  void poll();
   return () => {
-    clearInterval(timer);
+    stopped = true;
+    clearTimeout(timer);
   };
 }

@@ -198,6 +198,7 @@ function embeddedPorts(createStore: (genesis: Genesis) => Store): NodePorts {
       return Promise.resolve(store);
     },
     diskFree: () => Promise.resolve(Number.MAX_SAFE_INTEGER),
+    lostFileCheck: () => () => Promise.resolve(undefined),
     createTransport: () => ({
       listen: () => Promise.resolve(0),
       ask: () => Promise.reject(new Error('there is no other member')),

@@ -4,6 +4,7 @@ import type { Event, Time } from '../replica/types.js';
 import { inspectDirectory, prepareDirectory } from '../storage/directory.js';
 import { diskFree } from '../storage/free-space.js';
 import { storeGenesis } from '../storage/initialize.js';
+import { lostFileCheck } from '../storage/lost-files.js';
 import { openStore } from '../storage/open.js';
 import { createTransport } from '../transport/transport.js';
 
@@ -17,6 +18,7 @@ export interface NodePorts {
   readonly storeGenesis: typeof storeGenesis;
   readonly openStore: typeof openStore;
   readonly diskFree: typeof diskFree;
+  readonly lostFileCheck: typeof lostFileCheck;
   /** Called once when the replica starts, with the function that dispatches events to it. */
   readonly onReplicaStarted: (replica: Replica, dispatch: (event: Event) => void) => void;
 }
@@ -30,5 +32,6 @@ export const systemPorts: NodePorts = {
   storeGenesis,
   openStore,
   diskFree,
+  lostFileCheck,
   onReplicaStarted: () => undefined,
 };

@@ -6,7 +6,8 @@ import { crc32c } from '../../base/digest.js';
 import { CorruptBytes } from '../../wire/codec/corrupt.js';
 import { viewOf } from '../format/sealed.js';
 
-const BLOCK_BYTES = 32_768;
+/** The size of a block. */
+export const BLOCK_BYTES = 32_768;
 const HEADER_BYTES = 7;
 const ZERO = 0;
 const FULL = 1;
@@ -24,17 +25,28 @@ export function maskedCrc(bytes: Uint8Array, seed?: number): number {
  * whether that record was acknowledged. Throws {@link CorruptBytes} for any other bytes that LevelDB would skip.
  */
 export function readRecords(bytes: Uint8Array, what: string): readonly Uint8Array[] {
+  return [...recordsFrom(bytes, 0, what)].map(({ record }) => record);
+}
+
+/**
+ * Like {@link readRecords}, but yields each record with the offset of its end. `bytes` must begin with a block, and
+ * `start` must be 0 or the end of a record.
+ */
+export function* recordsFrom(
+  bytes: Uint8Array,
+  start: number,
+  what: string,
+): Iterable<{ readonly record: Uint8Array; readonly end: number }> {
   const view = viewOf(bytes);
-  const records: Uint8Array[] = [];
   let parts: Uint8Array[] = [];
   for (let block = 0; block < bytes.length; block += BLOCK_BYTES) {
     const end = Math.min(block + BLOCK_BYTES, bytes.length);
-    for (let at = block; at + HEADER_BYTES <= end;) {
+    for (let at = Math.max(block, start); at + HEADER_BYTES <= end;) {
       const length = view.getUint16(at + 4, true);
       const type = view.getUint8(at + 6);
       const next = at + HEADER_BYTES + length;
       if (next > end) {
-        if (end - block < BLOCK_BYTES) return records;
+        if (end - block < BLOCK_BYTES) return;
         throw new CorruptBytes(what, `the record at ${at} is longer than its block`);
       }
       // The rest of the block is preallocated space.
@@ -48,13 +60,12 @@ export function readRecords(bytes: Uint8Array, what: string): readonly Uint8Arra
       }
       parts.push(bytes.subarray(at + HEADER_BYTES, next));
       if (type === FULL || type === LAST) {
-        records.push(Buffer.concat(parts));
+        yield { record: Buffer.concat(parts), end: next };
         parts = [];
       }
       at = next;
     }
   }
-  return records;
 }
 
 /** Reads LevelDB's variable-length integers and length-prefixed strings. */

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { CorruptBytes } from '../../wire/codec/corrupt.js';
 import type { Files } from '../files.js';
 import { viewOf } from '../format/sealed.js';
+import { fileName, Manifest } from './manifest.js';
 import { maskedCrc, readRecords, VarintReader } from './record-file.js';
 
 const FOOTER_BYTES = 48;
@@ -16,19 +17,12 @@ const MAGIC = '57fb808b247547db';
 const TRAILER_BYTES = 5;
 const UNCOMPRESSED = 0;
 
-/** The live files according to MANIFEST. */
-interface Version {
-  /** The size in bytes of each table, by file number. */
-  readonly tables: ReadonlyMap<number, number>;
-  /** Write-ahead logs below this number have been moved into tables. */
-  readonly firstLog: number;
-}
-
 /** Throws {@link CorruptBytes} if a live file is missing or has a wrong checksum. */
 export async function checkDatabaseFiles(location: string, files: Files): Promise<void> {
-  const version = await readVersion(location, files);
+  const version = new Manifest(await required(location, 'CURRENT', files));
+  version.read(await required(location, version.name, files));
   for (const [number, size] of version.tables) {
-    const name = `${String(number).padStart(6, '0')}.ldb`;
+    const name = fileName(number, 'ldb');
     const bytes = await required(location, name, files);
     if (bytes.length !== size) throw new CorruptBytes(name, `has ${bytes.length} bytes instead of ${size}`);
     checkTable(bytes, name);
@@ -38,55 +32,6 @@ export async function checkDatabaseFiles(location: string, files: Files): Promis
   if (logs.length === 0)
     throw new CorruptBytes('the write-ahead log', `is missing (no .log file numbered ${version.firstLog} or higher)`);
   for (const name of logs) readRecords(await required(location, name, files), name);
-}
-
-async function readVersion(location: string, files: Files): Promise<Version> {
-  const current = Buffer.from(await required(location, 'CURRENT', files)).toString('latin1');
-  const name = /^(MANIFEST-\d+)\n$/.exec(current)?.[1];
-  if (name === undefined) throw new CorruptBytes('CURRENT', 'does not name a MANIFEST file');
-  const tables = new Map<number, number>();
-  let firstLog = 0;
-  for (const record of readRecords(await required(location, name, files), name)) {
-    const edit = new VarintReader(record, name);
-    while (!edit.done) firstLog = applyField(edit, tables, name) ?? firstLog;
-  }
-  return { tables, firstLog };
-}
-
-/** Applies one field of a version edit. Returns the number of the first live log if the field sets it. */
-function applyField(edit: VarintReader, tables: Map<number, number>, what: string): number | undefined {
-  const tag = edit.number();
-  switch (tag) {
-    case 1: // comparator
-      edit.string();
-      return undefined;
-    case 2: // first write-ahead log in use
-      return edit.number();
-    case 3: // next file number
-    case 4: // last sequence number
-    case 9: // previous log; always 0 since LevelDB 1.3
-      edit.number();
-      return undefined;
-    case 5: // compaction pointer: level, key
-      edit.number();
-      edit.string();
-      return undefined;
-    case 6: // deleted table: level, number
-      edit.number();
-      tables.delete(edit.number());
-      return undefined;
-    case 7: {
-      // new table: level, number, size, smallest key, largest key
-      edit.number();
-      const number = edit.number();
-      tables.set(number, edit.number());
-      edit.string();
-      edit.string();
-      return undefined;
-    }
-    default:
-      throw new CorruptBytes(what, `has a field of unknown kind ${tag}`);
-  }
 }
 
 /** Verifies the checksums of the metaindex block, the index block and every block that they reference. */
