@@ -23,8 +23,9 @@ type Config struct {
 	//
 	// If Endpoints is empty, the client reads FENCEPOST_API_ENDPOINTS, and fills the credentials from
 	// FENCEPOST_CA_FILE, FENCEPOST_CERT_FILE, FENCEPOST_KEY_FILE, FENCEPOST_BEARER_TOKEN and
-	// FENCEPOST_BEARER_TOKEN_FILE. Otherwise it reads no variable, so the credentials of one cluster never reach
-	// another.
+	// FENCEPOST_BEARER_TOKEN_FILE. FENCEPOST_CLIENT_DIR names a client's folder from "fencepost init", whose files
+	// stand in for unset variables. With Endpoints, the client reads no variable, so the credentials of one cluster
+	// never reach another.
 	Endpoints []string
 	// Holder is the name that operators see on this client's leases, 1 to 255 bytes. The default is
 	// "<host name>/pid-<pid>".
@@ -81,11 +82,12 @@ type settings struct {
 
 func (c Config) resolve(lookup func(string) (string, bool)) (settings, error) {
 	var problems []string
-	usesDefaults := false
 	if len(c.Endpoints) == 0 {
-		named, _ := lookup(endpointsVariable)
-		usesDefaults = strings.TrimSpace(named) == ""
 		problems = c.fillFromEnvironment(lookup)
+	}
+	usesDefaults := len(c.Endpoints) == 0
+	if usesDefaults {
+		c.Endpoints = []string{defaultEndpoints}
 	}
 	addresses, secure, endpointProblems := parseEndpoints(c.Endpoints)
 	problems = append(problems, endpointProblems...)
@@ -133,8 +135,10 @@ func (c *Config) fillFromEnvironment(lookup func(string) (string, bool)) (proble
 		value, _ := lookup(name)
 		return strings.TrimSpace(value)
 	}
-	c.Endpoints = []string{cmp.Or(read(endpointsVariable), defaultEndpoints)}
-	// The default could be another cluster than the one that this machine's other programs use.
+	if listed := read(endpointsVariable); listed != "" {
+		c.Endpoints = []string{listed}
+	}
+	// The default or the folder could be another cluster than the one that this machine's other programs use.
 	if read(endpointsVariable) == "" && read("FENCEPOST_ENDPOINTS") != "" {
 		problems = append(problems, "FENCEPOST_ENDPOINTS names gRPC ports, which this client cannot use: set "+
 			endpointsVariable+" to the nodes' apiAddress (port 7401 by default)")
@@ -146,11 +150,15 @@ func (c *Config) fillFromEnvironment(lookup func(string) (string, bool)) (proble
 		}
 		return read(name)
 	}
-	if !c.hasTLS() {
+	keepsTLS := c.hasTLS()
+	if !keepsTLS {
 		c.CAFile, c.CertFile, c.KeyFile = path("FENCEPOST_CA_FILE"), path("FENCEPOST_CERT_FILE"), path("FENCEPOST_KEY_FILE")
 	}
 	if !c.hasBearer() {
 		c.BearerToken, c.BearerTokenFile = read("FENCEPOST_BEARER_TOKEN"), read("FENCEPOST_BEARER_TOKEN_FILE")
+	}
+	if _, set := lookup(folderVariable); set {
+		problems = append(problems, c.fillFromFolder(read(folderVariable), keepsTLS)...)
 	}
 	return problems
 }

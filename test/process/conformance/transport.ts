@@ -1,7 +1,7 @@
 /** The scenarios of the way to the cluster: its addresses, proxies and credentials. */
 import { createHash, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdtempSync, renameSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer as createHttp1 } from 'node:http';
 import { createServer as createHttp2 } from 'node:http2';
 import type { AddressInfo, Server } from 'node:net';
@@ -29,6 +29,8 @@ import { Stage, type Subject } from './stage.js';
 
 /** Returns a new folder that is removed with the cluster. */
 const folderIn = (cluster: ProcessCluster): string => mkdtempSync(join(dirname(cluster.node().dataDir), 'files-'));
+const ENDPOINT_FILES = ['endpoints', 'api-endpoints'];
+const newToken = (): string => `fpbt_${randomBytes(32).toString('base64url')}`;
 const portOf = (address: string): number => Number(address.split(':')[1]);
 
 /** A proxy without routes responds by itself. That is an error at first contact, and an outage later. */
@@ -85,20 +87,24 @@ export async function proxyRestart(cluster: ProcessCluster, { command, port }: S
 export async function rotatedCredentials(cluster: ProcessCluster, { command, port }: Subject): Promise<void> {
   const folder = folderIn(cluster);
   const [accessFile, bearerTokenFile] = [join(folder, 'access.json'), join(folder, 'token')];
-  const [ofNode, tls] = [filesIn(folder), filesIn(folderIn(cluster))];
+  const ofNode = filesIn(folderIn(cluster));
+  const tls = {
+    caFile: join(folder, 'ca.pem'),
+    certFile: join(folder, 'client.pem'),
+    keyFile: join(folder, 'client-key.pem'),
+  };
   const replace = (path: string, text: string): void => {
     writeFileSync(`${path}.new`, text);
     renameSync(`${path}.new`, path);
   };
-  const newToken = (): string => `fpbt_${randomBytes(32).toString('base64url')}`;
   const [old, next] = [newToken(), newToken()];
   const allow = (...tokens: string[]): void => {
     const tokenHashes = tokens.map((token) => `sha256:${createHash('sha256').update(token).digest('hex')}`);
     replace(accessFile, JSON.stringify({ principals: [{ name: 'app', holder: ['conformance/'], tokenHashes }] }));
   };
-  const certify = async (ca: typeof TEST_CA): Promise<void> => {
+  const certify = async (ca: typeof TEST_CA, roots = ca.cert): Promise<void> => {
     writeCertificateFiles(await issue(ca, SERVER), ca.cert, ofNode);
-    writeCertificateFiles(await issue(ca, asClient('app')), ca.cert, tls);
+    writeCertificateFiles(await issue(ca, asClient('app')), roots, tls);
   };
   allow(old, next);
   replace(bearerTokenFile, old);
@@ -121,12 +127,7 @@ export async function rotatedCredentials(cluster: ProcessCluster, { command, por
   const link = await TcpProxy.start(portOf(nodes.node()[port]));
   try {
     await using observer = connect({ endpoints: nodes.endpoints, tls, bearerToken: next });
-    await using adapter = await Adapter.start(command, [link.address], {
-      FENCEPOST_CA_FILE: tls.caFile,
-      FENCEPOST_CERT_FILE: tls.certFile,
-      FENCEPOST_KEY_FILE: tls.keyFile,
-      FENCEPOST_BEARER_TOKEN_FILE: bearerTokenFile,
-    });
+    await using adapter = await Adapter.start(command, [link.address], { FENCEPOST_CLIENT_DIR: folder });
     const throughToken = await longCalls(adapter, observer);
     replace(bearerTokenFile, next);
     allow(next);
@@ -135,7 +136,7 @@ export async function rotatedCredentials(cluster: ProcessCluster, { command, por
     await throughToken.finish();
 
     const throughCertificates = await longCalls(adapter, observer);
-    await certify(UNTRUSTED_CA);
+    await certify(UNTRUSTED_CA, TEST_CA.cert + UNTRUSTED_CA.cert);
     link.reset();
     await throughCertificates.finish();
 
@@ -194,15 +195,49 @@ export async function silentAddress(cluster: ProcessCluster, { command, port }: 
   }
 }
 
-/** A client has no other settings than the folder from `fencepost init`, which has been moved. */
+/** A client has no other settings than the folder from `fencepost init`, which has been moved and edited on Windows. */
 export async function initFolder(cluster: ProcessCluster, { command }: Subject): Promise<void> {
   const [dir, moved] = [folderIn(cluster), join(folderIn(cluster), 'my app')];
   await fencepost(['init', '--dir', dir, '--node', `n1=${loopbackNetwork()}1`, '--client', 'app=app/']).success();
   renameSync(join(dir, 'app'), moved);
+  for (const path of ENDPOINT_FILES.map((name) => join(moved, name))) {
+    const address = readFileSync(path, 'utf8').trim();
+    writeFileSync(path, `\uFEFF${address}\r\n\r\n${address}, ${address}\r\n`);
+  }
   await using node = fencepost(['start', '--config', join(dir, 'n1/node.yaml')]);
   await node.until('a leader', () => node.output.includes('raising the cluster version'));
-  await using adapter = await Adapter.start(['sh', '-c', '. "$0/env" && exec "$@"', moved, ...command], [], {});
-  await granted(adapter.send('acquire', { domain: 'app/job', ...HOUR }));
-  const denied = await adapter.send('acquire', { domain: 'other/job', ...HOUR }).result();
-  expect(denied).toMatchObject({ error: 'failed' });
+  // The variables of the file `env` override every file of a folder, so an empty one will do.
+  const sourcing = ['sh', '-c', '. "$0/env" && exec env "$@"', moved, `FENCEPOST_CLIENT_DIR=${folderIn(cluster)}`];
+  for (const [at, launcher] of [[], sourcing].entries()) {
+    await using adapter = await Adapter.start([...launcher, ...command], [], { FENCEPOST_CLIENT_DIR: moved });
+    await granted(adapter.send('acquire', { domain: `app/${at}`, ...HOUR }));
+    const denied = await adapter.send('acquire', { domain: 'other/job', ...HOUR }).result();
+    expect(denied).toMatchObject({ error: 'failed' });
+  }
+}
+
+/** A client with an incomplete folder does not start. */
+export async function incompleteFolder(cluster: ProcessCluster, { command }: Subject): Promise<void> {
+  const complete = folderIn(cluster);
+  writeFileSync(join(complete, 'ca.pem'), TEST_CA.cert);
+  writeFileSync(join(complete, 'token'), newToken());
+  for (const name of ENDPOINT_FILES) writeFileSync(join(complete, name), cluster.node().clientAddress);
+  const edited = (names: readonly string[], text?: string): string => {
+    const copy = folderIn(cluster);
+    cpSync(complete, copy, { recursive: true });
+    for (const path of names.map((name) => join(copy, name)))
+      if (text === undefined) rmSync(path);
+      else writeFileSync(path, text);
+    return copy;
+  };
+  for (const [folder, problem] of [
+    ['', 'FENCEPOST_CLIENT_DIR is empty'],
+    [join(complete, 'typo'), 'typo) cannot be read'],
+    [edited(ENDPOINT_FILES), 'run `fencepost init` again'],
+    [edited(ENDPOINT_FILES, '\r\n'), 'lists no node'],
+    [edited(['ca.pem']), '/ca.pem'],
+    [edited(['token']), 'has neither "token" nor "client.pem"'],
+    [edited(['client.pem'], TEST_CA.cert), '/client-key.pem'],
+  ])
+    await expect(Adapter.start(command, [], { FENCEPOST_CLIENT_DIR: folder })).rejects.toThrow(problem);
 }

@@ -12,6 +12,7 @@ from pathlib import Path
 
 from . import _clock
 from ._errors import InvalidOptionsError
+from ._folder import FOLDER_VARIABLE, ClientFolder
 from ._options import seconds, utf8_length
 
 FilePath = str | os.PathLike[str]
@@ -78,12 +79,18 @@ def resolve_settings(
     source, default_endpoints = "endpoints", False
     if endpoints is None:
         source = "FENCEPOST_ENDPOINTS"
-        default_endpoints = _variable(source) is None
-        endpoints = _variable(source) or _DEFAULT_ENDPOINTS
+        folder = ClientFolder(os.environ[FOLDER_VARIABLE]) if FOLDER_VARIABLE in os.environ else None
+        endpoints = _variable(source)
+        if endpoints is None and folder:
+            source, endpoints = str(folder.endpoints_file), folder.endpoints()
+        elif endpoints is None:
+            default_endpoints, endpoints = True, _DEFAULT_ENDPOINTS
         if tls is None:
-            tls = _tls_from_environment()
+            tls = _tls_from_environment(folder)
         if token is None and token_file is None:
             token, token_file = _variable("FENCEPOST_BEARER_TOKEN"), _variable("FENCEPOST_BEARER_TOKEN_FILE")
+            if folder and token is None and token_file is None:
+                token_file = folder.token_file(isinstance(tls, Tls) and tls.cert_file is not None)
     addresses, secure = _parse_endpoints(source, endpoints)
     if tls is not None:
         _validate_tls(tls)
@@ -105,9 +112,13 @@ def _variable(name: str) -> str | None:
     return value if value.strip() else None
 
 
-def _tls_from_environment() -> Tls | None:
+def _tls_from_environment(folder: ClientFolder | None) -> Tls | None:
     # An empty path stays and fails validation, because ignoring it could turn TLS off.
     ca, cert, key = (os.environ.get(f"FENCEPOST_{name}_FILE") for name in ("CA", "CERT", "KEY"))
+    if folder and ca is None:
+        ca = folder.ca_file
+    if folder and cert is None and key is None:
+        cert, key = folder.cert_file, folder.key_file
     return None if ca is None and cert is None and key is None else Tls(ca_file=ca, cert_file=cert, key_file=key)
 
 

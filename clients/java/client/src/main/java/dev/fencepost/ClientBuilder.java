@@ -11,14 +11,15 @@ import javax.net.ssl.X509ExtendedKeyManager;
 import javax.net.ssl.X509TrustManager;
 
 /**
- * The settings of a client. Without {@link #endpoints}, the FENCEPOST_ variables fill in the rest. With it they are
- * ignored, because their credentials belong to the cluster that they name.
+ * The settings of a client. Without {@link #endpoints} and {@link #clientDir}, the FENCEPOST_ variables fill in the
+ * rest. With either they are ignored, because their credentials belong to the cluster that they name.
  *
  * <p>The last call of {@link #caFile}, {@link #trustStore} or {@link #trustManagers} decides whom the client trusts. The
  * last call of {@link #certificate}, {@link #keyStore} or {@link #keyManagers} decides its identity.
  */
 public final class ClientBuilder {
   String endpoints;
+  Path clientDir;
   String holder;
   Supplier<TrustManager[]> trust;
   Supplier<KeyManager[]> keys;
@@ -35,6 +36,15 @@ public final class ClientBuilder {
    */
   public ClientBuilder endpoints(String endpoints) {
     this.endpoints = Objects.requireNonNull(endpoints);
+    return this;
+  }
+
+  /**
+   * Names a client's folder from {@code fencepost init}. It supplies the endpoints, the CAs and the credentials that no
+   * other setting gives. Default: FENCEPOST_CLIENT_DIR.
+   */
+  public ClientBuilder clientDir(Path folder) {
+    this.clientDir = Objects.requireNonNull(folder);
     return this;
   }
 

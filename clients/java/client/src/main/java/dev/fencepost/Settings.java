@@ -45,17 +45,20 @@ final class Settings {
   private volatile long tokenReadAt = Clock.ms();
 
   Settings(ClientBuilder given, Map<String, String> environment) {
-    var variables = given.endpoints == null ? environment : Map.<String, String>of();
+    var variables = given.endpoints == null && given.clientDir == null ? environment : Map.<String, String>of();
     holder = Objects.requireNonNullElseGet(given.holder, () -> defaultHolder(environment));
     callTimeoutMs = given.callTimeoutMs;
     listener = given.listener;
 
-    trust = given.trust != null ? given.trust : trustFrom(variables);
-    keys = given.keys != null ? given.keys : keysFrom(variables);
+    var folder = folderOf(given, variables);
+    trust = given.trust != null ? given.trust : trustFrom(variables, folder);
+    keys = given.keys != null ? given.keys : keysFrom(variables, folder);
 
     if (given.bearerToken == null && given.bearerTokenFile == null) {
       token = variable(variables, "FENCEPOST_BEARER_TOKEN").orElse(null);
-      tokenFile = variable(variables, "FENCEPOST_BEARER_TOKEN_FILE").map(Path::of).orElse(null);
+      tokenFile = variable(variables, "FENCEPOST_BEARER_TOKEN_FILE").map(Path::of)
+          .or(() -> folder.map(each -> token == null ? each.tokenFile(keys != null) : null))
+          .orElse(null);
     } else {
       token = given.bearerToken;
       tokenFile = given.bearerTokenFile;
@@ -64,8 +67,11 @@ final class Settings {
     if (tokenFile != null) token = readToken();
     else if (token != null) token = validToken("The bearer token", token);
 
-    String fallback = variable(variables, "FENCEPOST_ENDPOINTS").orElse(DEFAULT_ENDPOINTS);
-    String endpoints = Objects.requireNonNullElse(given.endpoints, fallback).toLowerCase(Locale.ROOT);
+    String endpoints = Optional.ofNullable(given.endpoints)
+        .or(() -> variable(variables, "FENCEPOST_ENDPOINTS"))
+        .or(() -> folder.map(ClientFolder::endpoints))
+        .orElse(DEFAULT_ENDPOINTS)
+        .toLowerCase(Locale.ROOT);
     tls = trust != null || keys != null || SECURE.matcher(endpoints).find();
     addresses = Stream.of(endpoints.split(",")).filter(each -> !each.isBlank()).map(this::address).distinct().toList();
     Checks.range("The number of endpoints", addresses.size(), 1, 100);
@@ -150,17 +156,24 @@ final class Settings {
     return Optional.ofNullable(variables.get(name)).filter(value -> !value.isBlank());
   }
 
-  /** An empty path stays and fails validation, because ignoring it could turn TLS off. */
-  private static Supplier<TrustManager[]> trustFrom(Map<String, String> variables) {
-    String caFile = variables.get("FENCEPOST_CA_FILE");
-    return caFile == null ? null : Tls.pemTrust(Path.of(caFile));
+  private static Optional<ClientFolder> folderOf(ClientBuilder given, Map<String, String> variables) {
+    if (given.clientDir != null) return Optional.of(new ClientFolder("clientDir", given.clientDir));
+    return Optional.ofNullable(variables.get(ClientFolder.VARIABLE))
+        .map(path -> new ClientFolder(ClientFolder.VARIABLE, Path.of(path)));
   }
 
-  private static Supplier<KeyManager[]> keysFrom(Map<String, String> variables) {
+  /** An empty path stays and fails validation, because ignoring it could turn TLS off. */
+  private static Supplier<TrustManager[]> trustFrom(Map<String, String> variables, Optional<ClientFolder> folder) {
+    String caFile = variables.get("FENCEPOST_CA_FILE");
+    return caFile == null ? folder.map(ClientFolder::trust).orElse(null) : Tls.pemTrust(Path.of(caFile));
+  }
+
+  private static Supplier<KeyManager[]> keysFrom(Map<String, String> variables, Optional<ClientFolder> folder) {
     String certFile = variables.get("FENCEPOST_CERT_FILE");
     String keyFile = variables.get("FENCEPOST_KEY_FILE");
     Checks.require((certFile == null) == (keyFile == null), "Set both FENCEPOST_CERT_FILE and FENCEPOST_KEY_FILE.");
-    return certFile == null ? null : Tls.pemKeys(Path.of(certFile), Path.of(keyFile));
+    if (certFile == null) return folder.map(ClientFolder::keys).orElse(null);
+    return Tls.pemKeys(Path.of(certFile), Path.of(keyFile));
   }
 
   /** Java's own host name needs a DNS lookup, which may hang. */

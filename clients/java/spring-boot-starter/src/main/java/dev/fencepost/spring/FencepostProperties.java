@@ -29,7 +29,8 @@ import org.springframework.util.StringUtils;
  */
 @ConfigurationProperties("fencepost")
 record FencepostProperties(
-    @DefaultValue({"127.0.0.1:7101", "127.0.0.1:7102", "127.0.0.1:7103"}) List<String> endpoints,
+    List<String> endpoints,
+    String clientDir,
     String holder,
     String caFile,
     String certFile,
@@ -40,6 +41,12 @@ record FencepostProperties(
     String bearerTokenFile,
     Duration callTimeout,
     @DefaultValue ShedLock shedlock) {
+
+  FencepostProperties {
+    if (endpoints == null) {
+      endpoints = clientDir == null ? List.of("127.0.0.1:7101", "127.0.0.1:7102", "127.0.0.1:7103") : List.of();
+    }
+  }
 
   record ShedLock(
       @DefaultValue("shedlock/") String prefix, @DefaultValue("15s") Duration ttl, @DefaultValue("0s") Duration coolDown) {}
@@ -73,7 +80,9 @@ record FencepostProperties(
   }
 
   FencepostClient connect(ObjectProvider<SslBundles> bundles, LeaseListener listener) {
-    var builder = FencepostClient.builder().endpoints(String.join(",", endpoints));
+    var builder = FencepostClient.builder();
+    if (clientDir != null) builder.clientDir(Path.of(clientDir));
+    if (clientDir == null || !endpoints.isEmpty()) builder.endpoints(String.join(",", endpoints));
     if (StringUtils.hasText(holder)) builder.holder(holder);
     if (StringUtils.hasText(bearerToken)) builder.bearerToken(bearerToken);
     if (StringUtils.hasText(bearerTokenFile)) builder.bearerTokenFile(Path.of(bearerTokenFile));
@@ -88,7 +97,7 @@ record FencepostProperties(
       Assert.isTrue(!hasFiles, "Set either fencepost.ssl-bundle, or fencepost.ca-file and fencepost.cert-file.");
       var managers = bundles.getObject().getBundle(sslBundle).getManagers();
       builder.keyManagers(managers.getKeyManagers()).trustManagers(managers.getTrustManagers());
-    } else if (!hasFiles && endpoints.stream().noneMatch(SECURE.asPredicate())) {
+    } else if (!hasFiles && clientDir == null && endpoints.stream().noneMatch(SECURE.asPredicate())) {
       // No check of names can notice a misspelt variable or prefix, so plaintext needs consent.
       Assert.isTrue(insecure || endpoints.stream().allMatch(LOOPBACK.asMatchPredicate()),
           "TLS is off, but fencepost.endpoints has an address beyond loopback. Set fencepost.ca-file or "
