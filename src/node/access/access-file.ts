@@ -1,7 +1,6 @@
 import { createHash } from 'node:crypto';
 import { basename, dirname, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { isSpiffeId } from '../../server/access/certificate.js';
 import { AccessControl } from '../../server/access/access-control.js';
 import type { Issuer, Policy } from '../../server/access/policy.js';
 import { expiryWarnings } from '../../server/access/status.js';
@@ -132,10 +131,10 @@ export class AccessFile implements PolledFiles {
 
   #announce(): void {
     const { policy, warnings, sha256, digest } = this.#loaded;
-    this.#log.audit('access file loaded', { path: this.#setting.path, principals: policy.roles.size, sha256, digest });
+    const names = [...policy.roles.keys(), ...(policy.prefixRoles?.keys() ?? [])];
+    this.#log.audit('access file loaded', { path: this.#setting.path, principals: names.length, sha256, digest });
     for (const warning of warnings) this.#log.warn(warning);
-    const names = [...policy.roles.keys()];
-    if (!this.#config.spiffeIds && names.some(isSpiffeId))
+    if (!this.#config.spiffeIds && names.some((name) => name.startsWith('spiffe://')))
       this.#log.warn('the access file lists SPIFFE ids, but this node uses subjects: set spiffeIds');
     if (this.#config.clientCaFile === '' && names.some(isCertificateSubject))
       this.#log.warn('the access file lists certificate subjects, but this node asks for none: set clientCaFile');
@@ -160,11 +159,14 @@ function locatedIn(folder: string, issuer: Issuer): Issuer {
 }
 
 /** Members of different versions compare digests. Only granted rights count, so a new kind of role changes none. */
-function digestOf({ roles, tokens, issuers }: Policy, spiffeIds: boolean): string {
+function digestOf({ roles, prefixRoles, tokens, issuers }: Policy, spiffeIds: boolean): string {
   const grants = new Set<string>(spiffeIds ? ['spiffeIds'] : []);
   // Each member may have its own way to the keys.
   for (const { name, issuer, audience } of issuers) grants.add(JSON.stringify({ name, issuer, audience }));
-  for (const [principal, granted] of roles)
+  const entries = [...roles, ...[...(prefixRoles ?? [])].map(([prefix, granted]) => [{ prefix }, granted] as const)];
+  // An entry without roles takes those of a prefix away. A file without prefixes keeps the digest of older versions.
+  if (prefixRoles !== undefined) for (const [principal] of entries) grants.add(JSON.stringify([principal]));
+  for (const [principal, granted] of entries)
     for (const [role, value] of Object.entries<boolean | readonly string[]>({ ...granted }))
       for (const scope of [value].flat()) if (scope !== false) grants.add(JSON.stringify([principal, role, scope]));
   for (const [hash, { principal, expiresAt }] of tokens) grants.add(JSON.stringify([principal, hash, expiresAt]));

@@ -107,6 +107,15 @@ const issuer = object({
   tokenFile: filePath,
 });
 
+/** The start that all subjects of an issuer share: a trust domain, that of Kubernetes, or a kind such as `repo:`. */
+const COMMON_START = /^(\w+:\/\/[^/]*|system:serviceaccount:|[^:/]*)/;
+
+/** Anyone can get a token from a public issuer such as GitHub, so a prefix must name a whole owner. */
+function isSubjectPrefix(value: string): boolean {
+  const start = isSpiffeId(`${value}x`) ? value : JWT_PRINCIPAL.exec(value)?.[2];
+  return isJwtSubject(start) && !start.includes('*') && /[^:/][:/]$/.test(start.replace(COMMON_START, ''));
+}
+
 const principal = object({
   subject: text(
     (value) =>
@@ -120,6 +129,10 @@ const principal = object({
   backup: flag,
   holder: prefixes,
   reader: prefixes,
+  subjectPrefix: text(
+    isSubjectPrefix,
+    'must name an owner, end with ":" or "/", and have no *, such as "jwt:ISSUER_NAME:repo:OWNER/", "jwt:ISSUER_NAME:system:serviceaccount:NAMESPACE:" or "spiffe://DOMAIN/PATH/"',
+  ).optional(),
 });
 
 const file = object({ principals: list(principal, 'principals'), issuers: list(issuer, 'issuers').default([]) });
@@ -175,13 +188,14 @@ function checkIssuers(issuers: readonly Issuer[], reject: Report): void {
 
 function findMistakes({ principals, issuers }: Contents, warn: Report): void {
   for (const [at, entry] of principals.entries()) {
-    const { subject = '' } = entry;
+    const field = entry.subjectPrefix === undefined ? 'subject' : 'subjectPrefix';
+    const subject = entry[field] ?? '';
     const [, issuerName, sub] = JWT_PRINCIPAL.exec(subject) ?? [];
     // This is no error, because the removal of an issuer is a revocation.
     if (issuerName !== undefined && !issuers.some(({ name }) => name === issuerName))
-      warn(['principals', at, 'subject'], 'matches no token, because issuers has no entry with the name after "jwt:"');
+      warn(['principals', at, field], 'matches no token, because issuers has no entry with the name after "jwt:"');
     if (sub?.includes('*') === true)
-      warn(['principals', at, 'subject'], 'has a *, which is no wildcard; list each subject');
+      warn(['principals', at, 'subject'], 'has a *, which is no wildcard; list each subject, or use subjectPrefix');
     if (isCertificateSubject(subject) && !canMatch(subject))
       warn(
         ['principals', at, 'subject'],
@@ -212,20 +226,22 @@ function canMatch(subject: string): boolean {
 /** A principal may have no role or no token. Rejecting such a file would keep the rights that the edit took away. */
 function policyOf({ principals, issuers }: Contents, reject: Report): Policy {
   const roles = new Map<string, Roles>();
+  const prefixRoles = new Map<string, Roles>();
   const tokens = new Map<string, ListedToken>();
-  for (const [at, { subject, name, tokenHashes, ...granted }] of principals.entries()) {
-    const key = name === undefined ? subject : tokenPrincipal(name);
-    const hasToken = name !== undefined;
-    if (key === undefined || hasToken === (subject !== undefined) || hasToken !== (tokenHashes !== undefined)) {
-      reject(['principals', at], 'must have either subject, or name and tokenHashes');
+  for (const [at, { subject, subjectPrefix, name, tokenHashes, ...granted }] of principals.entries()) {
+    const key = name === undefined ? (subject ?? subjectPrefix) : tokenPrincipal(name);
+    const names = [subject, subjectPrefix, name].filter((each) => each !== undefined);
+    if (key === undefined || names.length > 1 || (name === undefined) !== (tokenHashes === undefined)) {
+      reject(['principals', at], 'must have either subject, or name and tokenHashes, or subjectPrefix');
       continue;
     }
-    if (roles.has(key)) reject(['principals', at], 'repeats an earlier principal; merge the two entries');
-    roles.set(key, granted);
+    const entries = subjectPrefix === undefined ? roles : prefixRoles;
+    if (entries.has(key)) reject(['principals', at], 'repeats an earlier principal; merge the two entries');
+    entries.set(key, granted);
     for (const { hash, expires } of tokenHashes ?? []) {
       if (tokens.has(hash)) reject(['principals', at], 'repeats a token hash; list each hash once');
       tokens.set(hash, { principal: key, expiresAt: expires === undefined ? Infinity : Date.parse(expires) });
     }
   }
-  return { roles, tokens, issuers };
+  return { roles, tokens, issuers, ...(prefixRoles.size > 0 && { prefixRoles }) };
 }

@@ -3,7 +3,7 @@ import type { Call, GetStatusAnswer } from '../../base/api.js';
 import { type DenialReason, failure, type Failure, isDenial } from '../../base/errors.js';
 import type { Principal } from '../../replica/types.js';
 import { type Caller, callerOf, identify, type Identity, type TokenRules } from './identity.js';
-import { type Action, missingRole, type MissingRole, type Policy } from './policy.js';
+import { type Action, missingRole, type MissingRole, type Policy, rolesOf } from './policy.js';
 import { statusFor } from './status.js';
 
 /** One denied call, for the audit log. It contains no secret. */
@@ -87,7 +87,7 @@ function denialOf(policy: Policy, { principal, tokenHash }: Identity, action: Ac
     return failure('UNAUTHENTICATED', 'the call has no bearer token and no client certificate');
   const invalid = tokenHash === undefined ? undefined : tokenProblem(policy, tokenHash, principal);
   if (invalid !== undefined) return failure('UNAUTHENTICATED', `this bearer token of ${principal.name} ${invalid}`);
-  const roles = policy.roles.get(principal.name);
+  const roles = rolesOf(policy, principal.name);
   if (roles === undefined) return failure('PERMISSION_DENIED', `${principal.name} is not in the access file`);
   const missing = missingRole(roles, action);
   return missing && failure('PERMISSION_DENIED', `${principal.name} ${lacks(missing, action)}`);

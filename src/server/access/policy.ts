@@ -41,6 +41,8 @@ export const BACKUP_DOMAIN = 'fencepost/backup';
 export interface Policy {
   /** The roles by principal name: a certificate's name, a {@link tokenPrincipal} or a {@link jwtPrincipal}. */
   readonly roles: ReadonlyMap<string, Roles>;
+  /** The roles by the start of a principal's name, which ends with `:` or `/`. Absent if the file has no such entry. */
+  readonly prefixRoles?: ReadonlyMap<string, Roles>;
   /** The tokens by the result of {@link hashOfToken}. */
   readonly tokens: ReadonlyMap<string, ListedToken>;
   readonly issuers: readonly Issuer[];
@@ -61,6 +63,15 @@ export interface MissingRole {
   readonly role: keyof Roles;
   /** The domain or prefix for which a `reader` or `holder` role is missing. Absent if any prefix would do. */
   readonly domain?: string;
+}
+
+/** Returns the roles of a principal's own entry, or else those of the longest prefix of its name. */
+export function rolesOf({ roles, prefixRoles }: Policy, principal: string): Roles | undefined {
+  let found = roles.get(principal);
+  if (prefixRoles === undefined) return found;
+  for (let at = principal.length - 1; found === undefined && at > 0; at--)
+    if (principal[at] === ':' || principal[at] === '/') found = prefixRoles.get(principal.slice(0, at + 1));
+  return found;
 }
 
 /** Returns the hash of a bearer token as the access file lists it. A token is random, so the hash needs no salt. */

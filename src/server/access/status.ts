@@ -1,6 +1,6 @@
 /** Decides what a principal sees of a node's status. */
 import type { GetStatusAnswer, NodeWarning } from '../../base/api.js';
-import type { Policy } from './policy.js';
+import { type Policy, rolesOf } from './policy.js';
 
 /** The alert rules warn equally early, about tokens and about certificates. */
 const EXPIRY_WARNING_MS = 14 * 86_400_000;
@@ -21,7 +21,7 @@ export function expiryWarnings({ tokens }: Policy, only?: string): string[] {
 /** Adds the caller to `status`, and removes the prefixes and warnings of other teams. */
 export function statusFor(policy: Policy, principal: string, status: GetStatusAnswer): GetStatusAnswer {
   // The principal may have been removed while its call was in flight.
-  const { operator = false, holder = [], reader = [] } = policy.roles.get(principal) ?? {};
+  const { operator = false, holder = [], reader = [] } = rolesOf(policy, principal) ?? {};
   const granted = operator ? [''] : [...new Set([...holder, ...reader])].sort();
   const readablePrefixes = granted.filter((own) => !granted.some((other) => other !== own && own.startsWith(other)));
   const shown = filterWarnings(status, ({ principal: about = '' }) => operator || about === '' || about === principal);

@@ -140,6 +140,22 @@ it('one issuer cannot speak for another', async () => {
   expect(await ask(await sign({}, {}, SECOND))).toContain('not signed');
 });
 
+it('only the JWT keys of a SPIFFE bundle count, and their removal revokes with an alarm', async () => {
+  const [forTokens, authority] = [
+    { jwk: { ...FIRST.jwk, use: 'jwt-svid' } },
+    { jwk: { ...SECOND.jwk, use: 'x509-svid' } },
+  ];
+  const { ask, stream, write, file, lines } = open([FROM_FILE], { 'keys.json': setOf(authority, forTokens) });
+  const ended = await stream(TOKEN);
+  expect(await ask(await sign({}, {}, SECOND))).toContain('not signed');
+  write('keys.json', setOf(authority));
+  expect(`${await ended()} ${await ask(TOKEN)}`).toMatch(/not signed.*KEYS_UNAVAILABLE/);
+  expect(file.alarm).toContain('its key set is empty');
+  expect(lines.filter((line) => line.includes('its key set is empty'))).toHaveLength(1);
+  write('keys.json', setOf(forTokens));
+  expect([await ask(TOKEN), file.alarm]).toEqual(['allowed', undefined]);
+});
+
 it('one sender cannot keep others from being verified', async () => {
   const { identify, ask } = open([FROM_FILE]);
   const [bad, good] = [await sign({ aud: 'other' }), await sign()];
@@ -229,6 +245,8 @@ describe('keys from an address', () => {
     const source = await serve();
     const first = open([source.entry]);
     await first.ask(await sign({}, {}, STRANGER));
+    const timeout = AbortSignal.timeout.bind(AbortSignal);
+    vi.spyOn(AbortSignal, 'timeout').mockImplementation((ms) => timeout(ms / 5));
     source.respond = respond;
     const second = open([source.entry], {}, first.folder);
     vi.spyOn(performance, 'now').mockReturnValueOnce(performance.now() + 60_000);
@@ -237,6 +255,20 @@ describe('keys from an address', () => {
       await until('the failure', () => lines.join().includes(problem));
       expect([await ask(await sign()), file.alarm, file.issuers.failing]).toEqual(['allowed', undefined, 1]);
     }
+  });
+
+  it('load from a slow issuer. Until then the saved ones serve, and a call with a new one may retry', async () => {
+    const source = await serve();
+    const first = open([source.entry]);
+    await first.ask(await sign({}, {}, STRANGER));
+    const held: ServerResponse[] = [];
+    source.respond = (response) => held.push(response);
+    const [{ ask, file }, fresh] = [open([source.entry], {}, first.folder), await sign({}, {}, SECOND)];
+    expect(await ask(fresh)).toMatch(/^KEYS_UNAVAILABLE/);
+    expect([await ask(TOKEN), file.issuers.failing]).toEqual(['allowed', 0]);
+    source.respond = (response) => response.writeHead(503).end();
+    held[0]?.end(setOf(SECOND));
+    expect(await ask(fresh)).toBe('allowed');
   });
 
   it('are not fetched for each unknown id during an outage, and clients may retry', async () => {

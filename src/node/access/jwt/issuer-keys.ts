@@ -13,6 +13,8 @@ import { parseKeySet, type PublicKey, readKeySet } from './key-set.js';
 /** The intervals of the regular reads, and the least ones after a failure or between reads for unknown keys. */
 const OF_ADDRESS = { regularMs: 60_000, leastMs: 3_000 };
 const OF_FILE = { regularMs: 1_000, leastMs: 100 };
+/** How long a call waits for a read, which is less than its usual timeout. The read continues, and the client retries. */
+const PATIENCE_MS = 3_000;
 
 /** What the keys need of their node. */
 export interface KeyPorts {
@@ -35,6 +37,8 @@ export class IssuerKeys {
   readonly #copy: string | undefined;
   /** The keys of the replaced entry, until this one's source has been read. */
   #former: readonly PublicKey[] | undefined;
+  /** Whether the source listed no key at the last successful read. */
+  #isWithdrawn = false;
   #copied: string | undefined;
   #reading: Promise<void> | undefined;
   #demanded: Promise<void> | undefined;
@@ -43,8 +47,11 @@ export class IssuerKeys {
 
   /** `replaced` is the entry before an edit. Its keys bridge a mistake in that edit. */
   constructor(issuer: Issuer, ports: KeyPorts, replaced?: IssuerKeys) {
-    // An entry that has not finished a read has no keys to hand on, and must not hide the saved copy.
-    if (replaced) this.#former = replaced.#former ?? (replaced.#readAt === -Infinity ? undefined : replaced.keys);
+    // An entry that has not finished a read may have no keys to hand on, and must not hide the saved copy.
+    if (replaced) {
+      const isBlank = replaced.#readAt === -Infinity && replaced.keys.length === 0;
+      this.#former = replaced.#former ?? (isBlank ? undefined : replaced.keys);
+    }
     this.issuer = issuer;
     this.#ports = ports;
     this.#intervals = issuer.jwksUrl === undefined ? OF_FILE : OF_ADDRESS;
@@ -56,6 +63,7 @@ export class IssuerKeys {
   get alarm(): string | undefined {
     const { name } = this.issuer;
     if (this.#readAt === -Infinity) return undefined;
+    if (this.#isWithdrawn) return withdrawal(name);
     if (this.keys.length === 0)
       return `this node has no keys of the issuer ${name}, and cannot serve its tokens; the log says why`;
     return (
@@ -75,18 +83,19 @@ export class IssuerKeys {
 
   /**
    * Waits for a read that starts after this call, because a token has an unknown key. Anyone can send such a token, so
-   * these reads are spaced and shared. While the source fails, a caller does not wait for a turn.
+   * these reads are spaced and shared. While the source fails, a caller does not wait for a turn. Returns whether
+   * that read has ended.
    */
-  async demand(): Promise<void> {
+  async demand(): Promise<boolean> {
     const waitMs = Math.max(0, this.#demandedAt + this.#intervals.leastMs - performance.now());
-    if (this.problem !== undefined && (waitMs > 0 || this.#reading !== undefined)) return;
+    if (this.problem !== undefined && (waitMs > 0 || this.#reading !== undefined)) return false;
     this.#demanded ??= setTimeout(waitMs, undefined, { ref: false }).then(async () => {
       await this.#reading;
       this.#demanded = undefined;
       this.#demandedAt = performance.now();
       await this.#read();
     });
-    await this.#demanded;
+    return endsWithin(waitMs + PATIENCE_MS, this.#demanded);
   }
 
   #read(): Promise<void> {
@@ -99,17 +108,21 @@ export class IssuerKeys {
   }
 
   async #load(dataDir: string): Promise<void> {
+    const reading = readKeySet(this.issuer).then(parseKeySet);
+    // The copy may have a withdrawn key, so the source comes first, unless it fails or is slow.
+    if (this.#readAt === -Infinity && !(await endsWithin(PATIENCE_MS, reading).catch(() => false)))
+      this.#use(this.#former ?? (await this.#readCopy(dataDir)));
     let keys: readonly PublicKey[];
     try {
-      keys = parseKeySet(await readKeySet(this.issuer));
+      keys = await reading;
     } catch (error) {
-      // The copy may have a withdrawn key, so the source comes first.
-      if (this.#readAt === -Infinity) this.#use(this.#former ?? (await this.#readCopy(dataDir)));
       this.#report(withoutBearerTokens(errorMessage(error)));
       return;
     }
     this.#former = undefined;
     this.#report(undefined);
+    if (keys.length === 0 && !this.#isWithdrawn) this.#ports.log.warn(withdrawal(this.issuer.name));
+    this.#isWithdrawn = keys.length === 0;
     this.#use(keys);
     await this.#writeCopy(dataDir);
   }
@@ -149,4 +162,13 @@ export class IssuerKeys {
       this.#ports.log.warn("an issuer's keys could not be saved in the data directory", fields);
     }
   }
+}
+
+function withdrawal(name: string): string {
+  return `this node has no keys of the issuer ${name}, because its key set is empty, which revokes all its tokens; restore its keys, or remove it from the access file`;
+}
+
+/** Returns whether `work` ends within `ms`. Rejects if it fails in that time. */
+function endsWithin(ms: number, work: Promise<unknown>): Promise<boolean> {
+  return Promise.race([work.then(() => true), setTimeout(ms, false, { ref: false })]);
 }

@@ -88,11 +88,11 @@ export class Issuers implements JwtVerifier {
     if (!(first instanceof IssuerKeys)) return first;
     if (this.#awaitingKeys >= MAX_AWAITING_KEYS) return BUSY;
     this.#awaitingKeys++;
-    await first.demand();
+    const wasRead = await first.demand();
     this.#awaitingKeys--;
     const second = await this.#inTurn(token, hash, from);
     if (!(second instanceof IssuerKeys)) return second;
-    const isCurrent = second === first && second.problem === undefined && second.keys.length > 0;
+    const isCurrent = wasRead && second === first && second.problem === undefined && second.keys.length > 0;
     return isCurrent ? unsigned(second.issuer) : withoutKeys(second.issuer);
   }
 

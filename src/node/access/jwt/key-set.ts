@@ -8,8 +8,8 @@ import { errorMessage } from '../../../base/error-message.js';
 import { handshakeReason } from '../../../base/handshake.js';
 import type { Issuer } from '../../../server/access/policy.js';
 
-/** A call with a new key waits for the fetch, so this is shorter than the usual timeout of a call. */
-const FETCH_MS = 3_000;
+/** No call waits this long; see `IssuerKeys.demand`. */
+const FETCH_MS = 15_000;
 const MAX_BYTES = 1024 * 1024;
 /** RFC 7518, section 3.3. */
 const MIN_RSA_BITS = 2_048;
@@ -26,8 +26,10 @@ export function parseKeySet(text: string): PublicKey[] {
   const listed = listedIn(text);
   if (listed.some((jwk) => 'd' in jwk))
     throw new Error('it contains a private key; replace that key, and list only public ones');
-  const keys = listed.flatMap(usable);
-  if (keys.length === 0 && listed.length > 0)
+  // A SPIFFE bundle also lists its certificate authorities. With only those, it has withdrawn every key for tokens.
+  const forTokens = listed.filter((jwk) => jwk['use'] !== 'x509-svid');
+  const keys = forTokens.flatMap((jwk) => usable(jwk['use'] === 'jwt-svid' ? { ...jwk, use: 'sig' } : jwk));
+  if (keys.length === 0 && forTokens.length > 0)
     throw new Error(`it has no public key: EC, Ed25519, or RSA with ${MIN_RSA_BITS} bits or more`);
   return keys;
 }

@@ -79,7 +79,9 @@ export async function verify(
 
 /** The problem of a token that expired at the Unix time `atMs`. */
 export function expired(atMs: number): Invalid {
-  return { problem: `expired at ${new Date(atMs).toISOString()}; give the client a token file that is kept fresh` };
+  return {
+    problem: `expired at ${new Date(atMs).toISOString()}; give the client a token file that is kept fresh, a token callback or a token command`,
+  };
 }
 
 function claimsOf({ payload }: JWTVerifyResult, key: PublicKey): Claims | Invalid {
