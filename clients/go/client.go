@@ -45,6 +45,9 @@ func newClient(s settings, now clock) *Client {
 	c := &Client{transport: t, renewer: newRenewer(t)}
 	c.open, c.refuseCalls = context.WithCancelCause(context.Background())
 	c.connected, c.disconnect = context.WithCancelCause(context.Background())
+	if s.tokens != nil {
+		s.tokens.connected = c.connected
+	}
 	go c.renewer.run(c.open)
 	// A finalizer runs outside the bubble, where the bubble's channels must not be used.
 	if !s.inBubble {

@@ -2,6 +2,7 @@ package fencepost
 
 import (
 	"cmp"
+	"context"
 	"crypto/tls"
 	"fmt"
 	"net"
@@ -50,6 +51,10 @@ type Config struct {
 	BearerToken string
 	// BearerTokenFile is the path of a file with such a token. The client notices a new token within a second.
 	BearerTokenFile string
+	// BearerTokenCallback fetches such a token for the first call, again after about half of the token's lifetime, and
+	// after a denial. All calls share one run, whose context ends after 30 s or when the client has closed. While the
+	// callback fails, the client keeps using the last token until it expires.
+	BearerTokenCallback func(ctx context.Context) (string, error)
 
 	// Listener gets the waits, grants, losses and releases of this client, and the rejections of its leases at a fence.
 	Listener Listener
@@ -76,8 +81,10 @@ type settings struct {
 	inBubble bool
 	// tls is nil for plaintext.
 	tls *reloading[*tls.Config]
-	// bearer is nil without a token.
+	// bearer is nil without a fixed token or a token file.
 	bearer *reloading[string]
+	// tokens is nil without a callback.
+	tokens *tokenCallback
 }
 
 func (c Config) resolve(lookup func(string) (string, bool)) (settings, error) {
@@ -113,7 +120,12 @@ func (c Config) resolve(lookup func(string) (string, bool)) (settings, error) {
 		}
 	}
 	if c.hasBearer() {
-		if resolved.bearer, err = newReloading(time.Second, c.loadBearer); err != nil {
+		if c.BearerTokenCallback != nil {
+			resolved.tokens = &tokenCallback{fetch: c.BearerTokenCallback, arrived: make(chan struct{})}
+			if c.BearerToken != "" || c.BearerTokenFile != "" {
+				problems = append(problems, "give only one of BearerToken, BearerTokenFile and BearerTokenCallback")
+			}
+		} else if resolved.bearer, err = newReloading(time.Second, c.loadBearer); err != nil {
 			problems = append(problems, err.Error())
 		}
 		if remote := slices.DeleteFunc(slices.Clone(addresses), isLoopback); len(remote) > 0 && !secure && !c.hasTLS() {
@@ -127,7 +139,9 @@ func (c Config) hasTLS() bool {
 	return c.TLS != nil || c.CAFile != "" || c.CertFile != "" || c.KeyFile != ""
 }
 
-func (c Config) hasBearer() bool { return c.BearerToken != "" || c.BearerTokenFile != "" }
+func (c Config) hasBearer() bool {
+	return c.BearerToken != "" || c.BearerTokenFile != "" || c.BearerTokenCallback != nil
+}
 
 func (c *Config) fillFromEnvironment(lookup func(string) (string, bool)) (problems []string) {
 	// An empty variable counts as unset, because templates and compose files produce them.

@@ -1,6 +1,7 @@
 package fencepost
 
 import (
+	"context"
 	"strings"
 	"testing"
 	"time"
@@ -53,6 +54,7 @@ func TestTheEnvironmentCountsOnlyWithoutEndpoints(t *testing.T) {
 
 func TestInvalidConfigurations(t *testing.T) {
 	local := []string{"localhost"}
+	callback := func(context.Context) (string, error) { return testToken, nil }
 	for message, each := range map[string]struct {
 		config    Config
 		variables []string
@@ -72,6 +74,8 @@ func TestInvalidConfigurations(t *testing.T) {
 		"enable TLS to reach n1:7401": {config: Config{Endpoints: []string{"localhost,n1"}, BearerToken: testToken}},
 		"BearerToken must hold only":  {config: Config{Endpoints: local, BearerToken: testToken + "x"}},
 		"the path of a file, not its": {config: Config{Endpoints: local, BearerTokenFile: testToken}},
+		"give only one of":            {config: Config{Endpoints: local, BearerToken: testToken, BearerTokenCallback: callback}},
+		"enable TLS to reach n2:7401": {config: Config{Endpoints: []string{"n2"}, BearerTokenCallback: callback}},
 		"not both":                    {config: Config{Endpoints: local, BearerToken: testToken, BearerTokenFile: "go.mod"}},
 	} {
 		_, err := each.config.resolve(environment(each.variables...))

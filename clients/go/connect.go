@@ -30,13 +30,16 @@ func (s *settings) url(address, method string) string {
 
 // bearerToken returns "" if the client has none.
 func (s *settings) bearerToken() string {
+	if s.tokens != nil {
+		return s.tokens.latest()
+	}
 	if s.bearer == nil {
 		return ""
 	}
 	return s.bearer.current()
 }
 
-// wasRotated reports whether the token file holds another token now.
+// wasRotated reports whether the client has another token now.
 func (s *settings) wasRotated(sent string) bool {
 	if s.bearer != nil {
 		s.bearer.expire()

@@ -95,6 +95,8 @@ func (c Config) loadKeyPair() (pair tls.Certificate, err error) {
 	return pair, nil
 }
 
+const aBearerToken = "a token from `fencepost token create`, which starts with fpbt_, or a JSON Web Token"
+
 // jwtStart matches the header and the claims of a JSON Web Token, which are JSON objects in base64url.
 const jwtStart = `e[wy][\w-]{16,}\.e[wy][\w-]{16,}`
 
@@ -120,7 +122,7 @@ func (c Config) loadBearer() (string, error) {
 		source, token = fmt.Sprintf("BearerTokenFile (%s)", c.BearerTokenFile), string(contents)
 	}
 	if token = strings.TrimSpace(token); !bearerForm.MatchString(token) {
-		return "", fmt.Errorf("%s must hold only a token from `fencepost token create`, which starts with fpbt_, or a JSON Web Token", source)
+		return "", fmt.Errorf("%s must hold only %s", source, aBearerToken)
 	}
 	return token, nil
 }

@@ -182,6 +182,9 @@ func (l *liveness) check(ctx context.Context, at *endpoint, domain string, sentA
 func (l *liveness) askForLeader(ctx context.Context, at *endpoint, domain string) string {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
+	if l.transport.tokens.await(ctx, checkTimeout) != nil {
+		return ""
+	}
 	x := l.transport.newExchange(ctx, at, probes)
 	x.isCheck = true
 	request := pb.VerifyRequest{Lease: pb.LeaseRef{Domain: domain, Token: 1}, Freshness: "FRESHNESS_LOCAL"}

@@ -207,6 +207,9 @@ func changesOf(message *pb.WatchResponse) (changes []Change) {
 
 // watch passes the messages of one Watch stream to handle, until handle returns false or the stream ends.
 func (t *transport) watch(ctx context.Context, to *endpoint, request pb.WatchRequest, handle func(*pb.WatchResponse) bool) *Error {
+	if failure := t.tokens.await(ctx, firstAttempt); failure != nil {
+		return failure
+	}
 	ctx, untrack := t.liveness.track(ctx, to, request)
 	defer untrack()
 	ctx, cancel := context.WithCancelCause(ctx)

@@ -129,7 +129,7 @@ func (f *failedAttempts) summary() *Error {
 		}
 	}
 	slices.Sort(messages)
-	chosen.Message = strings.Join(messages, "; ")
+	chosen.Message = strings.Join(slices.Compact(messages), "; ")
 	return f.withOutcome(chosen)
 }
 

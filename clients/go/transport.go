@@ -118,6 +118,9 @@ func attempt[R response](ctx context.Context, t *transport, r *rpc) (reply[R], *
 }
 
 func attemptAt[R response](ctx context.Context, t *transport, to *endpoint, r *rpc) (reply[R], *Error) {
+	if failure := t.tokens.await(ctx, r.timeLeft()); failure != nil {
+		return reply[R]{}, failure
+	}
 	ctx, untrack := t.liveness.track(ctx, to, r.request)
 	defer untrack()
 	// Another cluster would grant the request, or take its seen revision for a rollback.
@@ -290,7 +293,7 @@ func (x *exchange) fail(failure *Error) *Error {
 	case failure.Code == CodeUnexpectedAnswer && x.endpoints.seenRevision() > 0:
 		// Settings that have worked are not mistaken. A proxy responds by itself until it has loaded its routes.
 		failure.Code, failure.Retryable = CodeUnreachable, true
-	case failure.Code == codeUnauthenticated && x.wasRotated(x.sentBearer):
+	case failure.Code == codeUnauthenticated && (x.wasRotated(x.sentBearer) || x.tokens != nil && x.tokens.replace(x.sentBearer)):
 		failure.Retryable = true
 	case failure.Code == CodeUnreachable:
 		x.to.silences.CompareAndSwap(x.silences, x.silences+1)

@@ -2,7 +2,7 @@
 import { DEFAULT_ENDPOINTS, ENDPOINT_FORM, ENDPOINTS_VARIABLE, parseEndpoints } from '../base/endpoints.js';
 import { FOLDER_VARIABLE, nameInFolder, readClientFolder } from './client-folder.js';
 import { type ConnectOptions, requireObject, throwIfInvalid } from './options.js';
-import { bearerProblems } from './rpc/bearer-source.js';
+import { bearerProblems, givenBearers } from './rpc/bearer-source.js';
 import { tlsFileProblems } from './rpc/tls-files.js';
 
 type Environment = Readonly<Record<string, string | undefined>>;
@@ -44,14 +44,15 @@ function fromEnvironment(options: ConnectOptions, environment: Environment): Con
   const listed = readVariable(environment, ENDPOINTS_VARIABLE);
   // An empty path is an error here, because ignoring it could turn TLS off.
   const { [VARIABLES.caFile]: caFile, [VARIABLES.certFile]: certFile, [VARIABLES.keyFile]: keyFile } = environment;
-  const hasToken = options.bearerToken !== undefined || options.bearerTokenFile !== undefined;
+  const hasToken = givenBearers(options).length > 0;
   const folder = readClientFolder(environment[FOLDER_VARIABLE], '.', {
     endpoints: listed !== undefined,
     ca: caFile !== undefined,
     certificate: (options.tls?.certFile ?? certFile ?? keyFile) !== undefined,
     token: hasToken || (read('bearerToken') ?? read('bearerTokenFile')) !== undefined,
   });
-  const nameOf = (option: keyof typeof VARIABLES): string => nameInFolder(folder, option) ?? VARIABLES[option];
+  const nameOf = (option: string): string =>
+    nameInFolder(folder, option) ?? VARIABLES[option as keyof typeof VARIABLES];
   const endpoints = listed ?? folder.endpoints ?? DEFAULT_ENDPOINTS.join(',');
   const problems = parseEndpoints(endpoints).invalid.map(
     (item) => `${ENDPOINTS_VARIABLE}: ${JSON.stringify(item)} must be ${ENDPOINT_FORM}`,

@@ -5,15 +5,14 @@
  */
 import { type Client, createClient } from './client.js';
 import { resolveOptions } from './environment.js';
+import { warn } from './lease/events.js';
 import type { ConnectOptions } from './options.js';
 import { requireRealTimers } from './real-time.js';
-import { bearerSource } from './rpc/bearer-source.js';
-import { withBearer } from './rpc/bearer.js';
+import { Authentication } from './rpc/authentication.js';
 import { LibraryChannel, libraryWatches } from './rpc/library-channel.js';
 import { OneCluster } from './rpc/one-cluster.js';
 import { openPipelineChannel } from './rpc/pipeline-channel.js';
 import { ReconnectingChannel } from './rpc/reconnecting-channel.js';
-import { securityOf } from './rpc/tls.js';
 import { openGrpcChannel } from './rpc/unary-channel.js';
 import { systemRuntime } from './runtime.js';
 import { grpcWatches } from './watch/grpc.js';
@@ -26,15 +25,21 @@ import { grpcWatches } from './watch/grpc.js';
 export function connect(options: ConnectOptions = {}): Client {
   requireRealTimers();
   const resolved = resolveOptions(options, process.env);
-  const { transport, tls, bearerToken, bearerTokenFile } = resolved;
-  const security = withBearer(securityOf(tls), bearerSource({ bearerToken, bearerTokenFile }));
+  const { transport, tls, logger } = resolved;
+  const runtime = systemRuntime();
+  const authentication = new Authentication(tls, resolved, (text) => {
+    warn(logger, runtime, text);
+  });
+  const { security } = authentication;
   const open = transport === 'unary' ? openGrpcChannel : openPipelineChannel;
   const cluster = new OneCluster();
   return createClient(
     resolved,
-    systemRuntime(),
-    cluster.channels((endpoint) => new LibraryChannel(() => new ReconnectingChannel(() => open(endpoint, security)))),
-    cluster.watches(libraryWatches(grpcWatches(security))),
+    runtime,
+    authentication.channels(
+      cluster.channels((endpoint) => new LibraryChannel(() => new ReconnectingChannel(() => open(endpoint, security)))),
+    ),
+    authentication.watches(cluster.watches(libraryWatches(grpcWatches(security)))),
   );
 }
 
@@ -70,6 +75,6 @@ export type { MemberInfo, NodeInfo, NodeStatus } from './node-status.js';
 export type { Observation } from './watch/observe.js';
 export type { AcquireOptions, ConnectOptions, ObserveOptions } from './options.js';
 export type { SlotOptions, Slots } from './lease/slots.js';
-export type { BearerOptions } from './rpc/bearer-source.js';
+export type { BearerOptions, BearerTokenCallback } from './rpc/bearer-source.js';
 export type { TlsOptions } from './rpc/tls-files.js';
 export type { DomainChange, DomainInfo, DomainSummary, EndInfo, LeaseInfo, TokenState, WaiterInfo } from './views.js';

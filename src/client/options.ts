@@ -170,6 +170,7 @@ export function clientSettings(options: ConnectOptions): ClientSettings {
     tls,
     bearerToken,
     bearerTokenFile,
+    bearerTokenCallback,
     logger,
     listener,
     ...others
@@ -201,7 +202,7 @@ export function clientSettings(options: ConnectOptions): ClientSettings {
   if (listener !== undefined && !isListener(listener))
     problems.push('listener must be an object with the method onEvent');
   const plaintext = tls === undefined && Array.isArray(endpoints) ? endpoints : [];
-  problems.push(...bearerProblems({ bearerToken, bearerTokenFile }, plaintext));
+  problems.push(...bearerProblems({ bearerToken, bearerTokenFile, bearerTokenCallback }, plaintext));
   throwIfInvalid('connect', problems);
   return { endpoints: [...(endpoints as readonly string[])], holder, callTimeoutMs, logger, listener };
 }

@@ -6,6 +6,7 @@ import json
 import os
 import re
 import signal
+import socket
 import sys
 import threading
 
@@ -29,6 +30,17 @@ def with_test_name(target, options, connect=grpc.insecure_channel):
 
 
 grpc.insecure_channel = with_test_name
+
+
+def fetch_token():
+    with socket.create_connection(("127.0.0.1", os.environ["TOKEN_PORT"])) as source, source.makefile() as file:
+        text = file.read()
+    if text.startswith("error"):
+        raise OSError(text)
+    return text
+
+
+CALLBACK = fetch_token if "TOKEN_PORT" in os.environ else None
 
 
 def write(**message):
@@ -189,7 +201,7 @@ def run_threads():
         except Exception as error:
             on_error(command, error)
 
-    with fencepost.Client() as client:
+    with fencepost.Client(bearer_token_callback=CALLBACK) as client:
         signal.signal(signal.SIGTERM, terminate)
         write(event="ready", complete=True)
         for command in map(json.loads, sys.stdin):
@@ -284,7 +296,7 @@ async def run_tasks():
         except (Exception, asyncio.CancelledError) as error:
             on_error(command, error)
 
-    async with fencepost.AsyncClient() as client:
+    async with fencepost.AsyncClient(bearer_token_callback=CALLBACK) as client:
         asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, lambda: asyncio.create_task(terminate()))
         write(event="ready", complete=True)
         while line := await asyncio.to_thread(sys.stdin.readline):

@@ -1,15 +1,13 @@
 import { performance } from 'node:perf_hooks';
 import { type SaveSnapshotResponse, downloadBackup } from '../../client/backup.js';
 import { FencepostError } from '../../client/errors.js';
-import { bearerSource } from '../../client/rpc/bearer-source.js';
-import { withBearer } from '../../client/rpc/bearer.js';
-import { securityOf } from '../../client/rpc/tls.js';
 import { type VerifiedBackup, writeBackup } from '../../node/backup/files.js';
 import { inspectBackup, restoreBackup } from '../../node/backup/restore.js';
 import { onStopSignals } from '../../node/process/signals.js';
 import type { CommandSpec, OptionSpec } from '../arguments/command.js';
 import type { Input } from '../arguments/input.js';
 import { CLUSTER_OPTIONS, type ConnectionSettings, JSON_OPTION, readEndpoints } from '../connection/options.js';
+import { securityWithOneToken } from '../connection/one-token.js';
 import type { Io } from '../io.js';
 import { printable } from '../output/printable.js';
 import { backupPath, readRestoreOptions, RESTORE_OPTIONS } from './options.js';
@@ -106,10 +104,10 @@ async function saveBackup(
     interrupted.abort();
   });
   const { endpoints, timeoutMs } = connection;
-  const security = withBearer(securityOf(connection.tls), bearerSource(connection.bearer));
-  const download = { security, timeoutMs, local, signal: interrupted.signal };
   let best: FencepostError | undefined;
   try {
+    const { signal } = interrupted;
+    const download = { security: await securityWithOneToken(connection, signal), timeoutMs, local, signal };
     for (const endpoint of endpoints) {
       try {
         return await writeBackup(file, withProgress(io, endpoint, downloadBackup(endpoint, download)));

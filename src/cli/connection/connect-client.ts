@@ -1,11 +1,9 @@
 import { type Client, createClient } from '../../client/client.js';
 import { SILENT_LOGGER } from '../../client/lease/events.js';
-import { bearerSource } from '../../client/rpc/bearer-source.js';
-import { withBearer } from '../../client/rpc/bearer.js';
+import { Authentication } from '../../client/rpc/authentication.js';
 import { OneCluster } from '../../client/rpc/one-cluster.js';
 import { openPipelineChannel } from '../../client/rpc/pipeline-channel.js';
 import { ReconnectingChannel } from '../../client/rpc/reconnecting-channel.js';
-import { securityOf } from '../../client/rpc/tls.js';
 import { systemRuntime } from '../../client/runtime.js';
 import { grpcWatches } from '../../client/watch/grpc.js';
 import type { ConnectionSettings } from './options.js';
@@ -14,15 +12,20 @@ import { SilenceNotice } from './silence-notice.js';
 /** Creates the library's client, for commands that renew a lease. `say` gets a notice if no node responds at first. */
 export function connectClient(connection: ConnectionSettings, holder: string, say: (text: string) => void): Client {
   const { endpoints, timeoutMs: callTimeoutMs, tls, bearer } = connection;
-  const security = withBearer(securityOf(tls), bearerSource(bearer));
+  const authentication = new Authentication(tls, bearer, (text) => {
+    say(`fencepost: ${text}`);
+  });
+  const { security } = authentication;
   const cluster = new OneCluster();
   const notice = new SilenceNotice(endpoints, say);
   return createClient(
     { endpoints, callTimeoutMs, tls, ...bearer, holder, logger: SILENT_LOGGER },
     systemRuntime(),
-    cluster.channels((endpoint) =>
-      notice.watching(endpoint, new ReconnectingChannel(() => openPipelineChannel(endpoint, security))),
+    authentication.channels(
+      cluster.channels((endpoint) =>
+        notice.watching(endpoint, new ReconnectingChannel(() => openPipelineChannel(endpoint, security))),
+      ),
     ),
-    cluster.watches(grpcWatches(security)),
+    authentication.watches(cluster.watches(grpcWatches(security))),
   );
 }

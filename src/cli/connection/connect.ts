@@ -3,15 +3,14 @@ import { POLL_TIMEOUT_MS } from '../../base/limits.js';
 import { UnreachableError } from '../../client/errors.js';
 import { observeSettings } from '../../client/options.js';
 import { createPorts } from '../../client/ports.js';
-import { type BearerOptions, bearerSource } from '../../client/rpc/bearer-source.js';
-import { withBearer } from '../../client/rpc/bearer.js';
+import type { BearerOptions } from '../../client/rpc/bearer-source.js';
+import { Authentication } from '../../client/rpc/authentication.js';
 import { CONNECT_MS } from '../../client/rpc/connection.js';
 import { OneCluster } from '../../client/rpc/one-cluster.js';
 import type { OpenCall } from '../../client/rpc/open-call.js';
 import { ReconnectingChannel } from '../../client/rpc/reconnecting-channel.js';
 import type { Transport } from '../../client/rpc/retry.js';
 import type { TlsOptions } from '../../client/rpc/tls-files.js';
-import { securityOf } from '../../client/rpc/tls.js';
 import { openGrpcChannel } from '../../client/rpc/unary-channel.js';
 import { systemRuntime } from '../../client/runtime.js';
 import { grpcWatches } from '../../client/watch/grpc.js';
@@ -30,17 +29,22 @@ export function connect(
   bearer: BearerOptions = {},
   say: (text: string) => void = () => undefined,
 ): Cluster {
-  const security = withBearer(securityOf(tls), bearerSource(bearer));
+  const authentication = new Authentication(tls, bearer, (text) => {
+    say(`fencepost: ${text}`);
+  });
+  const { security } = authentication;
   const cluster = new OneCluster();
   const notice = new SilenceNotice(endpoints, say);
   const closed = new AbortController();
   const { transport, observePorts } = createPorts(
     { endpoints, callTimeoutMs: timeoutMs },
     systemRuntime(),
-    cluster.channels((endpoint) =>
-      notice.watching(endpoint, new ReconnectingChannel(() => openGrpcChannel(endpoint, security))),
+    authentication.channels(
+      cluster.channels((endpoint) =>
+        notice.watching(endpoint, new ReconnectingChannel(() => openGrpcChannel(endpoint, security))),
+      ),
     ),
-    cluster.watches(notice.watchingStreams(grpcWatches(security))),
+    authentication.watches(cluster.watches(notice.watchingStreams(grpcWatches(security)))),
     closed.signal,
   );
   return {

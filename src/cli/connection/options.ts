@@ -10,6 +10,7 @@ import type { OptionSpec } from '../arguments/command.js';
 import type { Input } from '../arguments/input.js';
 import type { Io } from '../io.js';
 import type { Cluster } from './cluster.js';
+import { TOKEN_COMMAND, tokenCommand } from './token-command.js';
 
 /** Any one of these enables TLS. */
 const TLS_FILES = {
@@ -46,25 +47,38 @@ function readTls(input: Input, io: Io, folder: ClientFolder): TlsOptions | undef
 const BEARER_FLAG = 'bearer-token-file';
 const { bearerTokenFile: FILE_VARIABLE, bearerToken: TOKEN_VARIABLE } = VARIABLES;
 
-/** The bearer flag as `--help` lists it. */
-const BEARER_OPTION: OptionSpec = {
-  flag: BEARER_FLAG,
-  value: 'FILE',
-  about: `file with the bearer token to present (default ${FILE_VARIABLE}, or the token in ${TOKEN_VARIABLE})`,
-};
+/** The bearer flags as `--help` lists them. */
+const BEARER_OPTIONS: readonly OptionSpec[] = [
+  {
+    flag: BEARER_FLAG,
+    value: 'FILE',
+    about: `file with the bearer token to present (default ${FILE_VARIABLE}, or the token in ${TOKEN_VARIABLE})`,
+  },
+  {
+    flag: TOKEN_COMMAND.flag,
+    value: 'CMD',
+    about: `shell command that prints a bearer token; runs again before it expires (default ${TOKEN_COMMAND.variable})`,
+  },
+];
 
-/** Reads and validates the token. The flag overrides both variables. `plaintext` lists the endpoints without TLS. */
+const hasBearerFlag = (input: Input): boolean => BEARER_OPTIONS.some(({ flag }) => input.has(flag));
+
+/** Reads and validates the token. A flag overrides all variables. `plaintext` lists the endpoints without TLS. */
 function readBearer(input: Input, io: Io, folder: ClientFolder, plaintext: readonly string[]): BearerOptions {
-  const flag = input.text(BEARER_FLAG);
-  const path = flag ?? readVariable(io.environment, FILE_VARIABLE) ?? folder.bearerTokenFile;
+  const hasFlag = hasBearerFlag(input);
+  const variables = hasFlag ? {} : io.environment;
+  const path = input.text(BEARER_FLAG) ?? readVariable(variables, FILE_VARIABLE) ?? folder.bearerTokenFile;
+  const command = input.text(TOKEN_COMMAND.flag) ?? readVariable(variables, TOKEN_COMMAND.variable);
+  if (command?.trim() === '') input.addProblem(`--${TOKEN_COMMAND.flag} is empty: give a command that prints a token`);
   const bearer = {
-    bearerToken: flag === undefined ? readVariable(io.environment, TOKEN_VARIABLE)?.trim() : undefined,
+    bearerToken: readVariable(variables, TOKEN_VARIABLE)?.trim(),
     bearerTokenFile: path && resolve(io.folder, path),
+    bearerTokenCallback: command === undefined ? undefined : tokenCommand(command, io),
   };
   const names = {
     bearerToken: TOKEN_VARIABLE,
-    bearerTokenFile:
-      flag === undefined ? (nameInFolder(folder, 'bearerTokenFile') ?? FILE_VARIABLE) : `--${BEARER_FLAG}`,
+    bearerTokenFile: hasFlag ? `--${BEARER_FLAG}` : (nameInFolder(folder, 'bearerTokenFile') ?? FILE_VARIABLE),
+    bearerTokenCallback: hasFlag ? `--${TOKEN_COMMAND.flag}` : TOKEN_COMMAND.variable,
   };
   for (const problem of bearerProblems(bearer, plaintext, (option) => names[option])) input.addProblem(problem);
   return bearer;
@@ -78,7 +92,9 @@ function readFolder(input: Input, io: Io, hasEndpoints: boolean): ClientFolder {
     endpoints: hasEndpoints,
     ca: has('caFile'),
     certificate: has('certFile') || has('keyFile'),
-    token: input.has(BEARER_FLAG) || [FILE_VARIABLE, TOKEN_VARIABLE].some((name) => readVariable(io.environment, name)),
+    token:
+      hasBearerFlag(input) ||
+      [FILE_VARIABLE, TOKEN_VARIABLE, TOKEN_COMMAND.variable].some((name) => readVariable(io.environment, name)),
   });
   for (const problem of folder.problems) input.addProblem(problem);
   return folder;
@@ -99,7 +115,7 @@ export const CLUSTER_OPTIONS: readonly OptionSpec[] = [
   },
   { flag: 'timeout-ms', value: 'MS', about: `give up on a call after this long (default ${DEFAULT_TIMEOUT_MS})` },
   ...TLS_OPTIONS,
-  BEARER_OPTION,
+  ...BEARER_OPTIONS,
   JSON_OPTION,
 ];
 

@@ -19,6 +19,7 @@ import { type Outcome, supervise } from '../supervise/supervise.js';
 import { readTerminal } from '../supervise/terminal.js';
 import { Watchdog } from '../../watchdog/watchdog.js';
 import { type Job, RUN_EXIT } from './job.js';
+import { warnOfExpiry } from './token-expiry.js';
 import { showWaiting } from './waiting.js';
 
 /** The settings of a session. */
@@ -53,6 +54,7 @@ export class Session {
   /** Calls `work`, prints the cluster's errors, and releases all resources. Returns the exit code. */
   static async use(options: SessionOptions, io: Io, work: (session: Session) => Promise<number>): Promise<number> {
     const session = new Session(options, io);
+    const stopChecks = warnOfExpiry(options.connection.bearer, session.say);
     try {
       const code = await work(session);
       if (session.interrupted.aborted && code === session.interruptedCode)
@@ -62,6 +64,7 @@ export class Session {
       if (!(error instanceof FencepostError)) throw error;
       return session.#report(error);
     } finally {
+      stopChecks();
       session.#watchdog?.close();
       await session.client.close();
       session.#signals.close();

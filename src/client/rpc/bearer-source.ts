@@ -4,6 +4,9 @@ import { isLoopback, parseAddress } from '../../base/address.js';
 import { BEARER_TOKEN_PREFIX, isBearerToken, withoutBearerTokens } from '../../base/bearer-token.js';
 import { errorMessage } from '../../base/error-message.js';
 
+/** Returns a new bearer token. `signal` aborts when the client closes, or gives up on this run after 30 s or more. */
+export type BearerTokenCallback = (signal: AbortSignal) => string | Promise<string>;
+
 /** The bearer token with which a client identifies itself to nodes that have an access file. Give at most one. */
 export interface BearerOptions {
   /**
@@ -17,25 +20,40 @@ export interface BearerOptions {
    * while the program runs. While the file is invalid, the client keeps using the last valid token. Default: none.
    */
   readonly bearerTokenFile?: string | undefined;
+  /**
+   * Fetches such a token for the first call, again after about half of the token's lifetime, and after a denial. All
+   * calls share one run. While the callback fails, the client keeps using the last token until it expires. Default: none.
+   */
+  readonly bearerTokenCallback?: BearerTokenCallback | undefined;
 }
 
 /** How long the contents of a token file are reused, in milliseconds. */
 const REREAD_MS = 1_000;
-const A_TOKEN = `a token from \`fencepost token create\`, which starts with ${BEARER_TOKEN_PREFIX}, or a JSON Web Token`;
+/** What a token is, for error messages. */
+export const A_TOKEN = `a token from \`fencepost token create\`, which starts with ${BEARER_TOKEN_PREFIX}, or a JSON Web Token`;
+
+/** Returns the options that name a token or its source. */
+export function givenBearers(options: BearerOptions): (keyof BearerOptions)[] {
+  return (['bearerToken', 'bearerTokenFile', 'bearerTokenCallback'] as const).filter(
+    (each) => options[each] !== undefined,
+  );
+}
 
 /**
  * Returns all current problems with `options`. `plaintext` lists the endpoints that are dialled without TLS, and
  * `nameOf` gives the name of each option in the messages.
  */
 export function bearerProblems(
-  { bearerToken, bearerTokenFile }: BearerOptions,
+  options: BearerOptions,
   plaintext: readonly unknown[],
   nameOf: (option: keyof BearerOptions) => string = (option) => option,
 ): string[] {
-  if (bearerToken === undefined && bearerTokenFile === undefined) return [];
-  const problems: string[] = [];
-  if (bearerToken !== undefined && bearerTokenFile !== undefined)
-    problems.push(`give either ${nameOf('bearerToken')} or ${nameOf('bearerTokenFile')}, not both`);
+  const { bearerToken, bearerTokenFile, bearerTokenCallback } = options;
+  const [first, second] = givenBearers(options);
+  if (first === undefined) return [];
+  const problems = second === undefined ? [] : [`give either ${nameOf(first)} or ${nameOf(second)}, not both`];
+  if (bearerTokenCallback !== undefined && typeof bearerTokenCallback !== 'function')
+    problems.push(`${nameOf('bearerTokenCallback')} must be a function that returns a token`);
   if (bearerToken !== undefined && tokenIn(bearerToken) === undefined)
     problems.push(`${nameOf('bearerToken')} must be ${A_TOKEN}`);
   const read = bearerTokenFile === undefined ? '' : readToken(bearerTokenFile);
@@ -81,9 +99,19 @@ function readToken(path: unknown): string | { readonly problem: string } {
 }
 
 /** A token file ends with a newline, which also reaches a variable that is filled from that file. */
-function tokenIn(value: unknown): string | undefined {
+export function tokenIn(value: unknown): string | undefined {
   const token = typeof value === 'string' ? value.trim() : undefined;
   return isBearerToken(token) ? token : undefined;
+}
+
+/** Returns the unverified expiry of a JSON Web Token in Unix milliseconds, or undefined if `token` shows none. */
+export function expiryOf(token: string): number | undefined {
+  try {
+    const { exp } = JSON.parse(Buffer.from(token.split('.')[1] ?? '', 'base64url').toString()) as { exp?: unknown };
+    return typeof exp === 'number' && exp >= 0 ? Math.floor(exp) * 1_000 : undefined;
+  } catch {
+    return undefined;
+  }
 }
 
 /** A malformed endpoint is reported elsewhere. */

@@ -2,16 +2,24 @@
 import type { experimental, Interceptor, StatusObject } from '@grpc/grpc-js';
 import { isLoopback } from '../../base/address.js';
 import type { BearerSource } from './bearer-source.js';
+import { REPLACING_TOKEN } from './channel.js';
 import { customCredentials } from './credentials.js';
 import loadGrpc from './load-grpc.cjs';
 import { PLAIN, type Security } from './tls.js';
 
-/** Returns `security` with the token that `current` gives, or unchanged if `current` is undefined. */
-export function withBearer(security: Security, current: BearerSource | undefined): Security {
+/**
+ * Returns `security` with the token that `current` gives, or unchanged if `current` is undefined. `replace` gets a denied
+ * token, and returns whether a retry may have another one.
+ */
+export function withBearer(
+  security: Security,
+  current: BearerSource | undefined,
+  replace = (sent: string): boolean => current?.(true) !== sent,
+): Security {
   if (current === undefined) return security;
   const credentialsOf: Security = (endpoint) =>
     security === PLAIN ? customCredentials(false, loopbackConnector) : security(endpoint);
-  return Object.assign(credentialsOf, { interceptors: [interceptorOf(current)] });
+  return Object.assign(credentialsOf, { interceptors: [interceptorOf(current, replace)] });
 }
 
 /** Connects without TLS, but only to this machine. A name such as `localhost` can resolve to any address. */
@@ -28,15 +36,15 @@ export function loopbackConnector(): experimental.SecureConnector {
   };
 }
 
-function interceptorOf(current: BearerSource): Interceptor {
+function interceptorOf(current: BearerSource, replace: (sent: string) => boolean): Interceptor {
   return (options, nextCall) => {
     const { InterceptingCall, Metadata, status } = loadGrpc();
     const sent = current();
     // A stream keeps the token with which it began, and a node ends it when that token is removed. If the client has a
     // new token by then, the end counts as a broken connection, so that the call is retried.
     const unlessRotated = (end: StatusObject): StatusObject =>
-      end.code === status.UNAUTHENTICATED && current(true) !== sent
-        ? { code: status.UNAVAILABLE, details: 'the bearer token was rotated', metadata: new Metadata() }
+      end.code === status.UNAUTHENTICATED && replace(sent)
+        ? { code: status.UNAVAILABLE, details: `${REPLACING_TOKEN} (${end.details})`, metadata: new Metadata() }
         : end;
     return new InterceptingCall(nextCall(options), {
       start: (metadata, _, next) => {

@@ -22,6 +22,9 @@ export type Reply =
   /** The response is not one that a Fencepost node would send. */
   | { readonly type: 'unexpected'; readonly why: string };
 
+/** The start of the `why` of a denied call whose retry may have another token. */
+export const REPLACING_TOKEN = 'the bearer token was denied, and is being replaced';
+
 /** The start of the `why` of a gRPC status that no node sends. */
 export const NOT_A_NODE = 'the endpoint is not a Fencepost node';
 

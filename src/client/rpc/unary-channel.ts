@@ -5,7 +5,7 @@ import { errorMessage } from '../../base/error-message.js';
 import { HANDSHAKE_FAILED, handshakeProblemIn } from '../../base/handshake.js';
 import { METHOD_OF, encodeCall } from '../../wire/public/methods.js';
 import { failureFromTrailers } from '../../wire/public/status.js';
-import { type Channel, NOT_A_NODE, type Reply, timeoutReason } from './channel.js';
+import { type Channel, NOT_A_NODE, REPLACING_TOKEN, type Reply, timeoutReason } from './channel.js';
 import type { Phase } from './connect-phase.js';
 import { type Connection, GrpcConnection } from './connection.js';
 import loadGrpc from './load-grpc.cjs';
@@ -147,6 +147,7 @@ const BROKEN_HANDSHAKE_HINT =
   'check the CA file (FENCEPOST_CA_FILE), and that this is a clientAddress and not an HTTP port';
 
 function describeStatus({ code, details }: StatusObject, timeoutMs: number): string {
+  if (details.startsWith(REPLACING_TOKEN)) return details;
   const handshake = handshakeProblemIn(details);
   if (handshake !== undefined)
     return handshake.startsWith(HANDSHAKE_FAILED)

@@ -19,6 +19,7 @@ const CLIENT_VARIABLES: Readonly<Record<string, keyof NodeConfig>> = {
   FENCEPOST_CERT_FILE: 'clientCertFile',
   FENCEPOST_KEY_FILE: 'clientKeyFile',
   FENCEPOST_BEARER_TOKEN: 'accessFile',
+  FENCEPOST_BEARER_TOKEN_COMMAND: 'accessFile',
   FENCEPOST_BEARER_TOKEN_FILE: 'accessFile',
 };
 

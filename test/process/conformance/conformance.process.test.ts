@@ -19,6 +19,7 @@ import * as scenarios from './scenarios.js';
 import { serviceAccounts } from './service-accounts.js';
 import { Stage, type Subject } from './stage.js';
 import { STOPPING } from './stopping.js';
+import { tokenCallback } from './token-callback.js';
 import * as transport from './transport.js';
 
 // Most of the time goes into waiting for a renewal or an expiry.
@@ -100,7 +101,7 @@ describe.concurrent.each([
   });
 });
 
-for (const [title, scenario] of Object.entries(transport))
+for (const [title, scenario] of Object.entries({ ...transport, tokenCallback }))
   describe.concurrent(
     `transport: ${title}`,
     { tags: ['proxyRestart', 'silentWatch', 'initFolder'].includes(title) ? [] : [FULL_TAG] },

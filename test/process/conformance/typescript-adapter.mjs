@@ -2,9 +2,11 @@
 /* global AbortController */
 import dns from 'node:dns';
 import { once } from 'node:events';
+import { createConnection } from 'node:net';
 import { join } from 'node:path';
 import process from 'node:process';
 import { createInterface } from 'node:readline';
+import { text } from 'node:stream/consumers';
 import { pathToFileURL } from 'node:url';
 
 const { connect, shardOf, AbortedError, NotGrantedError } = await import(
@@ -14,7 +16,13 @@ const { connect, shardOf, AbortedError, NotGrantedError } = await import(
 // Only the scenario with a silent address uses a name.
 dns.promises.lookup = async () => ['127.0.0.1', '127.0.0.2'].map((address) => ({ address, family: 4 }));
 
-const client = connect();
+async function fetchToken() {
+  const result = await text(createConnection(process.env.TOKEN_PORT, '127.0.0.1'));
+  if (result.startsWith('error')) throw new Error(result);
+  return result;
+}
+
+const client = connect({ bearerTokenCallback: process.env.TOKEN_PORT && fetchToken });
 const leases = new Map();
 const cancels = new Map();
 const write = (message) => process.stdout.write(`${JSON.stringify(message)}\n`);

@@ -58,7 +58,7 @@ type adapter struct {
 }
 
 func main() {
-	client, err := fencepost.NewClient(fencepost.Config{})
+	client, err := fencepost.NewClient(fencepost.Config{BearerTokenCallback: tokenCallback()})
 	if err != nil {
 		log.Fatal(err)
 	}

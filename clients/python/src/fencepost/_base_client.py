@@ -2,7 +2,7 @@
 
 import atexit
 import weakref
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import AbstractContextManager
 from datetime import timedelta
 
@@ -31,6 +31,7 @@ class BaseClient:
         tls: Tls | None = None,
         bearer_token: str | None = None,
         bearer_token_file: FilePath | None = None,
+        bearer_token_callback: Callable[[], str] | None = None,
         call_timeout: float | timedelta = 30,
         listener: LeaseListener | None = None,
     ) -> None:
@@ -43,10 +44,15 @@ class BaseClient:
             tls: Enables TLS. An `https` or `grpcs` endpoint implies `Tls()`.
             bearer_token: A token from `fencepost token create`, or a JSON Web Token. It needs TLS or loopback.
             bearer_token_file: A file with such a token. The client notices a new token within a second.
+            bearer_token_callback: Fetches such a token for the first call, again after about half of the token's
+                lifetime, and after a denial. It runs on its own thread, and is abandoned after 30 seconds. While it
+                fails, the client keeps using the last token until that expires.
             call_timeout: The time limit of one call including its retries, 0.1 to 3 600 seconds.
             listener: Gets the waits, grants, losses and releases, and the rejections of the leases at a fence.
         """
-        self._settings = resolve_settings(endpoints, holder, tls, bearer_token, bearer_token_file, call_timeout)
+        self._settings = resolve_settings(
+            endpoints, holder, tls, bearer_token, bearer_token_file, bearer_token_callback, call_timeout
+        )
         self._listener = valid_listener(listener)
         self._closed = False
         self._engines: dict[Process, Engine] = {}

@@ -14,6 +14,7 @@ from ._errors import ClusterError, FencepostError, UnexpectedResponseError, Unre
 from ._fork import open_channel
 from ._pipeline_channel import M, PipelineChannel
 from ._settings import Settings
+from ._token_callback import TokenCallback
 from .v1 import lease_pb2 as pb
 
 # An unresponsive endpoint is avoided for this many seconds. Each further failure doubles the time.
@@ -45,7 +46,9 @@ _CANNOT_SERVE = {
 class Endpoint:
     """Only the engine's thread uses an endpoint."""
 
-    def __init__(self, address: str, settings: Settings, has_met_node: Callable[[], bool]) -> None:
+    def __init__(
+        self, address: str, settings: Settings, tokens: TokenCallback | None, has_met_node: Callable[[], bool]
+    ) -> None:
         self.address = address
         self.node = ""
         """The node id in the last response."""
@@ -53,6 +56,7 @@ class Endpoint:
         """The cluster name in the last response."""
         self.avoid_until = -math.inf
         self._settings = settings
+        self._tokens = tokens
         self._has_met_node = has_met_node
         self._channel: PipelineChannel | None = None
         self._calls: Counter[PipelineChannel] = Counter()
@@ -67,6 +71,8 @@ class Endpoint:
 
     async def send(self, request: Message, kind: type[M], timeout: float, unary: bool = False) -> M:
         """Makes one attempt."""
+        if self._tokens:
+            timeout = await self._tokens.ready(timeout)
         # An overdue renewal has not timed out, so the next call checks the silence.
         if self._overdue_since is not None and self._silent_too_long(self._overdue_since):
             self._reconnect()
@@ -87,6 +93,8 @@ class Endpoint:
 
     async def watch(self, request: pb.WatchRequest, receive: Callable[[pb.WatchResponse], bool]) -> None:
         """Reads one watch until `receive` returns False, or raises the error that ends it."""
+        if self._tokens:
+            await self._tokens.ready(_SILENCE)
         channel, sent_at, token = self._channel or self._connect(), _clock.now(), self._token()
 
         def on_message(message: pb.WatchResponse) -> bool:
@@ -104,6 +112,8 @@ class Endpoint:
 
     async def check(self, request: pb.VerifyRequest, timeout: float) -> pb.ResponseHeader | None:
         """Makes a liveness check. A failure is only a suspicion, so the endpoint is not avoided."""
+        if self._tokens:
+            timeout = await self._tokens.ready(timeout)
         channel, sent_at = self._channel or self._connect(), _clock.now()
         self._calls[channel] += 1
         try:
@@ -137,7 +147,13 @@ class Endpoint:
             channel.close()
 
     def _token(self, reread: bool = False) -> str | None:
+        if self._tokens:
+            return self._tokens.token
         return self._settings.bearer.current(reread) if self._settings.bearer else None
+
+    def _replace_token(self, denied: str | None) -> bool:
+        """Returns whether a retry may have another token."""
+        return self._tokens.replace(denied) if self._tokens else self._token(reread=True) != denied
 
     def _connect(self) -> PipelineChannel:
         pems = None
@@ -156,8 +172,11 @@ class Endpoint:
         self, failure: Failure, channel: PipelineChannel, sent_at: float, token: str | None
     ) -> FencepostError:
         # A call keeps the token with which it began, and a node ends it when that token is removed.
-        if failure.reason == "UNAUTHENTICATED" and self._token(reread=True) != token:
-            return UnreachableError(f"{self.address}: the bearer token was rotated.")
+        if failure.reason == "UNAUTHENTICATED" and self._replace_token(token):
+            self.avoid(_AVOID_UNAVAILABLE)
+            return UnreachableError(
+                f"{self.address}: the bearer token was denied, and is being replaced ({failure.details})."
+            )
         if failure.reason:
             return self._on_cluster_error(failure, channel)
         self._avoid_unresponsive()

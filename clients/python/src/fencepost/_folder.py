@@ -30,7 +30,9 @@ class ClientFolder:
         try:
             text = self.endpoints_file.read_text("utf-8-sig", "replace")
         except FileNotFoundError:
-            raise self._invalid('has no file "endpoints": run `fencepost init` again, and copy the new folder') from None
+            raise self._invalid(
+                'has no file "endpoints": run `fencepost init` again, and copy the new folder'
+            ) from None
         except OSError as error:
             raise self._invalid(f"cannot be read: {error}") from None
         if not text.replace(",", "").strip():

@@ -15,6 +15,7 @@ from ._endpoints import Endpoint
 from ._errors import ClusterError, FencepostError, UnexpectedResponseError
 from ._liveness import Liveness
 from ._settings import Settings
+from ._token_callback import TokenCallback
 from ._window import Window
 from .v1 import lease_pb2 as pb
 
@@ -81,8 +82,9 @@ class Transport:
         """Lets a few acquires of a new client read the revision and the cluster names for all."""
         self._windows: defaultdict[type[Message], Window] = defaultdict(lambda: Window(_WINDOW))
         self._windows[pb.WithdrawResponse] = Window(_WITHDRAW_WINDOW)
+        tokens = None if settings.token_callback is None else TokenCallback(settings.token_callback)
         self._endpoints = [
-            Endpoint(address, settings, lambda: self.seen_revision > 0) for address in settings.addresses
+            Endpoint(address, settings, tokens, lambda: self.seen_revision > 0) for address in settings.addresses
         ]
         self.liveness = Liveness(self._endpoints, self.learn)
         self._preferred = random.choice(self._endpoints)

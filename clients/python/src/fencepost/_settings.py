@@ -1,11 +1,12 @@
 """Validates the arguments of a client, and completes them from the environment. No message quotes a bearer token."""
 
 import contextlib
+import inspect
 import ipaddress
 import os
 import re
 import ssl
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from datetime import timedelta
 from pathlib import Path
@@ -19,7 +20,7 @@ FilePath = str | os.PathLike[str]
 
 _DEFAULT_ENDPOINTS = "127.0.0.1:7101,127.0.0.1:7102,127.0.0.1:7103"
 _ENDPOINT = re.compile(r"(?:(https?|grpcs?)://)?(\[[0-9a-f:.%]+\]|[^\s:/@?#\[\]]*)(?::([0-9]{1,5}))?/?", re.IGNORECASE)
-_TOKEN = re.compile(r"fpbt_[\w-]{43}|\be[wy][\w-]{16,}\.e[wy][\w-]{16,}\.[\w-]*", re.ASCII)
+TOKEN = re.compile(r"fpbt_[\w-]{43}|\be[wy][\w-]{16,}\.e[wy][\w-]{16,}\.[\w-]*", re.ASCII)
 _A_TOKEN = "a token from `fencepost token create`, which starts with fpbt_, or a JSON Web Token"
 _REREAD_SECONDS = 1.0
 
@@ -43,7 +44,7 @@ class BearerToken:
         if token is not None and path is not None:
             raise InvalidOptionsError("Give either a bearer token or a bearer token file, not both.")
         self._path = path
-        self._token = _valid_token("The bearer token", token) if path is None else _read_token(path)
+        self._token = valid_token("The bearer token", token) if path is None else _read_token(path)
         self._read_at = _clock.now()
 
     def current(self, reread: bool = False) -> str:
@@ -65,6 +66,8 @@ class Settings:
     call_timeout: float
     default_endpoints: bool
     """Whether neither an argument nor the environment names the endpoints."""
+    # Settings that an earlier release has pickled lack this attribute.
+    token_callback: Callable[[], str] | None = None
 
 
 def resolve_settings(
@@ -73,6 +76,7 @@ def resolve_settings(
     tls: Tls | None,
     token: str | None,
     token_file: FilePath | None,
+    token_callback: Callable[[], str] | None,
     call_timeout: float | timedelta,
 ) -> Settings:
     # The environment counts only without `endpoints`, because its credentials belong to the cluster that it names.
@@ -87,7 +91,7 @@ def resolve_settings(
             default_endpoints, endpoints = True, _DEFAULT_ENDPOINTS
         if tls is None:
             tls = _tls_from_environment(folder)
-        if token is None and token_file is None:
+        if token is None and token_file is None and token_callback is None:
             token, token_file = _variable("FENCEPOST_BEARER_TOKEN"), _variable("FENCEPOST_BEARER_TOKEN_FILE")
             if folder and token is None and token_file is None:
                 token_file = folder.token_file(isinstance(tls, Tls) and tls.cert_file is not None)
@@ -97,12 +101,20 @@ def resolve_settings(
     elif secure:
         tls = Tls()
     bearer = None if token is None and token_file is None else BearerToken(token, token_file)
-    if bearer is not None and tls is None:
+    if token_callback is not None:
+        _validate_callback(token_callback, bearer)
+    if (bearer is not None or token_callback is not None) and tls is None:
         addresses = [_loopback_only(address) for address in addresses]
     if holder is not None and not 1 <= utf8_length(holder) <= 255:
         raise InvalidOptionsError(f"holder must be a string of 1 to 255 bytes, not {holder!r:.300}.")
     return Settings(
-        addresses, holder, tls, bearer, seconds("call_timeout", call_timeout, 0.1, 3_600), default_endpoints
+        addresses,
+        holder,
+        tls,
+        bearer,
+        seconds("call_timeout", call_timeout, 0.1, 3_600),
+        default_endpoints,
+        token_callback,
     )
 
 
@@ -180,17 +192,26 @@ def _validate_tls(tls: object) -> None:
         ) from None
 
 
+def _validate_callback(callback: object, bearer: BearerToken | None) -> None:
+    if bearer is not None:
+        raise InvalidOptionsError("Give only one of bearer_token, bearer_token_file and bearer_token_callback.")
+    if not callable(callback) or inspect.iscoroutinefunction(callback):
+        raise InvalidOptionsError(
+            "bearer_token_callback must be a function without `async`. It runs on its own thread, so it may block."
+        )
+
+
 def _read_token(path: FilePath) -> str:
-    if _TOKEN.search(str(path)):
+    if TOKEN.search(str(path)):
         raise InvalidOptionsError("The bearer token file must be the path of a file, not the token itself.")
     try:
         text = Path(path).read_text("utf-8", "replace")
     except (OSError, TypeError) as error:
         raise InvalidOptionsError(f"The bearer token file cannot be read: {error}") from None
-    return _valid_token(f"The content of {path}", text)
+    return valid_token(f"The content of {path}", text)
 
 
-def _valid_token(name: str, token: object) -> str:
-    if isinstance(token, str) and _TOKEN.fullmatch(token.strip()):
+def valid_token(name: str, token: object) -> str:
+    if isinstance(token, str) and TOKEN.fullmatch(token.strip()):
         return token.strip()
     raise InvalidOptionsError(f"{name} must be {_A_TOKEN}.")

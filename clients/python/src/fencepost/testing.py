@@ -26,7 +26,15 @@ from ._views import Successor
 # The limits of a command or the start, and of the stop, in seconds.
 _LIMIT = 120.0
 _STOP_LIMIT = 15.0
-_CREDENTIALS = ("CLIENT_DIR", "CA_FILE", "CERT_FILE", "KEY_FILE", "BEARER_TOKEN", "BEARER_TOKEN_FILE")
+_CREDENTIALS = (
+    "CLIENT_DIR",
+    "CA_FILE",
+    "CERT_FILE",
+    "KEY_FILE",
+    "BEARER_TOKEN",
+    "BEARER_TOKEN_FILE",
+    "BEARER_TOKEN_COMMAND",
+)
 
 
 class ControlError(FencepostError):

@@ -25,6 +25,7 @@ public final class ClientBuilder {
   Supplier<KeyManager[]> keys;
   String bearerToken;
   Path bearerTokenFile;
+  BearerTokenCallback bearerTokenCallback;
   long callTimeoutMs = 30_000;
   LeaseListener listener;
 
@@ -108,6 +109,12 @@ public final class ClientBuilder {
   /** Reads the bearer token from a file. A replacement takes effect within a second. */
   public ClientBuilder bearerTokenFile(Path file) {
     this.bearerTokenFile = Objects.requireNonNull(file);
+    return this;
+  }
+
+  /** Gets short-lived bearer tokens from a callback. */
+  public ClientBuilder bearerTokenCallback(BearerTokenCallback callback) {
+    this.bearerTokenCallback = Objects.requireNonNull(callback);
     return this;
   }
 

@@ -2,7 +2,6 @@ package dev.fencepost;
 
 import dev.fencepost.v1.ResponseHeader;
 import dev.fencepost.v1.VerifyRequest;
-import java.util.Objects;
 import java.util.Set;
 
 /** One address: its current connection, its health, and single attempts. */
@@ -39,8 +38,10 @@ final class Endpoint {
     this.settings = settings;
   }
 
-  <Q, R> Rpc.Response<R> send(Rpc<Q, R> rpc, Q request, long timeoutMs, Scope scope) throws InterruptedException {
-    String token = settings.token();
+  <Q, R> Rpc.Response<R> send(Rpc<Q, R> rpc, Q request, long limitMs, Scope scope) throws InterruptedException {
+    long endsAt = Clock.ms() + limitMs;
+    String token = settings.awaitToken(limitMs, scope);
+    long timeoutMs = Math.max(1, endsAt - Clock.ms());
     if (rpc.equals(Rpc.RENEW)) leaveSilentRenewals();
     Link used = retainLink(scope);
     long sentAt = Clock.ms();
@@ -61,10 +62,11 @@ final class Endpoint {
 
   /** Makes a liveness check. A failure is only a suspicion, so the endpoint is not avoided. */
   ResponseHeader check(VerifyRequest request, long timeoutMs, Scope scope) throws InterruptedException {
+    String token = settings.awaitToken(timeoutMs, scope);
     Link used = retainLink(scope);
     long sentAt = Clock.ms();
     try {
-      var response = scope.await(used.send(Rpc.VERIFY, request, timeoutMs, settings.token()), timeoutMs);
+      var response = scope.await(used.send(Rpc.VERIFY, request, timeoutMs, token), timeoutMs);
       if (response == null) throw FencepostException.unreachable(address + ": no response to a liveness check.");
       return response.header();
     } catch (FencepostException error) {
@@ -78,8 +80,8 @@ final class Endpoint {
   /** Makes the error of a call with this token retryable, if its cause is temporary. */
   FencepostException classify(FencepostException error, String token) {
     // A call keeps the token with which it began, and a node ends it when that token is removed.
-    if (error.is("UNAUTHENTICATED") && !Objects.equals(token, settings.rereadToken())) {
-      return FencepostException.unreachable(address + ": the bearer token was rotated.");
+    if (error.is("UNAUTHENTICATED") && settings.replaceToken(token)) {
+      return FencepostException.unreachable(error.getMessage() + " The bearer token is being replaced.");
     }
     // Settings that have worked are not mistaken. A proxy responds with 404 until it has loaded its routes.
     if (error.is(FencepostException.UNEXPECTED) && owner.seenRevision() > 0) {

@@ -41,6 +41,8 @@ final class Settings {
   private final Supplier<TrustManager[]> trust;
   private final Supplier<KeyManager[]> keys;
   private final Path tokenFile;
+  /** It is null without a callback. */
+  private final CallbackTokens callback;
   private volatile String token;
   private volatile long tokenReadAt = Clock.ms();
 
@@ -54,7 +56,8 @@ final class Settings {
     trust = given.trust != null ? given.trust : trustFrom(variables, folder);
     keys = given.keys != null ? given.keys : keysFrom(variables, folder);
 
-    if (given.bearerToken == null && given.bearerTokenFile == null) {
+    callback = given.bearerTokenCallback == null ? null : new CallbackTokens(given.bearerTokenCallback);
+    if (given.bearerToken == null && given.bearerTokenFile == null && callback == null) {
       token = variable(variables, "FENCEPOST_BEARER_TOKEN").orElse(null);
       tokenFile = variable(variables, "FENCEPOST_BEARER_TOKEN_FILE").map(Path::of)
           .or(() -> folder.map(each -> token == null ? each.tokenFile(keys != null) : null))
@@ -64,6 +67,8 @@ final class Settings {
       tokenFile = given.bearerTokenFile;
     }
     Checks.require(token == null || tokenFile == null, "Give either a bearer token or its file, not both.");
+    Checks.require(callback == null || (token == null && tokenFile == null),
+        "Give only one of a bearer token, its file and its callback.");
     if (tokenFile != null) token = readToken();
     else if (token != null) token = validToken("The bearer token", token);
 
@@ -79,12 +84,22 @@ final class Settings {
     for (String address : addresses) channel(address, false, false).shutdownNow();
   }
 
-  /** Returns the last valid bearer token, or null if the client has none. */
+  /** Returns the token for an attempt with this timeout, or null if the client has none. */
+  String awaitToken(long timeoutMs, Scope scope) throws InterruptedException {
+    return callback == null ? token() : callback.await(timeoutMs, scope);
+  }
+
+  /** Returns whether the retry of a denied call may have another token. */
+  boolean replaceToken(String denied) {
+    return callback == null ? !Objects.equals(denied, rereadToken()) : callback.replace(denied);
+  }
+
+  /** Returns the fixed token or the last valid one of the file, or null if the client has neither. */
   String token() {
     return Clock.ms() - tokenReadAt >= REREAD_MS ? rereadToken() : token;
   }
 
-  String rereadToken() {
+  private String rereadToken() {
     if (tokenFile != null) {
       tokenReadAt = Clock.ms();
       try {
@@ -127,7 +142,7 @@ final class Settings {
         endpoint.replaceAll("[^/]*@", "...@"));
     String host = parts.group(1).isEmpty() ? "127.0.0.1" : parts.group(1);
     String port = Objects.requireNonNullElse(parts.group(2), endpoint.contains("https://") ? "443" : "7101");
-    if (token != null && !tls) {
+    if ((token != null || callback != null) && !tls) {
       // A resolver may map this name to any address.
       if (host.equals("localhost")) host = "127.0.0.1";
       Checks.require(LOOPBACK.matcher(host).matches(),
@@ -145,7 +160,11 @@ final class Settings {
     }
   }
 
-  private static String validToken(String name, String text) {
+  static String withoutTokens(String text) {
+    return TOKEN.matcher(text).replaceAll("***");
+  }
+
+  static String validToken(String name, String text) {
     Checks.require(TOKEN.matcher(text.strip()).matches(),
         "%s must be a token from `fencepost token create`, or a JSON Web Token.", name);
     return text.strip();

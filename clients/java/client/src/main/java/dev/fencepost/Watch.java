@@ -132,9 +132,17 @@ public final class Watch implements AutoCloseable {
     return new Observation(header.getRevision(), List.copyOf(changes));
   }
 
-  private synchronized Reader connect() {
+  private Reader connect() throws InterruptedException {
+    synchronized (this) {
+      scope.requireOpen();
+      if (reader != null) return reader;
+    }
+    return open(settings.awaitToken(Retry.FIRST_ATTEMPT_MS, scope));
+  }
+
+  private synchronized Reader open(String token) {
     scope.requireOpen();
-    if (reader == null) reader = new Reader(endpoints.all.get(Math.floorMod(turn++, endpoints.all.size())));
+    reader = new Reader(endpoints.all.get(Math.floorMod(turn++, endpoints.all.size())), token);
     return reader;
   }
 
@@ -149,13 +157,14 @@ public final class Watch implements AutoCloseable {
     final Link link;
     /** The events of a revision that continues in the next message. Another reader requests them again. */
     final Queue<Event> parts = new ArrayDeque<>();
-    private final String token = settings.token();
+    private final String token;
     private final WatchRequest request = WatchRequest.newBuilder().setPrefix(prefix).setStartRevision(next).build();
     private final ClientCall<WatchRequest, WatchResponse> call;
     private volatile CompletableFuture<WatchResponse> wanted = new CompletableFuture<>();
     private volatile FencepostException end;
 
-    Reader(Endpoint endpoint) {
+    Reader(Endpoint endpoint, String token) {
+      this.token = token;
       this.endpoint = endpoint;
       link = endpoint.newLink();
       call = link.start(LeaseServiceGrpc.getWatchMethod(), CallOptions.DEFAULT, token,

@@ -1,5 +1,6 @@
 package dev.fencepost.spring;
 
+import dev.fencepost.BearerTokenCallback;
 import dev.fencepost.FencepostClient;
 import dev.fencepost.LeaseListener;
 import dev.fencepost.LeaseOptions;
@@ -36,9 +37,9 @@ final class Beans {
     @ConditionalOnMissingBean
     FencepostClient fencepostClient(
         FencepostProperties properties, Environment environment, ObjectProvider<SslBundles> bundles, ShutdownOrder order,
-        ObjectProvider<LeaseListener> listener) {
+        ObjectProvider<LeaseListener> listener, ObjectProvider<BearerTokenCallback> tokens) {
       FencepostProperties.rejectUnknown(environment);
-      return order.closeLast(properties.connect(bundles, listener.getIfAvailable()));
+      return order.closeLast(properties.connect(bundles, listener.getIfAvailable(), tokens.getIfAvailable()));
     }
   }
 

@@ -1,5 +1,6 @@
 package dev.fencepost.spring;
 
+import dev.fencepost.BearerTokenCallback;
 import dev.fencepost.FencepostClient;
 import dev.fencepost.LeaseListener;
 import java.nio.file.Path;
@@ -79,13 +80,14 @@ record FencepostProperties(
         .toList();
   }
 
-  FencepostClient connect(ObjectProvider<SslBundles> bundles, LeaseListener listener) {
+  FencepostClient connect(ObjectProvider<SslBundles> bundles, LeaseListener listener, BearerTokenCallback tokens) {
     var builder = FencepostClient.builder();
     if (clientDir != null) builder.clientDir(Path.of(clientDir));
     if (clientDir == null || !endpoints.isEmpty()) builder.endpoints(String.join(",", endpoints));
     if (StringUtils.hasText(holder)) builder.holder(holder);
     if (StringUtils.hasText(bearerToken)) builder.bearerToken(bearerToken);
     if (StringUtils.hasText(bearerTokenFile)) builder.bearerTokenFile(Path.of(bearerTokenFile));
+    if (tokens != null) builder.bearerTokenCallback(tokens);
     if (callTimeout != null) builder.callTimeout(callTimeout);
     if (listener != null) builder.listener(listener);
 

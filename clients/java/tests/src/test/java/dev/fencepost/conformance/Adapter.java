@@ -13,7 +13,10 @@ import dev.fencepost.Names;
 import dev.fencepost.NotGrantedException;
 import dev.fencepost.jdbc.FenceRejectedException;
 import java.io.BufferedReader;
+import java.io.IOException;
 import java.io.InputStreamReader;
+import java.net.InetAddress;
+import java.net.Socket;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -38,7 +41,7 @@ final class Adapter {
   }
 
   private static final Gson JSON = new Gson();
-  private static final FencepostClient CLIENT = FencepostClient.connect();
+  private static final FencepostClient CLIENT = connect();
   private static final Map<Integer, Thread> THREADS = new ConcurrentHashMap<>();
   private static final Map<Integer, AutoCloseable> HELD = new ConcurrentHashMap<>();
   private static final CompletableFuture<Void> FINISH = new CompletableFuture<>();
@@ -178,5 +181,17 @@ final class Adapter {
     var message = new HashMap<String, Object>(head);
     message.putAll(fields);
     System.out.println(JSON.toJson(message));
+  }
+
+  private static FencepostClient connect() {
+    String port = System.getenv("TOKEN_PORT");
+    if (port == null) return FencepostClient.connect();
+    return FencepostClient.builder().bearerTokenCallback(() -> {
+      try (var source = new Socket(InetAddress.getLoopbackAddress(), Integer.parseInt(port))) {
+        String text = new String(source.getInputStream().readAllBytes(), UTF_8);
+        if (text.startsWith("error")) throw new IOException(text);
+        return text;
+      }
+    }).connect();
   }
 }

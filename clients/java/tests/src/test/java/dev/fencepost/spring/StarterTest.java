@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.fencepost.BearerTokenCallback;
 import dev.fencepost.FencepostClient;
 import dev.fencepost.LeaseListener;
 import dev.fencepost.LeaseOptions;
@@ -105,6 +106,8 @@ final class StarterTest {
     "fencepost.tls.ca-file=ca.pem, [fencepost.tls.ca-file] are unknown",
     "fencepost.bearer-tokn=secret, [fencepost.bearer-tokn] are unknown",
     "fencepost.ca-file=, fencepost.ca-file is empty",
+    "fencepost.client-dir=, clientDir is empty",
+    "fencepost.client-dir=., has neither",
     "fencepost.key-file=key.pem, Set both",
     "fencepost.endpoints=node.invalid:7101, TLS is off",
   })
@@ -120,6 +123,18 @@ final class StarterTest {
   @ValueSource(strings = {"fencepost.insecure=true", "fencepost.endpoints=https://node.invalid"})
   void aRemoteEndpointNeedsTlsOrConsent(String property) {
     app.withPropertyValues("fencepost.endpoints=node.invalid", property).run(context -> assertNull(context.getStartupFailure()));
+  }
+
+  @Test
+  void theClientUsesATokenCallbackBean() {
+    var asked = new CompletableFuture<Boolean>();
+    BearerTokenCallback callback = () -> {
+      asked.complete(true);
+      return "fpbt_" + "a".repeat(43);
+    };
+    connected().withBean(BearerTokenCallback.class, () -> callback)
+        .run(context -> context.getBean(FencepostClient.class).acquire("called").close());
+    assertTrue(asked.isDone());
   }
 
   @Test
