@@ -83,7 +83,9 @@ monitoring:
   podMonitor: false
   # The labels by which your Prometheus selects PodMonitors and PrometheusRules.
   labels: {}
-  # Creates a PrometheusRule: --set-file monitoring.rules=cluster/monitoring/alerts.yml
+  # Creates a PrometheusRule with the chart's alert rules.
+  prometheusRule: false
+  # Creates it with your own rules instead: --set-file monitoring.rules=FILE
   rules: ''
   # Creates a ConfigMap for Grafana's sidecar: --set-file monitoring.dashboard=cluster/monitoring/dashboard.json
   dashboard: ''

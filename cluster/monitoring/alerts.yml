@@ -154,13 +154,27 @@ groups:
         annotations:
           summary: 'The {{ $labels.port }} port of {{ $labels.instance }} is near its connection limit.'
           description: 'Find the clients that leak connections, or raise the open-file limit.'
+      # A node before 0.5.0 does not report when the last tenth of a lifetime begins.
       - alert: FencepostCertificateExpiring
-        expr: fencepost_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        expr: |
+          fencepost_certificate_warning_timestamp_seconds < time()
+          or (
+            fencepost_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+            unless fencepost_certificate_warning_timestamp_seconds
+          )
         labels:
           severity: warning
         annotations:
-          summary: 'A certificate of the {{ $labels.port }} port of {{ $labels.instance }} expires within 14 days.'
+          summary: 'A certificate of the {{ $labels.port }} port of {{ $labels.instance }} expires soon.'
           description: 'Replace the file; the node reloads it.'
+      - alert: FencepostWarning
+        expr: max by (namespace, job) (fencepost_warnings) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'A node of {{ $labels.job }} has a warning, for example about the certificate of a client.'
+          description: 'Run fencepost health as an operator, which gives the next step.'
       - alert: FencepostCertificateReloadFailing
         expr: fencepost_certificate_reload_failing == 1
         for: 5m

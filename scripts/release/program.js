@@ -1,11 +1,11 @@
-/** Selects the files of a built repository that the `fencepost` command needs at run time. */
+/** Selects the files of a built repository that the `fencepost` command needs at run time, and the alert rules. */
 import { execFileSync } from 'node:child_process';
 import { cpSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { basename, join, relative } from 'node:path';
 import { filesIn, normaliseModes, put } from './files.js';
 
 /** `src/guard` contains the SQL files of `fencepost fence`, and `cluster/systemd` the unit of `fencepost init`. */
-const OWN = ['LICENSE', 'package.json', 'dist', 'proto', 'src/guard', 'cluster/systemd'];
+const OWN = ['LICENSE', 'package.json', 'dist', 'proto', 'src/guard', 'cluster/systemd', 'cluster/monitoring'];
 /** Files that only compilers, debuggers and checks read, the CommonJS build, and npm's links to commands. */
 const UNUSED = /\.([cm]?ts|map|cc|h)$|^dist.(\.tsbuild|cjs)$|^proto.baseline$|node_modules.\.bin$/;
 

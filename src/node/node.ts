@@ -150,7 +150,7 @@ export class Node {
           return state !== undefined && findRequest(state, request)?.type === 'waiting';
         },
         waitingFor: () => this.#waitingFor,
-        completeStatus: (status) => this.#monitor.completeStatus(status),
+        completeStatus: (status, withWarnings) => this.#monitor.completeStatus(status, withWarnings),
       },
       (error) => {
         if (error instanceof AssertionFailed) this.#end({ type: 'defect', error });
@@ -163,6 +163,7 @@ export class Node {
     addCertificateGauges(this.#monitor.registry, tls.certificates);
     addConnectionMetrics(this.#monitor.registry, connections, this.#server.backlog);
     this.#timers.push(tls.watch(), access.start(this.#monitor.registry));
+    this.#monitor.warnings.add(tls.warnings);
     this.#monitor.warnings.add(() => this.#risk.warnings);
     this.#timers.push(this.#risk.watch(log));
     const dispatchIfAllowed = checkForwarded(access.control, {

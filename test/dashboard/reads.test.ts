@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { ApiError, type ListRequest } from '../../src/dashboard/api/client.js';
 import type { Status } from '../../src/dashboard/api/types.js';
-import { alarmsOf, memberRows } from '../../src/dashboard/model/cluster.js';
+import { alarmsOf, memberRows, warningsOf } from '../../src/dashboard/model/cluster.js';
 import { LeasePage, PAGE_ROWS } from '../../src/dashboard/model/lease-page.js';
 
 const NAMES = Array.from({ length: 5_000 }, (_, at) => `d${String(at).padStart(4, '0')}`);
@@ -116,4 +116,13 @@ describe('the members', () => {
   it('have no lag without a leader', () => {
     expect(rows({ ...follower, leaderId: '', role: 'ROLE_CANDIDATE' })[0]).toEqual(['candidate', undefined, '1']);
   });
+});
+
+it('lists each warning once, with the members that report it', () => {
+  const warnings = [{ message: 'renew it' }];
+  const peers = [{ nodeId: 'n1', status: { nodeId: 'n1', warnings } }];
+  expect(warningsOf({ nodeId: 'n2', warnings, peers, caller: { principal: 'a', warnings: ['a token'] } })).toEqual([
+    { node: 'n1, n2', text: 'renew it' },
+    { node: 'n2', text: 'a token' },
+  ]);
 });

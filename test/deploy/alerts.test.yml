@@ -354,8 +354,17 @@ tests:
   - name: FencepostCertificateExpiring
     interval: 1m
     input_series:
+      # a runs an older release. b and c have day-long certificates, and only c's was renewed.
       - series: 'fencepost_certificate_expiry_timestamp_seconds{job="fencepost", instance="a", port="peer"}'
         values: 1210800x40
+      - series: 'fencepost_certificate_expiry_timestamp_seconds{job="fencepost", instance="b", port="peer"}'
+        values: 9840x40
+      - series: 'fencepost_certificate_warning_timestamp_seconds{job="fencepost", instance="b", port="peer"}'
+        values: 1200x40
+      - series: 'fencepost_certificate_expiry_timestamp_seconds{job="fencepost", instance="c", port="peer"}'
+        values: 86400x40
+      - series: 'fencepost_certificate_warning_timestamp_seconds{job="fencepost", instance="c", port="peer"}'
+        values: 77760x40
     promql_expr_test:
       - expr: count_over_time(ALERTS{alertname="FencepostCertificateExpiring", alertstate="firing"}[19m])
         eval_time: 19m
@@ -366,8 +375,29 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: fencepost, instance: a, port: peer }
             exp_annotations:
-              summary: 'A certificate of the peer port of a expires within 14 days.'
+              summary: 'A certificate of the peer port of a expires soon.'
               description: 'Replace the file; the node reloads it.'
+          - exp_labels: { severity: warning, job: fencepost, instance: b, port: peer }
+            exp_annotations:
+              summary: 'A certificate of the peer port of b expires soon.'
+              description: 'Replace the file; the node reloads it.'
+  - name: FencepostWarning
+    interval: 1m
+    input_series:
+      - series: 'fencepost_warnings{job="fencepost", instance="a"}'
+        values: 1x9 0x9 1x20
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertname="FencepostWarning", alertstate="firing"}[19m])
+        eval_time: 19m
+        exp_samples: []
+    alert_rule_test:
+      - alertname: FencepostWarning
+        eval_time: 40m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: fencepost }
+            exp_annotations:
+              summary: 'A node of fencepost has a warning, for example about the certificate of a client.'
+              description: 'Run fencepost health as an operator, which gives the next step.'
   - name: FencepostCertificateReloadFailing
     interval: 1m
     input_series:

@@ -114,6 +114,13 @@ it('asks cert-manager for a certificate for each secret that a pod mounts', () =
   for (const manifest of all) if (manifest.kind !== 'Certificate') checkSchema(manifest);
 });
 
+it('ships the current alert rules', () => {
+  const { spec } = render({ monitoring: { prometheusRule: true } }).one('PrometheusRule');
+  expect([spec], 'run npm run fix:manifests').toEqual(
+    parseManifests(readFileSync('cluster/monitoring/alerts.yml', 'utf8')),
+  );
+});
+
 it('passes the alert rules and the dashboard on unchanged', () => {
   const [rules, dashboard] = ['cluster/monitoring/alerts.yml', 'cluster/monitoring/dashboard.json'];
   const files = `--set-file=monitoring.rules=${rules},monitoring.dashboard=${dashboard}`;

@@ -36,7 +36,16 @@ renameSync(partial, target);`;
 
 /** Returns the path of a server archive with the checkout's `dist`. Test files share it, so do not change it. */
 export async function serverArchive(): Promise<string> {
-  const inputs = ['dist', 'proto', 'src/guard', 'cluster/systemd', 'scripts', 'package.json', 'package-lock.json'];
+  const inputs = [
+    'dist',
+    'proto',
+    'src/guard',
+    'cluster/systemd',
+    'cluster/monitoring',
+    'scripts',
+    'package.json',
+    'package-lock.json',
+  ];
   const list = ['find', ...inputs, '-type', 'f', '!', '-name', '*.tsbuildinfo', '-print0'];
   const folder = await builtOnce('archive', list, ['--input-type=module', '--eval', BUILD_ARCHIVE, RUNTIME]);
   return join(folder, ...readdirSync(folder));

@@ -74,6 +74,7 @@ it('has one folder, which root owns and everyone can read', async () => {
   const expected = new RegExp(`^([d-]rwxr-xr-x|-rw-r--r--) 0/0 .* ${basename(server)}/`);
   expect(lines.filter((line) => !expected.test(line))).toEqual([]);
   expect(lines.join('\n')).toContain('/cluster/systemd/fencepost.service');
+  expect(lines.join('\n')).toContain('/cluster/monitoring/alerts.yml');
 });
 
 it('has the licences of the packages, the runtime and their libraries', () => {

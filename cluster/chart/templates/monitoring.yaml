@@ -16,7 +16,7 @@ spec:
       relabelings:
         - { targetLabel: job, replacement: fencepost }
 {{- end }}
-{{- with .Values.monitoring.rules }}
+{{- with or .Values.monitoring.rules (and .Values.monitoring.prometheusRule (.Files.Get "alerts.yml")) }}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule

@@ -2,9 +2,10 @@ import type { GetStatusAnswer } from '../../base/api.js';
 import { FIRST_CLUSTER_VERSION, LATEST_CLUSTER_VERSION } from '../../base/cluster-version.js';
 import type { NodeId } from '../../base/ids.js';
 import type { CommandSpec } from '../arguments/command.js';
-import { CLUSTER_OPTIONS, runOnCluster } from '../connection/options.js';
+import { CLUSTER_OPTIONS, readEndpoints, withCluster } from '../connection/options.js';
 import { EXIT, type Io } from '../io.js';
 import { printableJson } from '../output/printable.js';
+import { ownCertificateWarnings } from './own-certificates.js';
 import { type Cell, pairs, table, toned } from '../output/table.js';
 import {
   alarmsOf,
@@ -29,17 +30,21 @@ export const spec: CommandSpec = {
   exitCodes:
     'Exit codes: 0 at least one endpoint knows a leader, even if there are alarms or other endpoints are down (scripts\nshould use fencepost health); 2 usage error; 3 no endpoint knows a leader.',
   async run(input, io) {
-    return await runOnCluster(input, io, async (cluster) => {
+    const connection = readEndpoints(input, io);
+    input.finish();
+    return await withCluster(io, connection, async (cluster) => {
       const status = await queryCluster(cluster);
       const leader = leaderOf(status.nodes);
-      if (input.has('json')) io.out(printableJson(asJson(status, leader)));
-      else show(status, leader, io);
+      const warnings = [...ownCertificateWarnings(connection.tls), ...nodeWarningsOf(status)];
+      if (input.has('json'))
+        io.out(printableJson({ ...asJson(status, leader), ...(warnings.length > 0 && { warnings }) }));
+      else show(status, leader, warnings, io);
       return leader === undefined ? EXIT.failed : EXIT.ok;
     });
   },
 };
 
-function show(status: ClusterStatus, leader: NodeId | undefined, io: Io): void {
+function show(status: ClusterStatus, leader: NodeId | undefined, warnings: readonly string[], io: Io): void {
   const { nodes, relayed } = status;
   const header = responsesOf(nodes).find((answered) => answered.header !== undefined)?.header;
   io.out(
@@ -71,7 +76,7 @@ function show(status: ClusterStatus, leader: NodeId | undefined, io: Io): void {
     ...(leader === undefined ? [noLeader(status)] : []),
   ];
   for (const line of problems) io.out(toned(line, 'bad', io.colour));
-  for (const warning of nodeWarningsOf(status)) io.out(toned(`warning: ${warning}`, 'plain', io.colour));
+  for (const warning of warnings) io.out(toned(`warning: ${warning}`, 'plain', io.colour));
   for (const peer of relayed)
     if (peer.type === 'unsupported') io.out(toned(olderVersion(peer.node), 'plain', io.colour));
 }
@@ -129,7 +134,7 @@ function nodeTable({ nodes, relayed }: ClusterStatus, colour: boolean): string {
   );
 }
 
-function asJson({ nodes, relayed }: ClusterStatus, leader: NodeId | undefined): unknown {
+function asJson({ nodes, relayed }: ClusterStatus, leader: NodeId | undefined): object {
   const header = responsesOf(nodes).find((answered) => answered.header !== undefined)?.header;
   return {
     cluster: header?.cluster ?? null,

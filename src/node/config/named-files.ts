@@ -23,8 +23,11 @@ export function checkNamedFiles(config: NodeConfig): Findings {
     flush: () => Promise.resolve(),
     flushNow: ignore,
   };
+  const checkTls = (): void => {
+    for (const { message } of loadTls(config, log).warnings()) warn(message);
+  };
   const loaders = [
-    { load: loadTls, subject: '' },
+    { load: checkTls, subject: '' },
     { load: loadAccess, subject: `accessFile (${config.accessFile}): ` },
   ];
   for (const { load, subject } of loaders) {

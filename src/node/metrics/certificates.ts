@@ -19,6 +19,18 @@ export function addCertificateGauges(registry: Registry, ports: readonly Certifi
       }
     },
   });
+  new Gauge({
+    name: 'fencepost_certificate_warning_timestamp_seconds',
+    help: 'Unix time from which the node warns about the expiry of a certificate from a file.',
+    labelNames: ['port', 'file'],
+    registers: [registry],
+    collect() {
+      for (const { port, expiries } of ports)
+        for (const [file, listed] of Object.entries(expiries))
+          if (listed.length > 0)
+            this.set({ port, file }, Math.min(...listed.map(({ at, noticeMs }) => at - noticeMs)) / 1_000);
+    },
+  });
   scraped(registry).gaugeBy(
     'port',
     'fencepost_certificate_reload_failing',

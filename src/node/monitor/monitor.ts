@@ -108,6 +108,11 @@ export class Monitor {
       },
     };
     addProcessMetrics(this.registry, version);
+    scraped(this.registry).gauge(
+      'fencepost_warnings',
+      'Warnings of this node, which fencepost status lists.',
+      () => this.warnings.current.length,
+    );
     if (address === NO_HTTP) return;
     const pages = new Map<string, () => Page | Promise<Page>>([
       // Always 200: a restart restores neither a quorum nor a disk, and a failed node exits by itself.
@@ -156,13 +161,13 @@ export class Monitor {
   }
 
   /** Adds the warnings, and the state of the node's files and of the comparison, to the replica's status. */
-  completeStatus(status: GetStatusAnswer): GetStatusAnswer {
+  completeStatus(status: GetStatusAnswer, withWarnings = true): GetStatusAnswer {
     const { alarms = [], accessDigest = 'none' } = this.#view();
     const unchecked = this.#attached?.comparison.unchecked.alarms ?? [];
     return {
       ...status,
       alarms: [...status.alarms, ...alarms, ...unchecked],
-      warnings: this.warnings.current,
+      ...(withWarnings && { warnings: this.warnings.current }),
       accessDigest,
     };
   }

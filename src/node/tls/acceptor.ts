@@ -26,7 +26,7 @@ const IDLE_CHECK_MS = 10_000;
 export function createAcceptor(
   certificates: Certificates,
   problemOf: (certificate: PeerCertificate) => string | undefined,
-  secured: (socket: Socket) => void,
+  secured: (socket: TLSSocket) => void,
   log: Log,
   protocol: 'h2' | 'http/1.1' = 'h2',
 ): (socket: Socket) => void {

@@ -3,10 +3,14 @@ import type { NodeId } from '../../base/ids.js';
 import { type FileContents, type FileSetting, type PolledFiles, read, readNow } from '../config/polled-files.js';
 import type { NodeConfig } from '../config/types.js';
 import type { Log } from '../log/log.js';
+import { authorityExpiries, chainExpiries, type Expiry } from './expiry.js';
 import { checkMaterial, type PortFiles, type TlsMaterial } from './material.js';
 
 /** A port that can use TLS. The value is also the prefix of the port's settings. */
 export type Port = 'client' | 'peer';
+
+/** The expiries that matter in each file of a port. The first in `cert` is that of the node's own certificate. */
+type PortExpiries = Readonly<Record<'cert' | 'ca', readonly Expiry[]>>;
 
 interface Source {
   readonly port: Port;
@@ -19,6 +23,7 @@ export class Certificates implements PolledFiles {
   readonly #source: Source;
   readonly #log: Log;
   #material: TlsMaterial;
+  #expiries: PortExpiries;
   /** The file contents from which `#material` was built. */
   #loaded: PortFiles<FileContents>;
   /** The file contents at the last poll. */
@@ -30,6 +35,7 @@ export class Certificates implements PolledFiles {
     this.#source = source;
     this.#log = log;
     this.#material = material;
+    this.#expiries = expiriesOf(source.port, material, undefined);
     this.#loaded = files;
     this.#seen = files;
   }
@@ -57,6 +63,10 @@ export class Certificates implements PolledFiles {
   /** The material for the next handshake. Each reload replaces the object. */
   get material(): TlsMaterial {
     return this.#material;
+  }
+
+  get expiries(): PortExpiries {
+    return this.#expiries;
   }
 
   /** True while the files are invalid. The older certificates remain in use, and a restart would fail. */
@@ -91,6 +101,7 @@ export class Certificates implements PolledFiles {
     }
     this.#announce(checked);
     this.#material = checked;
+    this.#expiries = expiriesOf(port, checked, this.#expiries.cert[0]);
     this.#loaded = files;
     this.#rejection = undefined;
   }
@@ -107,4 +118,20 @@ export class Certificates implements PolledFiles {
         names: lost.join(', '),
       });
   }
+}
+
+/**
+ * A certificate that ends no later than the one that it `replaced` is no renewal, so it keeps that one's notice. An
+ * operator who renews once a year would miss the last tenth of a single day.
+ */
+function expiriesOf(port: Port, material: TlsMaterial, replaced: Expiry | undefined): PortExpiries {
+  const chain = [material.own, ...material.intermediates];
+  return {
+    cert: chainExpiries(chain, `${port}CertFile`).map((each) =>
+      each.what === replaced?.what && each.at <= replaced.at
+        ? { ...each, noticeMs: Math.max(each.noticeMs, replaced.noticeMs) }
+        : each,
+    ),
+    ca: authorityExpiries(material.authorities, chain, `${port}CaFile`),
+  };
 }

@@ -62,7 +62,7 @@ function textIn(file: FileContents, problems: string[]): string | undefined {
 }
 
 /** Returns all certificates or none. OpenSSL would silently load a bundle only up to the first damaged one. */
-function certificatesIn(file: FileContents, problems: string[]): X509Certificate[] {
+export function certificatesIn(file: FileContents, problems: string[]): X509Certificate[] {
   const text = textIn(file, problems);
   if (text === undefined) return [];
   const blocks = [...text.matchAll(PEM_BLOCK)].filter(([, label]) => label === 'CERTIFICATE');
@@ -113,7 +113,8 @@ function leadsTo(from: X509Certificate, via: readonly X509Certificate[], trusted
   return rest.some((issuer) => signs(issuer, from) && leadsTo(issuer, rest, trusted));
 }
 
-function signs(issuer: X509Certificate, certificate: X509Certificate): boolean {
+/** Whether `issuer` has signed `certificate`. */
+export function signs(issuer: X509Certificate, certificate: X509Certificate): boolean {
   try {
     return certificate.issuer === issuer.subject && certificate.verify(issuer.publicKey);
   } catch {

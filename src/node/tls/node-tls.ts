@@ -1,5 +1,7 @@
-import type { PeerCertificate } from 'node:tls';
+import type { PeerCertificate, TLSSocket } from 'node:tls';
+import type { NodeWarning } from '../../base/api.js';
 import { nodeUri } from '../../base/ids.js';
+import { principalIn } from '../../server/access/certificate.js';
 import type { ClientTls } from '../../server/listener.js';
 import { nodesNamed, type PeerTls } from '../../transport/peer-tls.js';
 import { keepPolling } from '../config/polled-files.js';
@@ -9,6 +11,8 @@ import type { Log } from '../log/log.js';
 import { createAcceptor } from './acceptor.js';
 import { Certificates } from './certificates.js';
 import { clientCheck } from './client-check.js';
+import { ClientExpiries } from './client-expiries.js';
+import { expiryWarning, isDue } from './expiry.js';
 
 /** The TLS configuration of the client and peer ports. `client` or `peer` is undefined if that port has no TLS. */
 export interface NodeTls {
@@ -16,6 +20,8 @@ export interface NodeTls {
   readonly peer: PeerTls | undefined;
   /** One entry for each port that uses TLS. */
   readonly certificates: readonly Certificates[];
+  /** Returns the warnings about certificates that expire soon: the node's own, its CAs' and its clients'. */
+  readonly warnings: () => NodeWarning[];
   /** Starts reloading changed files, and returns a function that stops it. Does not keep the process alive. */
   watch(): () => void;
 }
@@ -28,10 +34,19 @@ export function loadTls(config: NodeConfig, log: Log): NodeTls {
   if (problems.length > 0) throw new UsageError('The certificate files cannot be used', problems);
   const certificates = [client, peer].filter((each) => each !== undefined);
   const clientProblem = clientCheck(config.spiffeIds, log);
+  const authenticates = config.clientCaFile !== '';
+  const clients = new ClientExpiries();
   return {
     client: client && {
-      authenticates: config.clientCaFile !== '',
-      acceptor: (secured, protocol) => createAcceptor(client, clientProblem, secured, log, protocol),
+      authenticates,
+      acceptor: (secured, protocol) => {
+        const accepted = (socket: TLSSocket): void => {
+          const certificate = socket.getPeerCertificate(true);
+          if (authenticates) clients.presented(principalIn(certificate, config.spiffeIds), certificate, socket);
+          secured(socket);
+        };
+        return createAcceptor(client, clientProblem, accepted, log, protocol);
+      },
     },
     peer: peer && {
       get context() {
@@ -40,6 +55,10 @@ export function loadTls(config: NodeConfig, log: Log): NodeTls {
       acceptor: (secured) => createAcceptor(peer, memberProblem, secured, log),
     },
     certificates,
+    warnings() {
+      const due = certificates.flatMap(({ expiries: { cert, ca } }) => [...cert, ...ca]).filter(isDue);
+      return [...due.map((each) => ({ message: expiryWarning(each) })), ...clients.warnings];
+    },
     watch() {
       const stops = certificates.map((each) =>
         keepPolling(each, (error) => {

@@ -38,7 +38,7 @@ export interface HandlerContext {
   /** The conditions that the node is waiting for before it can bootstrap or join a cluster, one line each. */
   readonly waitingFor: () => readonly string[];
   /** Adds what the node knows outside its replica. */
-  readonly completeStatus: (status: GetStatusAnswer) => GetStatusAnswer;
+  readonly completeStatus: (status: GetStatusAnswer, withWarnings: boolean) => GetStatusAnswer;
 }
 
 /** A result that a client may see. */
@@ -146,10 +146,10 @@ export class Session {
   responseOf(call: Call, header: Header, answer: Answer): PublicResponse {
     const { access, completeStatus, version } = this.#context;
     if (answer.type !== 'getStatus') return { header: this.headerFor(header), answer, version };
-    const status = access.statusFor(this.#identity, completeStatus(answer));
-    // A strict JSON client of an earlier release would reject the field.
-    const shown =
-      call.type === 'getStatus' && call.includeWarnings === true ? status : filterWarnings(status, () => false);
+    // A strict JSON client of an earlier release would reject the warnings, including those of the peers.
+    const withWarnings = call.type === 'getStatus' && call.includeWarnings === true;
+    const status = filterWarnings(completeStatus(answer, withWarnings), () => withWarnings);
+    const shown = access.statusFor(this.#identity, status);
     return { header: this.headerFor(header), answer: shown, version };
   }
 

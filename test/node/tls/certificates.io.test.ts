@@ -116,9 +116,13 @@ describe('certificate files', () => {
     writeFileSync(files.certFile, NEXT.cert);
     await reload();
     const end = (pem: string): number => Date.parse(new X509Certificate(pem).validTo) / 1_000;
+    const warning = (pem: string): number =>
+      (9 * end(pem) + Date.parse(new X509Certificate(pem).validFrom) / 1_000) / 10;
     expect((await registry.metrics()).match(/^fencepost.*/gm)).toEqual([
       `fencepost_certificate_expiry_timestamp_seconds{port="peer",file="cert"} ${end(older.cert)}`,
       `fencepost_certificate_expiry_timestamp_seconds{port="peer",file="ca"} ${end(EARLY.cert)}`,
+      `fencepost_certificate_warning_timestamp_seconds{port="peer",file="cert"} ${warning(older.cert)}`,
+      `fencepost_certificate_warning_timestamp_seconds{port="peer",file="ca"} ${warning(CA)}`,
       'fencepost_certificate_reload_failing{port="peer"} 1',
     ]);
   });
