@@ -1,6 +1,7 @@
 /** Tracks the phase of a connection attempt. grpc-js reports all phases as CONNECTING. */
 import type { ChannelCredentials, experimental } from '@grpc/grpc-js';
 import { customCredentials } from './credentials.js';
+import { PendingSocket } from './pending-socket.js';
 
 /** The phases, in chronological order. */
 const PHASES = ['DNS lookup', 'TCP connect', 'TLS handshake', 'HTTP/2 handshake'] as const;
@@ -38,10 +39,12 @@ export class PhaseTracker {
       if (this.#phases.has(inner)) this.#phases.set(inner, phase);
     };
     this.#phases.set(inner, 'TCP connect');
+    const pending = new PendingSocket();
     return {
-      waitForReady: () => {
+      waitForReady: async () => {
         enter('TCP connect');
-        return inner.waitForReady();
+        await inner.waitForReady();
+        await pending.expect();
       },
       connect: async (socket) => {
         enter('TLS handshake');
@@ -52,6 +55,7 @@ export class PhaseTracker {
       getCallCredentials: () => inner.getCallCredentials(),
       destroy: () => {
         this.#phases.delete(inner);
+        pending.destroy();
         inner.destroy();
       },
     };

@@ -1,0 +1,39 @@
+/**
+ * Finds the socket of a TCP connect, which grpc-js 1.14 neither reveals nor ends when its channel closes. If the host is
+ * off, that socket would keep the process alive for about two minutes.
+ */
+import { channel } from 'node:diagnostics_channel';
+import type { Socket } from 'node:net';
+import { real } from '../real-time.js';
+
+const NEW_SOCKETS = channel('net.client.socket');
+
+/** The latest TCP connect of one connector. */
+export class PendingSocket {
+  #socket: Socket | undefined;
+  #destroyed = false;
+
+  /**
+   * Takes the socket that the caller opens when this promise resolves. It resolves in a task of its own, so no other
+   * code can open one until the microtasks of that task have run.
+   */
+  async expect(): Promise<void> {
+    await new Promise((resolve) => real.setImmediate(resolve));
+    if (this.#destroyed) throw new Error('the connection was closed');
+    const stop = (): void => {
+      NEW_SOCKETS.unsubscribe(take);
+    };
+    const take = (message: unknown): void => {
+      this.#socket ??= (message as { socket: Socket }).socket;
+    };
+    this.#socket = undefined;
+    NEW_SOCKETS.subscribe(take);
+    process.nextTick(stop);
+  }
+
+  /** Leaves a connected socket alone, because it may still carry calls. */
+  destroy(): void {
+    this.#destroyed = true;
+    if (this.#socket?.connecting === true) this.#socket.destroy();
+  }
+}
