@@ -19,7 +19,7 @@ export function watchDisk(
   const findLostFile = ports.lostFileCheck(dataDir);
   let stopped = false;
   let timer: NodeJS.Timeout | undefined;
-  const poll = async (): Promise<void> => {
+  const check = async (): Promise<void> => {
     const [free, lost] = await Promise.allSettled([ports.diskFree(dataDir), findLostFile()]);
     if (stopped) return;
     if (lost.status === 'fulfilled' && lost.value !== undefined) {
@@ -31,9 +31,14 @@ export function watchDisk(
       log.warn('the files of the data directory cannot be checked', { error: errorMessage(lost.reason) });
     if (free.status === 'fulfilled') dispatch({ type: 'diskFree', bytes: free.value });
     else log.warn('the free space of the data directory cannot be read', { error: errorMessage(free.reason) });
-    timer = setTimeout(() => void poll(), POLL_MS);
+    timer = setTimeout(poll, POLL_MS);
   };
-  void poll();
+  const poll = (): void => {
+    check().catch((error: unknown) => {
+      end({ type: 'disk', error: new Error(`${dataDir} can no longer be watched: ${errorMessage(error)}`) });
+    });
+  };
+  poll();
   return () => {
     stopped = true;
     clearTimeout(timer);

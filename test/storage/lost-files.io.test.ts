@@ -48,8 +48,9 @@ it('ignores the files that compactions delete, and the diagnostic log', async ()
   const manifest = await find('MANIFEST');
   while ((await stat(manifest)).size < 8 * BLOCK_BYTES) {
     const compaction = { done: false };
-    void compact().finally(() => (compaction.done = true));
+    const finished = compact().finally(() => (compaction.done = true));
     while (!compaction.done) expect(await check()).toBeUndefined();
+    await finished;
   }
   await rm(await find('.log'));
   expect(await check()).toContain('.log no longer exists');

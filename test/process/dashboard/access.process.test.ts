@@ -2,10 +2,9 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { issue } from '../../../src/cli/cert/authority.js';
 import { connect } from '../../../src/client/index.js';
 import { hashOfToken } from '../../../src/server/access/policy.js';
-import { SERVER, TEST_CA, writeCertificateFiles } from '../../support/certificates.js';
+import { issuedIn, SERVER, writeCertificateFiles } from '../../support/certificates.js';
 import { temporaryFolder } from '../../support/cleanup.js';
 import { ProcessCluster } from '../harness/cluster.js';
 import { untilReadyz } from '../harness/http.js';
@@ -21,7 +20,7 @@ it('asks for a token over TLS, and shows a principal only its own prefix', async
   const operator = { name: 'ops', tokenHashes: [hashOfToken(OPERATOR)], operator: true };
   const reader = { name: 'shop', tokenHashes: [hashOfToken(READER)], reader: ['orders/', 'stock/'] };
   writeFileSync(accessFile, JSON.stringify({ principals: [operator, reader] }));
-  const { certFile, keyFile, caFile } = writeCertificateFiles(await issue(TEST_CA, SERVER));
+  const { certFile, keyFile, caFile } = writeCertificateFiles(await issuedIn(-360, SERVER));
   const config = { accessFile, clientCertFile: certFile, clientKeyFile: keyFile };
   await using cluster = await ProcessCluster.create({ nodes: 1, config });
   const node = cluster.node();
@@ -45,6 +44,7 @@ it('asks for a token over TLS, and shows a principal only its own prefix', async
 
   await signIn(READER);
   await tab.untilText('#health', /^Healthy$/);
+  await tab.untilText('#warning-list', /n1 the certificate in clientCertFile expires/);
   await tab.untilText('#principal', /^token:shop$/);
   await untilDomains(tab, ['orders/eu']);
   await tab.untilText('.event', /^orders\/eu .* granted/);
