@@ -9,7 +9,7 @@ import { until } from '../support/until.js';
 
 test('one node is marked as started, backed up, moved, restored and recovered by the printed steps', async () => {
   const [cwd, network] = [temporaryFolder(), loopbackNetwork()];
-  const env = { PATH: process.env.PATH, FENCEPOST_FORM_DELAY_MS: '1', FENCEPOST_DISK_FLOOR_BYTES: '0' };
+  const env = { PATH: process.env['PATH'], FENCEPOST_FORM_DELAY_MS: '1', FENCEPOST_DISK_FLOOR_BYTES: '0' };
   const program = `'${process.execPath}' '${resolve('dist/cli/main.js')}' `;
   const shell = (line: string): Child =>
     new Child('sh', ['-ec', `[ ! -e shop ] || . shop/admin/env; ${line.replaceAll('fencepost ', program)}`], {

@@ -58,13 +58,15 @@ export const spec: CommandSpec = {
 
 /** Returns the first healthy status, or the one after `waitMs`. A node denies a new token until it has reloaded. */
 async function untilHealthy(waitMs: number, query: () => Promise<ClusterStatus>): Promise<ClusterStatus> {
-  for (const end = performance.now() + waitMs; performance.now() < end; await sleep(POLL_MS)) {
+  const end = performance.now() + waitMs;
+  while (performance.now() < end) {
     try {
       const status = await query();
       if (problemsOf(status, leaderOf(status.nodes)).length === 0) return status;
     } catch (error) {
       if (!(error instanceof FencepostError)) throw error;
     }
+    await sleep(POLL_MS);
   }
   return await query();
 }

@@ -207,7 +207,8 @@ export class SimNetwork implements Network {
       if (host.poweredOff) return;
       acceptor = host.processes[0]?.peers;
       if (isRefusing(host) || acceptor === undefined) {
-        if (!isRefusing(host) && stream.isOpen('dialer')) host.processes[0]?.listener?.dialled?.(hello());
+        // A real hello follows the connect, so a process that has died since sends none.
+        if (!isRefusing(host) && process.alive) host.processes[0]?.listener?.dialled?.(hello());
         stream.refuse(isRefusing(host) ? 'connection refused' : 'not bootstrapped yet');
         return;
       }
