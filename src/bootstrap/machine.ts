@@ -30,6 +30,8 @@ export type { BootstrapOptions };
 
 /** The interval between two requests to the same peer. */
 const REQUEST_INTERVAL_MS = 200;
+/** The same for a node that waits for an operator, maybe for hours. Each request costs a TLS handshake. */
+const WAITING_INTERVAL_MS = 2_000;
 /** After a failed bootstrap the node keeps responding for this long, so that its peers detect the problem too. */
 const EXIT_DELAY_MS = 1_000;
 /** A waiting node repeats its log line this often. */
@@ -212,8 +214,10 @@ function tick(machine: Machine): void {
     }
     return;
   }
+  const intervalMs =
+    state.type === 'seeking' && lacksFreeze(machine.options) ? WAITING_INTERVAL_MS : REQUEST_INTERVAL_MS;
   for (const peer of askedPeers(machine)) {
-    if (peer.asking || time.nowMs - peer.askedAt < REQUEST_INTERVAL_MS) continue;
+    if (peer.asking || time.nowMs - peer.askedAt < intervalMs) continue;
     // A member stops asking a peer once that peer is known to hold a record.
     if (state.type === 'member' && peer.response?.genesis !== undefined) continue;
     peer.asking = true;
