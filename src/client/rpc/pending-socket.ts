@@ -2,11 +2,11 @@
  * Finds the socket of a TCP connect, which grpc-js 1.14 neither reveals nor ends when its channel closes. If the host is
  * off, that socket would keep the process alive for about two minutes.
  */
-import { channel } from 'node:diagnostics_channel';
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import type { Socket } from 'node:net';
 import { real } from '../real-time.js';
 
-const NEW_SOCKETS = channel('net.client.socket');
+const NEW_SOCKETS = 'net.client.socket';
 
 /** The latest TCP connect of one connector. */
 export class PendingSocket {
@@ -20,15 +20,12 @@ export class PendingSocket {
   async expect(): Promise<void> {
     await new Promise((resolve) => real.setImmediate(resolve));
     if (this.#destroyed) throw new Error('the connection was closed');
-    const stop = (): void => {
-      NEW_SOCKETS.unsubscribe(take);
-    };
     const take = (message: unknown): void => {
       this.#socket ??= (message as { socket: Socket }).socket;
     };
     this.#socket = undefined;
-    NEW_SOCKETS.subscribe(take);
-    process.nextTick(stop);
+    subscribe(NEW_SOCKETS, take);
+    process.nextTick(unsubscribe, NEW_SOCKETS, take);
   }
 
   /** Leaves a connected socket alone, because it may still carry calls. */

@@ -12,7 +12,9 @@ async function portThatDropsPackets(): Promise<number> {
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
   })`;
   const worker = new Worker(code, { eval: true });
-  onTestFinished(async () => void (await worker.terminate()));
+  onTestFinished(async () => {
+    await worker.terminate();
+  });
   const [port] = (await once(worker, 'message')) as [number];
   await Promise.all([dial(port), dial(port)].map((socket) => once(socket, 'connect')));
   return port;

@@ -3,9 +3,10 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { temporaryFolder } from '../../support/cleanup.js';
 import { until } from '../../support/until.js';
 import { execute } from '../harness/child.js';
-import { startWithIssuer } from '../harness/issuer.js';
+import { OPERATOR, startWithIssuer } from '../harness/issuer.js';
 import { fencepost } from '../harness/package.js';
 
 let folder: string;
@@ -80,4 +81,15 @@ it('subjects with one prefix own only their own leases', async () => {
   const token = (await start(['acquire', 'owned', '--ttl', '1h', '--token-only'], owner).success()).stdout.trim();
   expect((await start(['release', 'owned', token], other).result()).code).not.toBe(0);
   await start(['renew', 'owned', token], owner).success();
+});
+
+it('health names an empty key set', async () => {
+  const own = temporaryFolder();
+  await using emptied = await startWithIssuer(own);
+  writeFileSync(join(own, 'keys.json'), '{"keys":[]}');
+  await until('the warning', () => emptied.nodes.logs().includes('its key set is empty'));
+  const child = start(['health', '--endpoints', emptied.nodes.endpoints.join()], {
+    FENCEPOST_BEARER_TOKEN: OPERATOR.token,
+  });
+  expect([(await child.result()).code, child.output]).toEqual([1, expect.stringContaining('its key set is empty')]);
 });

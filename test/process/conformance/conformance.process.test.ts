@@ -101,7 +101,7 @@ describe.concurrent.each([
   });
 });
 
-for (const [title, scenario] of Object.entries({ ...transport, tokenCallback }))
+for (const [title, scenario] of [...Object.entries(transport), ...Object.entries({ tokenCallback })])
   describe.concurrent(
     `transport: ${title}`,
     { tags: ['proxyRestart', 'silentWatch', 'initFolder'].includes(title) ? [] : [FULL_TAG] },

@@ -163,8 +163,8 @@ describe.skipIf(missing)('the Spring Boot application', { tags: [FULL_TAG] }, ()
       await shell('', 'fencepost cert --dir tls --node n1=127.0.0.1 --client billing').success();
     });
 
-    it.each(['the variables of a client', 'an SSL bundle'])('works and reports its health with %s', async (kind) => {
-      const mutual = kind === 'an SSL bundle';
+    it.each(['variables', 'a folder', 'an SSL bundle'])('works and reports its health with %s', async (kind) => {
+      const mutual = kind !== 'variables';
       const pem = (name: string): string => join(home, 'tls', `${name}.pem`);
       const { stdout } = await shell(
         '',
@@ -194,13 +194,17 @@ describe.skipIf(missing)('the Spring Boot application', { tags: [FULL_TAG] }, ()
         SPRING_SSL_BUNDLE_PEM_OURS_KEYSTORE_CERTIFICATE: pem('billing/client'),
         SPRING_SSL_BUNDLE_PEM_OURS_KEYSTORE_PRIVATEKEY: pem('billing/client-key'),
       };
-      const app = shell('unguarded', `${RUN} --spring.task.scheduling.pool.size=3`, {
+      const variables = {
         FENCEPOST_ENDPOINTS: node.clientAddress,
         FENCEPOST_API_ENDPOINTS: node.apiAddress,
-        FENCEPOST_SHEDLOCK_PREFIX: 'billing/',
         ...(mutual
           ? bundle
           : { FENCEPOST_CA_FILE: pem('billing/ca'), FENCEPOST_BEARER_TOKEN_FILE: join(home, 'token') }),
+      };
+      writeFileSync(join(home, 'tls/billing/endpoints'), node.clientAddress);
+      const app = shell('unguarded', `${RUN} --spring.task.scheduling.pool.size=3`, {
+        FENCEPOST_SHEDLOCK_PREFIX: 'billing/',
+        ...(kind === 'a folder' ? { FENCEPOST_CLIENT_DIR: join(home, 'tls/billing') } : variables),
       });
       await app.untilOutput(/paid under token.*health UP/s);
       await cluster.kill(node);
