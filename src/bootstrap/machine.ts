@@ -17,6 +17,7 @@ import type { FormRequest, FormResponse, Genesis, Hello, ListedMember, Time } fr
 import { decideGenesis, disagreement, termsOf } from './agreement.js';
 import {
   dialledByMember,
+  dialledByStranger,
   freezeRequired,
   notAddedYet,
   notAdmitted,
@@ -46,8 +47,8 @@ export type BootstrapEvent =
   | { readonly type: 'unreachable'; readonly peer: MemberAddress }
   /** A peer sent a request. It gets exactly one `respond` effect with the same id. */
   | { readonly type: 'asked'; readonly id: number; readonly request: FormRequest }
-  /** A member of some cluster tried to open a stream to this node. */
-  | { readonly type: 'dialled'; readonly hello: Hello }
+  /** A member of some cluster tried to open a stream to this node. There is no hello if TLS failed. */
+  | { readonly type: 'dialled'; readonly hello: Hello | undefined }
   /** The record is durable, and the directory now belongs to a member. */
   | { readonly type: 'stored' }
   /** The members of the current Raft configuration. Occurs only after `formed`. */
@@ -93,7 +94,9 @@ interface Machine {
   unlistedMember: FormRequest | undefined;
   /** Such a member that has only dialled this node. It sends no request to a node that once held the record. */
   caller: Hello | undefined;
-  /** The time of the first step. */
+  /** Whether a caller with other certificates has made this node listen again. */
+  heardStranger: boolean;
+  /** The time since which this node listens for a running cluster. */
   startedAt: number | undefined;
   state:
     | { readonly type: 'seeking' }
@@ -117,6 +120,7 @@ export function createBootstrap(options: BootstrapOptions): Bootstrap {
     listed: genesis?.members ?? [],
     unlistedMember: undefined,
     caller: undefined,
+    heardStranger: false,
     startedAt: undefined,
     state: genesis === undefined ? { type: 'seeking' } : { type: 'member', genesis },
     waiting: [],
@@ -177,7 +181,7 @@ function handleEvent(machine: Machine, event: BootstrapEvent): void {
       onRequest(machine, event.id, event.request);
       return;
     case 'dialled':
-      if (isUnlistedHolder(machine, event)) machine.caller = event.hello;
+      onDial(machine, event.hello);
       return;
     case 'stored': {
       const { state } = machine;
@@ -193,6 +197,20 @@ function handleEvent(machine: Machine, event: BootstrapEvent): void {
       machine.listed = event.members;
       // A peer that held the record may have a new directory or address now, so every peer is asked again.
       machine.peers = peersAt(machine.options, event.members);
+  }
+}
+
+/**
+ * A node whose folder predates a change of the CA cannot read its cluster's hello. Such a caller proves nothing, so it
+ * only delays the bootstrap, and not one for which the operator has declared the old cluster lost.
+ */
+function onDial(machine: Machine, hello: Hello | undefined): void {
+  const { restored, freezeMs } = machine.options;
+  if (hello !== undefined) {
+    if (isUnlistedHolder(machine, { hello })) machine.caller = hello;
+  } else if (restored === undefined && freezeMs === 0) {
+    machine.heardStranger = true;
+    machine.startedAt = machine.time.nowMs;
   }
 }
 
@@ -405,7 +423,7 @@ function waitReason(machine: Machine): string {
     return options.restored === undefined ? dialledByMember(options, hello) : oldClusterAlive({ hello });
   if (lacksFreeze(options)) return freezeRequired();
   if (!options.form) return options.restored === undefined ? notAddedYet(options) : restoredWithoutForm();
-  if (!hasListened(machine)) return '';
+  if (!hasListened(machine)) return machine.heardStranger ? dialledByStranger() : '';
   return waitingForPeers(
     peers.filter(({ response }) => response === undefined).map(({ address }) => address.node),
     peers.filter(({ response }) => response?.bootstrapping === false).map(({ address }) => address.node),

@@ -46,6 +46,11 @@ export function dialledByMember({ self }: WaitingNode, { node, cluster, incarnat
   );
 }
 
+/** Explains the wait of an empty node whose peer port gets TLS handshakes that fail. */
+export function dialledByStranger(): string {
+  return "bootstrap is waiting, because a process with other certificates dials this node, and may be a member of its cluster: install this node's current certificates, or stop that process";
+}
+
 /** Explains the wait of a restored node that was started without `--form`. */
 export function restoredWithoutForm(): string {
   return 'the data directory holds a restored backup, but this node was started without --form: start all members with --form';

@@ -57,7 +57,7 @@ export class BootstrapDriver {
   }
 
   /** Reports a peer that tried to open a stream before this node had joined. */
-  dialled(hello: Hello): void {
+  dialled(hello: Hello | undefined): void {
     this.#step({ type: 'dialled', hello });
   }
 

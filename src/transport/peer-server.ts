@@ -40,8 +40,8 @@ export interface PeerServerOptions {
   readonly admitted: (incoming: Incoming, hello: Hello) => StreamHandler;
   /** Handles a bootstrap request. A rejection reaches the caller as FAILED_PRECONDITION with the error's message. */
   readonly onForm: (request: FormRequest) => Promise<FormResponse>;
-  /** Gets the hello of each authenticated peer that dials before this node has joined a cluster. */
-  readonly onEarlyHello?: ((hello: Hello) => void) | undefined;
+  /** Gets the hello of each peer that dials before this node has joined a cluster, or undefined if TLS fails first. */
+  readonly onEarlyHello?: ((hello: Hello | undefined) => void) | undefined;
   /** Whether `caller` should displace `admitted`, a connected process with the same node id. */
   readonly outranks: (caller: Hello, admitted: Hello) => boolean;
   readonly reporter: MemberReporter;
@@ -78,7 +78,10 @@ export class PeerServer implements IncomingOwner {
     const inject = (socket: Socket): void => {
       injector.injectConnection(socket);
     };
-    const accept = options.tls?.acceptor(inject) ?? inject;
+    const distrusted = (): void => {
+      if (this.#self === undefined) options.onEarlyHello?.(undefined);
+    };
+    const accept = options.tls?.acceptor(inject, distrusted) ?? inject;
     this.#listener.on('connection', (socket) => {
       if (!options.pool.admit(socket)) return;
       const remote = [socket.remoteAddress, socket.remotePort].join(':');

@@ -13,8 +13,8 @@ import { closeAtExpiry } from './certificate-expiry.js';
 export interface PeerTls {
   /** This node's certificate and the members' CAs, for the next dial. */
   readonly context: SecureContext;
-  /** Creates a handler for accepted sockets. It passes each socket to `secured` after a successful handshake. */
-  acceptor(secured: (socket: Socket) => void): (socket: Socket) => void;
+  /** Creates a handler for accepted sockets. It calls `secured` after a handshake, or `distrusted` if the CAs differ. */
+  acceptor(secured: (socket: Socket) => void, distrusted?: () => void): (socket: Socket) => void;
 }
 
 /** Returns the node ids in the subject alternative names. Node.js escapes commas, so one name cannot pose as two. */

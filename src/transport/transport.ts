@@ -44,8 +44,8 @@ export interface TransportOptions {
   readonly listener: (event: Event) => void;
   /** Handles a bootstrap request, before or after {@link Transport.activate}. The caller gets a rejection's message. */
   readonly onForm: (request: FormRequest) => Promise<FormResponse>;
-  /** Gets the hello of each authenticated peer that dials before this node has joined a cluster. */
-  readonly onEarlyHello?: ((hello: Hello) => void) | undefined;
+  /** Gets the hello of each peer that dials before this node has joined a cluster, or undefined if TLS fails first. */
+  readonly onEarlyHello?: ((hello: Hello | undefined) => void) | undefined;
   /** Reports this node's status and state hash to other members. It is called only after {@link Transport.activate}. */
   readonly reporter: MemberReporter;
   /** Whether `caller` should displace `admitted`, a connected process with the same node id. */

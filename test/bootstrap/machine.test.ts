@@ -44,6 +44,18 @@ describe('bootstrap', () => {
     expect(fixture.agreedGenesis().members).toHaveLength(3);
   });
 
+  it('waits only as long as a process with other certificates keeps dialling', () => {
+    const fixture = new BootstrapFixture(['n1'], { formDelayMs: 3_000 });
+    const founder = fixture.member('n1');
+    for (let dial = 0; dial < 10; dial++) {
+      fixture.run(1_000);
+      fixture.step(founder, { type: 'dialled', hello: undefined });
+    }
+    expect([founder.formed, founder.logs[0]]).toEqual([undefined, expect.stringContaining('other certificates')]);
+    fixture.run(3_100);
+    expect(founder.formed).toBeDefined();
+  });
+
   it('does not include a node without --form, which waits to be added', () => {
     const fixture = new BootstrapFixture(['n1', 'n2']);
     const third = fixture.add('n3', ['n1', 'n2', 'n3'], { form: false });

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { afterEach, expect, it } from 'vitest';
 import type { MemberChange } from '../../src/base/api.js';
 import type { NodeId } from '../../src/base/ids.js';
+import { writeCertificates } from '../../src/cli/cert/folder.js';
 import type { NodeConfig } from '../../src/node/config/types.js';
 import { createLog } from '../../src/node/log/log.js';
 import { Node } from '../../src/node/node.js';
@@ -129,5 +130,18 @@ it('an emptied founder that lists only itself hears the member that joined later
   await rm(one.config.dataDir, { recursive: true });
   await one.start({ formDelayMs: 3_600_000 });
   await until('it says what it waits for', () => one.log.includes('fencepost member replace n1'));
+  expect(one.replica).toBeUndefined();
+});
+
+it('an emptied founder with the certificates of a dropped CA hears that a member dials it', async () => {
+  const [one, two] = [await nodeCalled('n1'), await nodeCalled('n2')];
+  const ownCa = async ({ config: { dataDir, nodeId: name } }: TestNode) => {
+    await writeCertificates(`${dataDir}-tls`, [{ name, hosts: ['127.0.0.1'] }], []);
+    const stem = `${dataDir}-tls/${name}/peer`;
+    return { peerCaFile: `${stem}-ca.pem`, peerCertFile: `${stem}.pem`, peerKeyFile: `${stem}-key.pem` };
+  };
+  await one.start({ ...(await ownCa(one)), formDelayMs: 3_600_000 });
+  await two.start({ ...(await ownCa(two)), members: [...one.config.members, ...two.config.members] });
+  await until('it says what it waits for', () => one.log.includes('other certificates'));
   expect(one.replica).toBeUndefined();
 });

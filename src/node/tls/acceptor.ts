@@ -22,6 +22,7 @@ const IDLE_CHECK_MS = 10_000;
 /**
  * Returns the handler for a port's accepted sockets, which passes each socket to `secured` after the handshake. If the
  * port has CAs, the remote end must present a certificate from one of them for which `problemOf` returns undefined.
+ * `distrusted` is called if either end seems to have rejected the other's certificate.
  */
 export function createAcceptor(
   certificates: Certificates,
@@ -29,6 +30,7 @@ export function createAcceptor(
   secured: (socket: TLSSocket) => void,
   log: Log,
   protocol: 'h2' | 'http/1.1' = 'h2',
+  distrusted?: () => void,
 ): (socket: Socket) => void {
   const requestCert = certificates.material.authorities.length > 0;
   const report = reporter(certificates.port, log);
@@ -39,6 +41,9 @@ export function createAcceptor(
     handshakeTimeout: HANDSHAKE_MS,
   });
   const hosts = new WeakMap<Socket, string | undefined>();
+  // Keys exist only after a ClientHello, which a TCP probe does not send. No other public event marks that point.
+  const greeted = new WeakSet<TLSSocket>();
+  if (distrusted !== undefined) server.on('keylog', (_, socket) => greeted.add(socket));
   server.on('tlsClientError', (error: TlsError, socket: TLSSocket & { readonly _parent?: Socket }) => {
     // Despite its type, this is an error code or null. In that case `error` only says that the socket was closed.
     const code = (socket.authorizationError as unknown as string | null) ?? undefined;
@@ -47,6 +52,7 @@ export function createAcceptor(
     if (code !== undefined) report(host, handshakeReason({ code, message: code }));
     // A reset comes from a TCP probe, or from a client that rejected this node's certificate and reports that itself.
     else if (error.code !== 'ECONNRESET') report(host, handshakeReason(error));
+    if (code !== undefined || (error.code === 'ECONNRESET' && greeted.has(socket))) distrusted?.();
     socket.destroy();
   });
   server.on('secureConnection', (socket) => {

@@ -52,7 +52,7 @@ export function loadTls(config: NodeConfig, log: Log): NodeTls {
       get context() {
         return peer.material.context;
       },
-      acceptor: (secured) => createAcceptor(peer, memberProblem, secured, log),
+      acceptor: (secured, distrusted) => createAcceptor(peer, memberProblem, secured, log, 'h2', distrusted),
     },
     certificates,
     warnings() {
