@@ -75,7 +75,9 @@ export function notAdmitted(waiting: WaitingNode, holder: FormRequest, responses
     return `cluster "${cluster}" already exists (incarnation ${incarnation}) and has no member ${self.node}. This node waits to be added: run "${addCommand(waiting)}" against any running member. To bootstrap a separate cluster, use another cluster name`;
   }
   const what = `cluster "${cluster}" lists ${self.node} with data directory ${directory}, but this directory is ${self.directory}: the disk was wiped or replaced, or this is another node's directory`;
-  const few = genesis === undefined ? undefined : fewHolders(genesis, incarnation, responses);
+  // A member that joined later proves that the bootstrap was complete, and that the founders are not the whole cluster.
+  const isFounder = genesis?.members.some(({ node }) => node === holder.hello.node) === true;
+  const few = isFounder ? fewHolders(genesis, incarnation, responses) : undefined;
   if (few !== undefined) return `${what}. ${few}`;
   return (
     `${what}. A wiped member has lost its votes and cannot rejoin as the same member. The other members continue without it. ` +

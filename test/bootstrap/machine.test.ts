@@ -44,6 +44,21 @@ describe('bootstrap', () => {
     expect(fixture.agreedGenesis().members).toHaveLength(3);
   });
 
+  it('advises an emptied founder to be replaced, if a member that joined later asks it', () => {
+    const fixture = new BootstrapFixture(['n1'], { formDelayMs: 1_000 });
+    const members = [fixture.member('n1'), fixture.add('n2', ['n2'], { form: false })].map(
+      ({ options }) => options.self,
+    );
+    fixture.run(2_000);
+    fixture.configure(['n1'], members);
+    fixture.run(1_000);
+    fixture.wipe('n1');
+    fixture.start('n1');
+    fixture.configure(['n2'], members);
+    fixture.run(2_000);
+    expect(fixture.member('n1').logs.at(-1)).toContain('fencepost member replace n1');
+  });
+
   it('waits only as long as a process with other certificates keeps dialling', () => {
     const fixture = new BootstrapFixture(['n1'], { formDelayMs: 3_000 });
     const founder = fixture.member('n1');

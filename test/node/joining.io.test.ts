@@ -129,7 +129,9 @@ it('an emptied founder that lists only itself hears the member that joined later
   await one.stop();
   await rm(one.config.dataDir, { recursive: true });
   await one.start({ formDelayMs: 3_600_000 });
-  await until('it says what it waits for', () => one.log.includes('fencepost member replace n1'));
+  await until('it says what it waits for', () => one.log.includes('fencepost member replace n1'), {
+    more: () => one.log,
+  });
   expect(one.replica).toBeUndefined();
 });
 
