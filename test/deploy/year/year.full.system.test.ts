@@ -15,7 +15,7 @@ import { writePrograms } from './programs.js';
 import type { Programs } from './year.js';
 
 /** The default seeds have most events between them. */
-const SEEDS = (process.env['FENCEPOST_YEAR_SEEDS'] ?? '3,137').split(',').flatMap((range) => {
+const SEEDS = (process.env['FENCEPOST_YEAR_SEEDS'] ?? '137,339').split(',').flatMap((range) => {
   const [, first, last = first] = /^(\d+)(?:-(\d+))?$/.exec(range) ?? [];
   const length = Number(last) - Number(first) + 1;
   if (!(length > 0)) throw new Error(`FENCEPOST_YEAR_SEEDS takes seeds and ranges, such as 7,11-20, not "${range}"`);
