@@ -23,7 +23,8 @@ import {
 } from './survey.js';
 
 const POLL_MS = 500;
-const MAX_WAIT_MS = 86_400_000;
+/** Two days, which outlasts the longest grant freeze. */
+const MAX_WAIT_MS = 172_800_000;
 
 /** `fencepost health`. */
 export const spec: CommandSpec = {

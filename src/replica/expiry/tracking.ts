@@ -79,7 +79,7 @@ export function freezeLeftMs({ genesis, time, expiry: { firstAppliedAt = time.no
 
 /** Reports the remaining time of the grant freeze. Only the leader's count decides it. */
 export function grantFreezeAlarm(context: Context): string | undefined {
-  if (!context.lease.grantsFrozen || context.leadership?.ready === undefined) return undefined;
+  if (!context.lease.grantsFrozen || context.leadership === undefined) return undefined;
   const left = Math.max(0, Math.ceil(freezeLeftMs(context)));
   return `grants are frozen for ${left} ms more: the cluster was restored, or bootstrapped with --hold-ms, because holders from an earlier incarnation may still be active`;
 }

@@ -61,6 +61,11 @@ it('recovers from a mistyped address, and keeps the steps of each run', async ()
   expect(read('steps.log')).toContain(out);
 });
 
+it('names the work of a grant freeze before it waits for the whole freeze', async () => {
+  const { init } = await deployed();
+  expect((await init('--recover n1 --grant-freeze 1h')).out).toMatch(/grow each semaphore.*health --wait 62m/s);
+});
+
 it('updates an outdated installer, and names one that has an edit', async () => {
   const { init, edit, path, read } = await deployed();
   edit('cluster.json', /(n[12]\/install.sh": ")\w+/g, `$1${sha256('old').slice(0, 16)}`);

@@ -5,7 +5,9 @@ import type { Revision } from '../../../src/base/revision.js';
 import { notReadyReasons } from '../../../src/node/monitor/readiness.js';
 import { backoff } from '../../../src/raft/backoff.js';
 import { alarmRolledBack, REVISION_ALARM_MS } from '../../../src/replica/health/alarms.js';
+import { statusResponse } from '../../../src/replica/reads/responses.js';
 import { copyImage } from '../../../src/testing/memory-image.js';
+import { MemoryCluster } from '../../support/memory-cluster.js';
 import { acquireOf, failureOf, granted } from '../helpers.js';
 import { alarmsOf } from '../revisions/kit.js';
 import { scene } from '../waiters/kit.js';
@@ -83,4 +85,13 @@ it('a member that was started from a copy is never ready, even if an append prec
   expect(notReadyReasons(context, cluster.replica(leader).context.applied)).toEqual([
     expect.stringContaining('not matched'),
   ]);
+});
+
+it('a leader reports the grant freeze from its election on', async () => {
+  const cluster = new MemoryCluster({ freezeMs: 60_000 });
+  cluster.diskMs = [100, 100];
+  const leading = () =>
+    [...cluster.nodes.keys()].map((name) => cluster.replica(name).context).filter(({ leadership }) => leadership);
+  await cluster.until('an election', () => leading().length > 0);
+  expect(leading().flatMap((context) => statusResponse(context).alarms)).toEqual([expect.stringContaining('frozen')]);
 });

@@ -7,7 +7,7 @@ import { CA_DIRECTORY } from '../../cert/names.js';
 import { flagAfter } from '../ca-change.js';
 import { addressOf, ADMIN, isLocal, isOperator } from '../deployment.js';
 import type { Plan } from '../plan.js';
-import { isRebuild } from '../task.js';
+import { isRebuild, type Rebuild } from '../task.js';
 import { clientSteps } from './clients.js';
 import { nodeSteps, quorumAdvice } from './nodes.js';
 import { processHosts } from './processes.js';
@@ -31,11 +31,9 @@ export function remainingSteps(changes: Changes, dir: string, plan: Plan): strin
   const steps = [
     ...step('Act as an operator:', [`. ${path(`${operator}/env`)}`]),
     ...nodeSteps(plan, (shared ? processHosts : systemdHosts)(path, stamp), stamp),
-    ...step('Wait until the cluster is healthy:', [WAIT]),
-    ...step(
-      'During the grant freeze, grow each semaphore that has lost slots. Then save a new backup:',
-      isRebuild(task) ? [`fencepost snapshot save ${pathWord(`${after.cluster}-${stamp}.backup`)}`] : [],
-    ),
+    ...(isRebuild(task)
+      ? afterRebuild(task, `${after.cluster}-${stamp}.backup`)
+      : step('Wait until the cluster is healthy:', [WAIT])),
     ...clientSteps(plan, path),
     ...laterRuns(plan, `fencepost init --dir ${path('.')}`),
   ];
@@ -59,6 +57,17 @@ export function remainingSteps(changes: Changes, dir: string, plan: Plan): strin
 Keep ${path('.')} private and back it up. ${path(CA_DIRECTORY)} has the CA keys, and belongs on no node.
 Certificates are valid for ${VALID_DAYS} days. To renew them, run: fencepost init --dir ${path('.')}`,
   ].join('\n\n');
+}
+
+/** A cluster is healthy only after its grant freeze. */
+function afterRebuild({ freezeMs }: Rebuild, backup: string): string[] {
+  return [
+    'During the grant freeze, grow each semaphore that has lost slots. See docs/operations/backup.md.',
+    ...step('Wait for the end of the freeze, and save a new backup:', [
+      `fencepost health --wait ${2 + Math.ceil(freezeMs / 60_000)}m`,
+      `fencepost snapshot save ${pathWord(backup)}`,
+    ]),
+  ];
 }
 
 /** A later run belongs to the steps of its own task. An unrelated task must not hurry it, so it only gets a reminder. */
