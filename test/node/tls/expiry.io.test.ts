@@ -22,7 +22,9 @@ it.each([
   const own = tlsOf(port, await filesOf('n1', days.server))[port] ?? expect.unreachable();
   const other = tlsOf('peer', await filesOf('n2', days.caller), 'n2').peer ?? expect.unreachable();
   const server = createServer();
-  const secured = new Promise<Socket>((resolve) => server.on('connection', own.acceptor(resolve, 'h2')));
+  const secured = new Promise<Socket>((resolve) =>
+    server.on('connection', 'authenticates' in own ? own.acceptor(resolve, 'h2') : own.acceptor(resolve)),
+  );
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const tcp = connect((server.address() as AddressInfo).port, '127.0.0.1');
   vi.useFakeTimers({ toFake: ['Date', 'setTimeout', 'clearTimeout'] });
