@@ -115,7 +115,7 @@ export class Checker {
     if (machines.some(({ runsNode }) => runsNode)) await sleep(BOOTSTRAP_MS);
     for (const machine of machines.filter(({ runsNode }) => runsNode)) {
       const response = await this.#compete(machine);
-      assert.ok(response?.code, `${machine.address} is no member, but serves: ${JSON.stringify(response)}`);
+      assert.ok(response?.code, `${machine.address} is not a member, but serves: ${JSON.stringify(response)}`);
     }
   }
 

@@ -278,7 +278,7 @@ export class Year implements Site {
   }
 
   #hostOf(node: string): Machine {
-    return this.members.get(node) ?? assert.fail(`${node} is no member`);
+    return this.members.get(node) ?? assert.fail(`${node} is not a member`);
   }
 }
 
