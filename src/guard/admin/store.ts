@@ -66,6 +66,32 @@ export interface Protection {
   readonly table: string;
   readonly by: 'domain' | 'column';
   readonly value: string;
+  /** An update needs a lease only if it changes one of these columns, or the domain column. The default is all. */
+  readonly columns?: readonly string[];
+  /** The operations that need a lease, of `insert`, `update` and `delete`. The default is all. */
+  readonly operations?: readonly string[];
+}
+
+/** An operator's request to delete the fences under a prefix that were last raised over `olderThanMs` ago. */
+export interface PruneRequest {
+  readonly prefix: string;
+  readonly olderThanMs: number;
+  readonly note: string;
+}
+
+/** The result of pruning. */
+export interface Pruned {
+  /** The number of deleted fences. */
+  readonly pruned: number;
+  /** The token of the prefix's floor. Undefined if the prefix has never lost a fence. */
+  readonly floor: bigint | undefined;
+}
+
+/** An operator's request to give the fences under a prefix to another issuer. */
+export interface IssuerRequest {
+  readonly prefix: string;
+  readonly issuer: string;
+  readonly note: string;
 }
 
 /** An open resource. Every method rejects with a `ResourceError`. */
@@ -89,6 +115,10 @@ export interface FenceStore {
    * changes nothing and returns undefined.
    */
   reset(request: ResetRequest): Promise<StoredFence | undefined>;
+  /** Replaces old fences by one floor. It is absent if the resource's guards check no floor. */
+  prune?(request: PruneRequest): Promise<Pruned>;
+  /** Returns the number of fences and floors that changed. It is absent if the resource cannot change an issuer. */
+  allowIssuer?(request: IssuerRequest): Promise<number>;
   diagnose(): Promise<Diagnosis>;
   close(): Promise<void>;
 }
