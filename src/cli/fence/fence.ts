@@ -5,32 +5,37 @@ import type { Input } from '../arguments/input.js';
 import { CLUSTER_OPTIONS, readEndpoints } from '../connection/options.js';
 import { doctor } from './doctor.js';
 import { migrate, printMigration } from './migrate.js';
+import { allowIssuer, prune, readIssuer, readPrune } from './prefix.js';
 import { readProtections } from './protections.js';
 import { ADDRESS_FORMS, readGrantee, readKind, readResource, withResource } from './resources.js';
 import { reset, show } from './stored.js';
 
-const ACTIONS = ['migrate', 'show', 'reset', 'doctor'] as const;
+const ACTIONS = ['migrate', 'show', 'reset', 'doctor', 'prune', 'allow-issuer'] as const;
 type Action = (typeof ACTIONS)[number];
 
-/** The flags that apply to only one subcommand. */
-const SUBCOMMAND_FLAGS: Readonly<Record<string, Action>> = {
-  print: 'migrate',
-  grant: 'migrate',
-  protect: 'migrate',
-  'protect-column': 'migrate',
-  note: 'reset',
-  incarnation: 'reset',
-  endpoints: 'doctor',
-  'ca-file': 'doctor',
-  'cert-file': 'doctor',
-  'key-file': 'doctor',
+/** The flags that apply to only some subcommands. */
+const SUBCOMMAND_FLAGS: Readonly<Record<string, readonly Action[]>> = {
+  print: ['migrate'],
+  grant: ['migrate'],
+  protect: ['migrate'],
+  'protect-column': ['migrate'],
+  'only-columns': ['migrate'],
+  'only-operations': ['migrate'],
+  'older-than-ms': ['prune'],
+  note: ['reset', 'prune', 'allow-issuer'],
+  incarnation: ['reset'],
+  endpoints: ['doctor'],
+  'ca-file': ['doctor'],
+  'cert-file': ['doctor'],
+  'key-file': ['doctor'],
 };
 
 const MAX_DOMAIN_BYTES = 255;
 
-/** `fencepost fence migrate`, `show [domain]`, `reset <domain> <token>`, `doctor`. */
+/** `fencepost fence`. */
 export const spec: CommandSpec = {
-  operands: 'migrate | show [domain] | reset <domain> <token> | doctor',
+  operands:
+    'migrate | show [domain] | reset <domain> <token> | doctor | prune <prefix> | allow-issuer <prefix> <issuer>',
   options: [
     {
       flag: 'at',
@@ -52,9 +57,26 @@ export const spec: CommandSpec = {
       about: "with migrate: the same for a table with each row's domain in a column",
     },
     {
+      flag: 'only-columns',
+      value: 'TABLE=COLUMNS',
+      repeatable: true,
+      about: 'with migrate: protect only the updates that change one of these columns, such as total,status',
+    },
+    {
+      flag: 'only-operations',
+      value: 'TABLE=OPERATIONS',
+      repeatable: true,
+      about: 'with migrate: protect only these of insert,update,delete',
+    },
+    {
+      flag: 'older-than-ms',
+      value: 'MS',
+      about: 'with prune: keep the fences that were raised within this time (required)',
+    },
+    {
       flag: 'note',
       value: 'TEXT',
-      about: `with reset: the reason, stored in the fence's history (required, 1–${MAX_NOTE_BYTES} bytes)`,
+      about: `with reset, prune and allow-issuer: the reason, stored in the fence's history (required, 1–${MAX_NOTE_BYTES} bytes)`,
     },
     { flag: 'incarnation', value: 'ID', about: 'with reset: the incarnation of the new token (default: unchanged)' },
     ...CLUSTER_OPTIONS.map((option) =>
@@ -91,6 +113,19 @@ export const spec: CommandSpec = {
   bootstrap a new cluster.`,
       takes: takenBy('doctor'),
     },
+    {
+      name: 'prune',
+      operands: '<prefix>',
+      about: `replace the old fences under a prefix by one floor, which rejects all their tokens. A lease under the prefix
+  that has been held for longer than --older-than can become stale.`,
+      takes: takenBy('prune'),
+    },
+    {
+      name: 'allow-issuer',
+      operands: '<prefix> <issuer>',
+      about: `make the fences under a prefix accept only this cluster, such as staging. They keep their tokens.`,
+      takes: takenBy('allow-issuer'),
+    },
   ],
   notes: `The driver is loaded from the project in the current directory. Without one, this package's own driver is used; SQLite
 then needs Node 22.13 or later.
@@ -105,6 +140,8 @@ Keep passwords off the command line where you can: pg reads PGPASSWORD and ~/.pg
     const setup = { grantee: readGrantee(input, kind), protections: readProtections(input, kind) };
     const domain = action === 'show' ? input.optionalOperand() : undefined;
     const request = action === 'reset' ? readReset(input) : undefined;
+    const pruning = action === 'prune' ? readPrune(input) : undefined;
+    const move = action === 'allow-issuer' ? readIssuer(input) : undefined;
     const where = readEndpoints(input, io);
     input.finish();
     const json = input.has('json');
@@ -116,13 +153,15 @@ Keep passwords off the command line where you can: pg reads PGPASSWORD and ~/.pg
       if (action === 'migrate') return await migrate(store, kind, setup, io, json);
       if (action === 'show') return await show(store, domain, io, json);
       if (request !== undefined) return await reset(store, request, io, json);
+      if (pruning !== undefined) return await prune(store, pruning, io, json);
+      if (move !== undefined) return await allowIssuer(store, move, io, json);
       return await doctor(store, input.value('endpoints') === undefined ? undefined : where, io, json);
     });
   },
 };
 
 function takenBy(action: Action): (flag: string) => boolean {
-  return (flag) => (SUBCOMMAND_FLAGS[flag] ?? action) === action;
+  return (flag) => SUBCOMMAND_FLAGS[flag]?.includes(action) ?? true;
 }
 
 function readAction(input: Input): Action | undefined {
@@ -134,8 +173,9 @@ function readAction(input: Input): Action | undefined {
     input.addProblem(`the subcommand must be one of ${ACTIONS.join(', ')}${typed}`);
   }
   if (action !== undefined)
-    for (const [flag, owner] of Object.entries(SUBCOMMAND_FLAGS))
-      if (input.has(flag) && owner !== action) input.addProblem(`--${flag} applies only to ${owner}`);
+    for (const [flag, owners] of Object.entries(SUBCOMMAND_FLAGS))
+      if (input.has(flag) && !owners.includes(action))
+        input.addProblem(`--${flag} applies only to ${owners.join(', ')}`);
   return action;
 }
 

@@ -15,7 +15,8 @@ interface Setup {
 export function printMigration(kind: ResourceKind, { grantee, protections }: Setup, io: Io, json: boolean): number {
   const schema = kind.migration();
   const grant = grantee === undefined ? undefined : kind.grant?.(grantee);
-  const steps = [grant, ...protections.map((each) => kind.protect?.(each))].filter((sql) => sql !== undefined);
+  const protect = protections.length === 0 ? undefined : kind.protect?.(protections);
+  const steps = [grant, protect].filter((sql) => sql !== undefined);
   const migration = schema && { ...schema, sql: schema.sql + steps.map((sql) => `\n${sql}\n`).join('') };
   if (json) io.out(printableJson(migration ?? { version: null, sql: '' }));
   // Standard output may be piped into a database client, so the message goes to standard error.
@@ -53,8 +54,16 @@ export async function migrate(
             ['version now', { text: String(version), tone: 'good' }] as const,
           ]),
       ...(grantee === undefined ? [] : [['granted to', grantee] as const]),
-      ...protections.map(({ table, by, value }) => ['protected', `${table}, by the ${by} ${value}`] as const),
+      ...protections.map((each) => ['protected', describe(each)] as const),
     ],
   );
   return EXIT.ok;
+}
+
+function describe({ table, by, value, columns, operations }: Protection): string {
+  return [
+    `${table}, by the ${by} ${value}`,
+    ...(operations === undefined ? [] : [`only the operations ${operations.join(', ')}`]),
+    ...(columns === undefined ? [] : [`only the columns ${columns.join(', ')}`]),
+  ].join('; ');
 }

@@ -150,8 +150,8 @@ export interface ResourceKind {
    * if the resource has no such privileges.
    */
   grant?(role: string): string;
-  /** Returns the SQL that protects a table. It is absent if only the server can tell that SQL. */
-  protect?(protection: Protection): string;
+  /** Returns the SQL that protects the tables. It is absent if only the server can tell that SQL. */
+  protect?(protections: readonly Protection[]): string;
   /** Validates an address that has one of `schemes`. Returns the problem, or undefined if the address is valid. */
   addressError(address: string): string | undefined;
   /** Connects to the resource. Rejects with a `ResourceError`. */

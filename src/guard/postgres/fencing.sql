@@ -1,4 +1,4 @@
--- Fencing for PostgreSQL 14 and later, for clients in any language. Version 5.
+-- Fencing for PostgreSQL 14 and later, for clients in any language. Version 6.
 --
 -- This file is idempotent: it creates missing objects and upgrades older ones. It fails if a newer version is
 -- installed. To make tables reject unfenced writes, also apply protect.sql:
@@ -15,12 +15,32 @@
 --   FT004  The token equals the fence but is from another incarnation.
 --   FT005  The token is too far above the fence.
 --   FT008  The work left the transaction of fencing.start.
+--   FT009  The fence does not match the lease of a batch.
 
 -- Serializes concurrent runs of this file.
 select pg_catalog.pg_advisory_xact_lock(1718969203, 0);
 
 create schema if not exists fencing;
 revoke all on schema fencing from public;
+
+-- Runs a statement of an upgrade that needs a lock. Other sessions queue behind it, so each wait is short.
+create or replace function fencing.alter_briefly(statement text) returns void
+language plpgsql set search_path = pg_catalog, pg_temp set lock_timeout = '500ms' as $$
+begin
+  loop
+    begin
+      execute statement;
+      return;
+    exception when lock_not_available then
+      if clock_timestamp() > statement_timestamp() + interval '5s' then
+        raise lock_not_available using message = 'open transactions use the fencing schema, and the upgrade waits only '
+          '500 ms at a time. Find them in pg_stat_activity, and try again';
+      end if;
+    end;
+    perform pg_sleep(0.5);
+  end loop;
+end
+$$;
 
 create table if not exists fencing.settings (
   only_row boolean primary key default true check (only_row),
@@ -30,18 +50,20 @@ create table if not exists fencing.settings (
 );
 do $$
 begin
-  if exists (select from fencing.settings s where s.version > 5) then
+  if exists (select from fencing.settings s where s.version > 6) then
     raise exception 'this database has a newer version of fencing than this file: apply the newer file';
   end if;
-  insert into fencing.settings (version) values (5) on conflict (only_row) do update set version = 5;
+  insert into fencing.settings (version) select 6 where not exists (select from fencing.settings);
+  update fencing.settings set version = 6 where version < 6;
   -- `id` tells this database and its replicas from others. ALTER TABLE would lock the table even if the column exists.
   if not exists (select from pg_catalog.pg_attribute a where a.attrelid = 'fencing.settings'::regclass and a.attname = 'id') then
-    alter table fencing.settings add id uuid not null default pg_catalog.gen_random_uuid();
+    perform fencing.alter_briefly('alter table fencing.settings add id uuid not null default pg_catalog.gen_random_uuid()');
   end if;
 end
 $$;
 
 -- The highest token accepted in each domain. A fence must outlive the data, so it has no foreign key and never expires.
+-- The row `floor of PREFIX` stands for the fences that prune.sql has deleted. It lives here so that it travels with them.
 create table if not exists fencing.fence (
   domain text collate "C" primary key check (pg_catalog.octet_length(domain) between 1 and 255),
   token bigint not null check (token > 0),
@@ -55,12 +77,17 @@ create table if not exists fencing.fence (
 create sequence if not exists fencing.ended_tenure minvalue -9223372036854775808;
 create sequence if not exists fencing.ended_by;
 
+-- The highest floor. Unlike a row, a sequence is visible to a transaction with an older snapshot.
+create sequence if not exists fencing.highest_floor;
+-- Only fencing.flush writes this sequence, and nothing reads it.
+create sequence if not exists fencing.flushed;
+
 -- Identifies one raise of a fence.
 create or replace function fencing.tenure_id(domain text, raised_at timestamptz) returns bigint language sql stable as $$
   select pg_catalog.hashtextextended(domain, (extract(epoch from raised_at) operator(pg_catalog.*) 1000000)::bigint)
 $$;
 
--- The audit log of fencing.reset and fencing.allow_issuer.
+-- The audit log of the functions for operators.
 create table if not exists fencing.history (
   at timestamptz not null default pg_catalog.clock_timestamp(),
   role name not null default session_user,
@@ -119,6 +146,33 @@ begin
 end
 $$;
 
+-- Like limit_transaction, but the work gets the whole limit, not a third. A raise ends the transaction after that time.
+-- This function, like every other without a search path of its own, is called only from those that pin one.
+create or replace function fencing.limit_work(ms integer) returns boolean language plpgsql as $$
+declare
+  was text;
+begin
+  -- The usual case has no earlier limit to compare with.
+  if current_setting('transaction_timeout', true) = '0' then
+    return set_config('transaction_timeout', ms::text, true)
+      || set_config('fencing.deadline', (date_part('epoch', clock_timestamp()) + ms / 1000::float8)::text, true) is not null;
+  end if;
+  declare
+    statement_limit text := current_setting('statement_timeout');
+    idle_limit text := current_setting('idle_in_transaction_session_timeout');
+  begin
+    was := fencing.limit_transaction(ms);
+    if current_setting('server_version_num')::integer < 170000 then
+      was := set_config('statement_timeout', case when statement_limit = '0'
+          or date_part('epoch', statement_limit::interval) * 1000 > ms then ms::text else statement_limit end, true)
+        || set_config('idle_in_transaction_session_timeout', case when idle_limit = '0'
+          or date_part('epoch', idle_limit::interval) * 1000 > ms then ms::text else idle_limit end, true);
+    end if;
+  end;
+  return true;
+end
+$$;
+
 -- Waits to raise a fence, and ends the sessions that block it beyond their own limit. Before PostgreSQL 17, no timeout
 -- stops a transaction that keeps sending short statements. The caller needs the rights of their role or of
 -- pg_signal_backend. The function returns without the fence's lock if it cannot end any of them.
@@ -168,6 +222,50 @@ create or replace function fencing.full_issuer(issuer text) returns text languag
   select case when pg_catalog.strpos(issuer, ':') = 0 then 'fencepost:' operator(pg_catalog.||) issuer else issuer end
 $$;
 
+-- Returns what stands in for the fence of a domain that has none: the highest floor among its prefixes, and the issuer
+-- of the longest. Read the fence first. In the other order, a prune in between would hide both.
+create or replace function fencing.floor_of(domain text) returns fencing.fence language plpgsql as $$
+declare
+  key text collate "C" := 'floor of ' || domain;
+  each record;
+  floor fencing.fence;
+begin
+  for each in
+    select f.token, f.issuer from fencing.fence f
+    where f.domain between left(key, 10) and key and starts_with(key, f.domain) order by f.domain
+  loop
+    floor.token := greatest(floor.token, each.token);
+    floor.issuer := coalesce(each.issuer, floor.issuer);
+  end loop;
+  return floor;
+end
+$$;
+
+-- Makes this transaction's commit wait until all earlier commits are durable. A commit waits only if its transaction
+-- has written to the log. A sequence does that without a lock, a dead row or a message to logical decoders.
+create or replace function fencing.flush() returns boolean
+language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
+begin
+  if current_setting('transaction_read_only') = 'on' then
+    return pg_logical_emit_message(true, 'fencing', '') is not null;
+  end if;
+  return setval('fencing.flushed', 1) = 1;
+end
+$$;
+
+-- A raise by fencing.try_start is visible before it is durable. A transaction that relies on a raise must therefore
+-- flush it, even if it only reads. The setting spares later readers on this connection that wait: it holds the id below
+-- which all commits are durable, and a rollback undoes it.
+create or replace function fencing.rely_on(raised_by xid) returns boolean language plpgsql as $$
+begin
+  if pg_current_xact_id()::text::bigint - age(raised_by) < nullif(current_setting('fencing.durable', true), '')::bigint then
+    return true;
+  end if;
+  return fencing.flush() and current_setting('synchronous_commit') not in ('off', 'local')
+    and set_config('fencing.durable', pg_snapshot_xmin(pg_current_snapshot())::text, false) is not null;
+end
+$$;
+
 -- Raises the fence of a domain to this token, unless a higher token was accepted. The fence stays locked until the
 -- transaction ends. A rejection is returned, not raised as an error, and also applies to later writes to protected
 -- tables. A null issuer or incarnation is not compared, and a null issuer keeps the stored one. Issuers are compared
@@ -189,6 +287,7 @@ declare
   key integer := hashtext(try_advance.domain);
   cap bigint;
   ended boolean;
+  absent boolean;
   noted text;
 begin
   if try_advance.domain is null or try_advance.token is null or try_advance.token < 1
@@ -233,12 +332,18 @@ begin
     and fencing.tenure_id(old.domain, old.raised_at) = pg_sequence_last_value('fencing.ended_tenure') then
     old.token := greatest(pg_sequence_last_value('fencing.ended_by'), old.token + 1);
   end if;
+  absent := old.token is null;
+  if absent then old := fencing.floor_of(try_advance.domain); end if;
   fence := old.token;
   if fencing.full_issuer(old.issuer) <> fencing.full_issuer(try_advance.issuer) then
     status := 'issuer';
     message := format('the fence of %s belongs to %s, but this lease is from %s, so their tokens are not comparable. '
-      'If the domain has moved permanently and no holder from the old cluster still writes, call fencing.allow_issuer.',
-      try_advance.domain, old.issuer, try_advance.issuer);
+      'If the domain has moved permanently and no holder from the old cluster still writes, call fencing.%s.',
+      try_advance.domain, old.issuer, try_advance.issuer, case when absent then 'allow_issuer_under' else 'allow_issuer' end);
+  elsif absent and old.token > try_advance.token then
+    status := 'stale';
+    message := format('token %s of %s is stale: it is below %s, the floor of the pruned fences. Stop the work of this lease.',
+      try_advance.token, try_advance.domain, old.token);
   elsif old.token > try_advance.token then
     status := 'stale';
     message := format('token %s of %s is stale: token %s has already been accepted. Stop the work of this lease.',
@@ -261,6 +366,7 @@ begin
     else
       status := 'applied';
       fence := try_advance.token;
+      if absent then old := null; end if;
     end if;
   end if;
 
@@ -269,7 +375,7 @@ begin
     or old.incarnation is null and try_advance.incarnation is not null) then
     if old.incarnation <> try_advance.incarnation then earlier_incarnation := old.incarnation; end if;
     -- A transaction with an old snapshot can get here although another has created the fence since. The WHERE clause
-    -- keeps it from lowering that fence.
+    -- keeps it from lowering that fence, and keeps any transaction from undoing fencing.allow_issuer_under.
     insert into fencing.fence as f (domain, token, issuer, incarnation)
       values (try_advance.domain, try_advance.token, try_advance.issuer, try_advance.incarnation)
       on conflict on constraint fence_pkey do update set token = excluded.token,
@@ -277,17 +383,22 @@ begin
         issuer = case when strpos(excluded.issuer, ':') > 0 then excluded.issuer
           else coalesce(f.issuer, excluded.issuer) end,
         incarnation = excluded.incarnation, raised_at = excluded.raised_at
-      where f.token <= excluded.token;
+      where f.token <= excluded.token and f.issuer is not distinct from old.issuer;
     if not found then
       raise exception 'the fence of % was raised concurrently', try_advance.domain using errcode = '40001';
     end if;
+    -- An old snapshot can miss both a fence and the floor that replaced it. Each prune updates the settings, so their
+    -- row lock then forces error 40001.
+    if absent and current_setting('transaction_isolation') <> 'read committed'
+      and try_advance.token < pg_sequence_last_value('fencing.highest_floor') then
+      perform from fencing.settings for share;
+    end if;
+  elsif status = 'applied' then
+    perform fencing.rely_on(f.xmin) from fencing.fence f where f.domain = try_advance.domain;
   end if;
 
-  -- Record the result for the rest of this transaction. It is tagged with the transaction id, so a value that leaks
-  -- through a pooler or a session-level SET is ignored.
-  noted := set_config('fencing.claims', format('%s %s', pg_current_xact_id(), coalesce(fencing.claims(), '{}')
-    || jsonb_build_object(try_advance.domain, jsonb_build_object('status', status, 'presented', token,
-      'highest', fence, 'message', message))), true);
+  noted := fencing.set_claim(try_advance.domain,
+    jsonb_build_object('status', status, 'presented', token, 'highest', fence, 'message', message));
   -- The previous token, for enter and start. A new column would change the result for existing callers.
   noted := set_config('fencing.found', coalesce(old.token, 0)::text, true);
 end
@@ -315,9 +426,10 @@ $$;
 do $$
 begin
   if not exists (select from pg_catalog.pg_trigger t where t.tgfoid = 'fencing.check_snapshot'::regproc) then
-    create constraint trigger old_snapshot after insert or update on fencing.fence deferrable initially deferred
+    perform fencing.alter_briefly($sql$
+      create constraint trigger old_snapshot after insert or update on fencing.fence deferrable initially deferred
       for each row when (pg_catalog.current_setting('fencing.old_snapshot', true) = 'on')
-      execute function fencing.check_snapshot();
+      execute function fencing.check_snapshot()$sql$);
   end if;
 end
 $$;
@@ -325,16 +437,51 @@ $$;
 -- Left over from version 1.
 drop function if exists fencing.note_claim(text, jsonb);
 
--- Returns this transaction's results of try_advance, by domain. Called only from functions that pin the search path.
-create or replace function fencing.claims() returns jsonb
-language plpgsql as $$
+-- A claim is the result of try_advance for a domain. Settings hold the claims until the transaction ends. Each is tagged
+-- with the transaction's id, so a value that leaks through a pooler or a session-level SET is ignored.
+--
+-- The first claims are in `fencing.claims`. Every access parses a whole setting, so further claims are spread over 256
+-- others. The key '' in the first setting says so.
+create or replace function fencing.claims_in(setting text) returns jsonb language plpgsql as $$
 declare
-  stored text := current_setting('fencing.claims', true);
+  stored text := current_setting(setting, true);
 begin
-  if split_part(stored, ' ', 1) = pg_current_xact_id()::text then
-    return substr(stored, strpos(stored, ' ') + 1);
+  return case when split_part(stored, ' ', 1) = pg_current_xact_id()::text then substr(stored, strpos(stored, ' ') + 1)::jsonb end;
+end
+$$;
+
+create or replace function fencing.set_claim(domain text, claim jsonb) returns text language plpgsql as $$
+declare
+  setting text := 'fencing.claims';
+  claims jsonb := coalesce(fencing.claims_in(setting), '{}');
+begin
+  if claims ? '' and not claims ? domain then
+    setting := 'fencing.claims_' || (hashtext(domain collate "C") & 255);
+    claims := coalesce(fencing.claims_in(setting), '{}');
+  elsif pg_column_size(claims) > 1000 then
+    claims := claims || '{"": {}}';
   end if;
-  return null;
+  return set_config(setting, format('%s %s', pg_current_xact_id(), claims || jsonb_build_object(domain, claim)), true);
+end
+$$;
+
+create or replace function fencing.claim_of(domain text) returns jsonb language plpgsql as $$
+declare
+  claims jsonb := fencing.claims_in('fencing.claims');
+begin
+  if claims ? domain or claims ? '' is not true then return claims -> domain; end if;
+  return fencing.claims_in('fencing.claims_' || (hashtext(domain collate "C") & 255)) -> domain;
+end
+$$;
+
+-- Returns all claims by domain, or null if there are none.
+create or replace function fencing.claims() returns jsonb language plpgsql as $$
+declare
+  claims jsonb := fencing.claims_in('fencing.claims');
+begin
+  if claims ? '' is not true then return claims; end if;
+  return claims - '' || (select coalesce(jsonb_object_agg(c.key, c.value), '{}')
+    from generate_series(0, 255) n, jsonb_each(fencing.claims_in('fencing.claims_' || n)) c);
 end
 $$;
 
@@ -390,11 +537,71 @@ begin
 end
 $$;
 
+-- The short path of fencing.start: one exclusive lease at read committed, and no competitor at its fence. Returns null in
+-- any other case, and for every rejection. The attempt to lock fails while a raise holds the lock or waits for it.
+create or replace function fencing.try_start(ms integer, lease jsonb) returns text
+language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
+declare
+  name text := lease ->> 'domain';
+  presented bigint := lease ->> 'token';
+  status text := 'ready';
+  old record;
+  floor fencing.fence;
+  was text;
+begin
+  if (current_setting('transaction_isolation') = 'read committed' and coalesce(lease ->> 'shared', 'false') = 'false'
+    and presented > 0 and octet_length(name) between 1 and 255) is not true then
+    return null;
+  elsif lease -> 'raise' = 'true' then
+    if not pg_try_advisory_xact_lock(1718969203, hashtext(name)) then return null; end if;
+    status := 'raised';
+  else
+    -- Two transactions that took the shared lock and then had to change the fence would deadlock.
+    perform from fencing.fence f where f.domain = name and f.token = presented
+      and f.issuer = lease ->> 'issuer' and f.incarnation = lease ->> 'incarnation';
+    if not found then return null; end if;
+    if not pg_try_advisory_xact_lock_shared(1718969203, hashtext(name)) then return null; end if;
+  end if;
+
+  select f.token, f.issuer, f.incarnation, f.raised_at, f.xmin, s.id, s.max_jump into old
+    from fencing.settings s left join fencing.fence f on f.domain = name;
+  if not found or old.token is not null
+    and (old.issuer = lease ->> 'issuer' and old.incarnation = lease ->> 'incarnation') is not true then
+    return null;
+  elsif status = 'ready' then
+    if old.token is distinct from presented
+      or fencing.tenure_id(name, old.raised_at) = pg_sequence_last_value('fencing.ended_tenure') then
+      return null;
+    end if;
+    was := fencing.rely_on(old.xmin) || fencing.set_claim(name,
+      jsonb_build_object('status', 'applied', 'presented', presented, 'highest', presented, 'message', null));
+  else
+    if old.token is null then floor := fencing.floor_of(name); end if;
+    if presented - coalesce(old.token, floor.token) not between 1 and old.max_jump or floor.issuer <> lease ->> 'issuer' then
+      return null;
+    end if;
+    insert into fencing.fence as f (domain, token, issuer, incarnation)
+      values (name, presented, lease ->> 'issuer', lease ->> 'incarnation')
+      on conflict on constraint fence_pkey do update set token = excluded.token, raised_at = excluded.raised_at
+      where f.token = old.token and f.issuer = old.issuer;
+    if not found then return null; end if;
+    -- The commit of the work flushes this one: see fencing.rely_on.
+    was := set_config('synchronous_commit', 'off', true);
+  end if;
+  was := floor(date_part('epoch', clock_timestamp() - statement_timestamp()) * 1000);
+  return case when fencing.limit_work(ms) then
+    format('{"status":"%s","fences":["%s"],"message":null,"earlier":null,"waited":%s,"database":"%s/%s","transaction":"%s"}',
+      status, coalesce(old.token, 0), was, old.id, encode(convert_to(current_database(), 'UTF8'), 'hex'),
+      set_config('fencing.started', pg_current_xact_id()::text, true)) end;
+end
+$$;
+
 -- The first statement of a transaction of `fenced`. docs/internals/fenced.md specifies the arguments, the JSON result and
 -- the client's part. The fences are locked and the limit is set in one statement, because the client may pause.
 create or replace function fencing.start(ms integer, leases text) returns text
 language plpgsql set search_path = pg_catalog, pg_temp as $$
 declare
+  list jsonb := leases;
   lease record;
   done record;
   status text := 'ready';
@@ -403,15 +610,15 @@ declare
   writes boolean := false;
   waited bigint;
   was text := current_setting('lock_timeout');
-  statement_limit text := current_setting('statement_timeout');
-  idle_limit text := current_setting('idle_in_transaction_session_timeout');
 begin
-  if ms is null or ms not between 1 and 86400000 or coalesce(json_array_length(leases::json), 0) = 0 then
+  if ms is null or ms not between 1 and 86400000 or coalesce(jsonb_array_length(list), 0) = 0 then
     raise exception 'start: ms must be 1 to 86400000, and leases must not be empty' using errcode = '22023';
   end if;
   if was = '0' or extract(epoch from was::interval) * 1000 > ms then was := set_config('lock_timeout', ms::text, true); end if;
+  was := case when jsonb_array_length(list) = 1 then fencing.try_start(ms, list -> 0) end;
+  if was is not null then return was; end if;
   for lease in
-    select * from json_to_recordset(leases::json) as l(domain text, token bigint, issuer text, incarnation text, shared boolean)
+    select * from jsonb_to_recordset(list) as l(domain text, token bigint, issuer text, incarnation text, shared boolean)
   loop
     -- try_advance evicts with the rights of its owner, which the role of a stale holder need not have granted.
     if coalesce(fencing.highest(lease.domain), 0) < lease.token then
@@ -431,21 +638,15 @@ begin
     if current_setting('fencing.found')::bigint < lease.token then status := 'raised'; end if;
     if lease.shared then
       -- Beside an exclusive lease the transaction stays writable, so the protected tables of this domain must reject.
-      was := set_config('fencing.claims', format('%s %s', pg_current_xact_id(), fencing.claims() || jsonb_build_object(lease.domain,
-        jsonb_build_object('status', 'shared', 'message', format('the lease on %s is shared, so it cannot write', lease.domain)))), true);
+      was := fencing.set_claim(lease.domain,
+        jsonb_build_object('status', 'shared', 'message', format('the lease on %s is shared, so it cannot write', lease.domain)));
     else
       writes := true;
     end if;
   end loop;
 
   waited := floor(extract(epoch from clock_timestamp() - statement_timestamp()) * 1000);
-  was := fencing.limit_transaction(ms);
-  -- The work gets the whole limit, not a third. A raise ends the transaction after that time.
-  if current_setting('server_version_num')::integer < 170000 then
-    was := set_config('statement_timeout', statement_limit, true);
-    was := set_config('idle_in_transaction_session_timeout', idle_limit, true);
-    was := fencing.limit_transaction(3 * ms);
-  end if;
+  was := fencing.limit_work(ms);
   if status = 'ready' and not writes then was := set_config('transaction_read_only', 'on', true); end if;
   return json_build_object('status', status, 'fences', fences, 'message', done.message, 'earlier', earlier, 'waited', waited,
     'database', concat((select s.id from fencing.settings s), '/', encode(convert_to(current_database(), 'UTF8'), 'hex')),
@@ -461,6 +662,28 @@ begin
   if current_setting('fencing.started', true) = started then return true; end if;
   raise sqlstate 'FT008' using message = 'the work left its fenced transaction by a commit or a rollback. Some of its '
     'writes may be committed: check the data, and let fenced end the transaction.';
+end
+$$;
+
+-- The two ends of a batch of `write`. The client has already sent its commit, so only an error can stop the batch.
+create or replace function fencing.start_batch(ms integer, leases text) returns text
+language plpgsql set search_path = pg_catalog, pg_temp as $$
+declare
+  report text := fencing.start(ms, leases);
+begin
+  if report::json ->> 'status' = 'ready' then return report; end if;
+  raise sqlstate 'FT009' using message = 'the fence does not match the lease of this batch';
+end
+$$;
+
+-- Before PostgreSQL 17, no timeout covers the sum of the statements.
+create or replace function fencing.finish_batch() returns boolean
+language plpgsql set search_path = pg_catalog, pg_temp as $$
+begin
+  if date_part('epoch', clock_timestamp()) > nullif(current_setting('fencing.deadline', true), '')::float8 then
+    raise query_canceled using message = 'the fenced batch has passed its limit';
+  end if;
+  return true;
 end
 $$;
 
@@ -542,7 +765,8 @@ begin
     select 'usage on schema fencing'
     union all select 'execute on function ' || p.oid::regprocedure from pg_proc p
       where p.pronamespace = 'fencing'::regnamespace and p.proname in ('advance', 'try_advance', 'enter',
-        'limit_transaction', 'start', 'finish', 'evict', 'claims', 'highest', 'show', 'outbox_put', 'outbox_claim', 'outbox_mark')
+        'limit_transaction', 'start', 'finish', 'evict', 'claims', 'highest', 'show', 'outbox_put', 'outbox_claim', 'outbox_mark',
+        'limit_work', 'flush', 'claims_in', 'set_claim', 'try_start', 'start_batch', 'finish_batch')
     union all select 'select on ' || c.oid::regclass from pg_class c
       where c.relnamespace = 'fencing'::regnamespace
         and c.relname in ('settings', 'fence', 'observation', 'observed', 'protected')
@@ -552,28 +776,37 @@ begin
 end
 $$;
 
--- The functions that an upgrade adds belong to the role that runs it, such as a superuser. The older functions run as
--- their own owner, who could not call them.
-do $$
+-- Gives objects the owner of the function `model`, and with `grants` also its callers. What an upgrade adds belongs to the
+-- role that runs it, such as a superuser. The older functions run as their own owner, who could not use it.
+create or replace function fencing.own_like(model regproc, grants boolean, variadic names text[]) returns void
+language plpgsql set search_path = pg_catalog, pg_temp as $$
 declare
-  owner regrole := (select p.proowner from pg_catalog.pg_proc p where p.oid = 'fencing.try_advance'::regproc);
-  each text;
+  owner regrole := (select p.proowner from pg_proc p where p.oid = model);
+  statement text;
 begin
-  foreach each in array array['full_issuer', 'grant_access', 'evict', 'tenure_id', 'check_snapshot', 'start', 'finish'] loop
-    execute pg_catalog.format('alter function fencing.%I owner to %s', each, owner);
-  end loop;
-  foreach each in array array['ended_tenure', 'ended_by'] loop
-    -- The statement would wait for every guarded transaction, even if it changes nothing.
-    continue when owner = (select c.relowner from pg_catalog.pg_class c where c.oid = ('fencing.' || each)::regclass);
-    execute pg_catalog.format('alter sequence fencing.%I owner to %s', each, owner);
-  end loop;
-  -- A role that was granted an older version may use `fenced` too.
-  for each in
-    select a.grantee::regrole from pg_catalog.pg_proc p, pg_catalog.aclexplode(p.proacl) a
-    where p.oid = 'fencing.enter'::regproc and a.grantee not in (0, p.proowner)
+  for statement in
+    select format('alter function %s owner to %s', p.oid::regprocedure, owner) from pg_proc p
+      where p.pronamespace = 'fencing'::regnamespace and p.proname = any(names) and p.proowner <> owner
+    union all select format('alter table %s owner to %s', c.oid::regclass, owner) from pg_class c
+      where c.relnamespace = 'fencing'::regnamespace and c.relname = any(names) and c.relowner <> owner
+    union all select format('grant execute on function fencing.%I to %s', name, a.grantee::regrole)
+        || case when a.is_grantable then ' with grant option' else '' end
+      from pg_proc p, aclexplode(p.proacl) a, unnest(names) name
+      where grants and p.oid = model and a.grantee not in (0, p.proowner)
   loop
-    execute 'grant execute on function fencing.start, fencing.finish, fencing.evict, fencing.claims to ' || each;
+    perform fencing.alter_briefly(statement);
   end loop;
+end
+$$;
+
+do $$
+begin
+  perform fencing.own_like('fencing.try_advance', false, 'full_issuer', 'grant_access', 'tenure_id', 'check_snapshot',
+    'ended_tenure', 'ended_by', 'highest_floor', 'flushed', 'floor_of', 'rely_on', 'claim_of', 'alter_briefly', 'own_like');
+  -- A role that was granted an older version may use `fenced` too.
+  perform fencing.own_like('fencing.enter', true, 'start', 'finish', 'evict', 'claims');
+  perform fencing.own_like('fencing.start', true, 'limit_work', 'flush', 'claims_in', 'set_claim', 'try_start',
+    'start_batch', 'finish_batch');
 end
 $$;
 

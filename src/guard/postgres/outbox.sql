@@ -19,8 +19,8 @@
 
 do $$
 begin
-  if (select s.version from fencing.settings s) is distinct from 5 then
-    raise exception 'this file needs version 5 of fencing: apply fencing.sql of the same package first';
+  if (select s.version from fencing.settings s) is distinct from 6 then
+    raise exception 'this file needs version 6 of fencing: apply fencing.sql of the same package first';
   end if;
 end
 $$;
@@ -47,13 +47,26 @@ create table if not exists fencing.outbox (
   retry_at timestamptz not null default pg_catalog.clock_timestamp(),
   error text
 );
-create index if not exists outbox_pending on fencing.outbox (queue, domain, position) where state = 'pending';
+-- CREATE INDEX IF NOT EXISTS and CREATE OR REPLACE VIEW would take their locks even with nothing to change.
+do $$
+begin
+  if pg_catalog.to_regclass('fencing.outbox_pending') is null then
+    create index outbox_pending on fencing.outbox (queue, domain, position) where state = 'pending';
+  end if;
+  -- For operators: the parked and cancelled messages. To discard one, delete its row from fencing.outbox.
+  if pg_catalog.to_regclass('fencing.outbox_set_aside') is null then
+    create view fencing.outbox_set_aside as
+      select id, queue, domain, token, payload, created_at, state, attempts, error from fencing.outbox
+      where state <> 'pending' order by position;
+  end if;
+end
+$$;
 
 -- Returns the token with which this transaction advanced the domain. Fails if it has not done so.
 create or replace function fencing.outbox_token(domain text, what text) returns bigint
 language plpgsql set search_path = pg_catalog, pg_temp as $$
 declare
-  claim jsonb := fencing.claims() -> outbox_token.domain;
+  claim jsonb := fencing.claim_of(outbox_token.domain);
 begin
   if claim ->> 'status' is distinct from 'applied' then
     raise exception using errcode = fencing.error_code(claim ->> 'status'),
@@ -137,11 +150,6 @@ begin
   return found;
 end
 $$;
-
--- For operators: the parked and cancelled messages. To discard one, delete its row from fencing.outbox.
-create or replace view fencing.outbox_set_aside as
-  select id, queue, domain, token, payload, created_at, state, attempts, error from fencing.outbox
-  where state <> 'pending' order by position;
 
 -- For operators: requeues a parked or cancelled message and resets its attempts. Returns false if there is none.
 -- Unlike fencing.reset, this function changes no fence, so a grant of EXECUTE is enough to call it.

@@ -10,6 +10,7 @@ import { addressOf, doctor, fence } from './support.js';
 const { version: VERSION } = postgres.migration();
 const PROTECT = "select fencing.protect('stock', domain => 'orders/eu', mode => 'enforce')";
 const OBSERVE = "select fencing.protect('stock', domain => 'orders/eu', mode => 'observe')";
+const BY_COLUMN = "select fencing.protect('stock', domain_column => 'domain', mode => 'enforce', columns => '{qty}')";
 const TIMEOUT = "alter role app set idle_in_transaction_session_timeout = '10s'";
 const SLOT = "select pg_create_physical_replication_slot('standby')";
 const NO_SLOT = "select pg_drop_replication_slot('standby')";
@@ -27,6 +28,9 @@ const FAULTS: readonly (readonly [make: string[], repair: string[], found: strin
   [['alter table stock enable replica trigger fencing_truncate'], [PROTECT], ['trigger-disabled public.stock']],
   [['alter table stock enable trigger fencing_writes'], [PROTECT], ['trigger-not-always public.stock']],
   [['drop trigger fencing_writes on stock'], [PROTECT], ['trigger-missing public.stock']],
+  [[BY_COLUMN, 'drop trigger fencing_updates on stock'], [BY_COLUMN], ['trigger-missing public.stock']],
+  [[BY_COLUMN, 'alter table stock rename domain to region'], [PROTECT], ['column-missing public.stock']],
+  [[BY_COLUMN, 'alter table stock drop qty'], [PROTECT], ['column-missing public.stock']],
   [['drop trigger fencing_truncate on stock'], [PROTECT], ['truncate-unprotected public.stock']],
   [
     [
@@ -52,7 +56,11 @@ const FAULTS: readonly (readonly [make: string[], repair: string[], found: strin
     ['truncate fencing.observation'],
     ['observed public.stock', 'trigger-missing public.stock'],
   ],
-  [['create table parts (id int)', 'alter table stock inherit parts'], [PROTECT], ['trigger-missing public.stock']],
+  [
+    [BY_COLUMN, 'create table parts (id int)', 'alter table stock inherit parts'],
+    [BY_COLUMN],
+    ['trigger-missing public.stock'],
+  ],
   [
     // Before version 4 of the schema, the grant was enough.
     ['alter function fencing.reset security definer', 'grant execute on function fencing.reset to app'],

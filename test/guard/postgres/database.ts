@@ -6,7 +6,7 @@ import { type Pool, type PostgresKind, PostgresServer } from '../../servers/post
 import { D } from '../lease.js';
 
 /** The package's SQL files, in the order in which they are applied. */
-export const MIGRATIONS = [read('fencing.sql'), read('protect.sql')] as const;
+export const MIGRATIONS = [read('fencing.sql'), read('protect.sql'), read('prune.sql')] as const;
 export const MIGRATION = MIGRATIONS.join('');
 
 export class FencedDatabase implements AsyncDisposable {

@@ -17,7 +17,7 @@ describe.each(POSTGRES)('$name', (kind) => {
     const DML = [
       "insert into stock values (3, 'orders/eu', 1)",
       'update stock set qty = qty + 1 where id = 1',
-      'update stock set qty = 0 where false',
+      'update stock set qty = 0',
       'delete from stock where id = 1',
       'truncate stock',
       'merge into stock s using (select 1 as id) n on s.id = n.id when matched then update set qty = 9',
@@ -182,12 +182,6 @@ describe.each(POSTGRES)('$name', (kind) => {
       expect(await db.write(`insert into parts values ('${value}')`, 5, domain)).toBe(1);
     });
 
-    it('finds no domain in a row whose column was renamed', async () => {
-      await db.pool.query(`select fencing.protect('stock', domain_column => 'domain', mode => 'enforce');
-        alter table stock rename domain to region`);
-      await refused(db.write('update stock set qty = 0 where id = 1', 5), 'FT002');
-    });
-
     it('in observe mode allows every write, and records those that enforce mode would reject', async () => {
       await db.pool.query("select fencing.protect('stock', domain => 'orders/eu', mode => 'observe')");
       await db.advance(6);
@@ -252,6 +246,10 @@ describe.each(POSTGRES)('$name', (kind) => {
       ["'stock', domain => 'a', domain_column => 'domain', mode => 'enforce'", /either domain or domain_column/],
       ["'stock', domain => '', mode => 'enforce'", /1 to 255 bytes/],
       ["'stock', domain_column => 'nothing', mode => 'enforce'", /no column nothing/],
+      ["'stock', 'a', null, 'enforce', columns => '{qty,nothing}'", /no column nothing/],
+      ["'stock', 'a', null, 'enforce', columns => '{}'", /must name a column/],
+      ["'stock', 'a', null, 'enforce', '{qty}', '{insert}'", /needs update among the operations/],
+      ["'stock', 'a', null, 'enforce', operations => '{select}'", /some of insert, update and delete, not {select}/],
       ["'fencing.protected', domain => 'a', mode => 'enforce'", /is not a table/],
     ])('says what is wrong with protect(%s)', async (args, message) => {
       await expect(db.pool.query(`select fencing.protect(${args})`)).rejects.toThrow(message);

@@ -3,13 +3,21 @@ import { fault, note, NOTHING_PROTECTED } from '../../admin/findings.js';
 import type { Finding } from '../../admin/store.js';
 import type { PostgresConnection, Row } from './connection.js';
 
-/** Lists the triggers of `fencing.protect`; empty without `protect.sql`. `tgtype` bits: 1 row-level, 32 TRUNCATE. */
+/**
+ * Lists the triggers of `fencing.protect`; empty without `protect.sql`. `tgtype` bits: 1 row-level, 4 INSERT, 8 DELETE,
+ * 16 UPDATE, 32 TRUNCATE. Beside statement triggers, the row trigger checks only a table that has become a partition.
+ */
 const TRIGGERS = `
   select t.tgrelid as relation, t.tgname as name, t.tgenabled as enabled, (t.tgtype & 32) <> 0 as truncates,
-    (t.tgtype & 33) = 0 as by_statement,
+    (t.tgtype & 33) = 0 as by_statement, t.tgtype & 28 as events, columns,
+    t.tgqual is not null and columns <> '{}' and pg_partition_root(t.tgrelid) is null as idle,
     array(select s.srsubid from pg_subscription_rel s
       where s.srrelid = t.tgrelid or s.srrelid in (select pg_partition_ancestors(t.tgrelid))) as subscriptions
-  from pg_trigger t where t.tgfoid in (to_regproc('fencing.check_statement'), to_regproc('fencing.check_row'))`;
+  from pg_trigger t,
+    lateral (select array_agg(convert_from(decode(a, 'escape'), getdatabaseencoding()))
+      from unnest(string_to_array(encode(t.tgargs, 'escape'), chr(92) || '000')) a) decoded (args),
+    lateral (select array_remove(args[5]::text[] || case when args[2] = 'column' then args[3] end, null)) named (columns)
+  where t.tgfoid in (to_regproc('fencing.check_statement'), to_regproc('fencing.check_row'))`;
 
 /**
  * Lists the tables that have a fencing trigger, and the tables that inherit from them. A write through a parent skips
@@ -21,13 +29,18 @@ const TABLES = `
     select relation from triggers union select i.inhrelid from family f join pg_inherits i on i.inhparent = f.relation
   )
   select f.relation::regclass::text as table, heir,
-    exists (select from triggers t where t.relation = f.relation and not t.truncates and not (heir and t.by_statement))
-      as written,
+    (select bit_or(t.events) = bit_or(t.events) filter (where not t.idle and not (heir and t.by_statement))
+      from triggers t where t.relation = f.relation and not t.truncates) is true as written,
     exists (select from triggers t where t.relation = f.relation and t.truncates)
       or c.relkind = 'f' and current_setting('server_version_num')::int < 160000 as truncated
   from family f join pg_class c on c.oid = f.relation,
     lateral (select exists (select from pg_inherits i where i.inhrelid = f.relation) as heir) h
   order by 1`;
+
+const MISSING_COLUMNS = `
+  with triggers as materialized (${TRIGGERS})
+  select distinct t.relation::regclass::text as table, quote_ident(n) as column from triggers t, unnest(t.columns) n
+  where not exists (select from pg_attribute a where a.attrelid = t.relation and a.attname = n::name) order by 1, 2`;
 
 const NOT_ALWAYS_ENABLED = `
   select t.relation::regclass::text as table, t.name, t.enabled from (${TRIGGERS}) t
@@ -79,6 +92,14 @@ export async function diagnoseTables(connection: PostgresConnection): Promise<re
         ),
       );
   }
+  for (const { table, column } of await connection.query(MISSING_COLUMNS))
+    findings.push(
+      fault(
+        'column-missing',
+        table,
+        `rejects writes, because its protection names the column ${String(column)}, which was renamed or dropped: ${AGAIN}, with the current columns`,
+      ),
+    );
   for (const { table, name, enabled } of await connection.query(NOT_ALWAYS_ENABLED))
     findings.push(
       enabled === 'D' || enabled === 'R'

@@ -60,7 +60,10 @@ export class PostgresConnection {
 
   async #begin(): Promise<void> {
     // Unqualified names then resolve only to the system catalog, and table names are printed with their schema.
-    await this.#send(`begin; set local search_path to pg_catalog; set local statement_timeout to ${this.#timeoutMs}`);
+    // A stricter level would miss the changes of a migration that this transaction waits for.
+    await this.#send(
+      `begin isolation level read committed; set local search_path to pg_catalog; set local statement_timeout to ${this.#timeoutMs}`,
+    );
   }
 
   async #rollBack(): Promise<void> {

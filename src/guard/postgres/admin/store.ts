@@ -7,8 +7,11 @@ import type {
   Diagnosis,
   FenceStore,
   Finding,
+  IssuerRequest,
   Observation,
   Protection,
+  Pruned,
+  PruneRequest,
   ResetRequest,
   SchemaKind,
   StoredFence,
@@ -50,9 +53,12 @@ function grantStatement(role: string): string {
   return `select fencing.grant_access(${literal(role)});`;
 }
 
-function protectStatement({ table, by, value }: Protection): string {
-  const parameter = by === 'domain' ? 'domain' : 'domain_column';
-  return `select fencing.protect(${literal(table)}, ${parameter} => ${literal(value)}, mode => 'enforce');`;
+function protectStatement(protections: readonly Protection[]): string {
+  const tables = protections.map(({ by, value, ...rest }) => ({
+    ...rest,
+    [by === 'domain' ? 'domain' : 'domain_column']: value,
+  }));
+  return `select fencing.protect_all(${literal(JSON.stringify(tables))});`;
 }
 
 function clientFor(address: string, { folder, timeoutMs }: OpenOptions): Client {
@@ -92,7 +98,7 @@ class PostgresStore implements FenceStore {
       if (grantee !== undefined) await this.#connection.query(grantStatement(grantee));
       // The operator names tables as in any other session.
       await this.#connection.query('set local search_path to default');
-      for (const protection of protections) await this.#connection.query(protectStatement(protection));
+      await this.#connection.query(protectStatement(protections));
       return before;
     });
   }
@@ -152,6 +158,26 @@ class PostgresStore implements FenceStore {
     });
   }
 
+  async prune({ prefix, olderThanMs, note }: PruneRequest): Promise<Pruned> {
+    await this.#requireFunction('fencing.prune');
+    const sql = 'select pruned::text, floor::text, resume from fencing.prune($1, $2, $3, $4)';
+    let pruned = 0;
+    for (let after: unknown = null; ;) {
+      const values = [prefix, `${olderThanMs / 1_000} seconds`, note, after];
+      const [row = {}] = await this.#connection.transaction(() => this.#connection.query(sql, values));
+      pruned += Number(row['pruned']);
+      after = row['resume'];
+      if (after === null) return { pruned, floor: typeof row['floor'] === 'string' ? BigInt(row['floor']) : undefined };
+    }
+  }
+
+  async allowIssuer({ prefix, issuer, note }: IssuerRequest): Promise<number> {
+    await this.#requireFunction('fencing.allow_issuer_under');
+    const sql = 'select fencing.allow_issuer_under($1, $2, $3)::text as changed';
+    const [row] = await this.#connection.transaction(() => this.#connection.query(sql, [prefix, issuer, note]));
+    return Number(row?.['changed']);
+  }
+
   async diagnose(): Promise<Diagnosis> {
     const installed = await this.#version();
     const { version: shipped } = postgres.migration();
@@ -176,6 +202,15 @@ class PostgresStore implements FenceStore {
     if (!(await this.#connection.has('fencing.settings'))) return undefined;
     const [row] = await this.#connection.query('select version from fencing.settings');
     return row === undefined ? undefined : Number(row['version']);
+  }
+
+  async #requireFunction(name: string): Promise<void> {
+    const [row] = await this.#connection.query('select to_regproc($1) is null as missing', [name]);
+    if (row?.['missing'] === true)
+      throw new ResourceError(
+        'NOT_MIGRATED',
+        `${this.#connection.displayAddress} has no function ${name}: run fencepost fence migrate`,
+      );
   }
 
   async #requireSchema(): Promise<void> {

@@ -1,5 +1,5 @@
 -- Generated from src/guard by `npm run generate`. Do not edit.
--- Fencing for PostgreSQL 14 and later, for clients in any language. Version 5.
+-- Fencing for PostgreSQL 14 and later, for clients in any language. Version 6.
 --
 -- This file is idempotent: it creates missing objects and upgrades older ones. It fails if a newer version is
 -- installed. To make tables reject unfenced writes, also apply protect.sql:
@@ -16,12 +16,32 @@
 --   FT004  The token equals the fence but is from another incarnation.
 --   FT005  The token is too far above the fence.
 --   FT008  The work left the transaction of fencing.start.
+--   FT009  The fence does not match the lease of a batch.
 
 -- Serializes concurrent runs of this file.
 select pg_catalog.pg_advisory_xact_lock(1718969203, 0);
 
 create schema if not exists fencing;
 revoke all on schema fencing from public;
+
+-- Runs a statement of an upgrade that needs a lock. Other sessions queue behind it, so each wait is short.
+create or replace function fencing.alter_briefly(statement text) returns void
+language plpgsql set search_path = pg_catalog, pg_temp set lock_timeout = '500ms' as $$
+begin
+  loop
+    begin
+      execute statement;
+      return;
+    exception when lock_not_available then
+      if clock_timestamp() > statement_timestamp() + interval '5s' then
+        raise lock_not_available using message = 'open transactions use the fencing schema, and the upgrade waits only '
+          '500 ms at a time. Find them in pg_stat_activity, and try again';
+      end if;
+    end;
+    perform pg_sleep(0.5);
+  end loop;
+end
+$$;
 
 create table if not exists fencing.settings (
   only_row boolean primary key default true check (only_row),
@@ -31,18 +51,20 @@ create table if not exists fencing.settings (
 );
 do $$
 begin
-  if exists (select from fencing.settings s where s.version > 5) then
+  if exists (select from fencing.settings s where s.version > 6) then
     raise exception 'this database has a newer version of fencing than this file: apply the newer file';
   end if;
-  insert into fencing.settings (version) values (5) on conflict (only_row) do update set version = 5;
+  insert into fencing.settings (version) select 6 where not exists (select from fencing.settings);
+  update fencing.settings set version = 6 where version < 6;
   -- `id` tells this database and its replicas from others. ALTER TABLE would lock the table even if the column exists.
   if not exists (select from pg_catalog.pg_attribute a where a.attrelid = 'fencing.settings'::regclass and a.attname = 'id') then
-    alter table fencing.settings add id uuid not null default pg_catalog.gen_random_uuid();
+    perform fencing.alter_briefly('alter table fencing.settings add id uuid not null default pg_catalog.gen_random_uuid()');
   end if;
 end
 $$;
 
 -- The highest token accepted in each domain. A fence must outlive the data, so it has no foreign key and never expires.
+-- The row `floor of PREFIX` stands for the fences that prune.sql has deleted. It lives here so that it travels with them.
 create table if not exists fencing.fence (
   domain text collate "C" primary key check (pg_catalog.octet_length(domain) between 1 and 255),
   token bigint not null check (token > 0),
@@ -56,12 +78,17 @@ create table if not exists fencing.fence (
 create sequence if not exists fencing.ended_tenure minvalue -9223372036854775808;
 create sequence if not exists fencing.ended_by;
 
+-- The highest floor. Unlike a row, a sequence is visible to a transaction with an older snapshot.
+create sequence if not exists fencing.highest_floor;
+-- Only fencing.flush writes this sequence, and nothing reads it.
+create sequence if not exists fencing.flushed;
+
 -- Identifies one raise of a fence.
 create or replace function fencing.tenure_id(domain text, raised_at timestamptz) returns bigint language sql stable as $$
   select pg_catalog.hashtextextended(domain, (extract(epoch from raised_at) operator(pg_catalog.*) 1000000)::bigint)
 $$;
 
--- The audit log of fencing.reset and fencing.allow_issuer.
+-- The audit log of the functions for operators.
 create table if not exists fencing.history (
   at timestamptz not null default pg_catalog.clock_timestamp(),
   role name not null default session_user,
@@ -120,6 +147,33 @@ begin
 end
 $$;
 
+-- Like limit_transaction, but the work gets the whole limit, not a third. A raise ends the transaction after that time.
+-- This function, like every other without a search path of its own, is called only from those that pin one.
+create or replace function fencing.limit_work(ms integer) returns boolean language plpgsql as $$
+declare
+  was text;
+begin
+  -- The usual case has no earlier limit to compare with.
+  if current_setting('transaction_timeout', true) = '0' then
+    return set_config('transaction_timeout', ms::text, true)
+      || set_config('fencing.deadline', (date_part('epoch', clock_timestamp()) + ms / 1000::float8)::text, true) is not null;
+  end if;
+  declare
+    statement_limit text := current_setting('statement_timeout');
+    idle_limit text := current_setting('idle_in_transaction_session_timeout');
+  begin
+    was := fencing.limit_transaction(ms);
+    if current_setting('server_version_num')::integer < 170000 then
+      was := set_config('statement_timeout', case when statement_limit = '0'
+          or date_part('epoch', statement_limit::interval) * 1000 > ms then ms::text else statement_limit end, true)
+        || set_config('idle_in_transaction_session_timeout', case when idle_limit = '0'
+          or date_part('epoch', idle_limit::interval) * 1000 > ms then ms::text else idle_limit end, true);
+    end if;
+  end;
+  return true;
+end
+$$;
+
 -- Waits to raise a fence, and ends the sessions that block it beyond their own limit. Before PostgreSQL 17, no timeout
 -- stops a transaction that keeps sending short statements. The caller needs the rights of their role or of
 -- pg_signal_backend. The function returns without the fence's lock if it cannot end any of them.
@@ -169,6 +223,50 @@ create or replace function fencing.full_issuer(issuer text) returns text languag
   select case when pg_catalog.strpos(issuer, ':') = 0 then 'fencepost:' operator(pg_catalog.||) issuer else issuer end
 $$;
 
+-- Returns what stands in for the fence of a domain that has none: the highest floor among its prefixes, and the issuer
+-- of the longest. Read the fence first. In the other order, a prune in between would hide both.
+create or replace function fencing.floor_of(domain text) returns fencing.fence language plpgsql as $$
+declare
+  key text collate "C" := 'floor of ' || domain;
+  each record;
+  floor fencing.fence;
+begin
+  for each in
+    select f.token, f.issuer from fencing.fence f
+    where f.domain between left(key, 10) and key and starts_with(key, f.domain) order by f.domain
+  loop
+    floor.token := greatest(floor.token, each.token);
+    floor.issuer := coalesce(each.issuer, floor.issuer);
+  end loop;
+  return floor;
+end
+$$;
+
+-- Makes this transaction's commit wait until all earlier commits are durable. A commit waits only if its transaction
+-- has written to the log. A sequence does that without a lock, a dead row or a message to logical decoders.
+create or replace function fencing.flush() returns boolean
+language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
+begin
+  if current_setting('transaction_read_only') = 'on' then
+    return pg_logical_emit_message(true, 'fencing', '') is not null;
+  end if;
+  return setval('fencing.flushed', 1) = 1;
+end
+$$;
+
+-- A raise by fencing.try_start is visible before it is durable. A transaction that relies on a raise must therefore
+-- flush it, even if it only reads. The setting spares later readers on this connection that wait: it holds the id below
+-- which all commits are durable, and a rollback undoes it.
+create or replace function fencing.rely_on(raised_by xid) returns boolean language plpgsql as $$
+begin
+  if pg_current_xact_id()::text::bigint - age(raised_by) < nullif(current_setting('fencing.durable', true), '')::bigint then
+    return true;
+  end if;
+  return fencing.flush() and current_setting('synchronous_commit') not in ('off', 'local')
+    and set_config('fencing.durable', pg_snapshot_xmin(pg_current_snapshot())::text, false) is not null;
+end
+$$;
+
 -- Raises the fence of a domain to this token, unless a higher token was accepted. The fence stays locked until the
 -- transaction ends. A rejection is returned, not raised as an error, and also applies to later writes to protected
 -- tables. A null issuer or incarnation is not compared, and a null issuer keeps the stored one. Issuers are compared
@@ -190,6 +288,7 @@ declare
   key integer := hashtext(try_advance.domain);
   cap bigint;
   ended boolean;
+  absent boolean;
   noted text;
 begin
   if try_advance.domain is null or try_advance.token is null or try_advance.token < 1
@@ -234,12 +333,18 @@ begin
     and fencing.tenure_id(old.domain, old.raised_at) = pg_sequence_last_value('fencing.ended_tenure') then
     old.token := greatest(pg_sequence_last_value('fencing.ended_by'), old.token + 1);
   end if;
+  absent := old.token is null;
+  if absent then old := fencing.floor_of(try_advance.domain); end if;
   fence := old.token;
   if fencing.full_issuer(old.issuer) <> fencing.full_issuer(try_advance.issuer) then
     status := 'issuer';
     message := format('the fence of %s belongs to %s, but this lease is from %s, so their tokens are not comparable. '
-      'If the domain has moved permanently and no holder from the old cluster still writes, call fencing.allow_issuer.',
-      try_advance.domain, old.issuer, try_advance.issuer);
+      'If the domain has moved permanently and no holder from the old cluster still writes, call fencing.%s.',
+      try_advance.domain, old.issuer, try_advance.issuer, case when absent then 'allow_issuer_under' else 'allow_issuer' end);
+  elsif absent and old.token > try_advance.token then
+    status := 'stale';
+    message := format('token %s of %s is stale: it is below %s, the floor of the pruned fences. Stop the work of this lease.',
+      try_advance.token, try_advance.domain, old.token);
   elsif old.token > try_advance.token then
     status := 'stale';
     message := format('token %s of %s is stale: token %s has already been accepted. Stop the work of this lease.',
@@ -262,6 +367,7 @@ begin
     else
       status := 'applied';
       fence := try_advance.token;
+      if absent then old := null; end if;
     end if;
   end if;
 
@@ -270,7 +376,7 @@ begin
     or old.incarnation is null and try_advance.incarnation is not null) then
     if old.incarnation <> try_advance.incarnation then earlier_incarnation := old.incarnation; end if;
     -- A transaction with an old snapshot can get here although another has created the fence since. The WHERE clause
-    -- keeps it from lowering that fence.
+    -- keeps it from lowering that fence, and keeps any transaction from undoing fencing.allow_issuer_under.
     insert into fencing.fence as f (domain, token, issuer, incarnation)
       values (try_advance.domain, try_advance.token, try_advance.issuer, try_advance.incarnation)
       on conflict on constraint fence_pkey do update set token = excluded.token,
@@ -278,17 +384,22 @@ begin
         issuer = case when strpos(excluded.issuer, ':') > 0 then excluded.issuer
           else coalesce(f.issuer, excluded.issuer) end,
         incarnation = excluded.incarnation, raised_at = excluded.raised_at
-      where f.token <= excluded.token;
+      where f.token <= excluded.token and f.issuer is not distinct from old.issuer;
     if not found then
       raise exception 'the fence of % was raised concurrently', try_advance.domain using errcode = '40001';
     end if;
+    -- An old snapshot can miss both a fence and the floor that replaced it. Each prune updates the settings, so their
+    -- row lock then forces error 40001.
+    if absent and current_setting('transaction_isolation') <> 'read committed'
+      and try_advance.token < pg_sequence_last_value('fencing.highest_floor') then
+      perform from fencing.settings for share;
+    end if;
+  elsif status = 'applied' then
+    perform fencing.rely_on(f.xmin) from fencing.fence f where f.domain = try_advance.domain;
   end if;
 
-  -- Record the result for the rest of this transaction. It is tagged with the transaction id, so a value that leaks
-  -- through a pooler or a session-level SET is ignored.
-  noted := set_config('fencing.claims', format('%s %s', pg_current_xact_id(), coalesce(fencing.claims(), '{}')
-    || jsonb_build_object(try_advance.domain, jsonb_build_object('status', status, 'presented', token,
-      'highest', fence, 'message', message))), true);
+  noted := fencing.set_claim(try_advance.domain,
+    jsonb_build_object('status', status, 'presented', token, 'highest', fence, 'message', message));
   -- The previous token, for enter and start. A new column would change the result for existing callers.
   noted := set_config('fencing.found', coalesce(old.token, 0)::text, true);
 end
@@ -316,9 +427,10 @@ $$;
 do $$
 begin
   if not exists (select from pg_catalog.pg_trigger t where t.tgfoid = 'fencing.check_snapshot'::regproc) then
-    create constraint trigger old_snapshot after insert or update on fencing.fence deferrable initially deferred
+    perform fencing.alter_briefly($sql$
+      create constraint trigger old_snapshot after insert or update on fencing.fence deferrable initially deferred
       for each row when (pg_catalog.current_setting('fencing.old_snapshot', true) = 'on')
-      execute function fencing.check_snapshot();
+      execute function fencing.check_snapshot()$sql$);
   end if;
 end
 $$;
@@ -326,16 +438,51 @@ $$;
 -- Left over from version 1.
 drop function if exists fencing.note_claim(text, jsonb);
 
--- Returns this transaction's results of try_advance, by domain. Called only from functions that pin the search path.
-create or replace function fencing.claims() returns jsonb
-language plpgsql as $$
+-- A claim is the result of try_advance for a domain. Settings hold the claims until the transaction ends. Each is tagged
+-- with the transaction's id, so a value that leaks through a pooler or a session-level SET is ignored.
+--
+-- The first claims are in `fencing.claims`. Every access parses a whole setting, so further claims are spread over 256
+-- others. The key '' in the first setting says so.
+create or replace function fencing.claims_in(setting text) returns jsonb language plpgsql as $$
 declare
-  stored text := current_setting('fencing.claims', true);
+  stored text := current_setting(setting, true);
 begin
-  if split_part(stored, ' ', 1) = pg_current_xact_id()::text then
-    return substr(stored, strpos(stored, ' ') + 1);
+  return case when split_part(stored, ' ', 1) = pg_current_xact_id()::text then substr(stored, strpos(stored, ' ') + 1)::jsonb end;
+end
+$$;
+
+create or replace function fencing.set_claim(domain text, claim jsonb) returns text language plpgsql as $$
+declare
+  setting text := 'fencing.claims';
+  claims jsonb := coalesce(fencing.claims_in(setting), '{}');
+begin
+  if claims ? '' and not claims ? domain then
+    setting := 'fencing.claims_' || (hashtext(domain collate "C") & 255);
+    claims := coalesce(fencing.claims_in(setting), '{}');
+  elsif pg_column_size(claims) > 1000 then
+    claims := claims || '{"": {}}';
   end if;
-  return null;
+  return set_config(setting, format('%s %s', pg_current_xact_id(), claims || jsonb_build_object(domain, claim)), true);
+end
+$$;
+
+create or replace function fencing.claim_of(domain text) returns jsonb language plpgsql as $$
+declare
+  claims jsonb := fencing.claims_in('fencing.claims');
+begin
+  if claims ? domain or claims ? '' is not true then return claims -> domain; end if;
+  return fencing.claims_in('fencing.claims_' || (hashtext(domain collate "C") & 255)) -> domain;
+end
+$$;
+
+-- Returns all claims by domain, or null if there are none.
+create or replace function fencing.claims() returns jsonb language plpgsql as $$
+declare
+  claims jsonb := fencing.claims_in('fencing.claims');
+begin
+  if claims ? '' is not true then return claims; end if;
+  return claims - '' || (select coalesce(jsonb_object_agg(c.key, c.value), '{}')
+    from generate_series(0, 255) n, jsonb_each(fencing.claims_in('fencing.claims_' || n)) c);
 end
 $$;
 
@@ -391,11 +538,71 @@ begin
 end
 $$;
 
+-- The short path of fencing.start: one exclusive lease at read committed, and no competitor at its fence. Returns null in
+-- any other case, and for every rejection. The attempt to lock fails while a raise holds the lock or waits for it.
+create or replace function fencing.try_start(ms integer, lease jsonb) returns text
+language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
+declare
+  name text := lease ->> 'domain';
+  presented bigint := lease ->> 'token';
+  status text := 'ready';
+  old record;
+  floor fencing.fence;
+  was text;
+begin
+  if (current_setting('transaction_isolation') = 'read committed' and coalesce(lease ->> 'shared', 'false') = 'false'
+    and presented > 0 and octet_length(name) between 1 and 255) is not true then
+    return null;
+  elsif lease -> 'raise' = 'true' then
+    if not pg_try_advisory_xact_lock(1718969203, hashtext(name)) then return null; end if;
+    status := 'raised';
+  else
+    -- Two transactions that took the shared lock and then had to change the fence would deadlock.
+    perform from fencing.fence f where f.domain = name and f.token = presented
+      and f.issuer = lease ->> 'issuer' and f.incarnation = lease ->> 'incarnation';
+    if not found then return null; end if;
+    if not pg_try_advisory_xact_lock_shared(1718969203, hashtext(name)) then return null; end if;
+  end if;
+
+  select f.token, f.issuer, f.incarnation, f.raised_at, f.xmin, s.id, s.max_jump into old
+    from fencing.settings s left join fencing.fence f on f.domain = name;
+  if not found or old.token is not null
+    and (old.issuer = lease ->> 'issuer' and old.incarnation = lease ->> 'incarnation') is not true then
+    return null;
+  elsif status = 'ready' then
+    if old.token is distinct from presented
+      or fencing.tenure_id(name, old.raised_at) = pg_sequence_last_value('fencing.ended_tenure') then
+      return null;
+    end if;
+    was := fencing.rely_on(old.xmin) || fencing.set_claim(name,
+      jsonb_build_object('status', 'applied', 'presented', presented, 'highest', presented, 'message', null));
+  else
+    if old.token is null then floor := fencing.floor_of(name); end if;
+    if presented - coalesce(old.token, floor.token) not between 1 and old.max_jump or floor.issuer <> lease ->> 'issuer' then
+      return null;
+    end if;
+    insert into fencing.fence as f (domain, token, issuer, incarnation)
+      values (name, presented, lease ->> 'issuer', lease ->> 'incarnation')
+      on conflict on constraint fence_pkey do update set token = excluded.token, raised_at = excluded.raised_at
+      where f.token = old.token and f.issuer = old.issuer;
+    if not found then return null; end if;
+    -- The commit of the work flushes this one: see fencing.rely_on.
+    was := set_config('synchronous_commit', 'off', true);
+  end if;
+  was := floor(date_part('epoch', clock_timestamp() - statement_timestamp()) * 1000);
+  return case when fencing.limit_work(ms) then
+    format('{"status":"%s","fences":["%s"],"message":null,"earlier":null,"waited":%s,"database":"%s/%s","transaction":"%s"}',
+      status, coalesce(old.token, 0), was, old.id, encode(convert_to(current_database(), 'UTF8'), 'hex'),
+      set_config('fencing.started', pg_current_xact_id()::text, true)) end;
+end
+$$;
+
 -- The first statement of a transaction of `fenced`. docs/internals/fenced.md specifies the arguments, the JSON result and
 -- the client's part. The fences are locked and the limit is set in one statement, because the client may pause.
 create or replace function fencing.start(ms integer, leases text) returns text
 language plpgsql set search_path = pg_catalog, pg_temp as $$
 declare
+  list jsonb := leases;
   lease record;
   done record;
   status text := 'ready';
@@ -404,15 +611,15 @@ declare
   writes boolean := false;
   waited bigint;
   was text := current_setting('lock_timeout');
-  statement_limit text := current_setting('statement_timeout');
-  idle_limit text := current_setting('idle_in_transaction_session_timeout');
 begin
-  if ms is null or ms not between 1 and 86400000 or coalesce(json_array_length(leases::json), 0) = 0 then
+  if ms is null or ms not between 1 and 86400000 or coalesce(jsonb_array_length(list), 0) = 0 then
     raise exception 'start: ms must be 1 to 86400000, and leases must not be empty' using errcode = '22023';
   end if;
   if was = '0' or extract(epoch from was::interval) * 1000 > ms then was := set_config('lock_timeout', ms::text, true); end if;
+  was := case when jsonb_array_length(list) = 1 then fencing.try_start(ms, list -> 0) end;
+  if was is not null then return was; end if;
   for lease in
-    select * from json_to_recordset(leases::json) as l(domain text, token bigint, issuer text, incarnation text, shared boolean)
+    select * from jsonb_to_recordset(list) as l(domain text, token bigint, issuer text, incarnation text, shared boolean)
   loop
     -- try_advance evicts with the rights of its owner, which the role of a stale holder need not have granted.
     if coalesce(fencing.highest(lease.domain), 0) < lease.token then
@@ -432,21 +639,15 @@ begin
     if current_setting('fencing.found')::bigint < lease.token then status := 'raised'; end if;
     if lease.shared then
       -- Beside an exclusive lease the transaction stays writable, so the protected tables of this domain must reject.
-      was := set_config('fencing.claims', format('%s %s', pg_current_xact_id(), fencing.claims() || jsonb_build_object(lease.domain,
-        jsonb_build_object('status', 'shared', 'message', format('the lease on %s is shared, so it cannot write', lease.domain)))), true);
+      was := fencing.set_claim(lease.domain,
+        jsonb_build_object('status', 'shared', 'message', format('the lease on %s is shared, so it cannot write', lease.domain)));
     else
       writes := true;
     end if;
   end loop;
 
   waited := floor(extract(epoch from clock_timestamp() - statement_timestamp()) * 1000);
-  was := fencing.limit_transaction(ms);
-  -- The work gets the whole limit, not a third. A raise ends the transaction after that time.
-  if current_setting('server_version_num')::integer < 170000 then
-    was := set_config('statement_timeout', statement_limit, true);
-    was := set_config('idle_in_transaction_session_timeout', idle_limit, true);
-    was := fencing.limit_transaction(3 * ms);
-  end if;
+  was := fencing.limit_work(ms);
   if status = 'ready' and not writes then was := set_config('transaction_read_only', 'on', true); end if;
   return json_build_object('status', status, 'fences', fences, 'message', done.message, 'earlier', earlier, 'waited', waited,
     'database', concat((select s.id from fencing.settings s), '/', encode(convert_to(current_database(), 'UTF8'), 'hex')),
@@ -462,6 +663,28 @@ begin
   if current_setting('fencing.started', true) = started then return true; end if;
   raise sqlstate 'FT008' using message = 'the work left its fenced transaction by a commit or a rollback. Some of its '
     'writes may be committed: check the data, and let fenced end the transaction.';
+end
+$$;
+
+-- The two ends of a batch of `write`. The client has already sent its commit, so only an error can stop the batch.
+create or replace function fencing.start_batch(ms integer, leases text) returns text
+language plpgsql set search_path = pg_catalog, pg_temp as $$
+declare
+  report text := fencing.start(ms, leases);
+begin
+  if report::json ->> 'status' = 'ready' then return report; end if;
+  raise sqlstate 'FT009' using message = 'the fence does not match the lease of this batch';
+end
+$$;
+
+-- Before PostgreSQL 17, no timeout covers the sum of the statements.
+create or replace function fencing.finish_batch() returns boolean
+language plpgsql set search_path = pg_catalog, pg_temp as $$
+begin
+  if date_part('epoch', clock_timestamp()) > nullif(current_setting('fencing.deadline', true), '')::float8 then
+    raise query_canceled using message = 'the fenced batch has passed its limit';
+  end if;
+  return true;
 end
 $$;
 
@@ -543,7 +766,8 @@ begin
     select 'usage on schema fencing'
     union all select 'execute on function ' || p.oid::regprocedure from pg_proc p
       where p.pronamespace = 'fencing'::regnamespace and p.proname in ('advance', 'try_advance', 'enter',
-        'limit_transaction', 'start', 'finish', 'evict', 'claims', 'highest', 'show', 'outbox_put', 'outbox_claim', 'outbox_mark')
+        'limit_transaction', 'start', 'finish', 'evict', 'claims', 'highest', 'show', 'outbox_put', 'outbox_claim', 'outbox_mark',
+        'limit_work', 'flush', 'claims_in', 'set_claim', 'try_start', 'start_batch', 'finish_batch')
     union all select 'select on ' || c.oid::regclass from pg_class c
       where c.relnamespace = 'fencing'::regnamespace
         and c.relname in ('settings', 'fence', 'observation', 'observed', 'protected')
@@ -553,28 +777,37 @@ begin
 end
 $$;
 
--- The functions that an upgrade adds belong to the role that runs it, such as a superuser. The older functions run as
--- their own owner, who could not call them.
-do $$
+-- Gives objects the owner of the function `model`, and with `grants` also its callers. What an upgrade adds belongs to the
+-- role that runs it, such as a superuser. The older functions run as their own owner, who could not use it.
+create or replace function fencing.own_like(model regproc, grants boolean, variadic names text[]) returns void
+language plpgsql set search_path = pg_catalog, pg_temp as $$
 declare
-  owner regrole := (select p.proowner from pg_catalog.pg_proc p where p.oid = 'fencing.try_advance'::regproc);
-  each text;
+  owner regrole := (select p.proowner from pg_proc p where p.oid = model);
+  statement text;
 begin
-  foreach each in array array['full_issuer', 'grant_access', 'evict', 'tenure_id', 'check_snapshot', 'start', 'finish'] loop
-    execute pg_catalog.format('alter function fencing.%I owner to %s', each, owner);
-  end loop;
-  foreach each in array array['ended_tenure', 'ended_by'] loop
-    -- The statement would wait for every guarded transaction, even if it changes nothing.
-    continue when owner = (select c.relowner from pg_catalog.pg_class c where c.oid = ('fencing.' || each)::regclass);
-    execute pg_catalog.format('alter sequence fencing.%I owner to %s', each, owner);
-  end loop;
-  -- A role that was granted an older version may use `fenced` too.
-  for each in
-    select a.grantee::regrole from pg_catalog.pg_proc p, pg_catalog.aclexplode(p.proacl) a
-    where p.oid = 'fencing.enter'::regproc and a.grantee not in (0, p.proowner)
+  for statement in
+    select format('alter function %s owner to %s', p.oid::regprocedure, owner) from pg_proc p
+      where p.pronamespace = 'fencing'::regnamespace and p.proname = any(names) and p.proowner <> owner
+    union all select format('alter table %s owner to %s', c.oid::regclass, owner) from pg_class c
+      where c.relnamespace = 'fencing'::regnamespace and c.relname = any(names) and c.relowner <> owner
+    union all select format('grant execute on function fencing.%I to %s', name, a.grantee::regrole)
+        || case when a.is_grantable then ' with grant option' else '' end
+      from pg_proc p, aclexplode(p.proacl) a, unnest(names) name
+      where grants and p.oid = model and a.grantee not in (0, p.proowner)
   loop
-    execute 'grant execute on function fencing.start, fencing.finish, fencing.evict, fencing.claims to ' || each;
+    perform fencing.alter_briefly(statement);
   end loop;
+end
+$$;
+
+do $$
+begin
+  perform fencing.own_like('fencing.try_advance', false, 'full_issuer', 'grant_access', 'tenure_id', 'check_snapshot',
+    'ended_tenure', 'ended_by', 'highest_floor', 'flushed', 'floor_of', 'rely_on', 'claim_of', 'alter_briefly', 'own_like');
+  -- A role that was granted an older version may use `fenced` too.
+  perform fencing.own_like('fencing.enter', true, 'start', 'finish', 'evict', 'claims');
+  perform fencing.own_like('fencing.start', true, 'limit_work', 'flush', 'claims_in', 'set_claim', 'try_start',
+    'start_batch', 'finish_batch');
 end
 $$;
 
@@ -602,8 +835,8 @@ revoke all on all functions in schema fencing from public;
 
 do $$
 begin
-  if (select s.version from fencing.settings s) is distinct from 5 then
-    raise exception 'this file needs version 5 of fencing: apply fencing.sql of the same package first';
+  if (select s.version from fencing.settings s) is distinct from 6 then
+    raise exception 'this file needs version 6 of fencing: apply fencing.sql of the same package first';
   end if;
 end
 $$;
@@ -630,13 +863,26 @@ create table if not exists fencing.outbox (
   retry_at timestamptz not null default pg_catalog.clock_timestamp(),
   error text
 );
-create index if not exists outbox_pending on fencing.outbox (queue, domain, position) where state = 'pending';
+-- CREATE INDEX IF NOT EXISTS and CREATE OR REPLACE VIEW would take their locks even with nothing to change.
+do $$
+begin
+  if pg_catalog.to_regclass('fencing.outbox_pending') is null then
+    create index outbox_pending on fencing.outbox (queue, domain, position) where state = 'pending';
+  end if;
+  -- For operators: the parked and cancelled messages. To discard one, delete its row from fencing.outbox.
+  if pg_catalog.to_regclass('fencing.outbox_set_aside') is null then
+    create view fencing.outbox_set_aside as
+      select id, queue, domain, token, payload, created_at, state, attempts, error from fencing.outbox
+      where state <> 'pending' order by position;
+  end if;
+end
+$$;
 
 -- Returns the token with which this transaction advanced the domain. Fails if it has not done so.
 create or replace function fencing.outbox_token(domain text, what text) returns bigint
 language plpgsql set search_path = pg_catalog, pg_temp as $$
 declare
-  claim jsonb := fencing.claims() -> outbox_token.domain;
+  claim jsonb := fencing.claim_of(outbox_token.domain);
 begin
   if claim ->> 'status' is distinct from 'applied' then
     raise exception using errcode = fencing.error_code(claim ->> 'status'),
@@ -721,11 +967,6 @@ begin
 end
 $$;
 
--- For operators: the parked and cancelled messages. To discard one, delete its row from fencing.outbox.
-create or replace view fencing.outbox_set_aside as
-  select id, queue, domain, token, payload, created_at, state, attempts, error from fencing.outbox
-  where state <> 'pending' order by position;
-
 -- For operators: requeues a parked or cancelled message and resets its attempts. Returns false if there is none.
 -- Unlike fencing.reset, this function changes no fence, so a grant of EXECUTE is enough to call it.
 create or replace function fencing.outbox_retry(id uuid) returns boolean
@@ -748,12 +989,13 @@ revoke all on all functions in schema fencing from public;
 --   select fencing.protect('orders', domain => 'orders/eu', mode => 'observe');    -- then check fencing.observed
 --   select fencing.protect('orders', domain => 'orders/eu', mode => 'enforce');
 --
--- Such a write fails with SQLSTATE FT002. The other codes are listed in fencing.sql.
+-- Such a write fails with SQLSTATE FT002. The other codes are listed in fencing.sql. A table's owner can write without a
+-- lease after `set local fencing.maintenance = on`.
 
 do $$
 begin
-  if (select s.version from fencing.settings s) is distinct from 5 then
-    raise exception 'this file needs version 5 of fencing: apply fencing.sql of the same package first';
+  if (select s.version from fencing.settings s) is distinct from 6 then
+    raise exception 'this file needs version 6 of fencing: apply fencing.sql of the same package first';
   end if;
 end
 $$;
@@ -775,48 +1017,208 @@ create table if not exists fencing.observation (
   primary key (relation, operation, code, domain, role, application, pid)
 );
 
-create or replace view fencing.observed as
-  select relation, operation, code, domain, role, application, pg_catalog.sum(count)::bigint as count,
-    pg_catalog.min(first_at) as first_at, pg_catalog.max(last_at) as last_at,
-    (pg_catalog.array_agg(last_detail order by last_at desc))[1] as last_detail
-  from fencing.observation
-  group by relation, operation, code, domain, role, application;
+-- The later observations of open transactions. Each update of a row passes all the versions that its transaction has
+-- made, so counting in fencing.observation alone would take quadratic time.
+create unlogged table if not exists fencing.tally (
+  relation text, operation text, code text, domain text, count bigint, detail text, position bigint
+);
+
+create or replace function fencing.add_observations(seen fencing.tally[]) returns void language plpgsql as $$
+begin
+  insert into fencing.observation as o (relation, operation, code, domain, role, application, pid, count, last_detail)
+    select s.relation, s.operation, s.code, s.domain, session_user, current_setting('application_name'), pg_backend_pid(),
+      s.count, s.detail from unnest(seen) s
+    on conflict on constraint observation_pkey do update
+      set count = o.count + excluded.count, last_at = clock_timestamp(), last_detail = excluded.last_detail;
+exception when others then
+  raise warning 'fencing could not record an observation: %', sqlerrm;
+end
+$$;
+
+-- Runs at the commit. No row of the tally is ever committed, so a transaction sees only its own.
+create or replace function fencing.add_tally() returns trigger
+language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
+begin
+  perform fencing.add_observations(array(
+    select (t.relation, t.operation, t.code, t.domain, sum(t.count), max(t.detail), null)::fencing.tally
+    from fencing.tally t group by t.relation, t.operation, t.code, t.domain));
+  delete from fencing.tally where true;
+  perform set_config('fencing.observations', '', true);
+  return null;
+end
+$$;
+
+-- Records writes that enforce mode would have rejected.
+create or replace function fencing.observe(relation text, operation text, domain text, count bigint) returns void
+language plpgsql as $$
+declare
+  claim jsonb := fencing.claim_of(domain);
+  seen fencing.tally := (relation, operation, fencing.error_code(claim ->> 'status'), coalesce(domain, ''), count,
+    jsonb_build_object('domain', domain, 'presented', claim -> 'presented', 'highest', claim -> 'highest'),
+    set_config('fencing.observations', (concat(0, current_setting('fencing.observations', true))::bigint + 1)::text, true));
+begin
+  if seen.position < 16 then
+    perform fencing.add_observations(array[seen]);
+    return;
+  elsif seen.position = 16 then
+    set constraints fencing.add_tally deferred;
+  end if;
+  insert into fencing.tally select seen.*;
+end
+$$;
 
 -- Rejects a write unless this transaction has advanced its domain. In observe mode it records the write instead.
 create or replace function fencing.judge(mode text, relation text, operation text, domain text) returns void
 language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
 declare
-  claim jsonb := fencing.claims() -> judge.domain;
-  code text;
-  detail jsonb;
-  message text;
+  claim jsonb := fencing.claim_of(domain);
 begin
   if claim ->> 'status' = 'applied' then return; end if;
-  code := fencing.error_code(claim ->> 'status');
-  detail := jsonb_build_object('domain', judge.domain, 'presented', claim -> 'presented', 'highest', claim -> 'highest');
-  message := coalesce(claim ->> 'message', format('%s of %s is protected: call fencing.advance(%L, token) first in the '
-    'same transaction. With a guard, write through its transaction, under a lease on that domain', judge.operation, judge.relation, coalesce(judge.domain, 'the domain')));
   if mode = 'enforce' then
-    raise exception using errcode = code, message = message, detail = detail;
+    raise exception using errcode = fencing.error_code(claim ->> 'status'),
+      detail = jsonb_build_object('domain', domain, 'presented', claim -> 'presented', 'highest', claim -> 'highest'),
+      message = coalesce(claim ->> 'message', format('%s of %s is protected: call fencing.advance(%L, token) first in the '
+        'same transaction. With a guard, write through its transaction, under a lease on that domain',
+        operation, relation, coalesce(domain, 'the domain'))),
+      hint = case when claim is not null then 'Roll the transaction back.'
+        else 'In a migration, a test or a manual change, the table''s owner can run: set local fencing.maintenance = on' end;
   end if;
-  begin
-    insert into fencing.observation as o (relation, operation, code, domain, role, application, pid, last_detail)
-      values (judge.relation, judge.operation, code, coalesce(judge.domain, ''), session_user,
-        current_setting('application_name'), pg_backend_pid(), detail)
-      on conflict on constraint observation_pkey do update
-        set count = o.count + 1, last_at = clock_timestamp(), last_detail = excluded.last_detail;
-  exception when others then
-    raise warning 'fencing could not record an observation: %', sqlerrm;
-  end;
+  perform fencing.observe(relation, operation, domain, 1);
 end
 $$;
 
--- Both trigger functions take three arguments: the mode, 'domain' or 'column', and the domain or the column's name.
-create or replace function fencing.check_statement() returns trigger
-language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
+-- Whether the writer owns the table, or null if it has not asked for maintenance. An owner could drop the triggers anyway.
+create or replace function fencing.in_maintenance(relation oid) returns boolean language plpgsql as $$
 begin
-  perform fencing.judge(tg_argv[0], format('%I.%I', tg_table_schema, tg_table_name), tg_op,
-    case when tg_argv[1] = 'domain' then tg_argv[2] end);
+  if lower(current_setting('fencing.maintenance', true)) in ('on', 'true', 'yes', '1') then
+    -- In a trigger, current_user is the owner of the schema.
+    return (select pg_has_role(coalesce(nullif(current_setting('role'), 'none'), session_user)::name, c.relowner, 'usage')
+      from pg_class c where c.oid = relation);
+  end if;
+  return null;
+end
+$$;
+
+-- The arguments of the triggers, from index 0, are the mode, 'domain' or 'column', and the domain or the column's name. A
+-- partial protection adds its operations and its columns. They are names, because a dump renumbers the columns, and
+-- because a trigger's own reference to a column would forbid a change of its type.
+--
+-- Returns a named column that was renamed or dropped, or null.
+create or replace function fencing.missing_column(relation oid, args text[]) returns text language plpgsql stable as $$
+begin
+  return (select min(n) from unnest(args[4]::text[] || case when args[1] = 'column' then args[2] end) n where not exists (
+    select from pg_attribute a where a.attrelid = relation and a.attname = n::name and a.attnum > 0));
+end
+$$;
+
+-- Returns whether `count` writes of a domain may pass. If not, it rejects or records them.
+create or replace function fencing.admit(relation oid, args text[], operation text, domain text, count bigint)
+returns boolean language plpgsql as $$
+declare
+  status text := fencing.claim_of(domain) ->> 'status';
+  reason text;
+begin
+  if status = 'applied' then return true; end if;
+  if status is null and fencing.in_maintenance(relation) then return true; end if;
+  if args[0] = 'observe' then
+    perform fencing.observe(relation::regclass::text, operation, domain, count);
+    return false;
+  end if;
+  reason := coalesce(
+    'its protection names the column ' || quote_ident(fencing.missing_column(relation, args))
+      || ', which was renamed or dropped. Call fencing.protect with the current columns',
+    case when not fencing.in_maintenance(relation) then
+      'fencing.maintenance counts only for the table''s owner. Connect as that role, or write under a lease' end);
+  if status is null and reason is not null then
+    raise sqlstate 'FT002' using message = format('%s of %s is protected, and %s', operation, relation::regclass, reason),
+      detail = jsonb_build_object('domain', domain, 'presented', null, 'highest', null);
+  end if;
+  perform fencing.judge(args[0], relation::regclass::text, operation, domain);
+  return false;
+end
+$$;
+
+-- Returns the SQL for the domain of a row, which is `%1$s` for format. A row has no domain if its column is missing.
+create or replace function fencing.domain_sql(relation oid, args text[]) returns text language plpgsql stable as $$
+declare
+  type oid;
+begin
+  if args[1] = 'domain' then return replace(quote_literal(args[2]), '%', '%%') || '::text'; end if;
+  select a.atttypid into type from pg_attribute a where a.attrelid = relation and a.attname = args[2]::name and a.attnum > 0;
+  if not found then return 'null::text'; end if;
+  if type >= 16384 then
+    select coalesce(nullif(t.typbasetype, 0), t.oid) into type from pg_type t where t.oid = type;
+  end if;
+  -- to_jsonb and casts would run code that a type's creator chose, with the trigger's rights. So only built-in types,
+  -- whose OIDs are below 16384, go through them. concat calls the type's output function, which only a superuser can
+  -- define. The column's own collation could make two domains equal.
+  return format(case when type = any('{text,varchar,int4,int8,uuid}'::regtype[]) then '%s::text'
+    when type < 16384 then $sql$(to_jsonb(%s) #>> '{}')$sql$
+    else $sql$nullif(concat(%s) collate "C", '')$sql$ end, '%1$s.' || replace(quote_ident(args[2]), '%', '%%')) || ' collate "C"';
+end
+$$;
+
+-- Likewise returns the SQL for a record of the covered values. Returns null if every update is covered.
+create or replace function fencing.covered_sql(relation oid, args text[]) returns text language plpgsql stable as $$
+begin
+  if args[3] is null then return null; end if;
+  if 'update' = any(args[3]::text[]) and args[4] = '{}' or fencing.missing_column(relation, args) is not null then
+    return null;
+  end if;
+  return (select format('row(%s)', string_agg('%1$s.' || replace(quote_ident(n), '%', '%%'), ', ')) from unnest(args[4]::text[]) n);
+end
+$$;
+
+-- Checks each domain of a statement once. As a BEFORE trigger, it has no rows: it checks TRUNCATE, and the writes to a
+-- table that was protected before version 6.
+create or replace function fencing.check_statement() returns trigger
+language plpgsql security definer set search_path = pg_catalog, pg_temp set jit = off as $$
+declare
+  domain text;
+  covered text;
+  -- A query with a row for each version of a changed row. The weight counts each changed row once.
+  changes text;
+  each record;
+  observed text[];
+  rest bigint;
+begin
+  if tg_when = 'BEFORE' then
+    if tg_nargs = 3 or 'delete' = any(tg_argv[3]::text[]) then
+      perform fencing.admit(tg_relid, tg_argv, tg_op, case when tg_argv[1] = 'domain' then tg_argv[2] end, 1);
+    end if;
+    return null;
+  end if;
+  if tg_argv[1] = 'domain' and fencing.claim_of(tg_argv[2]) ->> 'status' = 'applied'
+    or fencing.in_maintenance(tg_relid) and fencing.claims() is null then
+    return null;
+  end if;
+
+  domain := format(fencing.domain_sql(tg_relid, tg_argv), 'r');
+  covered := case when tg_op = 'UPDATE' and tg_nargs > 3 then format(fencing.covered_sql(tg_relid, tg_argv), 'r') end;
+  changes := format(case
+    when tg_op <> 'UPDATE' then 'select %1$s, 1 from changed r'
+    when covered is null then 'select %1$s, 1 from changed r union all select %1$s, 0 from updated r'
+    -- Both transition tables list the rows in the same order. `*<>` compares stored bytes, so it works for every type.
+    else 'select d.* from (select row_number() over (), %1$s, %2$s from changed r) o (at, domain, covered) '
+      'join (select row_number() over (), %1$s, %2$s from updated r) n (at, domain, covered) using (at), '
+      'lateral (values (o.domain, 1), (n.domain, 0)) d where o.domain is distinct from n.domain or o.covered *<> n.covered'
+    end, domain, covered);
+  -- Planning an aggregate costs more than checking a few rows one by one.
+  perform from changed offset 4 limit 1;
+  for each in execute format(case when found or tg_argv[0] = 'observe'
+    then 'select domain, greatest(sum(weight), count(*) - sum(weight)) as count from (%s) c (domain, weight) group by 1'
+    else 'select * from (%s) c (domain, count)' end, changes)
+  loop
+    continue when fencing.admit(tg_relid, tg_argv, tg_op, each.domain, each.count);
+    observed := observed || coalesce(each.domain, '');
+    continue when cardinality(observed) < 100;
+    -- With a domain for each row, a complete list would be as large as the table. The rest is counted without a domain.
+    execute format('select sum(weight) from (%s) c (domain, weight) where not $1 ? coalesce(domain, %L)', changes, '')
+      into rest using jsonb_object(observed, observed) || (select coalesce(jsonb_object_agg(c.key, true), '{}')
+        from jsonb_each(fencing.claims()) c where c.value ->> 'status' = 'applied');
+    if rest > 0 then perform fencing.admit(tg_relid, tg_argv, tg_op, null, rest); end if;
+    exit;
+  end loop;
   return null;
 end
 $$;
@@ -825,29 +1227,28 @@ $$;
 create or replace function fencing.check_row() returns trigger
 language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
 declare
-  relation text := format('%I.%I', tg_table_schema, tg_table_name);
+  domain text;
+  covered text;
   before_domain text;
   after_domain text;
-  reader text;
+  differs boolean;
+  was text;
 begin
-  if tg_argv[1] = 'domain' then
-    before_domain := tg_argv[2];
-    after_domain := tg_argv[2];
-  else
-    -- to_jsonb and casts would run code that a type's creator chose, with this function's rights. So only built-in
-    -- types, whose OIDs are below 16384, go through to_jsonb. format calls the type's output function, which only a
-    -- superuser can define.
-    select case when coalesce(nullif(t.typbasetype, 0), t.oid) < 16384
-        then $sql$select to_jsonb(($1).%1$I) #>> '{}', to_jsonb(($2).%1$I) #>> '{}'$sql$
-        else $sql$select nullif(format('%%s', ($1).%1$I), ''), nullif(format('%%s', ($2).%1$I), '')$sql$ end
-      into reader from pg_attribute a join pg_type t on t.oid = a.atttypid
-      where a.attrelid = tg_relid and a.attname = tg_argv[2]::name and a.attnum > 0;
-    -- If the column was renamed or dropped, the row has no domain.
-    if found then execute format(reader, tg_argv[2]) into before_domain, after_domain using old, new; end if;
+  if tg_argv[1] = 'domain' and coalesce(tg_argv[4], '{}') = '{}' then
+    -- fencing.protect explains the setting.
+    was := set_config('fencing.queued', '', true) || fencing.admit(tg_relid, tg_argv, tg_op, tg_argv[2], 1);
+    return null;
   end if;
-  if tg_op <> 'INSERT' then perform fencing.judge(tg_argv[0], relation, tg_op, before_domain); end if;
+  domain := fencing.domain_sql(tg_relid, tg_argv);
+  covered := case when tg_op = 'UPDATE' then fencing.covered_sql(tg_relid, tg_argv) end;
+  execute format('select %s, %s, %s', format(domain, '($1)'), format(domain, '($2)'),
+      coalesce('record_image_ne(' || format(covered, '($1)') || ', ' || format(covered, '($2)') || ')', 'true'))
+    into before_domain, after_domain, differs using old, new;
+  if tg_op <> 'INSERT' and (differs or after_domain is distinct from before_domain) then
+    was := fencing.admit(tg_relid, tg_argv, tg_op, before_domain, 1);
+  end if;
   if tg_op <> 'DELETE' and (tg_op = 'INSERT' or after_domain is distinct from before_domain) then
-    perform fencing.judge(tg_argv[0], relation, tg_op, after_domain);
+    was := fencing.admit(tg_relid, tg_argv, tg_op, after_domain, 1);
   end if;
   return null;
 end
@@ -890,22 +1291,39 @@ begin
 end
 $$;
 
--- Protects a table: every insert, update, delete and truncate then requires `advance` in the same transaction. Pass
--- either a fixed `domain`, or the `domain_column` that holds each row's domain. With a column, TRUNCATE is always
--- rejected, because it has no domain.
+-- Version 6 adds two arguments. An overload would make calls and grants ambiguous, so the function is replaced below.
+do $$
+begin
+  if pg_catalog.to_regprocedure('fencing.protect(regclass, text, name, text)') is not null then
+    alter function fencing.protect(regclass, text, name, text) rename to protect_5;
+  end if;
+end
+$$;
+
+-- Protects a table: a change of a row then requires `advance` in the same transaction. Pass either a fixed `domain`, or
+-- the `domain_column` that holds each row's domain. With a column, TRUNCATE is rejected, because it has no domain.
+--
+-- `operations` limits the protection to some of 'insert', 'update' and 'delete', which includes TRUNCATE. `columns` limits
+-- it to the updates that change one of them. A change of the domain column is always covered.
 --
 -- Mode 'observe' allows all writes, and records in fencing.observed those that 'enforce' would reject. Call the
--- function again to change the settings. The caller must own the table, which is locked briefly. The triggers fire even
--- if session_replication_role is replica, except on a table that a subscription writes to. Logical replication
--- advances no fence, so they would stop it.
+-- function again to change the settings. The caller must own the table. A call that changes nothing takes no lock. Any
+-- other waits up to 500 ms at a time, and fails with 55P03 after about five seconds.
+--
+-- The triggers fire even if session_replication_role is replica, except on a table that a subscription writes to. Logical
+-- replication advances no fence, so they would stop it. The function calls no helper but tables_of, because the owners
+-- of tables have grants for a fixed list of functions.
 create or replace function fencing.protect(
-  relation regclass, domain text default null, domain_column name default null, mode text default null
-) returns void language plpgsql set search_path = pg_catalog, pg_temp as $$
+  relation regclass, domain text default null, domain_column name default null, mode text default null,
+  columns text[] default null, operations text[] default null
+) returns void language plpgsql set search_path = pg_catalog, pg_temp set lock_timeout = '500ms' set jit = off as $$
 declare
-  each record;
+  known constant text[] := '{delete,insert,update}';
+  args text[] := array[mode, case when domain is null then 'column' else 'domain' end, coalesce(domain, domain_column)];
+  reads_rows boolean := domain is null or columns is not null;
   tables regclass[];
-  args text := format('%L, %L, %L', mode, case when domain is null then 'column' else 'domain' end,
-    coalesce(domain, domain_column));
+  each record;
+  blocked boolean := false;
 begin
   if mode is null or mode not in ('observe', 'enforce') then
     raise exception 'protect: mode must be ''observe'' or ''enforce''' using errcode = '22023';
@@ -915,54 +1333,300 @@ begin
     raise exception 'protect: domain must have 1 to 255 bytes' using errcode = '22023';
   elsif not exists (select from pg_class c where c.oid = relation and c.relkind in ('r', 'p')) then
     raise exception 'protect: % is not a table', relation using errcode = '42809';
-  elsif domain_column is not null and not exists (select from pg_attribute a
-    where a.attrelid = relation and a.attname = domain_column and a.attnum > 0 and not a.attisdropped) then
-    raise exception 'protect: % has no column %', relation, domain_column using errcode = '42703';
-  elsif exists (select from pg_attribute a
-    where a.attrelid = relation and a.attname = domain_column and a.attgenerated = 'v') then
-    raise exception 'protect: column % of % is virtual, so a trigger cannot read it: make it a stored generated column',
-      domain_column, relation using errcode = '0A000';
   end if;
-  perform fencing.unprotect(relation);
-  tables := array(select fencing.tables_of(relation));
+  operations := array(select distinct lower(o) from unnest(coalesce(operations, known)) o order by 1);
+  if operations = '{}' or not operations <@ known then
+    raise exception 'protect: operations must be some of insert, update and delete, not %', operations using errcode = '22023';
+  elsif columns = '{}' or columns is not null and 'update' <> all(operations) then
+    raise exception 'protect: columns must name a column, and needs update among the operations' using errcode = '22023';
+  elsif 'delete' <> all(operations) and pg_partition_root(relation) is not null then
+    raise exception 'protect: an update can move a row of % to another partition, which counts as a delete: add delete '
+      'to the operations', relation using errcode = '22023';
+  end if;
   for each in
-    select c.oid::regclass as of, c.relkind, c.relispartition from pg_class c where c.oid = any(tables) order by c.oid <> relation
+    select n, a.attgenerated from unnest(columns || array_remove(array[domain_column::text], null)) n
+    left join pg_attribute a on a.attrelid = relation and a.attname = n and a.attnum > 0 and not a.attisdropped
   loop
-    -- Statement triggers fire only for the table that a statement names, not for its partitions or its parent. Such
-    -- tables therefore need row triggers. A partition gets a copy of its parent's.
-    if protect.domain is not null and each.relkind <> 'p'
-      and not exists (select from pg_inherits i where i.inhrelid = each.of) then
-      execute format('create trigger fencing_writes before insert or update or delete on %s '
-        'for each statement execute function fencing.check_statement(%s)', each.of, args);
-    elsif each.of = relation or not each.relispartition then
-      execute format('create trigger fencing_rows after insert or update or delete on %s '
-        'for each row execute function fencing.check_row(%s)', each.of, args);
-    end if;
-    -- Before PostgreSQL 16, a foreign table cannot have this trigger.
-    if each.relkind <> 'f' or current_setting('server_version_num')::integer >= 160000 then
-      execute format('create trigger fencing_truncate before truncate on %s '
-        'for each statement execute function fencing.check_statement(%s)', each.of, args);
+    if each.attgenerated is null then
+      raise exception 'protect: % has no column %', relation, each.n using errcode = '42703';
+    elsif each.attgenerated = 'v' then
+      raise exception 'protect: column % of % is virtual, so a trigger cannot read it: make it a stored generated column',
+        each.n, relation using errcode = '0A000';
     end if;
   end loop;
-  for each in
-    select t.tgrelid::regclass as of, t.tgname as name from pg_trigger t
-    where t.tgrelid = any(tables) and t.tgfoid in ('fencing.check_statement'::regproc, 'fencing.check_row'::regproc)
-      and not exists (select from pg_subscription_rel s
-        where s.srrelid = t.tgrelid or s.srrelid in (select pg_partition_ancestors(t.tgrelid)))
+  if operations <> known or columns is not null then
+    args := args || operations::text || array(select distinct c collate "C" from unnest(columns) c order by 1)::text;
+  end if;
+  tables := array(select fencing.tables_of(relation));
+
   loop
-    execute format('alter table only %s enable always trigger %I', each.of, each.name);
+    begin
+      if blocked then
+        -- Autovacuum yields only to a longer wait. No reader or writer queues behind this lock.
+        set local lock_timeout = '1500ms';
+        execute format('lock table %s in share update exclusive mode', relation);
+        set local lock_timeout = '500ms';
+      end if;
+      -- The second pass holds the lock, and so sees the work of a concurrent call. The last enables the new triggers.
+      for pass in 1..3 loop
+        for each in
+          with event (name, bit) as (
+            select * from (values ('insert', 4), ('delete', 8), ('update', 16)) e (name, bit)
+            where e.name = any(operations) or e.name = 'update' and domain is null
+          ), member as (
+            select c.oid::regclass as of, c.relkind, c.relispartition, c.relkind = 'r'
+              and not exists (select from pg_inherits i where i.inhrelid = c.oid or reads_rows and i.inhparent = c.oid) as alone
+            from pg_class c where c.oid = any(tables)
+          ), wanted (of, name, type, events, level, condition) as (
+            -- Statement triggers fire only for the table that a statement names, not for its partitions or its parent.
+            select m.of, format('fencing_%ss', e.name), e.bit, 'after ' || e.name, 'statement', null
+            from member m, event e where m.alone and reads_rows
+            union all
+            -- A partition gets a copy of its parent's row trigger.
+            select m.of, case when m.alone and domain is not null then 'fencing_writes' else 'fencing_rows' end,
+              (select 1 + sum(e.bit) from event e), (select 'after ' || string_agg(e.name, ' or ') from event e), 'row',
+              case
+                -- All rows have one domain, so a statement queues one check. That check clears the setting.
+                when not reads_rows then format($sql$case when current_setting('fencing.queued', true) = %1$s then false
+                  else set_config('fencing.queued', %1$s, true) is not null end$sql$,
+                  format('pg_current_xact_id()::text || %L', ' ' || gen_random_uuid()))
+                -- This trigger is idle unless the table becomes a partition.
+                when m.alone then format('pg_partition_root(%L) is not null', m.of)
+              end
+            from member m where m.of = relation or not m.relispartition
+            union all
+            -- Before PostgreSQL 16, a foreign table cannot have this trigger.
+            select m.of, 'fencing_truncate', 34, 'before truncate', 'statement', null from member m
+            where m.relkind <> 'f' or current_setting('server_version_num')::integer >= 160000
+          ), present as (
+            select t.tgrelid::regclass as of, t.tgname::text as name, t.*, exists (select from pg_subscription_rel s
+              where s.srrelid = t.tgrelid or s.srrelid in (select pg_partition_ancestors(t.tgrelid))) as subscribed
+            from pg_trigger t where t.tgrelid = any(tables)
+              and t.tgfoid in ('fencing.check_statement'::regproc, 'fencing.check_row'::regproc)
+          ), steps (stage, of, statement) as (
+            -- Only a drop blocks readers.
+            select 1, p.of, format('drop trigger if exists %I on %s', p.name, p.of) from present p
+            where p.tgparentid = 0 and p.name like 'fencing\_%' and (p.of, p.name) not in (select w.of, w.name from wanted w)
+            union all
+            select 2, w.of, format('create or replace trigger %I %s on %s %s for each %s %s execute function fencing.check_%5$s(%7$s)',
+              w.name, w.events, w.of, 'referencing ' || case w.type when 4 then 'new table changed'
+                when 8 then 'old table changed' when 16 then 'old table changed new table updated' end,
+              w.level, 'when (' || w.condition || ')', (select string_agg(quote_literal(a), ', ') from unnest(args) a))
+            from wanted w where not exists (select from present p
+              where (p.of, p.name, p.tgtype, p.tgqual is null) = (w.of, w.name, w.type, w.condition is null)
+                and p.tgargs = (select string_agg(convert_to(a, getdatabaseencoding()) || decode('00', 'hex'), '') from unnest(args) a))
+            union all
+            select 3, p.of, format('alter table only %s enable %s trigger %I', p.of, case when not p.subscribed then 'always' end, p.name)
+            from present p where pass = 3 and p.tgenabled <> case when p.subscribed then 'O' else 'A' end
+          )
+          select s.statement from steps s order by s.stage, s.of <> relation
+        loop
+          -- A writer locks a parent before its partitions. The opposite order would deadlock.
+          execute format('lock table only %s in share row exclusive mode', relation);
+          execute each.statement;
+        end loop;
+      end loop;
+      return;
+    exception when lock_not_available then
+      -- Further attempts would also prolong the locks that this transaction has on other tables.
+      if clock_timestamp() > statement_timestamp() + interval '4s' or exists (
+        select from pg_locks l join pg_class c on c.oid = l.relation
+        where l.pid = pg_backend_pid() and c.relkind in ('r', 'p') and c.relnamespace <> 'fencing'::regnamespace
+          and l.mode in ('ShareLock', 'ShareRowExclusiveLock', 'ExclusiveLock', 'AccessExclusiveLock')
+      ) then
+        raise lock_not_available using message = format('protect: open transactions use %s, and a change of its triggers '
+          'waits only 500 ms at a time. Its protection is unchanged. Find them in pg_stat_activity, and try again', relation);
+      end if;
+    end;
+    blocked := true;
+    perform pg_sleep(0.5);
   end loop;
 end
 $$;
 
--- The protected tables and their settings. `active` is false if the trigger is disabled or does not always fire.
-create or replace view fencing.protected as
-  select t.tgrelid::pg_catalog.regclass as relation, t.tgname as trigger, args[1] as mode, args[2] as by,
-    args[3] as value, t.tgenabled = 'A' as active
-  from pg_catalog.pg_trigger t,
-    pg_catalog.string_to_array(pg_catalog.encode(t.tgargs, 'escape'), '\000') as args
-  where t.tgfoid in ('fencing.check_statement'::pg_catalog.regproc, 'fencing.check_row'::pg_catalog.regproc);
+-- Enforces the protection of several tables, or fails and changes nothing. `tables` is a JSON array of objects with
+-- `table` and the other arguments of fencing.protect. The caller's search path resolves the names.
+create or replace function fencing.protect_all(tables text) returns void language plpgsql as $$
+declare
+  each record;
+  busy text;
+begin
+  loop
+    begin
+      for each in
+        select * from pg_catalog.json_to_recordset(tables::json)
+          as t("table" text, domain text, domain_column name, columns text[], operations text[])
+        order by t.table is distinct from busy
+      loop
+        perform fencing.protect(each.table::regclass, each.domain, each.domain_column, 'enforce', each.columns, each.operations);
+      end loop;
+      return;
+    exception when lock_not_available then
+      -- The error has freed the other tables, so their writers go on. The busy table comes first in the next attempt.
+      if pg_catalog.clock_timestamp() > pg_catalog.statement_timestamp() + interval '4s' or busy = each.table then raise; end if;
+      busy := each.table;
+    end;
+    perform pg_catalog.pg_sleep(0.5);
+  end loop;
+end
+$$;
+
+-- These statements would take their locks even with nothing to change.
+do $$
+begin
+  if not exists (select from pg_catalog.pg_trigger t where t.tgfoid = 'fencing.add_tally'::regproc) then
+    create constraint trigger add_tally after insert on fencing.tally deferrable initially deferred
+      for each row when (new.position = 16) execute function fencing.add_tally();
+    alter table fencing.tally enable always trigger add_tally;
+  end if;
+  if pg_catalog.to_regclass('fencing.observed') is null then
+    create view fencing.observed as
+      select relation, operation, code, domain, role, application, pg_catalog.sum(count)::bigint as count,
+        pg_catalog.min(first_at) as first_at, pg_catalog.max(last_at) as last_at,
+        (pg_catalog.array_agg(last_detail order by last_at desc))[1] as last_detail
+      from fencing.observation
+      group by relation, operation, code, domain, role, application;
+  end if;
+  -- The triggers and their settings. `active` is false if the trigger is disabled or does not always fire. `operations`
+  -- and `columns` are null if they do not limit the protection.
+  if not exists (select from pg_catalog.pg_attribute a
+    where a.attrelid = pg_catalog.to_regclass('fencing.protected') and a.attname = 'columns') then
+    perform fencing.alter_briefly($sql$
+      create or replace view fencing.protected as
+      select t.tgrelid::regclass as relation, t.tgname as trigger, args[1] as mode, args[2] as by, args[3] as value,
+        t.tgenabled = 'A' as active, nullif(args[4], '{delete,insert,update}')::text[] as operations,
+        nullif(args[5], '{}')::text[] as columns
+      from pg_trigger t, lateral (select array_agg(convert_from(decode(a, 'escape'), getdatabaseencoding()) collate "default")
+        from unnest(string_to_array(encode(t.tgargs, 'escape'), '\000')) a where a <> '') decoded (args)
+      where t.tgfoid in ('fencing.check_statement'::regproc, 'fencing.check_row'::regproc)$sql$);
+  end if;
+
+  perform fencing.own_like('fencing.judge', false, 'tally', 'add_observations', 'add_tally', 'observe', 'in_maintenance',
+    'missing_column', 'admit', 'domain_sql', 'covered_sql');
+  if pg_catalog.to_regproc('fencing.protect_5') is not null then
+    perform fencing.own_like('fencing.protect_5', true, 'protect', 'protect_all');
+    drop function fencing.protect_5;
+  end if;
+end
+$$;
 
 -- Only the owner has access. An application needs no privileges on these objects to write to protected tables.
 revoke all on all tables in schema fencing from public;
+revoke all on all functions in schema fencing from public;
+
+-- For operators: functions that change all fences under a prefix. Apply this file after fencing.sql from the same
+-- package. It is idempotent. Like fencing.reset, the functions run with the rights of their caller.
+
+do $$
+begin
+  if (select s.version from fencing.settings s) is distinct from 6 then
+    raise exception 'this file needs version 6 of fencing: apply fencing.sql of the same package first';
+  end if;
+end
+$$;
+
+-- Validates a call, and waits for any other. fencing.try_advance relies on the update of the settings.
+create or replace function fencing.lock_prefix(caller text, prefix text, note text) returns void language plpgsql as $$
+begin
+  if not pg_has_role((select p.proowner from pg_proc p where p.oid = 'fencing.reset'::regproc), 'usage') then
+    raise insufficient_privilege using message = format('permission denied: only the owner of fencing.%s may call it', caller);
+  elsif coalesce(octet_length(prefix), 0) not between 1 and 246 or coalesce(btrim(note), '') = '' then
+    raise exception '%: prefix must have 1 to 246 bytes, and note must not be empty', caller using errcode = '22023';
+  end if;
+  update fencing.settings set version = version where only_row;
+end
+$$;
+
+-- Whether a row of fencing.fence is a fence or a floor under the prefix.
+create or replace function fencing.is_under(domain text, prefix text) returns boolean language sql immutable as $$
+  select starts_with(domain, 'floor of ' || prefix) or starts_with(domain, prefix) and not starts_with(domain, 'floor of ')
+$$;
+
+-- Deletes the fences under a prefix that were last raised over `older_than` ago, and raises the prefix's floor above
+-- their tokens. A domain without a fence rejects every token below that floor. So `older_than` must exceed the longest
+-- time for which a lease under the prefix is held.
+--
+-- One call examines 10 000 fences, so that its row locks are brief. Commit, and pass `resume` as `after` until it is null.
+create or replace function fencing.prune(
+  prefix text, older_than interval, note text, after text default null, out pruned bigint, out floor bigint, out resume text
+) language plpgsql set search_path = pg_catalog, pg_temp as $$
+declare
+  old fencing.fence;
+  issuers text[];
+  batch text[];
+begin
+  perform fencing.lock_prefix('prune', prefix, note);
+  if older_than is null or older_than < interval '0' then
+    raise exception 'prune: older_than must be an interval of 0 or more, such as ''30 days''' using errcode = '22023';
+  end if;
+  select * into old from fencing.fence f where f.domain = 'floor of ' || prefix for update;
+  if after is null then
+    issuers := array(select distinct f.issuer from fencing.fence f where fencing.is_under(f.domain, prefix));
+  end if;
+  batch := array(select n.domain from (
+    select f.domain from fencing.fence f where f.domain >= coalesce(after, prefix) order by f.domain limit 10000
+  ) n where starts_with(n.domain, prefix) order by n.domain);
+  resume := batch[10000];
+  -- The fence decides whether a waiting message is superseded.
+  if to_regclass('fencing.outbox') is not null then
+    batch := array(select unnest(batch) except
+      select o.domain from fencing.outbox o where o.state = 'pending' and o.cancel_if_superseded);
+  end if;
+
+  -- No advisory lock is needed. A successor waits for the transactions of earlier holders whether or not the row exists.
+  with deleted as (
+    delete from fencing.fence d where d.domain = any(array(
+      select f.domain from fencing.fence f
+      where f.domain = any(batch) and not starts_with(f.domain, 'floor of ')
+        and f.raised_at < clock_timestamp() - older_than and f.token < 9223372036854775807
+      for update skip locked
+    )) returning d.token, d.issuer
+  )
+  select count(*), greatest(max(d.token) + 1, old.token), issuers || array_agg(distinct d.issuer) || old.issuer
+    into pruned, floor, issuers from deleted d;
+  issuers := array(select distinct fencing.full_issuer(i) from unnest(issuers) i where i is not null order by 1);
+  if cardinality(issuers) > 1 then
+    raise exception 'prune: the fences under % belong to %, whose tokens are not comparable. Give a longer prefix, or '
+      'change their issuer first', prefix, array_to_string(issuers, ' and ') using errcode = 'FT003';
+  end if;
+  if pruned = 0 then return; end if;
+
+  insert into fencing.fence (domain, token, issuer) values ('floor of ' || prefix, floor, issuers[1])
+    on conflict on constraint fence_pkey do update
+    set token = excluded.token, issuer = excluded.issuer, raised_at = excluded.raised_at;
+  perform setval('fencing.highest_floor', greatest(floor, pg_sequence_last_value('fencing.highest_floor')));
+  insert into fencing.history (domain, token_before, token_after, issuer_before, issuer_after, note)
+    values ('floor of ' || prefix, old.token, floor, old.issuer, issuers[1], prune.note);
+end
+$$;
+
+-- Like fencing.allow_issuer, for all fences and floors under a prefix. Returns the number that changed.
+create or replace function fencing.allow_issuer_under(prefix text, issuer text, note text) returns bigint
+language plpgsql set search_path = pg_catalog, pg_temp as $$
+declare
+  changed bigint;
+begin
+  perform fencing.lock_prefix('allow_issuer_under', prefix, note);
+  if coalesce(issuer, '') = '' then
+    raise exception 'allow_issuer_under: issuer must not be empty' using errcode = '22023';
+  end if;
+  -- The floor of a shorter prefix would keep its issuer, and reject every new domain.
+  insert into fencing.fence (domain, token, issuer)
+    select 'floor of ' || prefix, f.token, f.issuer from fencing.floor_of(prefix) f where f.token is not null
+    on conflict do nothing;
+  insert into fencing.history (domain, issuer_before, issuer_after, note)
+    select distinct 'fences under ' || prefix, f.issuer, allow_issuer_under.issuer, allow_issuer_under.note from fencing.fence f
+    where fencing.is_under(f.domain, prefix) and f.issuer is distinct from allow_issuer_under.issuer;
+  update fencing.fence f set issuer = allow_issuer_under.issuer
+    where fencing.is_under(f.domain, prefix) and f.issuer is distinct from allow_issuer_under.issuer;
+  get diagnostics changed = row_count;
+  return changed;
+end
+$$;
+
+do $$
+begin
+  perform fencing.own_like('fencing.reset', false, 'lock_prefix', 'is_under', 'prune', 'allow_issuer_under');
+end
+$$;
 revoke all on all functions in schema fencing from public;
