@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	_ "embed"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -33,6 +34,19 @@ type Migration struct {
 	Protect map[string]string
 	// ProtectColumn maps each table to the column that holds the domain of each row.
 	ProtectColumn map[string]string
+	// OnlyColumns narrows the protected updates of a table to those that change one of these columns, or its domain.
+	OnlyColumns map[string][]string
+	// OnlyOperations narrows the protection of a table to some of "insert", "update" and "delete".
+	OnlyOperations map[string][]string
+}
+
+// protection is one item of the argument of fencing.protect_all. A nil list stands for all.
+type protection struct {
+	Table        string   `json:"table"`
+	Domain       string   `json:"domain,omitempty"`
+	DomainColumn string   `json:"domain_column,omitempty"`
+	Columns      []string `json:"columns"`
+	Operations   []string `json:"operations"`
 }
 
 // Migrate creates or upgrades the fencing objects on PostgreSQL, MySQL or MariaDB. Connect db as the owner of the tables,
@@ -47,37 +61,40 @@ func Migrate(ctx context.Context, db *sql.DB, migration Migration) error {
 }
 
 func (m Migration) apply(ctx context.Context, db *sql.DB) error {
-	for table := range m.Protect {
-		if _, ok := m.ProtectColumn[table]; ok {
-			return fmt.Errorf("the table %q is in both Protect and ProtectColumn: remove one", table)
-		}
+	tables, err := m.protections()
+	if err != nil {
+		return err
 	}
 	var version string
 	if err := db.QueryRowContext(ctx, "select version()").Scan(&version); err != nil {
 		return err
 	}
 	if strings.Contains(version, "PostgreSQL") {
-		return m.onPostgres(ctx, db)
+		return m.onPostgres(ctx, db, tables)
 	}
-	return m.onMySQL(ctx, db)
+	return m.onMySQL(ctx, db, tables)
 }
 
-// protect calls run for each table, with the statement for its kind of protection.
-func (m Migration) protect(byDomain, byColumn string, run func(statement string, arguments ...any) error) error {
-	for _, kind := range []struct {
-		statement string
-		tables    map[string]string
-	}{{byDomain, m.Protect}, {byColumn, m.ProtectColumn}} {
-		for _, table := range slices.Sorted(maps.Keys(kind.tables)) {
-			if err := run(kind.statement, table, kind.tables[table]); err != nil {
-				return fmt.Errorf("protecting %q by %q: %w", table, kind.tables[table], err)
-			}
+// protections returns the tables in the order of their names, or all problems of the options.
+func (m Migration) protections() (tables []protection, problems error) {
+	names := slices.Concat(keysOf(m.Protect), keysOf(m.ProtectColumn), keysOf(m.OnlyColumns), keysOf(m.OnlyOperations))
+	slices.Sort(names)
+	for _, name := range slices.Compact(names) {
+		table := protection{name, m.Protect[name], m.ProtectColumn[name], m.OnlyColumns[name], m.OnlyOperations[name]}
+		switch {
+		case table.Domain != "" && table.DomainColumn != "":
+			problems = errors.Join(problems, fmt.Errorf("the table %q is in both Protect and ProtectColumn: remove one", name))
+		case table.Domain == "" && table.DomainColumn == "":
+			problems = errors.Join(problems, fmt.Errorf("the table %q needs a domain in Protect or a column in ProtectColumn", name))
 		}
+		tables = append(tables, table)
 	}
-	return nil
+	return tables, problems
 }
 
-func (m Migration) onPostgres(ctx context.Context, db *sql.DB) error {
+func keysOf[V any](tables map[string]V) []string { return slices.Collect(maps.Keys(tables)) }
+
+func (m Migration) onPostgres(ctx context.Context, db *sql.DB, tables []protection) error {
 	// A stricter level would miss the changes of a migration that this one waits for.
 	tx, err := db.BeginTx(ctx, &sql.TxOptions{Isolation: sql.LevelReadCommitted})
 	if err != nil {
@@ -96,14 +113,17 @@ func (m Migration) onPostgres(ctx context.Context, db *sql.DB) error {
 			return err
 		}
 	}
-	const protect = "select fencing.protect($1::text::regclass, mode => 'enforce', "
-	if err := m.protect(protect+"domain => $2)", protect+"domain_column => $2)", run); err != nil {
-		return err
+	if tables != nil {
+		// Strings cannot fail to encode.
+		text, _ := json.Marshal(tables)
+		if err := run("select fencing.protect_all($1)", string(text)); err != nil {
+			return err
+		}
 	}
 	return tx.Commit()
 }
 
-func (m Migration) onMySQL(ctx context.Context, db *sql.DB) error {
+func (m Migration) onMySQL(ctx context.Context, db *sql.DB, tables []protection) error {
 	statements := statementsOf(mysqlSchema)
 	if m.Grant != "" {
 		account, err := quotedAccount(m.Grant)
@@ -128,14 +148,25 @@ func (m Migration) onMySQL(ctx context.Context, db *sql.DB) error {
 	if err := execAll(ctx, conn, statements); err != nil {
 		return err
 	}
-	// A procedure of MySQL cannot create triggers, so these return the statements.
-	return m.protect("call fencing_protect_sql(?, ?)", "call fencing_protect_by_column_sql(?, ?)", func(query string, arguments ...any) error {
-		triggers, err := queryAll(ctx, conn, query, arguments)
-		if err != nil {
-			return err
+	for _, table := range tables {
+		if err := table.onMySQL(ctx, conn); err != nil {
+			return fmt.Errorf("protecting %q: %w", table.Table, err)
 		}
-		return execAll(ctx, conn, triggers)
-	})
+	}
+	return nil
+}
+
+func (p protection) onMySQL(ctx context.Context, conn *sql.Conn) error {
+	// A procedure of MySQL cannot create triggers, so these return the statements.
+	query, by := "call fencing_protect_sql(?, ?)", p.Domain
+	if p.DomainColumn != "" {
+		query, by = "call fencing_protect_by_column_sql(?, ?)", p.DomainColumn
+	}
+	triggers, err := queryAll(ctx, conn, query, []any{p.Table, by})
+	if err != nil {
+		return err
+	}
+	return execAll(ctx, conn, triggers)
 }
 
 func statementsOf(file string) []string {

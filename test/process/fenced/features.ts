@@ -22,12 +22,20 @@ export async function migration(adapter: Adapter, database: Database, connect: (
   expect((await app.send('fenced', call).result()).message).toMatch(/migrate/i);
 
   const url = database.url('admin', 'fresh');
-  const fields = { url, grant: 'app', protect: { notes: 'a/b' }, protectColumn: { counters: 'domain' } };
+  const tables = { protect: { notes: 'a/b' }, protectColumn: { counters: 'domain' } };
+  const fields = { url, grant: 'app', ...tables, onlyColumns: {}, onlyOperations: {} };
   const wrong = await adapter.send('migrate', { ...fields, protect: { absent: 'a/b' } }).result();
   expect(wrong.message).toMatch(/absent/);
   for (let run = 0; run < 2; run++) succeeded(await adapter.send('migrate', fields).result());
   for (const sql of writes) await expect(database.one(sql, 'fresh')).rejects.toThrow(/protected/);
   succeeded(await app.send('fenced', call).result());
+
+  const partial = { onlyColumns: { counters: ['n'] }, onlyOperations: { notes: ['update', 'delete'] } };
+  expect((await adapter.send('migrate', { ...fields, ...partial, protect: {} }).result()).message).toMatch(/notes/);
+  succeeded(await adapter.send('migrate', { ...fields, ...partial }).result());
+  for (const sql of ['update counters set id = 2', 'insert into notes values (2)']) await database.one(sql, 'fresh');
+  for (const sql of ['update counters set n = 2', 'delete from notes'])
+    await expect(database.one(sql, 'fresh')).rejects.toThrow(/protected/);
 }
 
 export async function headers(adapter: Adapter): Promise<void> {

@@ -144,7 +144,7 @@ const OPERATIONS = {
     const headers = Object.entries(fencingHeaders(await leaseOf(source)));
     return { lease: Object.fromEntries(headers.map(([name, value]) => [name.toLowerCase(), value])) };
   },
-  migrate({ url: at, grant, protect, protectColumn }) {
+  migrate({ url: at, grant, protect, protectColumn, onlyColumns, onlyOperations }) {
     const flags = (flag, tables) => Object.entries(tables).flatMap((pair) => [flag, pair.join('=')]);
     const words = [
       '--at',
@@ -153,6 +153,8 @@ const OPERATIONS = {
       grant,
       ...flags('--protect', protect),
       ...flags('--protect-column', protectColumn),
+      ...flags('--only-columns', onlyColumns),
+      ...flags('--only-operations', onlyOperations),
     ];
     execFileSync(process.execPath, [
       join(import.meta.dirname, '../../../dist/cli/main.js'),

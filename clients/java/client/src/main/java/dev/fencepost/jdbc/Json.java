@@ -1,6 +1,7 @@
 package dev.fencepost.jdbc;
 
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -16,6 +17,11 @@ final class Json {
   static String quote(String text) {
     return '"' + SPECIAL.matcher(text)
         .replaceAll(each -> Matcher.quoteReplacement("\\u%04x".formatted((int) each.group().charAt(0)))) + '"';
+  }
+
+  /** The list may be null. */
+  static String array(List<String> texts) {
+    return texts == null ? "null" : "[" + String.join(",", texts.stream().map(Json::quote).toList()) + "]";
   }
 
   /** Returns the fields of a flat object. Values other than strings, and control characters, keep their JSON form. */

@@ -5,12 +5,19 @@ import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** What {@link Fence#migrate} sets up beside the guard's schema. Each method returns a copy with one more step. */
 public final class Migration {
-  private record Table(String name, boolean byColumn, String value) {}
+  /** A null list stands for all columns or operations. */
+  private record Table(String name, boolean byColumn, String value, List<String> columns, List<String> operations) {
+    String json() {
+      return "{\"table\":%s,\"%s\":%s,\"columns\":%s,\"operations\":%s}".formatted(Json.quote(name),
+          byColumn ? "domain_column" : "domain", Json.quote(value), Json.array(columns), Json.array(operations));
+    }
+  }
 
   private final List<String> roles;
   private final List<Table> tables;
@@ -32,12 +39,38 @@ public final class Migration {
 
   /** Makes a table reject every write outside a transaction that is fenced on this domain. */
   public Migration withProtected(String table, String domain) {
-    return with(new Table(table, false, Objects.requireNonNull(domain)));
+    return with(new Table(table, false, Objects.requireNonNull(domain), null, null));
   }
 
   /** Works like {@link #withProtected}, for a table that has the domain of each row in a column. */
   public Migration withProtectedByColumn(String table, String column) {
-    return with(new Table(table, true, Objects.requireNonNull(column)));
+    return with(new Table(table, true, Objects.requireNonNull(column), null, null));
+  }
+
+  /**
+   * Narrows the protected updates of a table to those that change one of these columns, or its domain.
+   *
+   * @throws IllegalArgumentException unless an earlier step protects the table
+   */
+  public Migration withOnlyColumns(String table, String... columns) {
+    return narrow(table, old -> new Table(table, old.byColumn(), old.value(), List.of(columns), old.operations()));
+  }
+
+  /**
+   * Narrows the protection of a table to some of {@code insert}, {@code update} and {@code delete}.
+   *
+   * @throws IllegalArgumentException unless an earlier step protects the table
+   */
+  public Migration withOnlyOperations(String table, String... operations) {
+    return narrow(table, old -> new Table(table, old.byColumn(), old.value(), old.columns(), List.of(operations)));
+  }
+
+  private Migration narrow(String table, UnaryOperator<Table> change) {
+    if (tables.stream().noneMatch(each -> each.name().equals(table))) {
+      throw new IllegalArgumentException(
+          "This migration does not protect the table " + table + ". Call withProtected or withProtectedByColumn first.");
+    }
+    return new Migration(roles, tables.stream().map(each -> each.name().equals(table) ? change.apply(each) : each).toList());
   }
 
   private Migration with(Table table) {
@@ -65,10 +98,8 @@ public final class Migration {
   private void applyToPostgres(Connection connection) throws SQLException {
     Sql.execute(connection, Guards.file("postgres.sql"));
     for (String role : roles) Sql.column(connection, "select fencing.grant_access(?::name)", role);
-    for (var table : tables) {
-      String by = table.byColumn() ? "domain_column => ?::name" : "domain => ?";
-      protect(connection, "select fencing.protect(?::regclass, " + by + ", mode => 'enforce')", table);
-    }
+    String json = tables.stream().map(Table::json).collect(Collectors.joining(",", "[", "]"));
+    Sql.column(connection, "select fencing.protect_all(?)", json);
   }
 
   private void applyToMysql(Connection connection) throws SQLException {

@@ -56,7 +56,8 @@ final class GuardAdapter {
       int id, String op, int target, Map<String, String> lease, Acquire acquire, List<Map<String, String>> steps,
       Long limitMs, String isolation, Integer preload, String url, String grant, Map<String, String> protect,
       Map<String, String> protectColumn, List<List<String>> commands, String script, List<String> keys,
-      List<String> args, List<Statement> statements, int repeat) {}
+      List<String> args, List<Statement> statements, int repeat, Map<String, String[]> onlyColumns,
+      Map<String, String[]> onlyOperations) {}
 
   private static final class WorkException extends Exception {
     private static final long serialVersionUID = 1;
@@ -220,6 +221,8 @@ final class GuardAdapter {
     var steps = new Migration().withGrant(command.grant());
     for (var each : command.protect().entrySet()) steps = steps.withProtected(each.getKey(), each.getValue());
     for (var each : command.protectColumn().entrySet()) steps = steps.withProtectedByColumn(each.getKey(), each.getValue());
+    for (var each : command.onlyColumns().entrySet()) steps = steps.withOnlyColumns(each.getKey(), each.getValue());
+    for (var each : command.onlyOperations().entrySet()) steps = steps.withOnlyOperations(each.getKey(), each.getValue());
     try (var connection = DriverManager.getConnection(jdbcUrl(command.url()))) {
       Fence.migrate(connection, steps);
     }
